@@ -18,15 +18,15 @@ serve({
   async contend([name, processes, from, until]: [string, number, number, number]) {
     const path = `${bare.collection}/${name}?timeout=5s`;
     const first = JSON.stringify(lockLease(name, processes - 1));
-    let answer = await minimal.send('POST', bare.collection, first);
+    let response = await minimal.send('POST', bare.collection, first);
     let turns = 0;
     for (let waiter = processes; monotonic() < until; waiter += 1) {
-      await minimal.send('PUT', path, handover(JSON.parse(answer) as Lease));
+      await minimal.send('PUT', path, handover(JSON.parse(response) as Lease));
       if (monotonic() >= from && monotonic() < until) turns += 1;
       // The previous holder rejoins the queue while the next holder works.
       const patch = JSON.stringify({ metadata: { annotations: queued(waiter) } });
       const joining = minimal.send('PATCH', path, patch, 'merge-patch+json');
-      [answer] = await Promise.all([joining, sleep(turnMilliseconds)]);
+      [response] = await Promise.all([joining, sleep(turnMilliseconds)]);
     }
     return turns;
   },

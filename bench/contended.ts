@@ -3,7 +3,7 @@ import { Site } from './site.ts';
 import { jainIndex, median, monotonic, sum } from '../harness/util/statistics.ts';
 import type { Worker } from '../harness/process/worker.ts';
 
-const most = 32;
+const maxProcesses = 32;
 const warmUpMilliseconds = 3_000;
 const windowMilliseconds = 8_000;
 
@@ -11,7 +11,7 @@ const windowMilliseconds = 8_000;
 export async function measure(): Promise<Figure[]> {
   await using site = await Site.open();
   const workers = await Promise.all(
-    Array.from({ length: most }, () => site.worker('primitives-worker.ts')),
+    Array.from({ length: maxProcesses }, () => site.worker('primitives-worker.ts')),
   );
   const writer = await site.worker('contended-worker.ts');
   const watcher = await site.worker('contended-worker.ts');
@@ -19,7 +19,7 @@ export async function measure(): Promise<Figure[]> {
   await contend(workers);
   const runs: { count: number; turns: number[]; conflicts: number; least: number }[] = [];
   // Run in ascending and then descending order, so that changes in the machine's load affect all sizes equally.
-  for (const count of [2, 8, most, most, 8, 2]) {
+  for (const count of [2, 8, maxProcesses, maxProcesses, 8, 2]) {
     const before = await site.cluster.countRequests();
     const turns = await contend(workers.slice(0, count));
     const sent = (await site.cluster.countRequests()).since(before);
@@ -36,25 +36,25 @@ export async function measure(): Promise<Figure[]> {
   const perSecond = (all: number[]): number => (sum(all) / all.length / windowMilliseconds) * 1_000;
   const rate = (count: number): number => perSecond(runsOf(count).map(({ turns }) => sum(turns)));
   const least = (count: number): number => perSecond(runsOf(count).map((run) => run.least));
-  const jain = Math.min(...runsOf(most).map(({ turns }) => jainIndex(turns)));
+  const jain = Math.min(...runsOf(maxProcesses).map(({ turns }) => jainIndex(turns)));
   const meaning = (count: number): string =>
     `turns per second, ${String(count)} processes that hold for 5 ms`;
   return [
     { name: 'rate2', value: rate(2), meaning: meaning(2) },
     { name: 'rate8', value: rate(8), atLeast: 0.95 * rate(2), meaning: meaning(8) },
-    { name: 'rate32', value: rate(most), atLeast: 0.6 * rate(2), meaning: meaning(most) },
+    { name: 'rate32', value: rate(maxProcesses), atLeast: 0.6 * rate(2), meaning: meaning(maxProcesses) },
     {
       name: 'jain',
       value: jain,
       atLeast: 0.99,
-      meaning: `Jain's fairness index, ${String(most)} processes`,
+      meaning: `Jain's fairness index, ${String(maxProcesses)} processes`,
     },
-    ...[8, most].map((count) => ({
+    ...[8, maxProcesses].map((count) => ({
       name: `conflicts${String(count)}`,
       value: median(runsOf(count).map(({ conflicts }) => conflicts)),
       meaning: `release conflicts per queue join, ${String(count)} processes`,
     })),
-    ...[2, 8, most].map((count) => ({
+    ...[2, 8, maxProcesses].map((count) => ({
       name: `least${String(count)}`,
       value: least(count),
       meaning: `baseline: turns per second with only the writes and watches of ${String(count)} processes`,

@@ -15,7 +15,7 @@ export interface Contender {
   /** Returns the spec of a Pod that requests the lock with this name. */
   podSpec(lock: string): object;
   /** Translates a log line to a `waiting` event, or to a `holds` event with time and PID. */
-  told(line: Line): Line;
+  parseLine(line: Line): Line;
 }
 
 /** The address at which Pods reach a peer's server. */
@@ -33,7 +33,7 @@ const asWritten = (line: Line): Line => line;
 
 /** The test application under `leasehold run`, as users deploy it. All of its Pods request the same lock. */
 export function supervised(world: World): Contender {
-  return { name: 'supervised', podSpec: () => world.podOf('hold'), told: asWritten };
+  return { name: 'supervised', podSpec: () => world.podOf('hold'), parseLine: asWritten };
 }
 
 /** The test application without a supervisor, so its container exits when the process dies. */
@@ -43,7 +43,7 @@ export function alone(world: World): Contender {
   return {
     name: 'alone',
     podSpec: () => podSpec(world, command, [app], { TTL: `${String(ttlMilliseconds)}ms` }),
-    told: asWritten,
+    parseLine: asWritten,
   };
 }
 
@@ -56,7 +56,7 @@ export async function clientGo(world: World): Promise<Contender> {
       const command = ['/elector', `--namespace=${world.namespace}`, `--name=${lock}`];
       return podSpec(world, command, [elector]);
     },
-    told(line) {
+    parseLine(line) {
       // Lines that are not JSON are client-go's own log.
       if (!line.text.startsWith('{')) return line;
       const { type, leader, unixMilliseconds: at } = parseEvent(line.text);
@@ -84,7 +84,7 @@ export function peer(world: World, name: 'postgres' | 'redlock', server: Server)
       const command = ['node', '/bench/bench/peers/contender.ts', name, lock];
       return podSpec(world, command, mounts, environment);
     },
-    told: asWritten,
+    parseLine: asWritten,
   };
 }
 

@@ -86,27 +86,27 @@ export function adding(processes: number): Contest {
 
 /** Runs the contests with three processes per contestant, and compares each peer's median time with leasehold's. */
 export async function compare(contests: Contests, teams: Teams): Promise<Figure[]> {
-  const samples: { name: string; who: Contestant; times: number[] }[] = [];
+  const samples: { name: string; contestant: Contestant; times: number[] }[] = [];
   for (let turn = 0; turn < turns; turn += 1) {
     for (const [name, [, contest, ...peers]] of Object.entries(contests)) {
-      for (const who of inTurn(['leasehold', ...peers] as const, turn)) {
-        const times = await contest(teams.get(who) as unknown as Players);
-        if (turn >= warmUpTurns) samples.push({ name, who, times });
+      for (const contestant of inTurn(['leasehold', ...peers] as const, turn)) {
+        const times = await contest(teams.get(contestant) as unknown as Players);
+        if (turn >= warmUpTurns) samples.push({ name, contestant, times });
       }
     }
   }
-  const timesOf = (name: string, who: Contestant): number[] =>
-    samples.filter((one) => one.name === name && one.who === who).flatMap(({ times }) => times);
+  const timesOf = (name: string, contestant: Contestant): number[] =>
+    samples.filter((one) => one.name === name && one.contestant === contestant).flatMap(({ times }) => times);
   return Object.entries(contests).flatMap(([name, [about, , ...peers]]) =>
     peers.map((peer) => {
       const [ours, theirs] = [timesOf(name, 'leasehold'), timesOf(name, peer)];
-      const meaning = `${about}: ${told(ours)} over ${told(theirs)}`;
+      const meaning = `${about}: ${formatTimes(ours)} over ${formatTimes(theirs)}`;
       return { name: `${name}/${peer}`, value: median(ours) / median(theirs), meaning };
     }),
   );
 }
 
-function told(times: readonly number[]): string {
+function formatTimes(times: readonly number[]): string {
   return `${median(times).toFixed(2)} ms (p99 ${quantile(times, 0.99).toFixed(1)})`;
 }
 

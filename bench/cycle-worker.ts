@@ -11,7 +11,7 @@ const minimal = new BareClient();
 const body = JSON.stringify(lockLease('bare'));
 
 /** Each variant acquires and releases a lock once. */
-const ways = {
+const variants = {
   async ours(): Promise<void> {
     const held = await lock.acquire();
     await held.release();
@@ -29,21 +29,21 @@ const ways = {
   },
 };
 
-export type Way = keyof typeof ways;
+export type Variant = keyof typeof variants;
 
-const names = Object.keys(ways) as Way[];
+const names = Object.keys(variants) as Variant[];
 
 serve({
   /** Returns the duration of each cycle, in milliseconds. */
   async cycles(count: number) {
-    const times: Record<Way, number[]> = { ours: [], bare: [], least: [] };
+    const times: Record<Variant, number[]> = { ours: [], bare: [], least: [] };
     for (let turn = -50; turn < count; turn += 1) {
       // Alternate the order, so that each variant follows each other variant equally often.
       for (const name of turn % 2 === 0
         ? names
         : [...names.slice(0, 1), ...names.slice(1).reverse()]) {
         const start = monotonic();
-        await ways[name]();
+        await variants[name]();
         if (turn >= 0) times[name].push(monotonic() - start);
       }
     }
@@ -51,10 +51,10 @@ serve({
   },
   /** Returns the mean CPU time of one cycle, in milliseconds. */
   async costs(count: number) {
-    const costs: Record<Way, number[]> = { ours: [], bare: [], least: [] };
+    const costs: Record<Variant, number[]> = { ours: [], bare: [], least: [] };
     for (const name of names) {
       const before = process.cpuUsage();
-      for (let turn = 0; turn < count; turn += 1) await ways[name]();
+      for (let turn = 0; turn < count; turn += 1) await variants[name]();
       const { user, system } = process.cpuUsage(before);
       costs[name].push((user + system) / 1_000 / count);
     }

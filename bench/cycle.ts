@@ -1,4 +1,4 @@
-import type { Way } from './cycle-worker.ts';
+import type { Variant } from './cycle-worker.ts';
 import type { Figure } from './report.ts';
 import { Site } from './site.ts';
 import { median } from '../harness/util/statistics.ts';
@@ -11,13 +11,13 @@ const cycles = 400;
 export async function measure(): Promise<Figure[]> {
   await using site = await Site.open();
   const worker = await site.worker('cycle-worker.ts');
-  const times: Record<Way, number[]>[] = [];
-  const costs: Record<Way, number[]>[] = [];
+  const times: Record<Variant, number[]>[] = [];
+  const costs: Record<Variant, number[]>[] = [];
   for (let round = 0; round < rounds; round += 1) {
     times.push(await worker.call('cycles', cycles));
     costs.push(await worker.call('costs', cycles));
   }
-  const overBare = (all: typeof times, way: Way, what: string): Omit<Figure, 'name'> => {
+  const overBare = (all: typeof times, way: Variant, what: string): Omit<Figure, 'name'> => {
     const [own = NaN, bare = NaN] = [way, 'bare' as const].map((name) =>
       median(all.flatMap((one) => one[name])),
     );

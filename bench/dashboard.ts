@@ -47,7 +47,7 @@ export async function measure(): Promise<Figure[]> {
   try {
     const samples = await sampleLeases(holders, store);
     fill(store, samples[0], 0, fewLocks);
-    const first = await withPage(kubeconfig, (address) => firstPictures(browser, address));
+    const first = await withPage(kubeconfig, (address) => firstRenders(browser, address));
     fill(store, samples[0], fewLocks, manyLocks);
     const moving = await withPage(kubeconfig, (address) =>
       motion(browser, address, store, samples),
@@ -90,8 +90,8 @@ async function withPage(
   kubeconfig: string,
   use: (address: string) => Promise<Figure[]>,
 ): Promise<Figure[]> {
-  const words = ['dashboard', '--no-open', '--kubeconfig', kubeconfig];
-  const child = spawn('node', [program, ...words], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const args = ['dashboard', '--no-open', '--kubeconfig', kubeconfig];
+  const child = spawn('node', [program, ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
   try {
     for await (const line of createInterface(child.stdout)) {
       const address = /http:\S+/.exec(line)?.[0];
@@ -103,7 +103,7 @@ async function withPage(
   }
 }
 
-async function firstPictures(browser: Browser, address: string): Promise<Figure[]> {
+async function firstRenders(browser: Browser, address: string): Promise<Figure[]> {
   const times: number[] = [];
   for (let opening = 0; opening < openings; opening += 1) {
     // A new context has an empty cache, like a first visit.

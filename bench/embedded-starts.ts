@@ -12,13 +12,13 @@ const importMs = performance.now() - loading;
 async function start(): Promise<number> {
   const from = performance.now();
   await using server = await ApiServer.start();
-  const [answer] = (await once(
+  const [response] = (await once(
     get(`${server.url}/readyz`, { ca: server.ca, agent: false }),
     'response',
   )) as [IncomingMessage];
   const milliseconds = performance.now() - from;
-  answer.resume();
-  await once(answer, 'end');
+  response.resume();
+  await once(response, 'end');
   return milliseconds;
 }
 

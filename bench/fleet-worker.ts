@@ -2,7 +2,7 @@ import { connect, type Held, type Leasehold } from '../src/index.ts';
 import { serve } from '../harness/process/worker.ts';
 
 /** With higher concurrency, clients would compete for this process's CPU, which real Pods do not share. */
-const atOnce = 8;
+const concurrency = 8;
 const service = process.env.LEASEHOLD_BENCH_SERVER;
 const clients: Leasehold[] = [];
 const held: Held[] = [];
@@ -16,7 +16,7 @@ async function each(task: (client: Leasehold, lock: string) => Promise<unknown>)
       await task(client, lockOf(index));
     }
   };
-  await Promise.all(Array.from({ length: atOnce }, work));
+  await Promise.all(Array.from({ length: concurrency }, work));
 }
 
 serve({
@@ -29,7 +29,7 @@ serve({
         clients.push(await connect({ ttl, connectTimeout: '5m' }));
       }
     };
-    await Promise.all(Array.from({ length: atOnce }, work));
+    await Promise.all(Array.from({ length: concurrency }, work));
   },
   /** Makes each client take a lock once per hour, evenly spread over the hour. */
   lockHourly() {

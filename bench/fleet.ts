@@ -14,7 +14,7 @@ const clients = Number(count);
 /** Each client has up to four connections, and a process has a limit on open files. */
 const clientsOfApiServer = 4_000;
 /** An idle session ends after one to two minutes. */
-const restSeconds = 125;
+const idleSeconds = 125;
 /** A watch begins when a lock has been held for a second. */
 const settleSeconds = 3;
 /** In this time, clients of lock servers renew their sessions four times and each of their watches once. */
@@ -22,20 +22,20 @@ const servedSeconds = 1_200;
 /** Every five minutes, the API server compacts the history that is older than five minutes. */
 const keptSeconds = 600;
 
-const parts: Record<string, (fleet: Fleet) => Promise<Figure[]>> = {
+const scenarios: Record<string, (fleet: Fleet) => Promise<Figure[]>> = {
   async hourly(fleet) {
     await fleet.open('15s');
-    await fleet.tell('lockHourly');
+    await fleet.callAll('lockHourly');
     // Wait for the steady state, in which sessions end as often as they start.
-    await sleep(restSeconds * 1_000);
+    await sleep(idleSeconds * 1_000);
     return fleet.costs('hourly', 'that lock once an hour', 120);
   },
   hold15: (fleet) => holding(fleet, 15),
   hold60: (fleet) => holding(fleet, 60),
   async hold300(fleet) {
     const figures = await holding(fleet, 300);
-    await fleet.tell('release');
-    await sleep(restSeconds * 1_000);
+    await fleet.callAll('release');
+    await sleep(idleSeconds * 1_000);
     return [...figures, ...(await fleet.costs('idle', 'that have locked before', 100, 0))];
   },
   async served(fleet) {
@@ -61,12 +61,12 @@ const parts: Record<string, (fleet: Fleet) => Promise<Figure[]>> = {
  * selects the number of clients and the scenarios.
  */
 export async function measure(): Promise<Figure[]> {
-  const names = wanted.length > 0 ? wanted : Object.keys(parts);
-  if (!(clients > 0) || names.some((name) => !(name in parts))) {
-    throw new Error(`give a number of clients, and then any of ${Object.keys(parts).join(', ')}`);
+  const names = wanted.length > 0 ? wanted : Object.keys(scenarios);
+  if (!(clients > 0) || names.some((name) => !(name in scenarios))) {
+    throw new Error(`give a number of clients, and then any of ${Object.keys(scenarios).join(', ')}`);
   }
   const figures: Figure[] = [];
-  for (const [, part] of Object.entries(parts).filter(([name]) => names.includes(name))) {
+  for (const [, scenario] of Object.entries(scenarios).filter(([name]) => names.includes(name))) {
     await using cluster = await startCluster({
       apiServerArguments: [
         // Compaction would hide how fast etcd's file grows.
@@ -77,7 +77,7 @@ export async function measure(): Promise<Figure[]> {
     });
     while (cluster.apiServers.length * clientsOfApiServer < clients) await cluster.addApiServer();
     await using site = await Site.on(cluster);
-    const found = await part(new Fleet(cluster, site));
+    const found = await scenario(new Fleet(cluster, site));
     // Print the results immediately, because a later scenario may fail.
     console.error(found.map(({ name, value }) => `${name} ${value.toPrecision(4)}`).join(', '));
     figures.push(...found);
@@ -122,19 +122,19 @@ class Fleet {
   async hold(name: string, ttl: string, environment?: Record<string, string>): Promise<Figure> {
     const start = performance.now();
     await this.open(ttl, environment);
-    await this.tell('hold');
+    await this.callAll('hold');
     const value = (performance.now() - start) / 1_000;
     await sleep(settleSeconds * 1_000);
     return { name: `${name}Start`, value, meaning: 'seconds until every client holds a lock' };
   }
 
   async lost(name: string): Promise<Figure> {
-    const value = clients - sum(await this.tell<number>('valid'));
+    const value = clients - sum(await this.callAll<number>('valid'));
     return { name: `${name}Lost`, value, atMost: 0, meaning: 'locks that were lost' };
   }
 
   /** Measures the servers' resource usage over the next `seconds`, including their background activity. */
-  async costs(name: string, which: string, seconds: number, most?: number): Promise<Figure[]> {
+  async costs(name: string, which: string, seconds: number, max?: number): Promise<Figure[]> {
     const before = await this.#use();
     await sleep(seconds * 1_000);
     const after = await this.#use();
@@ -146,7 +146,7 @@ class Fleet {
       {
         name: `${name}Requests`,
         value: rate('requests'),
-        atMost: most,
+        atMost: max,
         meaning: `requests per second from ${String(clients)} clients ${which}`,
       },
       { name: `${name}Watches`, value: after.watches, meaning: 'open watches of Leases' },
@@ -164,7 +164,7 @@ class Fleet {
     ];
   }
 
-  async tell<T = void>(name: string): Promise<T[]> {
+  async callAll<T = void>(name: string): Promise<T[]> {
     return Promise.all(this.#workers.map((worker) => worker.call<T>(name)));
   }
 

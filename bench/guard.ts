@@ -1,8 +1,8 @@
 import { formatEntry } from '../src/protocol/entry.ts';
 import { microTime, type Lease } from '../src/protocol/lease.ts';
-import { HOLDER_PREFIX, NEVER_LAPSES, QUEUE_PREFIX, parseRecord } from '../src/protocol/record.ts';
+import { HOLDER_PREFIX, NEVER_EXPIRES, QUEUE_PREFIX, parseRecord } from '../src/protocol/record.ts';
 import { settle, settledLease } from '../src/protocol/settle.ts';
-import { Guarded, type Answer, type Pod } from '../harness/cluster/guarded.ts';
+import { Guarded, type LeaseResponse, type Pod } from '../harness/cluster/guarded.ts';
 import setup, { sharedCluster } from '../harness/cluster/shared.ts';
 import type { Figure } from './report.ts';
 import { median } from '../harness/util/statistics.ts';
@@ -28,8 +28,8 @@ export async function measure(): Promise<Figure[]> {
       : await Guarded.open();
     const open = await guarded.cluster.createNamespace();
     const places = [
-      await Place.prepare(guarded, guarded.namespace),
-      await Place.prepare(guarded, open),
+      await LockNamespace.prepare(guarded, guarded.namespace),
+      await LockNamespace.prepare(guarded, open),
     ];
     const figures: Figure[] = [];
     let present = 0;
@@ -62,7 +62,7 @@ export async function measure(): Promise<Figure[]> {
   }
 }
 
-async function settlings(place: Place | undefined): Promise<number[]> {
+async function settlings(place: LockNamespace | undefined): Promise<number[]> {
   const times: number[] = [];
   while (place && times.length < 3) times.push(await place.settle());
   return times;
@@ -98,7 +98,7 @@ interface Player {
 }
 
 /** A namespace with a lock and two Pods that compete for it. */
-class Place {
+class LockNamespace {
   times = { renewal: [] as number[], join: [] as number[], handover: [] as number[] };
   #lock: Lease;
   #holder: Player;
@@ -111,7 +111,7 @@ class Place {
     this.#other = other;
   }
 
-  static async prepare(guarded: Guarded, namespace: string): Promise<Place> {
+  static async prepare(guarded: Guarded, namespace: string): Promise<LockNamespace> {
     const player = async (name: string): Promise<Player> => {
       const pod = await guarded.pod(name, 'app', namespace);
       return { pod, session: bodyOf(await pod.send('POST', '', session(name, pod.principal))) };
@@ -119,13 +119,13 @@ class Place {
     const [holder, other] = [await player('a'), await player('b')];
     const spec = {
       holderIdentity: 'a',
-      leaseDurationSeconds: NEVER_LAPSES,
+      leaseDurationSeconds: NEVER_EXPIRES,
       renewTime: microTime(Date.now()),
     };
     const annotations = { [`${HOLDER_PREFIX}a-1`]: entryOf(holder) };
     const metadata = { name: 'lock', labels: { 'leasehold.dev/role': 'lock' }, annotations };
     const lock = bodyOf(await holder.pod.send('POST', '', { metadata, spec }));
-    return new Place(lock, holder, other);
+    return new LockNamespace(lock, holder, other);
   }
 
   forget(): void {
@@ -186,7 +186,7 @@ class Place {
     return this.#lock;
   }
 
-  async #time(what: keyof Place['times'], writing: Promise<Lease>): Promise<Lease> {
+  async #time(what: keyof LockNamespace['times'], writing: Promise<Lease>): Promise<Lease> {
     const started = performance.now();
     const body = await writing;
     this.times[what].push(performance.now() - started);
@@ -207,7 +207,7 @@ function entryOf({ pod, session }: Player, seen?: string): string {
   });
 }
 
-function bodyOf({ status, body }: Answer): Lease {
+function bodyOf({ status, body }: LeaseResponse): Lease {
   if (status >= 300) throw new Error(body.message);
   return body;
 }

@@ -9,9 +9,9 @@ const gapMilliseconds = 20;
 
 /** For each variant, the worker function that hands the lock over. */
 const releases = { ours: 'release', bare: 'putBare', least: 'putLeast' };
-type Way = keyof typeof releases;
+type Variant = keyof typeof releases;
 /** Alternate the order, so that each variant follows each other variant equally often. */
-const orders: readonly (readonly Way[])[] = [
+const orders: readonly (readonly Variant[])[] = [
   ['ours', 'bare', 'least'],
   ['ours', 'least', 'bare'],
 ];
@@ -24,7 +24,7 @@ export async function measure(): Promise<Figure[]> {
   await using site = await Site.open();
   const holder = await site.worker('handoff-worker.ts');
   const waiter = await site.worker('handoff-worker.ts');
-  const namesOf = (way: Way): string[] =>
+  const namesOf = (way: Variant): string[] =>
     Array.from({ length: locks }, (_, index) => `${way}-${String(index)}`);
   await holder.call('hold', namesOf('ours'));
   for (const way of ['bare', 'least'] as const) {
@@ -37,7 +37,7 @@ export async function measure(): Promise<Figure[]> {
   await waiter.call('wait', namesOf('ours'));
   await sleep(waitMilliseconds);
 
-  const times: Record<Way, number[]> = { ours: [], bare: [], least: [] };
+  const times: Record<Variant, number[]> = { ours: [], bare: [], least: [] };
   for (let index = 0; index < locks; index += 1) {
     for (const way of orders[index % orders.length] ?? []) {
       const name = `${way}-${String(index)}`;
@@ -47,7 +47,7 @@ export async function measure(): Promise<Figure[]> {
       await sleep(gapMilliseconds);
     }
   }
-  const overBare = (way: Way, what: string): Omit<Figure, 'name'> => {
+  const overBare = (way: Variant, what: string): Omit<Figure, 'name'> => {
     const [own, bare] = [median(times[way]), median(times.bare)];
     const tail = `p99 ${quantile(times[way], 0.99).toFixed(1)} and ${quantile(times.bare, 0.99).toFixed(1)}`;
     const meaning = `${what}: ${own.toFixed(2)} over ${bare.toFixed(2)} ms (${tail})`;

@@ -48,9 +48,9 @@ interface Run {
 }
 
 async function list(cluster: ClusterAccess, namespace: string): Promise<Run> {
-  const words = ['ls', '-n', namespace, '--kubeconfig', cluster.kubeconfigPath];
+  const args = ['ls', '-n', namespace, '--kubeconfig', cluster.kubeconfigPath];
   const start = monotonic();
-  const child = spawn('node', ['--import', preload, program, ...words], {
+  const child = spawn('node', ['--import', preload, program, ...args], {
     stdio: ['ignore', 'pipe', 'inherit', 'pipe'],
   });
   const [output, memory] = await Promise.all([

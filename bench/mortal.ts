@@ -1,7 +1,7 @@
 import type { Worker } from '../harness/process/worker.ts';
 
 /** A group of servers, some of which a benchmark kills repeatedly. */
-export interface Mortal {
+export interface KillableGroup {
   /** Starts a client process; see `steady.ts`. */
   worker(): Worker | Promise<Worker>;
   /** Sends SIGKILL to all target processes at once. */

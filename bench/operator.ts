@@ -27,7 +27,7 @@ const idleMilliseconds = 60_000;
 const deaths = 20;
 /** Simulates a node failure: these Pods have 500 sessions. */
 const massPods = 100;
-const longestMilliseconds = 120_000;
+const timeoutMilliseconds = 120_000;
 
 /**
  * Measures the resource usage and the reclaim latency of the built `leasehold operator`, with 5,000 sessions, 10,000
@@ -157,8 +157,8 @@ async function reclaimed(server: ApiServer, pods: readonly number[]): Promise<nu
   });
   const start = monotonic();
   for (const at of pods) putPod(store, at, terminated(at));
-  const patience = AbortSignal.timeout(longestMilliseconds);
-  patience.addEventListener('abort', () => resolve(Number.NaN));
+  const timeout = AbortSignal.timeout(timeoutMilliseconds);
+  timeout.addEventListener('abort', () => resolve(Number.NaN));
   const end = await promise;
   unsubscribe();
   return end - start;
@@ -177,9 +177,9 @@ async function portOf(output: NodeJS.ReadableStream): Promise<string> {
   });
 }
 
-async function until(isSo: () => Promise<boolean>): Promise<void> {
-  const deadline = monotonic() + longestMilliseconds;
-  while (!(await isSo())) {
+async function until(condition: () => Promise<boolean>): Promise<void> {
+  const deadline = monotonic() + timeoutMilliseconds;
+  while (!(await condition())) {
     if (monotonic() > deadline) throw new Error('timed out waiting for the operator');
     await sleep(10);
   }

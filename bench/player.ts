@@ -13,14 +13,14 @@ export type Span = readonly [start: number, end: number];
 
 /** A process that runs operations of leasehold or of a peer on request, and reports their duration. */
 export interface Player {
-  call(action: keyof Primitive, what: What): Promise<Span>;
+  call(action: keyof Primitive, what: Repetition): Promise<Span>;
   /** Requests the primitive continuously, and returns the number of 5 ms turns it got between `from` and `until`. */
   call(action: 'contend', what: Contest): Promise<number>;
   stop(): Promise<void>;
 }
 
 /** The name of a primitive, and how many times to repeat the operation. */
-export type What = readonly [primitive: string, times: number];
+export type Repetition = readonly [primitive: string, times: number];
 
 export type Contest = readonly [primitive: string, from: number, until: number];
 
@@ -38,7 +38,7 @@ export function play(
   };
   const act =
     (action: keyof Primitive) =>
-    async ([name, times]: What) => {
+    async ([name, times]: Repetition) => {
       const primitive = find(name);
       const start = monotonic();
       for (let done = 0; done < times; done += 1) await primitive[action]?.();

@@ -16,7 +16,7 @@ import { peerDeath } from './peers/death.ts';
 import type { PeerServer } from '../harness/databases/peer-server.ts';
 import type { Figure } from './report.ts';
 import { median, quantile } from '../harness/util/statistics.ts';
-import { Succession, type Passing } from './succession.ts';
+import { Succession, type Failover } from './succession.ts';
 
 /**
  * Measures the failover after a process under `leasehold run` is killed. Alternates with killing the holder of a
@@ -73,9 +73,9 @@ export async function supervisedDeaths(
 export async function slowDeaths(world: World, redis: Server, deaths: number): Promise<Figure[]> {
   if (deaths === 0) return [];
   const kinds = [alone(world), await clientGo(world), peer(world, 'redlock', redis)];
-  const rounds: Passing[][] = [];
+  const rounds: Failover[][] = [];
   for (let death = 0; death < deaths; death += 1) {
-    const kill = (all: readonly Succession[]): Promise<Passing[]> =>
+    const kill = (all: readonly Succession[]): Promise<Failover[]> =>
       Promise.all(all.map((one) => one.next((holder) => killHolder(world, holder))));
     rounds.push(await among(world, kinds, `slow-${String(death)}`, kill));
   }
@@ -117,7 +117,7 @@ export async function reclaimedDeaths(world: World, deaths: number): Promise<Fig
   ];
 }
 
-interface Reclaim extends Passing {
+interface Reclaim extends Failover {
   /** When the kubelet's report of the exit arrived on a watch. */
   readonly reportedAt: number;
 }
@@ -178,8 +178,8 @@ async function among<Result>(
   }
 }
 
-async function inTurns(world: World, successions: readonly Succession[]): Promise<Passing[]> {
-  const passings: Passing[] = [];
+async function inTurns(world: World, successions: readonly Succession[]): Promise<Failover[]> {
+  const passings: Failover[] = [];
   for (const one of successions) {
     passings.push(await one.next((holder) => killHolder(world, holder)));
   }
@@ -195,7 +195,7 @@ async function killHolder(world: World, { pod, pid }: Line): Promise<number> {
   return killedAt;
 }
 
-function tookOf(passing: Passing | undefined): number {
+function tookOf(passing: Failover | undefined): number {
   return passing ? passing.grantedAt - passing.killedAt : Number.NaN;
 }
 

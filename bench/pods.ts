@@ -69,9 +69,9 @@ export async function measure(): Promise<Figure[]> {
   }
 }
 
-function countsOf(words: readonly string[]): Counts {
+function countsOf(args: readonly string[]): Counts {
   const { values } = parseArgs({
-    args: [...words],
+    args: [...args],
     options: {
       supervised: { type: 'string', default: '20' },
       slow: { type: 'string', default: '3' },

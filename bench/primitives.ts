@@ -2,7 +2,7 @@ import { adding, compare, cycle, handover, meeting, type Contests } from './cont
 import { checkPeers } from '../harness/databases/programs.ts';
 import type { Figure } from './report.ts';
 import { Site } from './site.ts';
-import { gather } from './teams.ts';
+import { startTeams } from './teams.ts';
 
 const contests: Contests = {
   // The baseline without any library: the time of the server itself.
@@ -50,7 +50,7 @@ export async function measure(): Promise<Figure[]> {
   const peers = ['curator', 'redis', 'postgres'] as const;
   checkPeers(...peers);
   await using site = await Site.openDurable();
-  await using ends = new AsyncDisposableStack();
-  const teams = await gather(ends, 3, () => site.worker('primitives-worker.ts'), ...peers);
+  await using cleanup = new AsyncDisposableStack();
+  const teams = await startTeams(cleanup, 3, () => site.worker('primitives-worker.ts'), ...peers);
   return await compare(contests, teams);
 }

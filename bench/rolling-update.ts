@@ -33,8 +33,8 @@ export interface Update {
 export async function rollingUpdate(world: World, isOperated: boolean): Promise<Update> {
   if (isOperated) await installOperator(world, '--set', 'operator.leaderLabel=true');
   await world.runDeployment('app', 'lead', 3);
-  await world.story.untilTold('connected', 3);
-  await world.story.untilTold('leads');
+  await world.logs.untilLogged('connected', 3);
+  await world.logs.untilLogged('leads');
   const old = await world.pods('app');
   await sleep(settledMilliseconds);
   const write = await writesDuring(world, () => rollOut(world, 'app'));
@@ -42,18 +42,18 @@ export async function rollingUpdate(world: World, isOperated: boolean): Promise<
     const holder = (await world.lease('leader'))?.spec?.holderIdentity ?? '';
     return (await world.pods('app')).find((name) => holder.startsWith(name));
   });
-  await world.story.until('its lead', ({ pod, event }) => pod === leader && event === 'leads');
+  await world.logs.until('its lead', ({ pod, event }) => pod === leader && event === 'leads');
   // Each Pod has its own log stream, so wait until the old Pods' logs are complete.
-  await world.story.untilEnded(old);
-  const terms = world.story.told('leads').sort((a, b) => Number(a.fence) - Number(b.fence));
+  await world.logs.untilEnded(old);
+  const terms = world.logs.events('leads').sort((a, b) => Number(a.fence) - Number(b.fence));
   const [releases, successions] = [[] as number[], [] as number[]];
   for (const [index, { at }] of terms.slice(1).entries()) {
     const { pod, fence } = terms[index] as Line;
-    const told = (what: string): number =>
-      world.story.told(what).find((line) => line.pod === pod && (line.fence ?? fence) === fence)
+    const timeOf = (what: string): number =>
+      world.logs.events(what).find((line) => line.pod === pod && (line.fence ?? fence) === fence)
         ?.at ?? Number.NaN;
-    const free = told('leadership-released');
-    releases.push(free - told('led'));
+    const free = timeOf('leadership-released');
+    releases.push(free - timeOf('led'));
     successions.push(at - free);
   }
   return { releases, successions, leaderless: sum(releases) + sum(successions), write };

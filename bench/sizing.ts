@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatEntry } from '../src/protocol/entry.ts';
 import { microTime, type Lease } from '../src/protocol/lease.ts';
-import { HOLDER_PREFIX, NEVER_LAPSES, QUEUE_PREFIX } from '../src/protocol/record.ts';
+import { HOLDER_PREFIX, NEVER_EXPIRES, QUEUE_PREFIX } from '../src/protocol/record.ts';
 import { newSessionLease } from '../src/protocol/session-lease.ts';
 import { startCluster, type Cluster } from '../harness/cluster/server.ts';
 import type { Figure } from './report.ts';
@@ -84,7 +84,7 @@ async function lockRecord(cluster: Cluster, path: string, count: number): Promis
       labels: { 'leasehold.dev/role': 'lock' },
       annotations,
     },
-    spec: { holderIdentity: `${pods.name}-${hex(0)}`, leaseDurationSeconds: NEVER_LAPSES },
+    spec: { holderIdentity: `${pods.name}-${hex(0)}`, leaseDurationSeconds: NEVER_EXPIRES },
   });
   const cost = await storage(
     cluster,

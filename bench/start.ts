@@ -96,20 +96,20 @@ async function memory(environment: Record<string, string>): Promise<Memory> {
   });
   const exited = once(client, 'exit');
   try {
-    await said(client, 'idle');
+    await untilPrinted(client, 'idle');
     await sleep(settleMilliseconds);
     const idle = memoryOf(client.pid);
     const bareResident = memoryOf(bare.pid);
     client.stdin.write('hold\n');
-    await said(client, 'holding');
+    await untilPrinted(client, 'holding');
     await sleep(settleMilliseconds);
     const holding = memoryOf(client.pid);
     client.stdin.write('release\n');
-    await said(client, 'released');
+    await untilPrinted(client, 'released');
     await sleep(lingerMilliseconds);
     const released = memoryOf(client.pid);
     client.stdin.write('hold\n');
-    await said(client, 'again');
+    await untilPrinted(client, 'again');
     await sleep(settleMilliseconds);
     const again = memoryOf(client.pid);
     return { bare: bareResident, idle, holding, released, again, connections: sockets(client) };
@@ -120,7 +120,7 @@ async function memory(environment: Record<string, string>): Promise<Memory> {
   }
 }
 
-async function said(child: ChildProcess, word: string): Promise<void> {
+async function untilPrinted(child: ChildProcess, word: string): Promise<void> {
   await new Promise<void>((resolve, reject) => {
     child.stdout?.on('data', (text: Buffer) => {
       if (text.toString().includes(word)) resolve();
@@ -181,10 +181,10 @@ function importing(module: string): Timed {
   };
 }
 
-function starting(...words: readonly string[]): Timed {
+function starting(...args: readonly string[]): Timed {
   return async () => {
     const start = performance.now();
-    await run('node', words);
+    await run('node', args);
     return performance.now() - start;
   };
 }

@@ -15,7 +15,7 @@ interface Hold {
 }
 
 /** The statistics since the previous report. */
-export interface Told {
+export interface SteadyReport {
   /** The longest time that acquiring or releasing a free lock took, in milliseconds. */
   readonly longest: number;
   /** The number of permanently held locks that were lost. */
@@ -46,13 +46,13 @@ export function steady(
 ): void {
   const kept = new Map<string, Hold>();
   /** For each caller, when it requested the lock that it most recently acquired. */
-  const askedAt = new Map<string, number>();
+  const requestedAt = new Map<string, number>();
   let working: Promise<unknown> = Promise.resolve();
   let isOver = false;
   let longest = 0;
   let failed = 0;
 
-  const insist = async <T>(call: () => T | Promise<T>): Promise<T> => {
+  const retry = async <T>(call: () => T | Promise<T>): Promise<T> => {
     for (;;) {
       try {
         return await call();
@@ -63,17 +63,17 @@ export function steady(
     }
   };
   const keep = async (name: string): Promise<void> => {
-    kept.set(name, await insist(() => acquire(name)));
+    kept.set(name, await retry(() => acquire(name)));
   };
   const work = async (name: string): Promise<void> => {
     while (!isOver) {
       const start = monotonic();
-      const held = await insist(() => acquire(name));
+      const held = await retry(() => acquire(name));
       longest = Math.max(longest, monotonic() - start);
-      askedAt.set(name, start);
+      requestedAt.set(name, start);
       // Time the release too: if the server dies now, the caller waits here instead of in the next acquire.
       const releasedAt = monotonic();
-      await insist(() => held.release());
+      await retry(() => held.release());
       longest = Math.max(longest, monotonic() - releasedAt);
       await sleep(pauseMilliseconds);
     }
@@ -87,19 +87,19 @@ export function steady(
     /** Resolves when every caller has acquired a lock that it requested after this call. */
     async granted() {
       const start = monotonic();
-      while (askedAt.size < PARTITIONS || Math.min(...askedAt.values()) < start) {
+      while (requestedAt.size < PARTITIONS || Math.min(...requestedAt.values()) < start) {
         await sleep(pollMilliseconds);
       }
     },
     async told() {
       let lost = 0;
       for (const [name, held] of kept) {
-        if (await insist(() => held.valid)) continue;
+        if (await retry(() => held.valid)) continue;
         lost += 1;
         await held.release();
         await keep(name);
       }
-      const told: Told = { longest, lost, failed };
+      const told: SteadyReport = { longest, lost, failed };
       [longest, failed] = [0, 0];
       return told;
     },

@@ -34,13 +34,13 @@ export class Succession implements AsyncDisposable {
       await world.create('/api/v1', 'pods', { metadata: { name }, spec });
     }
     const { pod } = await succession.holder();
-    await succession.#told('waiting', pods - 1, (line) => line.pod !== pod);
+    await succession.#untilLogged('waiting', pods - 1, (line) => line.pod !== pod);
     return succession;
   }
 
   /** Waits for the first holder. */
   async holder(): Promise<Line> {
-    const [holder] = await this.#told('holds', 1);
+    const [holder] = await this.#untilLogged('holds', 1);
     return holder;
   }
 
@@ -49,11 +49,11 @@ export class Succession implements AsyncDisposable {
    *
    * @param kill - kills the holder and returns the time of the kill
    */
-  async next(kill: (holder: Line) => Promise<number>): Promise<Passing> {
+  async next(kill: (holder: Line) => Promise<number>): Promise<Failover> {
     const holder = await this.holder();
     await sleep(pauseMilliseconds);
     const killedAt = await kill(holder);
-    const [, next] = await this.#told('holds', 2);
+    const [, next] = await this.#untilLogged('holds', 2);
     const isSamePod = next?.pod === holder.pod;
     return { killedAt, grantedAt: next?.at ?? Number.NaN, isSamePod };
   }
@@ -70,23 +70,23 @@ export class Succession implements AsyncDisposable {
     });
   }
 
-  async #told(
+  async #untilLogged(
     event: string,
     count: number,
-    fits: (line: Line) => boolean = () => true,
+    matches: (line: Line) => boolean = () => true,
   ): Promise<[Line, ...Line[]]> {
-    const told = (line: Line): Line => this.#contender.told(line);
-    const [first, ...others] = await this.#world.story.until(
+    const parse = (line: Line): Line => this.#contender.parseLine(line);
+    const [first, ...others] = await this.#world.logs.until(
       `${event} of ${this.lock}`,
-      (line) => this.#names.includes(line.pod) && told(line).event === event && fits(line),
+      (line) => this.#names.includes(line.pod) && parse(line).event === event && matches(line),
       count,
     );
-    return [told(first), ...others.map(told)];
+    return [parse(first), ...others.map(parse)];
   }
 }
 
 /** One failover. Both times are Unix time in milliseconds, on the node's clock. */
-export interface Passing {
+export interface Failover {
   readonly killedAt: number;
   /** When the next holder acquired the lock. */
   readonly grantedAt: number;

@@ -20,8 +20,8 @@ export async function holdSupervised(
   lock: string,
 ): Promise<Holder> {
   const command = ['node', ...preloadArguments(), ...stripped('supervisor-holder.ts')];
-  const words = [...preloadArguments(), program, 'run', '--', ...command];
-  const supervisor = spawn('node', words, {
+  const args = [...preloadArguments(), program, 'run', '--', ...command];
+  const supervisor = spawn('node', args, {
     cwd: root,
     env: { ...environment, LEASEHOLD_BUILD: build, LEASEHOLD_BENCH_LOCK: lock },
     stdio: ['ignore', 'pipe', 'ignore'],

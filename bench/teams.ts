@@ -9,20 +9,20 @@ type Start = () => Player | Promise<Player>;
 
 /** Each function starts a peer's server, and returns a function that starts a client process. */
 const starts = {
-  async redis(ends: AsyncDisposableStack): Promise<Start> {
-    const redis = ends.use(await startRedis());
+  async redis(cleanup: AsyncDisposableStack): Promise<Start> {
+    const redis = cleanup.use(await startRedis());
     return () => startClient(redis, 'redis-player.ts');
   },
-  async postgres(ends: AsyncDisposableStack): Promise<Start> {
-    const postgres = ends.use(await startPostgres());
+  async postgres(cleanup: AsyncDisposableStack): Promise<Start> {
+    const postgres = cleanup.use(await startPostgres());
     return () => startClient(postgres, 'postgres-player.ts');
   },
-  async curator(ends: AsyncDisposableStack): Promise<Start> {
-    const curator = ends.use(await Curator.start());
+  async curator(cleanup: AsyncDisposableStack): Promise<Start> {
+    const curator = cleanup.use(await Curator.start());
     return () => curator.player();
   },
-  async etcd(ends: AsyncDisposableStack): Promise<Start> {
-    const etcd = ends.use(await startEtcd());
+  async etcd(cleanup: AsyncDisposableStack): Promise<Start> {
+    const etcd = cleanup.use(await startEtcd());
     return () => startClient(etcd, 'etcd-player.ts');
   },
 };
@@ -33,30 +33,30 @@ export type Contestant = 'leasehold' | Rival;
 export type Teams = ReadonlyMap<Contestant, readonly Player[]>;
 
 /** The number of processes that are started concurrently. */
-const atATime = 4;
+const concurrency = 4;
 
 /**
  * Starts `size` processes for leasehold and for each peer.
  *
- * @param ends - collects the processes and servers to stop
+ * @param cleanup - collects the processes and servers to stop
  * @param ours - starts one leasehold process
  */
-export async function gather(
-  ends: AsyncDisposableStack,
+export async function startTeams(
+  cleanup: AsyncDisposableStack,
   size: number,
   ours: Start,
   ...peers: readonly Rival[]
 ): Promise<Teams> {
   const teams = new Map<Contestant, Player[]>();
   for (const name of ['leasehold', ...peers] as const) {
-    const start = name === 'leasehold' ? ours : await starts[name](ends);
+    const start = name === 'leasehold' ? ours : await starts[name](cleanup);
     const team: Player[] = [];
     teams.set(name, team);
-    ends.defer(async () => {
+    cleanup.defer(async () => {
       await Promise.all(team.map((player) => player.stop()));
     });
     while (team.length < size) {
-      const count = Math.min(atATime, size - team.length);
+      const count = Math.min(concurrency, size - team.length);
       const more = await Promise.all(Array.from({ length: count }, async () => start()));
       team.push(...more);
       // Run one cycle in each process, so that it is connected before the measurement.

@@ -35,7 +35,7 @@ export function boardOf(sources: Sources) {
   const turn = history.turnAt('account');
   const isItsTurn = turn !== undefined && turn.worker === holder;
   const led = cluster.leader('leader');
-  const { handoversMs, staleRefused, overlaps } = history.figures();
+  const { handoversMs, staleRefused, overlaps } = history.stats();
   return {
     ...rest,
     kubeconfig: cluster.kubeconfig,

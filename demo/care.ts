@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { FromCaretaker, ToCaretaker } from './messages.ts';
 
 /** A handle to the caretaker process, which owns the demo's temporary directory and cleans up if the demo is killed. */
-export class Care implements AsyncDisposable {
+export class CaretakerClient implements AsyncDisposable {
   /** The temporary directory for the demo's files. */
   readonly directory: string;
   readonly #child: ChildProcess;
@@ -17,7 +17,7 @@ export class Care implements AsyncDisposable {
   }
 
   /** @param terminal - whether the caretaker should restore the terminal if the demo is killed */
-  static async start(terminal: boolean): Promise<Care> {
+  static async start(terminal: boolean): Promise<CaretakerClient> {
     const child = fork(join(import.meta.dirname, 'caretaker.ts'), {
       detached: true,
       execArgv: [],
@@ -25,23 +25,23 @@ export class Care implements AsyncDisposable {
     });
     // Ignore send errors: if the caretaker was killed, the demo continues without it.
     child.on('error', () => undefined);
-    const told = new Promise<FromCaretaker | undefined>((resolve) => {
+    const firstMessage = new Promise<FromCaretaker | undefined>((resolve) => {
       child.once('message', (message: FromCaretaker) => resolve(message));
       child.once('exit', () => resolve(undefined));
     });
-    const directory = (await told)?.directory;
+    const directory = (await firstMessage)?.directory;
     if (directory === undefined) {
       throw new Error(`the demo cannot make a directory for its files in ${tmpdir()}`);
     }
-    return new Care(child, directory);
+    return new CaretakerClient(child, directory);
   }
 
   started(pid: number): void {
-    this.#tell({ type: 'started', pid });
+    this.#send({ type: 'started', pid });
   }
 
   ended(pid: number): void {
-    this.#tell({ type: 'ended', pid });
+    this.#send({ type: 'ended', pid });
   }
 
   /** Removes the directory, and kills any workers that are still running. */
@@ -54,7 +54,7 @@ export class Care implements AsyncDisposable {
     await rm(this.directory, { recursive: true, force: true });
   }
 
-  #tell(message: ToCaretaker): void {
+  #send(message: ToCaretaker): void {
     if (this.#child.connected) this.#child.send(message, () => undefined);
   }
 }

@@ -2,18 +2,18 @@ import { performance } from 'node:perf_hooks';
 import { firstAbort } from '../src/util/abort.ts';
 import { serveDashboard } from '../src/dashboard/server/serve-dashboard.ts';
 import { setInvocation } from '../src/cli-runtime/output/command-line.ts';
-import type { Death } from '../harness/process/child.ts';
+import type { ChildExit } from '../harness/process/child.ts';
 import { SeededRandom } from '../harness/util/seeded-random.ts';
 import { boardOf, type Board } from './board.ts';
-import { Care } from './care.ts';
+import { CaretakerClient } from './care.ts';
 import { Cluster } from './cluster.ts';
 import type { DemoEvent, TimedEvent } from './events.ts';
-import { History, type Figures, type Interruption, type Meaning } from './history.ts';
+import { History, type Stats, type Interruption, type RecordResult } from './history.ts';
 import type { FromWorker, Operation, ResourceName, WorkerProcess } from './messages.ts';
 import { Orders } from './orders.ts';
-import { Player } from './player.ts';
+import { ManualControls } from './player.ts';
 import { ProtectedResource } from './protected-resource.ts';
-import { Story, type Moment, type Stage } from './story.ts';
+import { FaultScheduler, type WorkerStep, type FaultTarget } from './story.ts';
 import { Workers, type WorkersObserver } from './workers.ts';
 
 const WORKERS = 5;
@@ -23,13 +23,13 @@ export const TTL_SECONDS = 3;
 /** After a server crashes, its orders can be locked again after 3.5 times this TTL. The default is 5 s. */
 const SERVER_TTL_SECONDS = 2;
 /** Roughly the longest duration of a fault. No fault starts within this time of the demo's end. */
-const LAST_ACT_MS = 8_000;
-const EVENTS_KEPT = 50;
+const MAX_FAULT_MS = 8_000;
+const MAX_EVENTS = 50;
 
 export interface Options {
   readonly seconds: number;
   /** Whether opening the page lifts the time limit, so that the demo runs until the signal aborts. */
-  readonly isPatient: boolean;
+  readonly staysOpenForPage: boolean;
   readonly seed: number;
 }
 
@@ -44,12 +44,12 @@ interface DemoOptions extends Options {
 type Show = (happened: TimedEvent, board: () => Board) => void;
 
 /** Runs the demo until its time is up or the signal aborts. Leaves no processes or files behind. */
-export async function runDemo(options: DemoOptions, show: Show): Promise<Figures> {
+export async function runDemo(options: DemoOptions, show: Show): Promise<Stats> {
   const { signal } = options;
-  await using care = await Care.start(options.terminal);
-  if (signal.aborted) return new History().figures();
-  await using cluster = await Cluster.start(care.directory);
-  const demo = new Demo(options, show, cluster, care);
+  await using caretaker = await CaretakerClient.start(options.terminal);
+  if (signal.aborted) return new History().stats();
+  await using cluster = await Cluster.start(caretaker.directory);
+  const demo = new Demo(options, show, cluster, caretaker);
   const { folder } = options;
   // Commands on the dashboard must not reach the cluster of the user's own kubeconfig.
   setInvocation({ connection: { kubeconfig: cluster.kubeconfig } });
@@ -57,8 +57,8 @@ export async function runDemo(options: DemoOptions, show: Show): Promise<Figures
   return await demo.run(dashboard.address);
 }
 
-class Demo implements Stage, WorkersObserver {
-  readonly player = new Player(this);
+class Demo implements FaultTarget, WorkersObserver {
+  readonly player = new ManualControls(this);
   readonly #options: DemoOptions;
   readonly #show: Show;
   readonly #cluster: Cluster;
@@ -67,7 +67,7 @@ class Demo implements Stage, WorkersObserver {
   readonly #orders = new Orders();
   readonly #workers: Workers;
   readonly #servers: Workers;
-  readonly #story: Story;
+  readonly #faults: FaultScheduler;
   readonly #startedAt = performance.now();
   readonly #frozenAt = new Map<string, number>();
   readonly #dead = new Set<string>();
@@ -76,55 +76,55 @@ class Demo implements Stage, WorkersObserver {
   #page = '';
   #totalMs: number;
 
-  constructor(options: DemoOptions, show: Show, cluster: Cluster, care: Care) {
+  constructor(options: DemoOptions, show: Show, cluster: Cluster, caretaker: CaretakerClient) {
     const { seed, seconds } = options;
     this.#options = options;
     this.#totalMs = seconds * 1_000;
     this.#show = show;
     this.#cluster = cluster;
-    const parts = { cluster, care, observer: this };
-    this.#workers = new Workers(parts, {
+    const deps = { cluster, care: caretaker, observer: this };
+    this.#workers = new Workers(deps, {
       kind: 'worker',
       count: WORKERS,
       ttlSeconds: TTL_SECONDS,
       seed,
     });
-    this.#servers = new Workers(parts, {
+    this.#servers = new Workers(deps, {
       kind: 'lock-server',
       count: SERVERS,
       ttlSeconds: SERVER_TTL_SECONDS,
       seed,
     });
     const gapMs = Math.min(4_000, seconds * 100);
-    this.#story = new Story(this, new SeededRandom(seed), gapMs);
+    this.#faults = new FaultScheduler(this, new SeededRandom(seed), gapMs);
   }
 
-  async run(page: string): Promise<Figures> {
+  async run(page: string): Promise<Stats> {
     const end = AbortSignal.any([this.#options.signal, this.#timeOver()]);
     const failed = Promise.withResolvers<never>();
     this.#page = page;
     const { url, kubeconfig } = this.#cluster;
-    this.#tell({ type: 'server', url, kubeconfig, page });
+    this.#emit({ type: 'server', url, kubeconfig, page });
     await using servers = this.#servers;
     await using workers = this.#workers;
     servers.start(failed.reject);
     workers.start(failed.reject);
-    const mayBegin = (): boolean => this.#elapsed < this.#totalMs - LAST_ACT_MS;
-    const storyEnd = AbortSignal.any([end, this.player.begun]);
-    const story = this.#story.tell(storyEnd, mayBegin).catch((error: unknown) => {
-      if (!storyEnd.aborted) throw error;
+    const mayBegin = (): boolean => this.#elapsed < this.#totalMs - MAX_FAULT_MS;
+    const faultsEnd = AbortSignal.any([end, this.player.begun]);
+    const faults = this.#faults.run(faultsEnd, mayBegin).catch((error: unknown) => {
+      if (!faultsEnd.aborted) throw error;
     });
-    await Promise.race([Promise.all([firstAbort(end), story]), failed.promise]);
+    await Promise.race([Promise.all([firstAbort(end), faults]), failed.promise]);
     // Stop recording: events during the workers' shutdown do not count.
     this.#ended = true;
     this.player.end();
-    return this.#history.figures();
+    return this.#history.stats();
   }
 
   #timeOver(): AbortSignal {
     const over = new AbortController();
     const timer = setTimeout(() => over.abort(), this.#totalMs).unref();
-    if (this.#options.isPatient) {
+    if (this.#options.staysOpenForPage) {
       this.player.opened.addEventListener('abort', () => {
         clearTimeout(timer);
         this.#totalMs = Infinity;
@@ -134,13 +134,13 @@ class Demo implements Stage, WorkersObserver {
   }
 
   /** Passes a step to the fault scheduler, or to the manual controls once the user has pressed a button. */
-  #offer(moment: Moment): void {
-    if (this.player.begun.aborted) this.player.at(moment);
-    else this.#story.at(moment);
+  #offer(step: WorkerStep): void {
+    if (this.player.begun.aborted) this.player.at(step);
+    else this.#faults.at(step);
   }
 
   started({ name: worker, pid }: WorkerProcess, replaced: string | undefined): void {
-    this.#tell({ type: 'started', worker, pid, replaced });
+    this.#emit({ type: 'started', worker, pid, replaced });
   }
 
   received(worker: WorkerProcess, message: FromWorker): void {
@@ -150,29 +150,29 @@ class Demo implements Stage, WorkersObserver {
   }
 
   #operate(worker: WorkerProcess, operation: Operation): void {
-    const answer = this.#resource(operation.resource).apply(operation);
-    if (!this.#ended) this.#note(worker.name, operation, answer.accepted);
+    const response = this.#resource(operation.resource).apply(operation);
+    if (!this.#ended) this.#record(worker.name, operation, response.accepted);
     const delayMs = this.player.delayOf(operation);
-    if (delayMs === 0) worker.tell(answer);
-    else setTimeout(() => worker.tell(answer), delayMs).unref();
+    if (delayMs === 0) worker.send(response);
+    else setTimeout(() => worker.send(response), delayMs).unref();
   }
 
-  #note(worker: string, operation: Operation, accepted: boolean): void {
+  #record(worker: string, operation: Operation, accepted: boolean): void {
     const { resource, kind, fence, valid } = operation;
     const { queue } = this.#cluster.lock('account');
     const contended = queue.some((waiter) => waiter !== worker);
     const at = performance.now();
     const seen = { at, worker, resource, kind, fence, valid, accepted, contended };
-    const meaning = this.#history.record(seen);
+    const result = this.#history.record(seen);
     if (resource !== 'account' && resource !== 'leader') {
       // Operations on orders are too frequent to report individually.
-      if (meaning.began) this.#orders.began(resource);
+      if (result.began) this.#orders.began(resource);
       return;
     }
-    this.#explain(operation, worker, meaning, queue);
+    this.#explain(operation, worker, result, queue);
     if (!accepted) {
       const highest = this.#resource(resource).highestFence;
-      this.#tell({ type: 'refused', worker, what: resource, fence, highest });
+      this.#emit({ type: 'refused', worker, what: resource, fence, highest });
     }
     this.#offer(seen);
   }
@@ -180,26 +180,26 @@ class Demo implements Stage, WorkersObserver {
   #explain(
     { resource, fence }: Operation,
     worker: string,
-    { began, handover, recovered }: Meaning,
+    { began, handover, recovered }: RecordResult,
     queue: readonly string[],
   ): void {
     if (!began) return;
     for (const { worker: from, recoveredMs = 0 } of recovered) {
       const what = resource === 'account' ? 'lock' : 'leadership';
-      this.#tell({ type: 'recovered', what, from, worker, ms: recoveredMs });
+      this.#emit({ type: 'recovered', what, from, worker, ms: recoveredMs });
     }
-    if (resource === 'leader') this.#tell({ type: 'leads', worker, fence });
-    else this.#tell({ type: 'holds', worker, fence, queue, handover });
+    if (resource === 'leader') this.#emit({ type: 'leads', worker, fence });
+    else this.#emit({ type: 'holds', worker, fence, queue, handover });
   }
 
-  died(process: WorkerProcess, { at, code, signal }: Death): void {
+  died(process: WorkerProcess, { at, code, signal }: ChildExit): void {
     const { name: worker } = process;
     if (code === 0) {
-      this.#tell({ type: 'ended', worker });
+      this.#emit({ type: 'ended', worker });
       return;
     }
     if (this.#servers.all.includes(process)) {
-      this.#tell({ type: 'server-died', server: worker, signal: signal ?? '' });
+      this.#emit({ type: 'server-died', server: worker, signal: signal ?? '' });
       return;
     }
     const roles = this.#interrupt(worker, 'killed', at);
@@ -207,7 +207,7 @@ class Demo implements Stage, WorkersObserver {
     const led = roles.includes('leader');
     this.#frozenAt.delete(worker);
     this.#dead.add(worker);
-    this.#tell({ type: 'died', worker, signal: signal ?? '', held, led });
+    this.#emit({ type: 'died', worker, signal: signal ?? '', held, led });
   }
 
   kill(worker: string): void {
@@ -217,8 +217,8 @@ class Demo implements Stage, WorkersObserver {
   async killServer(name?: string): Promise<void> {
     const running = this.#servers.all.filter((one) => one.running);
     running.find((one) => name === undefined || one.name === name)?.kill();
-    const { ms, lost } = await this.#orders.lockedAnew();
-    this.#tell({ type: 'orders-recovered', ms, lost });
+    const { ms, lost } = await this.#orders.untilRecovered();
+    this.#emit({ type: 'orders-recovered', ms, lost });
   }
 
   leader(): string | undefined {
@@ -227,7 +227,7 @@ class Demo implements Stage, WorkersObserver {
 
   isRecovered(worker: string): boolean {
     const isStopped = this.#dead.has(worker) || this.#frozenAt.has(worker);
-    return isStopped && !this.#history.isOpen(worker);
+    return isStopped && !this.#history.awaitsTakeover(worker);
   }
 
   #resource(name: ResourceName): ProtectedResource {
@@ -255,7 +255,7 @@ class Demo implements Stage, WorkersObserver {
     this.#frozenAt.set(name, performance.now());
     this.#interrupt(name, 'frozen', performance.now());
     const fence = this.#resource('account').highestFence;
-    this.#tell({ type: 'frozen', worker: name, fence });
+    this.#emit({ type: 'frozen', worker: name, fence });
   }
 
   thaw(name: string): void {
@@ -263,15 +263,15 @@ class Demo implements Stage, WorkersObserver {
     if (frozenAt === undefined) return;
     this.#frozenAt.delete(name);
     const ms = performance.now() - frozenAt;
-    this.#tell({ type: 'thawed', worker: name, ms });
+    this.#emit({ type: 'thawed', worker: name, ms });
     this.#workers.find(name)?.thaw();
   }
 
-  #tell(event: DemoEvent): void {
+  #emit(event: DemoEvent): void {
     if (this.#ended) return;
     const happened = { at: this.#elapsed, event };
-    this.player.hear(event);
-    this.#events = [...this.#events, happened].slice(-EVENTS_KEPT);
+    this.player.onEvent(event);
+    this.#events = [...this.#events, happened].slice(-MAX_EVENTS);
     this.#show(happened, () => this.board());
   }
 

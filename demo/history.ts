@@ -1,7 +1,7 @@
 import type { Operation, ResourceName } from './messages.ts';
 
 /** An operation as a protected resource saw it. Times are milliseconds on the demo's own clock. */
-export interface Seen extends Pick<Operation, 'resource' | 'kind' | 'fence' | 'valid'> {
+export interface ObservedOperation extends Pick<Operation, 'resource' | 'kind' | 'fence' | 'valid'> {
   readonly at: number;
   readonly worker: string;
   readonly accepted: boolean;
@@ -32,7 +32,7 @@ export interface Interruption {
 }
 
 /** The effects of recording one operation. */
-export interface Meaning {
+export interface RecordResult {
   /** The turn that the operation started, if any. */
   readonly began: Turn | undefined;
   /** The time since the previous holder's last write, if that holder released the lock normally. */
@@ -40,7 +40,7 @@ export interface Meaning {
   readonly recovered: readonly Interruption[];
 }
 
-export interface Figures {
+export interface Stats {
   readonly handoversMs: readonly number[];
   readonly interruptions: readonly Interruption[];
   readonly staleRefused: number;
@@ -62,12 +62,12 @@ export class History {
   #staleRefused = 0;
   #operations = 0;
 
-  record(seen: Seen): Meaning {
-    const { at, resource, kind, worker, fence, valid, accepted, contended } = seen;
+  record(operation: ObservedOperation): RecordResult {
+    const { at, resource, kind, worker, fence, valid, accepted, contended } = operation;
     this.#operations += 1;
     if (!accepted) this.#staleRefused += 1;
     const turn = this.#turns.get(resource);
-    if (turn && this.#isOverlap(turn, seen)) {
+    if (turn && this.#isOverlap(turn, operation)) {
       this.#overlapping.add(`${resource} ${worker} ${String(fence)}`);
     }
     // Assume that this is the turn's last operation, until another one arrives.
@@ -79,7 +79,7 @@ export class History {
     const began: OpenTurn = { worker, fence, from: at, handedOverAt };
     this.#turns.set(resource, began);
     if (resource === 'account') this.#counts.set(worker, this.turnsOf(worker) + 1);
-    const recovered = this.#recover(seen);
+    const recovered = this.#recover(operation);
     const releasedAt = recovered.length > 0 ? undefined : turn?.handedOverAt;
     if (!turn || releasedAt === undefined || turn.worker === worker) {
       return { began, handover: undefined, recovered };
@@ -95,7 +95,7 @@ export class History {
   }
 
   /** Whether a lock or leadership of this interrupted worker has not been taken over yet. */
-  isOpen(worker: string): boolean {
+  awaitsTakeover(worker: string): boolean {
     return this.#interruptions.some(
       (one) => one.worker === worker && one.recoveredMs === undefined,
     );
@@ -109,7 +109,7 @@ export class History {
     return this.#counts.get(worker) ?? 0;
   }
 
-  figures(): Figures {
+  stats(): Stats {
     return {
       handoversMs: [...this.#handoversMs],
       interruptions: this.#interruptions.map((interruption) => ({ ...interruption })),
@@ -120,12 +120,12 @@ export class History {
   }
 
   /** An overlap is an earlier holder whose lock still claims to be valid, or two holders with the same token. */
-  #isOverlap(turn: Turn, { fence, valid, worker }: Seen): boolean {
+  #isOverlap(turn: Turn, { fence, valid, worker }: ObservedOperation): boolean {
     if (fence === turn.fence) return worker !== turn.worker;
     return valid && fence < turn.fence;
   }
 
-  #recover({ at, resource, worker }: Seen): Interruption[] {
+  #recover({ at, resource, worker }: ObservedOperation): Interruption[] {
     const recovered = this.#interruptions.filter(
       (one) => one.resource === resource && one.worker !== worker && one.recoveredMs === undefined,
     );

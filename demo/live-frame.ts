@@ -21,7 +21,7 @@ interface Size {
 type Segment = readonly [text: string, colour?: Colour];
 type Row = readonly Segment[];
 
-const LABEL = 10;
+const LABEL_WIDTH = 10;
 const COLOURS: Partial<Record<DemoEvent['type'], Colour>> = {
   died: 'red',
   frozen: 'red',
@@ -54,7 +54,7 @@ function title({ elapsed, total }: Board, columns: number): Row {
 
 function lockRow({ lock: { holder, state, heldMs, fence } }: Board): Row {
   if (holder === undefined) return [label('lock'), ['nobody holds it', 'dim']];
-  if (state !== 'running') return strickenRow('lock', holder, `is ${state} and holds it`);
+  if (state !== 'running') return faultyHolderRow('lock', holder, `is ${state} and holds it`);
   const since = heldMs === undefined ? '' : ` for ${secondsText(heldMs)}`;
   const token = fence === undefined ? '' : `, fence ${String(fence)}`;
   return [label('lock'), [holder, 'green'], [` holds it${since}${token}`]];
@@ -67,7 +67,7 @@ function queueRow({ lock: { queue } }: Board): Row {
 function leaderRow({ leader }: Board): Row {
   if (!leader) return [label('leader'), ['nobody leads', 'dim']];
   const { state, ledMs, term } = leader;
-  if (state !== 'running') return strickenRow('leader', leader.leader, `is ${state} and leads`);
+  if (state !== 'running') return faultyHolderRow('leader', leader.leader, `is ${state} and leads`);
   return [
     label('leader'),
     [leader.leader, 'green'],
@@ -76,7 +76,7 @@ function leaderRow({ leader }: Board): Row {
 }
 
 /** The row for a lock or leadership that a killed or frozen worker still holds. */
-function strickenRow(what: string, worker: string, how: string): Row {
+function faultyHolderRow(what: string, worker: string, how: string): Row {
   return [label(what), [worker, 'red'], [` ${how} until its ttl is over`]];
 }
 
@@ -85,7 +85,7 @@ function secondsText(ms: number): string {
 }
 
 function label(text: string): Segment {
-  return [text.padEnd(LABEL), 'bold'];
+  return [text.padEnd(LABEL_WIDTH), 'bold'];
 }
 
 function workerRow(worker: WorkerRow, board: Board): Row {
@@ -93,7 +93,7 @@ function workerRow(worker: WorkerRow, board: Board): Row {
   const [state, colour] = stateOf(worker, board);
   const leads = board.leader?.leader === name ? 'leads' : '';
   return [
-    [name.padEnd(LABEL)],
+    [name.padEnd(LABEL_WIDTH)],
     [`pid ${String(pid)}`.padEnd(13), 'dim'],
     [counted(turns, 'turn', 'turns').padEnd(10)],
     [leads.padEnd(7), 'green'],
@@ -112,8 +112,8 @@ function stateOf({ name, state }: WorkerRow, { lock }: Board): [string, Colour?]
       return [holds ? 'FROZEN while it holds the lock' : 'FROZEN; others continue', 'red'];
     case 'running': {
       if (holds) return ['HOLDS THE LOCK', 'green'];
-      const place = lock.queue.indexOf(name) + 1;
-      return place === 0 ? ['idle', 'dim'] : [`waiting, number ${String(place)}`];
+      const position = lock.queue.indexOf(name) + 1;
+      return position === 0 ? ['idle', 'dim'] : [`waiting, number ${String(position)}`];
     }
   }
 }
@@ -131,7 +131,7 @@ function accountRows({ account }: Board): Row[] {
       [counted(overlaps, 'overlap', 'overlaps'), overlaps > 0 ? 'red' : 'green'],
     ],
     [
-      [' '.repeat(LABEL)],
+      [' '.repeat(LABEL_WIDTH)],
       [counted(staleRefused, 'late write', 'late writes') + ' refused', 'yellow'],
       [handover],
     ],
@@ -150,19 +150,19 @@ function ordersRow({ orders: { turns, servers } }: Board): Row {
 /**
  * Shows the latest events that fit. Holder changes are omitted: they are too fast to read, and the header shows them.
  */
-function eventRows(events: readonly TimedEvent[], most: number): Row[] {
-  const telling = events.filter(({ event }) => isTelling(event));
-  const shown: Row[] = telling.slice(-most).map(({ at, event }) => {
+function eventRows(events: readonly TimedEvent[], maxRows: number): Row[] {
+  const notable = events.filter(({ event }) => isNotable(event));
+  const shown: Row[] = notable.slice(-maxRows).map(({ at, event }) => {
     const colour = COLOURS[event.type];
     const text = eventText(event);
     return [[`${momentText(at)}  `, 'dim'], colour ? [text, colour] : [text]];
   });
   if (shown.length === 0) shown.push([['A worker will be killed soon.', 'dim']]);
-  const empty: Row[] = Array.from({ length: Math.max(0, most - shown.length) }, () => []);
-  return most === 0 ? [] : [...shown, ...empty];
+  const empty: Row[] = Array.from({ length: Math.max(0, maxRows - shown.length) }, () => []);
+  return maxRows === 0 ? [] : [...shown, ...empty];
 }
 
-function isTelling(event: DemoEvent): boolean {
+function isNotable(event: DemoEvent): boolean {
   if (event.type === 'started') return event.replaced !== undefined;
   return event.type !== 'holds' && event.type !== 'leads' && event.type !== 'server';
 }

@@ -1,10 +1,10 @@
 import { connect } from '../src/index.ts';
 import { tlsNetwork } from '../src/lock-server/server/tls-network.ts';
-import { beginAsChild } from './child.ts';
+import { initChild } from './child.ts';
 
 /** One of the demo's two lock servers. Works like `leasehold server orders`, but listens on loopback only. */
 
-const { settings, finishing } = beginAsChild();
+const { settings, finishing } = initChild();
 const { kubeconfig, ttlSeconds } = settings;
 const leasehold = await connect({ kubeconfig, ttl: ttlSeconds * 1_000 });
 const network = tlsNetwork({ port: 0, host: '127.0.0.1' });

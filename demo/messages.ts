@@ -24,7 +24,7 @@ export interface Operation {
   readonly value: number;
 }
 
-export interface Answer {
+export interface OperationResult {
   readonly type: 'answer';
   readonly id: number;
   /** False if the resource has already seen a higher fencing token. */
@@ -41,7 +41,7 @@ interface Progress {
 }
 
 export type FromWorker = Operation | Progress;
-export type ToWorker = Answer | { readonly type: 'finish' };
+export type ToWorker = OperationResult | { readonly type: 'finish' };
 export type WorkerProcess = Child<FromWorker, ToWorker>;
 
 export interface WorkerSettings {

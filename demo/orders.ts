@@ -11,7 +11,7 @@ export const ORDERS: readonly Order[] = [
   'order-6',
 ];
 /** Recovery takes two turns per order, because the first may have been granted before the crash. */
-const TURNS_ANEW = 2;
+const TURNS_TO_RECOVER = 2;
 
 export interface Recovery {
   readonly ms: number;
@@ -23,7 +23,7 @@ export interface Recovery {
 export class Orders {
   #turns = 0;
   #lost = 0;
-  #heard: ((order: Order) => void) | undefined;
+  #onTurn: ((order: Order) => void) | undefined;
 
   get turns(): number {
     return this.#turns;
@@ -31,7 +31,7 @@ export class Orders {
 
   began(order: Order): void {
     this.#turns += 1;
-    this.#heard?.(order);
+    this.#onTurn?.(order);
   }
 
   lost(): void {
@@ -39,17 +39,17 @@ export class Orders {
   }
 
   /** Resolves when every order has been locked again since this call. */
-  lockedAnew(): Promise<Recovery> {
+  untilRecovered(): Promise<Recovery> {
     const from = performance.now();
     const lostBefore = this.#lost;
-    const missing = new Map(ORDERS.map((order) => [order, TURNS_ANEW]));
+    const missing = new Map(ORDERS.map((order) => [order, TURNS_TO_RECOVER]));
     return new Promise((resolve) => {
-      this.#heard = (order) => {
+      this.#onTurn = (order) => {
         const left = (missing.get(order) ?? 0) - 1;
         if (left > 0) missing.set(order, left);
         else missing.delete(order);
         if (missing.size > 0) return;
-        this.#heard = undefined;
+        this.#onTurn = undefined;
         resolve({ ms: performance.now() - from, lost: this.#lost - lostBefore });
       };
     });

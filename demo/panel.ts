@@ -1,51 +1,51 @@
 import type {
   Card,
   Group,
-  Happening,
+  PanelEvent,
   Panel,
   PanelButton,
 } from '../src/dashboard/shared/messages.ts';
 import type { Board, WorkerRow } from './board.ts';
 import { counted, durationText, type DemoEvent } from './events.ts';
 
-export type Strike = 'kill' | 'freeze';
+export type WorkerFault = 'kill' | 'freeze';
 
 /** The state of the manual controls, which the page needs in addition to the board. */
-export interface Played {
+export interface ManualState {
   /** Workers to kill or freeze at their next turn. */
-  readonly chosen: ReadonlyMap<string, Strike>;
+  readonly chosen: ReadonlyMap<string, WorkerFault>;
   /** Fencing tokens with which workers were about to write when they were frozen. */
   readonly frozenWith: ReadonlyMap<string, bigint>;
-  readonly happened: readonly Happening[];
+  readonly happened: readonly PanelEvent[];
   /** The newest event in the list. */
   readonly latest: DemoEvent | undefined;
   /** Whether the user has taken over, so that the demo no longer injects faults itself. */
-  readonly isStoryOver: boolean;
+  readonly isManual: boolean;
 }
 
 /** Builds the demo's dashboard panel. A pure function. */
-export function panelOf(board: Board, played: Played): Panel {
+export function panelOf(board: Board, manual: ManualState): Panel {
   return {
     title: 'Kill or freeze a worker',
     text: 'Five workers write to one account, and only the one that has the lock may write. With the lock it gets a fencing token: a number higher than all before.',
-    hint: hintOf(board, played),
+    hint: hintOf(board, manual),
     groups: [
       {
         title: 'Workers',
         text: '',
-        cards: board.workers.map((worker) => workerCard(worker, board, played)),
+        cards: board.workers.map((worker) => workerCard(worker, board, manual)),
       },
       accountGroup(board),
       serverGroup(board),
     ],
-    happened: played.happened,
+    events: manual.happened,
   };
 }
 
 /** Explains what is happening now, or suggests what to do next. */
-function hintOf({ lock, workers, ttlSeconds }: Board, played: Played): string {
+function hintOf({ lock, workers, ttlSeconds }: Board, manual: ManualState): string {
   const { holder, state } = lock;
-  const { chosen, latest, isStoryOver } = played;
+  const { chosen, latest, isManual } = manual;
   const expires = `The lock expires after about ${String(ttlSeconds)} s, and the next worker gets it.`;
   if (holder !== undefined && state === 'dead') {
     return `${holder} was killed while it had the lock. ${expires}`;
@@ -58,38 +58,38 @@ function hintOf({ lock, workers, ttlSeconds }: Board, played: Played): string {
   }
   const [next] = chosen;
   if (next) {
-    const [name, strike] = next;
-    const how = strike === 'kill' ? 'is killed' : 'freezes';
+    const [name, fault] = next;
+    const how = fault === 'kill' ? 'is killed' : 'freezes';
     return `${name} ${how} at the worst moment: when it has the lock and is about to write.`;
   }
   if (latest?.type === 'refused') {
     return `The account has refused the late write of ${latest.worker}. It would have undone what others wrote meanwhile.`;
   }
-  return isStoryOver
+  return isManual
     ? 'Freeze a worker, wait until another one has the lock, and resume the frozen one.'
     : 'The demo kills and freezes workers by itself, until you press a button.';
 }
 
-function workerCard(worker: WorkerRow, board: Board, played: Played): Card {
+function workerCard(worker: WorkerRow, board: Board, manual: ManualState): Card {
   const { name, state } = worker;
   const isFrozen = state === 'frozen';
-  const isDisabled = state === 'starting' || state === 'dead' || played.chosen.has(name);
+  const isDisabled = state === 'starting' || state === 'dead' || manual.chosen.has(name);
   const freeze: PanelButton = isFrozen
     ? { label: 'Resume', act: `thaw ${name}`, isDisabled }
     : { label: 'Freeze', act: `freeze ${name}`, isDisabled };
   const kill: PanelButton = { label: 'Kill', act: `kill ${name}`, isDisabled };
-  return { name, figure: '', ...stateOf(worker, board, played), buttons: [freeze, kill] };
+  return { name, figure: '', ...stateOf(worker, board, manual), buttons: [freeze, kill] };
 }
 
 function stateOf(
   { name, state }: WorkerRow,
   { lock }: Board,
-  { chosen, frozenWith }: Played,
+  { chosen, frozenWith }: ManualState,
 ): Pick<Card, 'tone' | 'state' | 'text'> {
   const isHolder = lock.holder === name;
-  const place = lock.queue.indexOf(name) + 1;
-  const strike = chosen.get(name);
-  const coming = strike && `${strike === 'kill' ? 'killed' : 'frozen'} at its next write`;
+  const position = lock.queue.indexOf(name) + 1;
+  const fault = chosen.get(name);
+  const coming = fault && `${fault === 'kill' ? 'killed' : 'frozen'} at its next write`;
   switch (state) {
     case 'starting':
       return { tone: 'quiet', state: 'starting', text: 'a new process' };
@@ -103,8 +103,8 @@ function stateOf(
       if (isHolder) {
         return { tone: 'good', state: 'has the lock', text: coming ?? tokenText(lock.fence) };
       }
-      if (place === 0) return { tone: 'quiet', state: 'idle', text: coming ?? 'between turns' };
-      const where = place === 1 ? 'next in the queue' : `number ${String(place)} in the queue`;
+      if (position === 0) return { tone: 'quiet', state: 'idle', text: coming ?? 'between turns' };
+      const where = position === 1 ? 'next in the queue' : `number ${String(position)} in the queue`;
       return { tone: 'quiet', state: 'waiting', text: coming ?? where };
     }
   }
@@ -144,7 +144,7 @@ function serverGroup({ orders: { turns, servers } }: Board): Group {
 }
 
 /** Formats an event as a line on the page. Undefined for frequent events and for events about the leader. */
-export function lineOf(event: DemoEvent): Omit<Happening, 'at'> | undefined {
+export function lineOf(event: DemoEvent): Omit<PanelEvent, 'at'> | undefined {
   switch (event.type) {
     case 'refused': {
       if (event.what !== 'account') return undefined;

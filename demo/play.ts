@@ -2,9 +2,9 @@ import { paintStdout } from '../src/cli-runtime/output/paint.ts';
 import type { Board } from './board.ts';
 import { runDemo, TTL_SECONDS, type Options } from './demo.ts';
 import { commands, eventText, momentText, type TimedEvent } from './events.ts';
-import type { Figures } from './history.ts';
+import type { Stats } from './history.ts';
 import { liveFrame } from './live-frame.ts';
-import { CLEAR_BELOW, CLEAR_TO_END_OF_LINE, HOME, RESTORE, TAKE } from './screen-codes.ts';
+import { CLEAR_BELOW, CLEAR_TO_END_OF_LINE, HOME, RESTORE, ENTER_ALT_SCREEN } from './screen-codes.ts';
 import { isSound, summaryLines } from './summary.ts';
 
 const REDRAW_EVERY_MS = 100;
@@ -12,13 +12,13 @@ const { stdout } = process;
 
 /** Runs the demo with a live view or plain lines, and prints the summary. Resolves with the exit code. */
 export async function play(options: Options, signal: AbortSignal): Promise<number> {
-  const figures = await shown(options, signal);
+  const figures = await runWithView(options, signal);
   const lines = ['', ...summaryLines(figures), '', `  seed ${String(options.seed)}`, ''];
   stdout.write(lines.join('\n'));
   return isSound(figures) ? 0 : 1;
 }
 
-async function shown(options: Options, signal: AbortSignal): Promise<Figures> {
+async function runWithView(options: Options, signal: AbortSignal): Promise<Stats> {
   if (!stdout.isTTY) {
     return runDemo({ ...options, signal, terminal: false }, (happened) => {
       stdout.write(`${plainLines(happened).join('\n')}\n`);
@@ -49,7 +49,7 @@ class LiveView implements Disposable {
   #isOpen = true;
 
   constructor() {
-    stdout.write(TAKE);
+    stdout.write(ENTER_ALT_SCREEN);
     stdout.on('resize', this.#draw);
     // Restore the terminal while the demo is suspended by Ctrl-Z.
     process.on('SIGTSTP', () => {
@@ -57,7 +57,7 @@ class LiveView implements Disposable {
       process.kill(process.pid, 'SIGSTOP');
     });
     process.on('SIGCONT', () => {
-      if (this.#isOpen) stdout.write(TAKE);
+      if (this.#isOpen) stdout.write(ENTER_ALT_SCREEN);
       this.#redraw();
     });
   }

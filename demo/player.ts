@@ -1,30 +1,30 @@
 import type { PanelSource } from '../src/dashboard/server/serve-dashboard.ts';
-import type { Happening, Panel } from '../src/dashboard/shared/messages.ts';
+import type { PanelEvent, Panel } from '../src/dashboard/shared/messages.ts';
 import type { DemoEvent } from './events.ts';
 import type { Operation } from './messages.ts';
-import { lineOf, panelOf, type Strike } from './panel.ts';
-import { isBetweenReadAndWrite, type Moment, type Stage } from './story.ts';
+import { lineOf, panelOf, type WorkerFault } from './panel.ts';
+import { isBetweenReadAndWrite, type WorkerStep, type FaultTarget } from './story.ts';
 
-const LOOK_EVERY_MS = 100;
-const MOST_LINES = 6;
+const POLL_INTERVAL_MS = 100;
+const MAX_LINES = 6;
 const LONGER_TURN_MS = 1_000;
 
-type PlayerStage = Omit<Stage, 'leader' | 'isRecovered'>;
+type ManualTarget = Omit<FaultTarget, 'leader' | 'isRecovered'>;
 
 /** Lets the user kill and freeze workers from the page, replacing the automatic faults. */
-export class Player implements PanelSource {
-  readonly #stage: PlayerStage;
+export class ManualControls implements PanelSource {
+  readonly #stage: ManualTarget;
   readonly #opened = new AbortController();
   readonly #begun = new AbortController();
-  readonly #chosen = new Map<string, Strike>();
+  readonly #chosen = new Map<string, WorkerFault>();
   readonly #frozenWith = new Map<string, bigint>();
-  #happened: readonly Happening[] = [];
+  #events: readonly PanelEvent[] = [];
   #latest: DemoEvent | undefined;
   /** What the page shows when the demo has ended. */
   #last: Panel | undefined;
   #pages = 0;
 
-  constructor(stage: PlayerStage) {
+  constructor(stage: ManualTarget) {
     this.#stage = stage;
   }
 
@@ -49,16 +49,16 @@ export class Player implements PanelSource {
     this.#pages += 1;
     this.#opened.abort();
     let shown = '';
-    const look = (): void => {
+    const poll = (): void => {
       const panel = this.#panel();
       const text = JSON.stringify(panel);
       if (text !== shown) listener(panel);
       shown = text;
     };
-    look();
-    const looking = setInterval(look, LOOK_EVERY_MS);
+    poll();
+    const timer = setInterval(poll, POLL_INTERVAL_MS);
     return () => {
-      clearInterval(looking);
+      clearInterval(timer);
       this.#pages -= 1;
     };
   }
@@ -79,20 +79,20 @@ export class Player implements PanelSource {
   }
 
   /** Kills or freezes a selected worker when it holds the lock and is about to write. */
-  at(moment: Moment): void {
-    const strike = this.#chosen.get(moment.worker);
-    if (!strike || !isBetweenReadAndWrite(moment)) return;
-    this.#chosen.delete(moment.worker);
-    this.#stage[strike](moment.worker);
+  at(step: WorkerStep): void {
+    const fault = this.#chosen.get(step.worker);
+    if (!fault || !isBetweenReadAndWrite(step)) return;
+    this.#chosen.delete(step.worker);
+    this.#stage[fault](step.worker);
   }
 
-  hear(event: DemoEvent): void {
+  onEvent(event: DemoEvent): void {
     if (event.type === 'died' || event.type === 'ended') this.#chosen.delete(event.worker);
     if (event.type === 'frozen') this.#frozenWith.set(event.worker, event.fence);
     const line = lineOf(event);
     if (!line) return;
     this.#latest = event;
-    this.#happened = [{ at: Date.now(), ...line }, ...this.#happened].slice(0, MOST_LINES);
+    this.#events = [{ at: Date.now(), ...line }, ...this.#events].slice(0, MAX_LINES);
   }
 
   /** Freezes the panel. Call it before the workers shut down. */
@@ -105,9 +105,9 @@ export class Player implements PanelSource {
     return panelOf(this.#stage.board(), {
       chosen: this.#chosen,
       frozenWith: this.#frozenWith,
-      happened: this.#happened,
+      happened: this.#events,
       latest: this.#latest,
-      isStoryOver: this.#begun.signal.aborted,
+      isManual: this.#begun.signal.aborted,
     });
   }
 }

@@ -1,4 +1,4 @@
-import type { Answer, Operation } from './messages.ts';
+import type { OperationResult, Operation } from './messages.ts';
 
 /**
  * The resource that the lock protects: a number that only one process at a time may change. It does not trust the lock.
@@ -17,7 +17,7 @@ export class ProtectedResource {
     return this.#value;
   }
 
-  apply({ id, kind, fence, value }: Operation): Answer {
+  apply({ id, kind, fence, value }: Operation): OperationResult {
     const accepted = fence >= this.#highestFence;
     if (accepted) this.#highestFence = fence;
     if (accepted && kind === 'write') this.#value = value;

@@ -34,12 +34,12 @@ class UsageError extends Error {}
  * @returns undefined for `--help`
  * @throws UsageError
  */
-function parseOptions(words: readonly string[]): Options | undefined {
-  const { seconds, seed, help } = parsed(words);
+function parseOptions(args: readonly string[]): Options | undefined {
+  const { seconds, seed, help } = parsed(args);
   if (help) return undefined;
   return {
     seconds: wholeNumber('--seconds', seconds, 1, 3_600) ?? 60,
-    isPatient: seconds === undefined,
+    staysOpenForPage: seconds === undefined,
     seed: wholeNumber('--seed', seed, 0, 0xffff_ffff) ?? Math.floor(Math.random() * 1e6),
   };
 }
@@ -57,14 +57,14 @@ function parsed(args: readonly string[]) {
 function wholeNumber(
   option: string,
   text: string | undefined,
-  least: number,
-  most: number,
+  min: number,
+  max: number,
 ): number | undefined {
   if (text === undefined) return undefined;
   const value = Number(text);
-  if (/^\d+$/.test(text) && value >= least && value <= most) return value;
+  if (/^\d+$/.test(text) && value >= min && value <= max) return value;
   throw new UsageError(
-    `${option} must be a whole number from ${String(least)} to ${String(most)}, not ${text}`,
+    `${option} must be a whole number from ${String(min)} to ${String(max)}, not ${text}`,
   );
 }
 
@@ -82,7 +82,7 @@ async function main(): Promise<number> {
     return 0;
   }
   // Install the signal handlers before the slow imports.
-  const signal = untilAskedToEnd();
+  const signal = shutdownSignal();
   const { play } = await import('./play.ts');
   return play(options, signal);
 }
@@ -91,7 +91,7 @@ async function main(): Promise<number> {
  * Aborts on a termination signal, or when stdout is closed. A second signal is ignored: `npm` forwards the Ctrl-C that
  * the terminal has already sent, and shutdown takes only a moment.
  */
-function untilAskedToEnd(): AbortSignal {
+function shutdownSignal(): AbortSignal {
   const ending = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(signal, () => ending.abort());

@@ -2,7 +2,7 @@
 const CSI = '\u001b[';
 
 /** Switches to the alternate screen, hides the cursor and disables line wrapping. */
-export const TAKE = `${CSI}?1049h${CSI}?25l${CSI}?7l`;
+export const ENTER_ALT_SCREEN = `${CSI}?1049h${CSI}?25l${CSI}?7l`;
 export const RESTORE = `${CSI}?7h${CSI}?25h${CSI}?1049l`;
 export const HOME = `${CSI}H`;
 export const CLEAR_TO_END_OF_LINE = `${CSI}K`;

@@ -1,15 +1,15 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { untilOver } from '../src/util/abort.ts';
+import { rejectOnAbort } from '../src/util/abort.ts';
 import type { SeededRandom } from '../harness/util/seeded-random.ts';
 import type { Board } from './board.ts';
-import type { Seen } from './history.ts';
+import type { ObservedOperation } from './history.ts';
 
 /** A step of a worker, at which a fault can be injected. */
-export type Moment =
+export type WorkerStep =
   | { readonly worker: string; readonly kind: 'rest' }
-  | Pick<Seen, 'worker' | 'resource' | 'kind' | 'accepted'>;
+  | Pick<ObservedOperation, 'worker' | 'resource' | 'kind' | 'accepted'>;
 
-export interface Stage {
+export interface FaultTarget {
   /** Sends SIGKILL. */
   kill(worker: string): void;
   /** Sends SIGSTOP. */
@@ -24,11 +24,11 @@ export interface Stage {
   board(): Board;
 }
 
-type Act = 'kill-holder' | 'freeze-holder' | 'kill-leader' | 'kill-server';
+type Fault = 'kill-holder' | 'freeze-holder' | 'kill-leader' | 'kill-server';
 
 /** Each fault runs once, in the order that is easiest to follow. Later faults are chosen by the seed. */
-const FIRST: readonly Act[] = ['kill-holder', 'freeze-holder', 'kill-leader', 'kill-server'];
-const LATER: readonly (readonly [Act, number])[] = [
+const INITIAL_FAULTS: readonly Fault[] = ['kill-holder', 'freeze-holder', 'kill-leader', 'kill-server'];
+const FAULT_WEIGHTS: readonly (readonly [Fault, number])[] = [
   ['kill-holder', 2],
   ['freeze-holder', 2],
   ['kill-leader', 1],
@@ -42,90 +42,90 @@ const REFUSED_WITHIN_MS = 5_000;
 /**
  * Decides when to kill or freeze a worker. Faults are triggered by a worker's steps, not by timers, so they never miss.
  */
-export class Story {
-  readonly #stage: Stage;
+export class FaultScheduler {
+  readonly #target: FaultTarget;
   readonly #random: SeededRandom;
   readonly #gapMs: number;
-  #strike: ((moment: Moment) => void) | undefined;
+  #onStep: ((step: WorkerStep) => void) | undefined;
 
   /** @param gapMs - the average pause between two faults */
-  constructor(stage: Stage, random: SeededRandom, gapMs: number) {
-    this.#stage = stage;
+  constructor(target: FaultTarget, random: SeededRandom, gapMs: number) {
+    this.#target = target;
     this.#random = random;
     this.#gapMs = gapMs;
   }
 
   /** Call this before responding to the worker, so that a worker frozen now cannot make further progress. */
-  at(moment: Moment): void {
-    this.#strike?.(moment);
+  at(step: WorkerStep): void {
+    this.#onStep?.(step);
   }
 
   /** @param mayBegin - checked before each fault, so that the demo's end does not cut off the last one */
-  async tell(signal: AbortSignal, mayBegin: () => boolean): Promise<void> {
-    const acts = [...FIRST];
+  async run(signal: AbortSignal, mayBegin: () => boolean): Promise<void> {
+    const faults = [...INITIAL_FAULTS];
     while (!signal.aborted) {
       await pause(this.#gapMs * this.#random.between(0.75, 1.25), undefined, { signal });
       if (!mayBegin()) continue;
-      await this.#play(acts.shift() ?? this.#random.weighted(LATER), signal);
+      await this.#inject(faults.shift() ?? this.#random.weighted(FAULT_WEIGHTS), signal);
     }
   }
 
-  async #play(act: Act, signal: AbortSignal): Promise<void> {
-    const stage = this.#stage;
-    if (act === 'kill-server') {
-      await untilOver(stage.killServer(), signal);
+  async #inject(fault: Fault, signal: AbortSignal): Promise<void> {
+    const target = this.#target;
+    if (fault === 'kill-server') {
+      await rejectOnAbort(target.killServer(), signal);
       return;
     }
-    if (act === 'kill-leader') {
+    if (fault === 'kill-leader') {
       // Kill the leader only while it neither holds nor waits for the lock, to show one failure at a time.
-      const leader = await this.#next(signal, (moment) => {
-        if (moment.kind !== 'rest' || moment.worker !== stage.leader()) return false;
-        stage.kill(moment.worker);
+      const leader = await this.#next(signal, (step) => {
+        if (step.kind !== 'rest' || step.worker !== target.leader()) return false;
+        target.kill(step.worker);
         return true;
       });
-      await this.#next(signal, () => stage.isRecovered(leader));
+      await this.#next(signal, () => target.isRecovered(leader));
       return;
     }
-    const holder = await this.#next(signal, (moment) => {
-      if (!isBetweenReadAndWrite(moment) || moment.worker === stage.leader()) return false;
-      if (act === 'kill-holder') stage.kill(moment.worker);
-      else stage.freeze(moment.worker);
+    const holder = await this.#next(signal, (step) => {
+      if (!isBetweenReadAndWrite(step) || step.worker === target.leader()) return false;
+      if (fault === 'kill-holder') target.kill(step.worker);
+      else target.freeze(step.worker);
       return true;
     });
-    await this.#next(signal, () => stage.isRecovered(holder));
-    if (act === 'freeze-holder') await this.#thaw(holder, signal);
+    await this.#next(signal, () => target.isRecovered(holder));
+    if (fault === 'freeze-holder') await this.#thaw(holder, signal);
   }
 
   async #thaw(frozen: string, signal: AbortSignal): Promise<void> {
     for (let missed = 0; missed < MISSED_WRITES; missed += 1) {
-      await this.#next(signal, (moment) => isAccepted(moment, 'write'));
+      await this.#next(signal, (step) => isAccepted(step, 'write'));
     }
     const refused = this.#next(
       signal,
-      (moment) => moment.worker === frozen && moment.kind !== 'rest' && !moment.accepted,
+      (step) => step.worker === frozen && step.kind !== 'rest' && !step.accepted,
     );
-    this.#stage.thaw(frozen);
+    this.#target.thaw(frozen);
     await Promise.race([refused, pause(REFUSED_WITHIN_MS, undefined, { signal })]);
   }
 
   /** Waits for the next step that matches the predicate, and resolves with its worker. */
-  #next(signal: AbortSignal, strike: (moment: Moment) => boolean): Promise<string> {
-    const struck = new Promise<string>((resolve) => {
-      this.#strike = (moment) => {
-        if (!strike(moment)) return;
-        this.#strike = undefined;
-        resolve(moment.worker);
+  #next(signal: AbortSignal, predicate: (step: WorkerStep) => boolean): Promise<string> {
+    const matched = new Promise<string>((resolve) => {
+      this.#onStep = (step) => {
+        if (!predicate(step)) return;
+        this.#onStep = undefined;
+        resolve(step.worker);
       };
     });
-    return untilOver(struck, signal);
+    return rejectOnAbort(matched, signal);
   }
 }
 
 /** The worst time for a fault: the holder has read the value and is about to write it. */
-export function isBetweenReadAndWrite(moment: Moment): boolean {
-  return isAccepted(moment, 'read');
+export function isBetweenReadAndWrite(step: WorkerStep): boolean {
+  return isAccepted(step, 'read');
 }
 
-function isAccepted(moment: Moment, kind: 'read' | 'write'): boolean {
-  return moment.kind === kind && moment.accepted && moment.resource === 'account';
+function isAccepted(step: WorkerStep, kind: 'read' | 'write'): boolean {
+  return step.kind === kind && step.accepted && step.resource === 'account';
 }

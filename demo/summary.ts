@@ -1,13 +1,13 @@
 import { median } from '../harness/util/statistics.ts';
 import { counted, durationText } from './events.ts';
-import type { Figures, Interruption } from './history.ts';
+import type { Stats, Interruption } from './history.ts';
 
 /** Whether the run was correct: no two holders ever overlapped. */
-export function isSound({ overlaps }: Figures): boolean {
+export function isSound({ overlaps }: Stats): boolean {
   return overlaps === 0;
 }
 
-export function summaryLines(figures: Figures): string[] {
+export function summaryLines(figures: Stats): string[] {
   const { handoversMs, interruptions, staleRefused, overlaps, operations } = figures;
   const crashes = interruptions.filter(({ how }) => how === 'killed');
   const freezes = interruptions.filter(({ how }) => how === 'frozen');

@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect, isLeaseholdError, type Held, type Leadership } from '../src/index.ts';
 import { SeededRandom } from '../harness/util/seeded-random.ts';
-import { beginAsChild } from './child.ts';
-import type { Answer, Operation, Order, ToWorker } from './messages.ts';
+import { initChild } from './child.ts';
+import type { OperationResult, Operation, Order, ToWorker } from './messages.ts';
 import { ORDERS } from './orders.ts';
 
 /**
@@ -16,7 +16,7 @@ const REPORT_EVERY_MS = 1_000;
 class StaleFenceError extends Error {}
 
 class Resource {
-  readonly #waiting = new Map<number, (answer: Answer) => void>();
+  readonly #waiting = new Map<number, (result: OperationResult) => void>();
   #operations = 0;
 
   constructor() {
@@ -27,13 +27,13 @@ class Resource {
     });
   }
 
-  async ask(
+  async request(
     claim: Pick<Held | Leadership, 'fence' | 'valid'>,
     what: Pick<Operation, 'resource' | 'kind'> & { value?: number },
   ): Promise<number> {
     this.#operations += 1;
     const id = this.#operations;
-    const { accepted, value } = await new Promise<Answer>((done) => {
+    const { accepted, value } = await new Promise<OperationResult>((done) => {
       this.#waiting.set(id, done);
       const { fence, valid } = claim;
       process.send?.({ type: 'operation', value: 0, ...what, id, fence, valid });
@@ -47,12 +47,12 @@ class Resource {
    * here would not help, because the pause may come after the check. Only the fencing token protects the write.
    */
   async increment(claim: Held | Leadership, resource: Operation['resource']): Promise<void> {
-    const value = await this.ask(claim, { resource, kind: 'read' });
-    await this.ask(claim, { resource, kind: 'write', value: value + 1 });
+    const value = await this.request(claim, { resource, kind: 'read' });
+    await this.request(claim, { resource, kind: 'write', value: value + 1 });
   }
 }
 
-const { settings, finishing } = beginAsChild();
+const { settings, finishing } = initChild();
 const { kubeconfig, seed, ttlSeconds } = settings;
 const ending = { signal: finishing };
 const random = new SeededRandom(seed);
@@ -74,7 +74,7 @@ async function repeat(turn: () => Promise<void>): Promise<void> {
 
 async function deposit(): Promise<void> {
   const work = async (held: Held): Promise<void> => {
-    await resource.ask(held, { resource: 'account', kind: 'open' });
+    await resource.request(held, { resource: 'account', kind: 'open' });
     const signal = AbortSignal.any([held.signal, finishing]);
     await pause(random.between(250, 750), undefined, { signal });
     await resource.increment(held, 'account');
@@ -85,7 +85,7 @@ async function deposit(): Promise<void> {
 }
 
 async function lead(term: Leadership): Promise<void> {
-  await resource.ask(term, { resource: 'leader', kind: 'open' });
+  await resource.request(term, { resource: 'leader', kind: 'open' });
   while (!term.signal.aborted) {
     await resource.increment(term, 'leader');
     await pause(REPORT_EVERY_MS, undefined, { signal: term.signal });
@@ -95,9 +95,9 @@ async function lead(term: Leadership): Promise<void> {
 /** Locks and ships one order. All workers compete for every order. */
 async function ship(order: Order): Promise<void> {
   const work = async (held: Held): Promise<void> => {
-    await resource.ask(held, { resource: order, kind: 'open' });
+    await resource.request(held, { resource: order, kind: 'open' });
     await pause(random.between(50, 150), undefined, { signal: held.signal });
-    await resource.ask(held, { resource: order, kind: 'write' });
+    await resource.request(held, { resource: order, kind: 'write' });
   };
   try {
     await leasehold.server('orders').lock(order).run(work, ending);

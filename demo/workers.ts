@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isAborted } from '../src/util/abort.ts';
-import { Child, type Death } from '../harness/process/child.ts';
+import { Child, type ChildExit } from '../harness/process/child.ts';
 import { SeededRandom } from '../harness/util/seeded-random.ts';
-import type { Care } from './care.ts';
+import type { CaretakerClient } from './care.ts';
 import type { Cluster } from './cluster.ts';
 import type { FromWorker, WorkerProcess } from './messages.ts';
 
@@ -16,7 +16,7 @@ const FINISH_WITHIN_MS = 1_500;
 export interface WorkersObserver {
   started(worker: WorkerProcess, replaced: string | undefined): void;
   received(worker: WorkerProcess, message: FromWorker): void;
-  died(worker: WorkerProcess, death: Death): void;
+  died(worker: WorkerProcess, death: ChildExit): void;
 }
 
 interface WorkersSettings {
@@ -30,50 +30,50 @@ interface WorkersSettings {
 /** A fixed number of workers, each with a Pod. A worker that exits is replaced. */
 export class Workers implements AsyncDisposable {
   readonly #cluster: Cluster;
-  readonly #care: Care;
+  readonly #caretaker: CaretakerClient;
   readonly #settings: WorkersSettings;
   readonly #random: SeededRandom;
   readonly #observer: WorkersObserver;
-  readonly #places: (WorkerProcess | undefined)[];
+  readonly #slots: (WorkerProcess | undefined)[];
   readonly #stopping = new AbortController();
   readonly #running: Promise<void>[] = [];
   #started = 0;
 
   constructor(
-    parts: { cluster: Cluster; care: Care; observer: WorkersObserver },
+    deps: { cluster: Cluster; care: CaretakerClient; observer: WorkersObserver },
     settings: WorkersSettings,
   ) {
-    this.#cluster = parts.cluster;
-    this.#care = parts.care;
-    this.#observer = parts.observer;
+    this.#cluster = deps.cluster;
+    this.#caretaker = deps.care;
+    this.#observer = deps.observer;
     this.#settings = settings;
     this.#random = new SeededRandom(settings.seed);
     this.#cluster.onPodDeletion((name, gone) => this.#endPod(name, gone));
-    this.#places = Array.from({ length: settings.count }, () => undefined);
+    this.#slots = Array.from({ length: settings.count }, () => undefined);
   }
 
   /** The workers in slot order. A replacement takes the slot of the dead worker. */
   get all(): readonly WorkerProcess[] {
-    return this.#places.filter((worker) => worker !== undefined);
+    return this.#slots.filter((worker) => worker !== undefined);
   }
 
   /** Stops the worker of a deleted Pod, as a kubelet would. */
   #endPod(name: string, gone: boolean): void {
     const worker = this.find(name);
     if (gone) worker?.kill();
-    else worker?.tell({ type: 'finish' });
+    else worker?.send({ type: 'finish' });
   }
 
   /** @param failed - called on a fatal error */
   start(failed: (error: unknown) => void): void {
     const loaded = Promise.withResolvers<undefined>();
     const onLoaded = (): void => loaded.resolve(undefined);
-    const keep = async (place: number): Promise<void> => {
+    const supervise = async (slot: number): Promise<void> => {
       // Start the first worker alone: it is ready sooner, and fills the compile cache for the others.
-      if (place > 0) await loaded.promise;
-      await this.#keep(place, onLoaded).finally(onLoaded);
+      if (slot > 0) await loaded.promise;
+      await this.#supervise(slot, onLoaded).finally(onLoaded);
     };
-    for (const place of this.#places.keys()) this.#running.push(keep(place).catch(failed));
+    for (const slot of this.#slots.keys()) this.#running.push(supervise(slot).catch(failed));
   }
 
   find(name: string): WorkerProcess | undefined {
@@ -85,7 +85,7 @@ export class Workers implements AsyncDisposable {
     this.#stopping.abort();
     for (const worker of this.all) {
       if (worker.frozen) worker.kill();
-      else worker.tell({ type: 'finish' });
+      else worker.send({ type: 'finish' });
     }
     const ended = Promise.all(this.#running);
     await Promise.race([ended, pause(FINISH_WITHIN_MS, undefined, { ref: false })]);
@@ -93,7 +93,7 @@ export class Workers implements AsyncDisposable {
     await ended;
   }
 
-  async #keep(place: number, onReady: () => void): Promise<void> {
+  async #supervise(slot: number, onReady: () => void): Promise<void> {
     const { signal } = this.#stopping;
     let replaced: string | undefined;
     while (!signal.aborted) {
@@ -110,14 +110,14 @@ export class Workers implements AsyncDisposable {
         settings,
         (message) => this.#observer.received(worker, message),
         // All workers share one compile cache.
-        { environment: { NODE_COMPILE_CACHE: join(this.#care.directory, 'code') } },
+        { environment: { NODE_COMPILE_CACHE: join(this.#caretaker.directory, 'code') } },
       );
-      this.#care.started(worker.pid);
-      this.#places[place] = worker;
+      this.#caretaker.started(worker.pid);
+      this.#slots[slot] = worker;
       this.#observer.started(worker, replaced);
       void worker.ready.then(onReady);
       const death = await worker.died;
-      this.#care.ended(worker.pid);
+      this.#caretaker.ended(worker.pid);
       if (isAborted(signal)) return;
       const { code, errors } = death;
       if (code !== null && code !== 0) {

@@ -19,12 +19,12 @@ async function main([name = '', ...others]: readonly string[]): Promise<number> 
     return USAGE;
   }
   const example = (await import(play.href)) as { play(stage: Stage): Promise<void> };
-  const asked = untilAskedToEnd();
+  const interrupted = waitForSignal();
   await using stage = await Stage.start();
-  return await Promise.race([example.play(stage).then(() => 0), asked]);
+  return await Promise.race([example.play(stage).then(() => 0), interrupted]);
 }
 
-async function untilAskedToEnd(): Promise<number> {
+async function waitForSignal(): Promise<number> {
   await new Promise<void>((resolve) => {
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
       process.on(signal, () => resolve());

@@ -45,7 +45,7 @@ const commands = {
  * The folders of `src` that get their own output file, in dependency order. An application retains the memory that V8
  * needed to parse the largest file, so splitting saves 1.5 MiB compared with a single file.
  */
-const parts = [
+const chunkGroups = [
   'util',
   'protocol',
   'kube',
@@ -94,7 +94,7 @@ const withoutRequire: Plugin = {
 async function bundle(
   input: Record<string, string>,
   folder: string,
-  groups: typeof parts = [],
+  groups: typeof chunkGroups = [],
 ): Promise<OutputChunk[]> {
   const build = await rolldown({
     input,
@@ -189,7 +189,7 @@ function copiedInto(folder: string, files: readonly string[]): string[] {
 /**
  * Writes the licences of all bundled packages, including those that they inline themselves, and an SBOM for scanners.
  */
-function credit(chunks: readonly OutputChunk[]): void {
+function writeLicences(chunks: readonly OutputChunk[]): void {
   const files = [...new Set(chunks.flatMap(({ moduleIds }) => moduleIds))];
   const bundled = Map.groupBy(
     files,
@@ -222,12 +222,12 @@ function credit(chunks: readonly OutputChunk[]): void {
 rmSync(directory, { recursive: true, force: true });
 await declare();
 const chunks = [
-  ...(await bundle(library, directory, parts)),
+  ...(await bundle(library, directory, chunkGroups)),
   ...(await bundle(commands, join(directory, 'cli'))),
   ...(await buildPage(join(directory, 'cli/page'))),
 ];
 exportDefault();
-credit(chunks);
+writeLicences(chunks);
 writeFileSync(join(directory, 'package.json'), '{ "type": "commonjs" }\n');
 // npm makes the commands executable only in installed packages. `npx leasehold` in this checkout runs the file
 // directly.

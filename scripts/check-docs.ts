@@ -74,9 +74,9 @@ for (const line of wrong) console.error(line);
 console.log(`${String(count)} references of the docs checked`);
 process.exitCode = wrong.length === 0 ? 0 : 1;
 
-function check(where: string, what: string, isThere: boolean): void {
+function check(where: string, what: string, exists: boolean): void {
   count += 1;
-  if (!isThere) wrong.push(`${where} refers to ${what}, which does not exist`);
+  if (!exists) wrong.push(`${where} refers to ${what}, which does not exist`);
 }
 
 /** The anchors that GitHub gives to the headings of a page. */

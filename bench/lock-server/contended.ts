@@ -1,7 +1,7 @@
 import type { Figure } from '../report.ts';
 import type { Site } from '../site.ts';
 import { jainIndex, median, monotonic, sum } from '../../harness/util/statistics.ts';
-import { gather, inTurn, rivals, type Contestant } from '../teams.ts';
+import { startTeams, inTurn, rivals, type Contestant } from '../teams.ts';
 import { Servers } from './servers.ts';
 
 const processes = 32;
@@ -12,9 +12,9 @@ const windowMilliseconds = 4_000;
 
 /** Measures one lock that 32 processes request continuously, each holding it for 5 ms. */
 export async function contended(site: Site): Promise<Figure[]> {
-  await using ends = new AsyncDisposableStack();
-  const servers = ends.use(await Servers.start(site, 'contended', 2));
-  const teams = await gather(ends, processes, () => servers.worker('player.ts'), ...rivals);
+  await using cleanup = new AsyncDisposableStack();
+  const servers = cleanup.use(await Servers.start(site, 'contended', 2));
+  const teams = await startTeams(cleanup, processes, () => servers.worker('player.ts'), ...rivals);
   const turns = new Map<Contestant, number[][]>();
   for (let round = 0; round < rounds; round += 1) {
     for (const [name, team] of inTurn(teams, round)) {
@@ -29,14 +29,14 @@ export async function contended(site: Site): Promise<Figure[]> {
   const rate = (name: Contestant): number =>
     (median((turns.get(name) ?? []).map(sum)) / windowMilliseconds) * 1_000;
   const jain = (name: Contestant): number => median((turns.get(name) ?? []).map(jainIndex));
-  const told = (name: Contestant): string =>
+  const formatRate = (name: Contestant): string =>
     `${rate(name).toFixed(0)} (Jain ${jain(name).toFixed(3)})`;
   return [
     ...rivals.map((peer) => ({
       name: `turns32/${peer}`,
       value: rate('leasehold') / rate(peer),
       atLeast: 1,
-      meaning: `turns per second of ${String(processes)} processes: ${told('leasehold')} over ${told(peer)}`,
+      meaning: `turns per second of ${String(processes)} processes: ${formatRate('leasehold')} over ${formatRate(peer)}`,
     })),
     {
       name: 'jain32',

@@ -29,9 +29,9 @@ export async function crowd(site: Site): Promise<Figure[]> {
     server: resident(redis.pid),
     clients: await used(theirs),
   });
-  await tell(theirs, 'open', clientsOfEach);
+  await callAll(theirs, 'open', clientsOfEach);
   const redisBefore = await ofRedis();
-  await tell(theirs, 'hold', locksOfClient);
+  await callAll(theirs, 'hold', locksOfClient);
   const redisHeld = grown(redisBefore, await ofRedis());
   await Promise.all(theirs.map((worker) => worker.stop()));
 
@@ -44,12 +44,12 @@ export async function crowd(site: Site): Promise<Figure[]> {
       clients: await used(ours),
     };
   };
-  await tell(ours, 'open', clientsOfEach);
+  await callAll(ours, 'open', clientsOfEach);
   const before = await own();
-  await tell(ours, 'hold', locksOfClient);
+  await callAll(ours, 'hold', locksOfClient);
   const holding = await own();
   const requests = await requestsASecond(site);
-  await tell(ours, 'wait', locksOfClient);
+  await callAll(ours, 'wait', locksOfClient);
   const waiting = await own();
   const held = grown(before, holding);
   const waited = grown(holding, waiting);
@@ -100,7 +100,7 @@ function grown(before: Use, after: Use): Use {
   };
 }
 
-async function tell(workers: readonly Worker[], name: string, count: number): Promise<void> {
+async function callAll(workers: readonly Worker[], name: string, count: number): Promise<void> {
   await Promise.all(workers.map((worker) => worker.call(name, count)));
 }
 

@@ -23,7 +23,7 @@ export async function death(site: Site): Promise<Figure[]> {
     ours.push(await untilGranted(waiter, name, holder.pid));
     await holder.ended;
   }
-  const told = [ours, theirs].map(
+  const summaries = [ours, theirs].map(
     (times) => `${median(times).toFixed(1)} ms (p99 ${quantile(times, 0.99).toFixed(0)})`,
   );
   return [
@@ -31,7 +31,7 @@ export async function death(site: Site): Promise<Figure[]> {
       name: 'death/postgres',
       value: median(ours) / median(theirs),
       atMost: 2,
-      meaning: `time from the death of a holder under leasehold run to the next holder: ${told.join(' over ')}`,
+      meaning: `time from the death of a holder under leasehold run to the next holder: ${summaries.join(' over ')}`,
     },
   ];
 }

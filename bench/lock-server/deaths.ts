@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SupervisedProcess } from '../../harness/process/process.ts';
-import type { Mortal } from '../mortal.ts';
+import type { KillableGroup } from '../mortal.ts';
 import { EtcdMembers } from '../peers/etcd-members.ts';
 import { RedisSentinel } from '../peers/redis-sentinel.ts';
 import type { Figure } from '../report.ts';
 import type { Site } from '../site.ts';
 import { median, sum } from '../../harness/util/statistics.ts';
-import type { Told } from '../steady.ts';
+import type { SteadyReport } from '../steady.ts';
 import { Servers } from './servers.ts';
 
 const deaths = 20;
@@ -17,15 +17,15 @@ const settledMilliseconds = (): number => 1_000 + Math.random() * 1_000;
 /** Kills a server process, like the OOM killer. Its supervisor restarts it. */
 export async function killed(site: Site): Promise<Figure[]> {
   await using servers = await Servers.start(site, 'killed', replicas);
-  const mortal = mortalOf(servers, 1, (server) => servers.crash(server));
-  return await measured('killed', 'the process of one of 3 servers', mortal, { ms: 300, lost: 0 });
+  const group = killableGroupOf(servers, 1, (server) => servers.crash(server));
+  return await measured('killed', 'the process of one of 3 servers', group, { ms: 300, lost: 0 });
 }
 
 /** Kills a server and its supervisor, so that no process can report the death to the other servers. */
 export async function vanished(site: Site): Promise<Figure[]> {
   await using servers = await Servers.start(site, 'vanished', replicas);
-  const mortal = mortalOf(servers, 1, (server) => servers.vanish(server));
-  return await measured('vanished', 'one of 3 servers and its supervisor', mortal, {
+  const group = killableGroupOf(servers, 1, (server) => servers.vanish(server));
+  return await measured('vanished', 'one of 3 servers and its supervisor', group, {
     ms: 5_000,
     lost: 0,
   });
@@ -38,16 +38,16 @@ const outageMilliseconds = 1_500;
 export async function outage(site: Site): Promise<Figure[]> {
   await using servers = await Servers.start(site, 'outage', replicas);
   const starts: number[] = [];
-  const mortal = mortalOf(servers, replicas, (server) => servers.vanish(server));
+  const group = killableGroupOf(servers, replicas, (server) => servers.vanish(server));
   const kill = async (): Promise<void> => {
-    await mortal.kill();
+    await group.kill();
     const start = performance.now();
     await sleep(outageMilliseconds);
     await Promise.all(Array.from({ length: replicas }, () => servers.add()));
     starts.push(performance.now() - start);
   };
   const all = 'all 3 servers and their supervisors';
-  const figures = await measured('outage', all, { ...mortal, kill }, { lost: 0 });
+  const figures = await measured('outage', all, { ...group, kill }, { lost: 0 });
   const meaning = 'time from the kill until the new servers listened';
   return [...figures, { name: 'outageStartMs', value: median(starts), atMost: 3_000, meaning }];
 }
@@ -63,11 +63,11 @@ export async function killedRedis(): Promise<Figure[]> {
 }
 
 /** @param count - the number of servers to kill at once, oldest first */
-function mortalOf(
+function killableGroupOf(
   servers: Servers,
   count: number,
   kill: (server: SupervisedProcess) => void,
-): Mortal {
+): KillableGroup {
   let victims: readonly SupervisedProcess[] = [];
   return {
     worker: () => servers.worker('steady-worker.ts'),
@@ -89,22 +89,22 @@ function mortalOf(
 async function measured(
   name: string,
   what: string,
-  mortal: Mortal,
+  group: KillableGroup,
   limits: { readonly ms?: number; readonly lost?: number } = {},
 ): Promise<Figure[]> {
-  const client = await mortal.worker();
+  const client = await group.worker();
   await client.call('begin');
-  const told: Told[] = [];
-  while (told.length < deaths) {
+  const reports: SteadyReport[] = [];
+  while (reports.length < deaths) {
     await sleep(settledMilliseconds());
     await client.call('told');
-    await mortal.kill();
+    await group.kill();
     await client.call('granted');
-    await mortal.restore();
-    told.push(await client.call<Told>('told'));
+    await group.restore();
+    reports.push(await client.call<SteadyReport>('told'));
   }
   await client.stop();
-  const longest = told.map((death) => death.longest);
+  const longest = reports.map((death) => death.longest);
   const each = longest.map((ms) => ms.toFixed(0)).join(', ');
   return [
     {
@@ -121,9 +121,9 @@ async function measured(
     },
     {
       name: `${name}Lost`,
-      value: sum(told.map(({ lost }) => lost)),
+      value: sum(reports.map(({ lost }) => lost)),
       atMost: limits.lost,
-      meaning: `held locks lost, of 16 at each death; ${String(sum(told.map(({ failed }) => failed)))} calls failed`,
+      meaning: `held locks lost, of 16 at each death; ${String(sum(reports.map(({ failed }) => failed)))} calls failed`,
     },
   ];
 }

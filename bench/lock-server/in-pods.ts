@@ -12,8 +12,8 @@ import { median } from '../../harness/util/statistics.ts';
 
 /** The chart's default. */
 const replicas = 3;
-const lookMilliseconds = 500;
-const longestMilliseconds = 120_000;
+const pollMilliseconds = 500;
+const timeoutMilliseconds = 120_000;
 /** Longer than the application's one-second report interval, so that earlier waits do not count for the next kill. */
 const settledMilliseconds = (): number => 1_500 + Math.random() * 1_000;
 
@@ -48,7 +48,7 @@ const deaths: readonly Death[] = [
     atMost: 2_000,
     async happen(world, pod) {
       await world.deletePodByForce(pod);
-      await world.story.untilEnded([pod]);
+      await world.logs.untilEnded([pod]);
     },
   },
 ];
@@ -72,7 +72,7 @@ export async function serverDeaths(world: World, rounds: number): Promise<Figure
       waits[kind]?.push(wait);
     }
   }
-  const lost = world.story.told('lost').filter(({ pod }) => pod.startsWith('app-'));
+  const lost = world.logs.events('lost').filter(({ pod }) => pod.startsWith('app-'));
   return [
     ...deaths.map(({ name, meaning, atMost }, kind) => {
       const all = waits[kind] ?? [];
@@ -91,7 +91,7 @@ export async function serverDeaths(world: World, rounds: number): Promise<Figure
 /** Waits until each server owns its share of the partitions, and returns the names of the servers' Pods. */
 async function untilBalanced(world: World): Promise<string[]> {
   const path = world.path('/apis/coordination.k8s.io/v1', 'leases');
-  for (const until = Date.now() + longestMilliseconds; Date.now() < until;) {
+  for (const until = Date.now() + timeoutMilliseconds; Date.now() < until;) {
     const { items } = await world.client.expect<{ items: Lease[] }>('GET', path);
     const snapshot = new Snapshot(items.map(factsOf), Date.now());
     const pods = snapshot.facts
@@ -102,7 +102,7 @@ async function untilBalanced(world: World): Promise<string[]> {
       .filter(({ parts }) => parts > 0 && parts <= Math.ceil(PARTITIONS / replicas))
       .flatMap(({ pod }) => pod ?? []);
     if (pods.length === replicas) return pods;
-    await sleep(lookMilliseconds);
+    await sleep(pollMilliseconds);
   }
   throw new Error(`the servers have not divided the locks among ${String(replicas)} Pods`);
 }

@@ -3,12 +3,12 @@ import { checkPeers, type Peer } from '../../harness/databases/programs.ts';
 import type { Figure } from '../report.ts';
 import { Site } from '../site.ts';
 
-type Part = (site: Site) => Promise<Figure[]>;
+type Scenario = (site: Site) => Promise<Figure[]>;
 
 const ALL: readonly Peer[] = ['redis', 'postgres', 'curator'];
 
 /** The scenarios, each with the third-party programs that it needs. */
-const parts: Record<string, readonly [load: () => Promise<Part>, peers: readonly Peer[]]> = {
+const scenarios: Record<string, readonly [load: () => Promise<Scenario>, peers: readonly Peer[]]> = {
   free: [async () => (await import('./free.ts')).free, ['redis']],
   handover: [async () => (await import('./handover.ts')).handovers, ALL],
   contended: [async () => (await import('./contended.ts')).contended, ALL],
@@ -28,11 +28,11 @@ const parts: Record<string, readonly [load: () => Promise<Part>, peers: readonly
  */
 export async function measure(): Promise<Figure[]> {
   const wanted = process.argv.slice(3);
-  const names = wanted.length > 0 ? wanted : Object.keys(parts);
+  const names = wanted.length > 0 ? wanted : Object.keys(scenarios);
   const chosen = names.map((name) => {
-    const part = parts[name];
-    if (!part) throw new Error(`unknown scenario ${name}: use ${Object.keys(parts).join(', ')}`);
-    return { name, load: part[0], peers: part[1] };
+    const scenario = scenarios[name];
+    if (!scenario) throw new Error(`unknown scenario ${name}: use ${Object.keys(scenarios).join(', ')}`);
+    return { name, load: scenario[0], peers: scenario[1] };
   });
   checkPeers(...chosen.flatMap(({ peers }) => peers));
   // Build before starting the API server, which would close idle connections during the build.
@@ -40,14 +40,14 @@ export async function measure(): Promise<Figure[]> {
   await using site = await Site.open();
   const figures: Figure[] = [];
   for (const { name, load } of chosen) {
-    const part = await load();
+    const scenario = await load();
     const start = performance.now();
-    const found = await part(site);
+    const found = await scenario(site);
     figures.push(...found);
     // Print the results immediately, because a later scenario may fail.
-    const told = found.map((figure) => `${figure.name} ${figure.value.toPrecision(4)}`);
+    const summaries = found.map((figure) => `${figure.name} ${figure.value.toPrecision(4)}`);
     const took = (performance.now() - start) / 1_000;
-    console.error(`${name}, ${took.toFixed(0)} s: ${told.join(', ')}`);
+    console.error(`${name}, ${took.toFixed(0)} s: ${summaries.join(', ')}`);
   }
   return figures;
 }

@@ -1,5 +1,5 @@
-import { atLast } from '../../src/util/soon.ts';
-import { ENOUGH, Lines, partitionOf } from '../../src/lock-server/server/messages.ts';
+import { onNextTick } from '../../src/util/soon.ts';
+import { FLUSH_THRESHOLD, LineSplitter, partitionOf } from '../../src/lock-server/server/messages.ts';
 import type { Channel, Endpoint } from '../../src/lock-server/server/network.ts';
 import { dial, tlsNetwork } from '../../src/lock-server/server/tls-network.ts';
 import { serve } from '../../harness/process/worker.ts';
@@ -22,14 +22,14 @@ function sender(channel: Channel): Send {
     out = '';
   };
   return (message) => {
-    if (out === '') atLast(flush);
+    if (out === '') onNextTick(flush);
     out += `${JSON.stringify(message)}\n`;
-    if (out.length >= ENOUGH) flush();
+    if (out.length >= FLUSH_THRESHOLD) flush();
   };
 }
 
 function listener(take: Send) {
-  const lines = new Lines();
+  const lines = new LineSplitter();
   return {
     received(text: string): void {
       for (const line of lines.push(text) ?? []) take(JSON.parse(line) as Message);
@@ -38,15 +38,15 @@ function listener(take: Send) {
   };
 }
 
-function ask(message: Message): Promise<void> {
+function request(message: Message): Promise<void> {
   servers[message[1] % servers.length]?.(message);
   return new Promise((resolve) => waiting.set(message[2], resolve));
 }
 
 async function pair(name: string): Promise<void> {
   const [partition, id] = [partitionOf(name), (ids += 1)];
-  await ask(['get', partition, id, name, 'exclusive', 1, 1, null]);
-  await ask(['free', partition, id]);
+  await request(['get', partition, id, name, 'exclusive', 1, 1, null]);
+  await request(['free', partition, id]);
 }
 
 serve({
@@ -62,11 +62,11 @@ serve({
 
   connect: (endpoint: Endpoint) =>
     new Promise((opened) => {
-      const answers = listener(([, , id]) => {
+      const responses = listener(([, , id]) => {
         waiting.get(id)?.();
         waiting.delete(id);
       });
-      servers.push(sender(dial(endpoint, { ...answers, opened: () => opened(true) })));
+      servers.push(sender(dial(endpoint, { ...responses, opened: () => opened(true) })));
     }),
 
   oneByOne: (pairs: number) => oneByOne(pair, pairs),

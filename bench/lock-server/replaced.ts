@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Figure } from '../report.ts';
 import type { Site } from '../site.ts';
 import { median, sum } from '../../harness/util/statistics.ts';
-import type { Told } from '../steady.ts';
+import type { SteadyReport } from '../steady.ts';
 import { Servers } from './servers.ts';
 
 const replicas = 3;
@@ -20,9 +20,9 @@ export async function replaced(site: Site): Promise<Figure[]> {
   // Discard these results: the first request for each partition waits for a write to the API server.
   await client.call('told');
   await sleep(settledMilliseconds);
-  const quiet = await client.call<Told>('told');
-  const told: Told[] = [];
-  while (told.length < updates) {
+  const quiet = await client.call<SteadyReport>('told');
+  const reports: SteadyReport[] = [];
+  while (reports.length < updates) {
     // Like a Deployment, start a new server before stopping an old one.
     for (const old of servers.processes) {
       await servers.add();
@@ -31,9 +31,9 @@ export async function replaced(site: Site): Promise<Figure[]> {
       await servers.end(old);
     }
     await sleep(readyMilliseconds);
-    told.push(await client.call<Told>('told'));
+    reports.push(await client.call<SteadyReport>('told'));
   }
-  const longest = told.map((update) => update.longest);
+  const longest = reports.map((update) => update.longest);
   const each = longest.map((ms) => ms.toFixed(0)).join(', ');
   return [
     {
@@ -44,7 +44,7 @@ export async function replaced(site: Site): Promise<Figure[]> {
     },
     {
       name: 'updateLost',
-      value: sum(told.map(({ lost }) => lost)),
+      value: sum(reports.map(({ lost }) => lost)),
       atMost: 0,
       meaning: 'held locks lost during the updates, of 16',
     },

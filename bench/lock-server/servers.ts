@@ -64,16 +64,16 @@ export class Servers implements AsyncDisposable {
     });
     const { stderr } = server.child;
     if (!stderr) throw new TypeError('a server needs pipes');
-    let said = '';
+    let output = '';
     for await (const text of stderr.iterator({ destroyOnReturn: false })) {
-      said += String(text);
-      const [, port] = /serves .* metrics at port (\d+)\n/.exec(said) ?? [];
+      output += String(text);
+      const [, port] = /serves .* metrics at port (\d+)\n/.exec(output) ?? [];
       if (port === undefined) continue;
       this.#running.set(server, port);
       stderr.pipe(process.stderr);
       return;
     }
-    throw new Error(`the lock server has ended: ${said}`);
+    throw new Error(`the lock server has ended: ${output}`);
   }
 
   /** Waits until every server is ready, which means that it owns and serves its share of the locks. */

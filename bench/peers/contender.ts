@@ -10,14 +10,14 @@ const [peer = '', name = ''] = process.argv.slice(2);
 const host = process.env.PEER_HOST ?? '';
 const port = Number(process.env.PEER_PORT);
 
-function tell(event: string): void {
+function log(event: string): void {
   process.stdout.write(`${JSON.stringify({ at: Date.now(), event, pid: process.pid })}\n`);
 }
 
 async function postgres(): Promise<void> {
   const client = new Client({ host, port, user: 'postgres', database: 'postgres' });
   await client.connect();
-  tell('waiting');
+  log('waiting');
   await client.query('select pg_advisory_lock(hashtext($1))', [name]);
 }
 
@@ -25,7 +25,7 @@ async function redlock(): Promise<void> {
   const ttl = Number(process.env.PEER_TTL_MILLISECONDS);
   // Use redlock's defaults, except that it retries until it gets the lock.
   const client = new Redlock([new Redis(port, host)], { retryCount: -1 });
-  tell('waiting');
+  log('waiting');
   let held = await client.acquire([name], ttl);
   // Extend the lock as often as leasehold renews a session.
   setInterval(() => {
@@ -38,4 +38,4 @@ async function redlock(): Promise<void> {
 const take = { postgres, redlock }[peer];
 if (!take) throw new Error('the first argument must be postgres or redlock');
 await take();
-tell('holds');
+log('holds');

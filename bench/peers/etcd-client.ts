@@ -37,7 +37,7 @@ export function field(number: number, value: Buffer | number): Buffer {
 }
 
 /** Returns the second field of a response, which follows the header field. */
-export function second(answer: Buffer): Buffer {
-  const at = 2 + (answer[1] ?? 0);
-  return answer.subarray(at + 2, at + 2 + (answer[at + 1] ?? 0));
+export function second(response: Buffer): Buffer {
+  const at = 2 + (response[1] ?? 0);
+  return response.subarray(at + 2, at + 2 + (response[at + 1] ?? 0));
 }

@@ -1,12 +1,12 @@
 import { eventually } from '../../harness/process/program.ts';
-import type { Mortal } from '../mortal.ts';
+import type { KillableGroup } from '../mortal.ts';
 import type { Worker } from '../../harness/process/worker.ts';
 import { startEtcdMembers } from './etcd.ts';
 import type { PeerServer } from '../../harness/databases/peer-server.ts';
 import { peerWorker } from './peer-worker.ts';
 
 /** An etcd cluster with three members, whose leader the benchmark kills. */
-export class EtcdMembers implements Mortal, AsyncDisposable {
+export class EtcdMembers implements KillableGroup, AsyncDisposable {
   readonly #members: readonly PeerServer[];
   #killed: PeerServer | undefined;
 
@@ -16,7 +16,7 @@ export class EtcdMembers implements Mortal, AsyncDisposable {
 
   static async start(): Promise<EtcdMembers> {
     const etcd = new EtcdMembers(await startEtcdMembers());
-    await etcd.#untilWhole();
+    await etcd.#untilHealthy();
     return etcd;
   }
 
@@ -34,10 +34,10 @@ export class EtcdMembers implements Mortal, AsyncDisposable {
 
   async restore(): Promise<void> {
     await this.#killed?.restart();
-    await this.#untilWhole();
+    await this.#untilHealthy();
   }
 
-  async #untilWhole(): Promise<void> {
+  async #untilHealthy(): Promise<void> {
     for (const member of this.#members) {
       await eventually('a member that has a leader', () => isTrue(member, 'has_leader'));
     }
@@ -51,8 +51,8 @@ export class EtcdMembers implements Mortal, AsyncDisposable {
 /** Reads a boolean metric from a member. */
 async function isTrue({ port }: PeerServer, metric: string): Promise<boolean> {
   try {
-    const answer = await fetch(`http://127.0.0.1:${String(port)}/metrics`);
-    return (await answer.text()).includes(`\netcd_server_${metric} 1\n`);
+    const response = await fetch(`http://127.0.0.1:${String(port)}/metrics`);
+    return (await response.text()).includes(`\netcd_server_${metric} 1\n`);
   } catch {
     // The member is not listening yet.
     return false;

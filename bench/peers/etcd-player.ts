@@ -18,8 +18,8 @@ play(
   {
     mutex: {
       async acquire() {
-        const wish = Buffer.concat([field(1, Buffer.from('mutex')), field(2, lease)]);
-        key = second(await call(session, '/v3lockpb.Lock/Lock', wish));
+        const request = Buffer.concat([field(1, Buffer.from('mutex')), field(2, lease)]);
+        key = second(await call(session, '/v3lockpb.Lock/Lock', request));
       },
       release: () => call(session, '/v3lockpb.Lock/Unlock', field(1, key)),
     },

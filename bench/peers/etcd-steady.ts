@@ -24,7 +24,7 @@ function dial(port: string): void {
 }
 
 /** Sends requests to the members round-robin, like etcd's own client. */
-function ask(method: string, message: Buffer): Promise<Buffer> {
+function send(method: string, message: Buffer): Promise<Buffer> {
   turn += 1;
   const session = connected[turn % connected.length];
   return session
@@ -36,23 +36,23 @@ const ports = (process.env.PEER_PORTS ?? '').split(',');
 ports.forEach(dial);
 while (connected.length < ports.length) await sleep(10);
 const lease = process.pid;
-await ask('/etcdserverpb.Lease/LeaseGrant', Buffer.concat([field(1, ttl), field(2, lease)]));
+await send('/etcdserverpb.Lease/LeaseGrant', Buffer.concat([field(1, ttl), field(2, lease)]));
 setInterval(
-  () => void ask('/etcdserverpb.Lease/LeaseKeepAlive', field(1, lease)).catch(() => undefined),
+  () => void send('/etcdserverpb.Lease/LeaseKeepAlive', field(1, lease)).catch(() => undefined),
   (ttl * 1_000) / 3,
 );
 
 steady(
   async (name) => {
-    const wish = Buffer.concat([field(1, Buffer.from(name)), field(2, lease)]);
-    const key = second(await ask('/v3lockpb.Lock/Lock', wish));
+    const request = Buffer.concat([field(1, Buffer.from(name)), field(2, lease)]);
+    const key = second(await send('/v3lockpb.Lock/Lock', request));
     return {
       get valid() {
-        return ask('/etcdserverpb.KV/Range', field(1, key)).then(
-          (answer) => second(answer).length > 0,
+        return send('/etcdserverpb.KV/Range', field(1, key)).then(
+          (response) => second(response).length > 0,
         );
       },
-      release: () => ask('/v3lockpb.Lock/Unlock', field(1, key)),
+      release: () => send('/v3lockpb.Lock/Unlock', field(1, key)),
     };
   },
   () => {

@@ -5,31 +5,31 @@ import { PeerServer, peerDirectory } from '../../harness/databases/peer-server.t
 
 /** Starts one etcd with default settings, so it syncs each write to disk. */
 export async function startEtcd(): Promise<PeerServer> {
-  const only = await place('only');
+  const only = await memberConfig('only');
   return start(only, [only]);
 }
 
 /** Starts an etcd cluster with three members and default settings. */
 export async function startEtcdMembers(): Promise<PeerServer[]> {
-  const places = await Promise.all(['first', 'second', 'third'].map(place));
-  return Promise.all(places.map((one) => start(one, places)));
+  const configs = await Promise.all(['first', 'second', 'third'].map(memberConfig));
+  return Promise.all(configs.map((one) => start(one, configs)));
 }
 
-interface Place {
+interface MemberConfig {
   readonly name: string;
   readonly directory: string;
   readonly port: number;
   readonly peerUrl: string;
 }
 
-async function place(name: string): Promise<Place> {
+async function memberConfig(name: string): Promise<MemberConfig> {
   const peerUrl = `http://127.0.0.1:${String(await freePort())}`;
   return { name, directory: await peerDirectory(), port: await freePort(), peerUrl };
 }
 
 async function start(
-  { name, directory, port, peerUrl }: Place,
-  all: readonly Place[],
+  { name, directory, port, peerUrl }: MemberConfig,
+  all: readonly MemberConfig[],
 ): Promise<PeerServer> {
   const url = `http://127.0.0.1:${String(port)}`;
   return PeerServer.start(port, directory, await findEtcd(), [

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { freePort } from '../../harness/process/ports.ts';
 import { eventually } from '../../harness/process/program.ts';
-import type { Mortal } from '../mortal.ts';
+import type { KillableGroup } from '../mortal.ts';
 import type { Worker } from '../../harness/process/worker.ts';
 import { PeerServer, peerDirectory } from '../../harness/databases/peer-server.ts';
 import { peerWorker } from './peer-worker.ts';
@@ -14,7 +14,7 @@ const NAME = 'mymaster';
  * A Redis master with two replicas and three Sentinels. The benchmark kills the master. The servers use default
  * settings, and the Sentinels use those of the tutorial in the Redis documentation.
  */
-export class RedisSentinel implements Mortal, AsyncDisposable {
+export class RedisSentinel implements KillableGroup, AsyncDisposable {
   readonly #servers: readonly PeerServer[];
   readonly #sentinels: readonly PeerServer[];
   #killed: PeerServer | undefined;
@@ -31,7 +31,7 @@ export class RedisSentinel implements Mortal, AsyncDisposable {
     const sentinels = [];
     while (sentinels.length < 3) sentinels.push(await startSentinel(master.port));
     const redis = new RedisSentinel([master, ...replicas], sentinels);
-    await redis.#untilWhole();
+    await redis.#untilHealthy();
     return redis;
   }
 
@@ -51,27 +51,27 @@ export class RedisSentinel implements Mortal, AsyncDisposable {
     await this.#killed?.restart();
     // Make the old master a replica now. The Sentinels would do the same a few seconds later.
     if (this.#killed) await follow(this.#killed, await this.#master());
-    await this.#untilWhole();
+    await this.#untilHealthy();
   }
 
   /** Returns the port of the current master, as the Sentinels report it to clients. */
   async #master(): Promise<number> {
     const [sentinel] = this.#sentinels;
     if (!sentinel) throw new Error('there is no Sentinel');
-    const words = ['get-master-addr-by-name', NAME];
-    return Number((await ask<readonly string[]>(sentinel.port, 'sentinel', ...words))[1]);
+    const args = ['get-master-addr-by-name', NAME];
+    return Number((await send<readonly string[]>(sentinel.port, 'sentinel', ...args))[1]);
   }
 
   /** Waits until the group has fully recovered, so that every failover starts from the same state. */
-  async #untilWhole(): Promise<void> {
+  async #untilHealthy(): Promise<void> {
     await eventually('two replicas that are up to date', async () => {
-      const state = await ask<string>(await this.#master(), 'info', 'replication');
+      const state = await send<string>(await this.#master(), 'info', 'replication');
       return state.match(/state=online/g)?.length === 2;
     });
     for (const { port } of this.#sentinels) {
       await eventually('a Sentinel that reports a healthy group', async () => {
-        const master = await ask<readonly string[]>(port, 'sentinel', 'master', NAME);
-        const replicas = await ask<(readonly string[])[]>(port, 'sentinel', 'replicas', NAME);
+        const master = await send<readonly string[]>(port, 'sentinel', 'master', NAME);
+        const replicas = await send<(readonly string[])[]>(port, 'sentinel', 'replicas', NAME);
         const flags = [master, ...replicas].map((fields) => fields[fields.indexOf('flags') + 1]);
         const others = master[master.indexOf('num-other-sentinels') + 1];
         return flags.join() === 'master,slave,slave' && others === '2';
@@ -87,8 +87,8 @@ export class RedisSentinel implements Mortal, AsyncDisposable {
 
 async function startServer(): Promise<PeerServer> {
   const [directory, port] = [await peerDirectory(), await freePort()];
-  const words = ['--bind', '127.0.0.1', '--port', String(port), '--dir', directory];
-  return PeerServer.start(port, directory, 'redis-server', words);
+  const args = ['--bind', '127.0.0.1', '--port', String(port), '--dir', directory];
+  return PeerServer.start(port, directory, 'redis-server', args);
 }
 
 async function startSentinel(master: number): Promise<PeerServer> {
@@ -109,14 +109,14 @@ async function startSentinel(master: number): Promise<PeerServer> {
 
 /** Makes the server a replica of the master. */
 async function follow({ port }: PeerServer, master: number): Promise<void> {
-  await ask(port, 'replicaof', '127.0.0.1', String(master));
+  await send(port, 'replicaof', '127.0.0.1', String(master));
 }
 
-async function ask<T>(port: number, command: string, ...words: readonly string[]): Promise<T> {
+async function send<T>(port: number, command: string, ...args: readonly string[]): Promise<T> {
   // The client retries until the server listens.
   const client = new Redis(port, '127.0.0.1').on('error', () => undefined);
   try {
-    return (await client.call(command, ...words)) as T;
+    return (await client.call(command, ...args)) as T;
   } finally {
     client.disconnect();
   }

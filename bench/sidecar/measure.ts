@@ -7,7 +7,7 @@ import { Sidecar } from './sidecar.ts';
 const heldLocks = 1_000;
 const releasedLocks = 10_000;
 const callers = 20;
-const mostMiB = 50;
+const maxMiB = 50;
 
 /** The overhead of the clients for Python, Go and Java, and the memory of the sidecar. */
 export async function measure(): Promise<Figure[]> {
@@ -21,18 +21,18 @@ async function memory(site: Site): Promise<Figure[]> {
   await using sidecar = await Sidecar.start(site);
   const started = await sidecar.resident();
   const held = namesOf('held', heldLocks);
-  await each(held, (name) => sidecar.ask('POST', `/locks/${name}?id=${name}&hold=1h&wait=5m`));
+  await each(held, (name) => sidecar.send('POST', `/locks/${name}?id=${name}&hold=1h&wait=5m`));
   const holding = await sidecar.resident();
-  await each(held, (name) => sidecar.ask('DELETE', `/locks/${name}/${name}`));
+  await each(held, (name) => sidecar.send('DELETE', `/locks/${name}/${name}`));
   await each(namesOf('released', releasedLocks), async (name) => {
-    await sidecar.ask('POST', `/locks/${name}?id=${name}&wait=5m`);
-    await sidecar.ask('DELETE', `/locks/${name}/${name}`);
+    await sidecar.send('POST', `/locks/${name}?id=${name}&wait=5m`);
+    await sidecar.send('DELETE', `/locks/${name}/${name}`);
   });
   const released = await sidecar.resident();
   const figure = (name: string, value: number, when: string): Figure => ({
     name,
     value,
-    atMost: mostMiB,
+    atMost: maxMiB,
     meaning: `resident memory of the sidecar ${when}`,
   });
   return [

@@ -32,9 +32,9 @@ export class Sidecar implements AsyncDisposable {
     return Sidecar.#spawn(site, stripped('sidecar/plain-server.ts'));
   }
 
-  static async #spawn(site: Site, words: readonly string[]): Promise<Sidecar> {
+  static async #spawn(site: Site, args: readonly string[]): Promise<Sidecar> {
     const env = await site.podEnvironment();
-    const child = spawn('node', words, { env, stdio: ['ignore', 'ignore', 'pipe'] });
+    const child = spawn('node', args, { env, stdio: ['ignore', 'ignore', 'pipe'] });
     for await (const line of createInterface({ input: child.stderr })) {
       const url = /http:\S+/.exec(line)?.[0];
       if (url === undefined) continue;
@@ -44,12 +44,12 @@ export class Sidecar implements AsyncDisposable {
     throw new Error('the sidecar has ended');
   }
 
-  async ask(method: string, path: string): Promise<void> {
-    const asking = request(this.url + path, { method, agent: this.#agent }).end();
-    const [answer] = (await once(asking, 'response')) as [IncomingMessage];
-    await once(answer.resume(), 'end');
-    if (answer.statusCode !== 200) {
-      throw new Error(`${method} ${path}: ${String(answer.statusCode)}`);
+  async send(method: string, path: string): Promise<void> {
+    const outgoing = request(this.url + path, { method, agent: this.#agent }).end();
+    const [response] = (await once(outgoing, 'response')) as [IncomingMessage];
+    await once(response.resume(), 'end');
+    if (response.statusCode !== 200) {
+      throw new Error(`${method} ${path}: ${String(response.statusCode)}`);
     }
   }
 

@@ -10,7 +10,7 @@ export interface CacheTimes {
 }
 
 /** Delay before the next refresh attempt, if another process holds the lock or the refresh failed. */
-const LOOK_AGAIN_MS = 1_000;
+const RETRY_DELAY_MS = 1_000;
 
 /**
  * Never overwrites a value from a later lock holder: a process that was frozen resumes with outdated data. Fencing
@@ -71,7 +71,7 @@ export class Cache {
     try {
       const held = await this.#leasehold.lock(`cache/${name}`).tryAcquire();
       if (!held) {
-        await pause(LOOK_AGAIN_MS, undefined, { ref: false });
+        await pause(RETRY_DELAY_MS, undefined, { ref: false });
         return;
       }
       try {
@@ -86,7 +86,7 @@ export class Cache {
       }
     } catch (error) {
       console.error(`${name} could not be refreshed:`, error);
-      await pause(LOOK_AGAIN_MS, undefined, { ref: false });
+      await pause(RETRY_DELAY_MS, undefined, { ref: false });
     }
   }
 
@@ -108,14 +108,14 @@ export class Cache {
 
 /** Deduplicates calls: concurrent callers with the same name share one result. */
 function once<T>(
-  underWay: Map<string, Promise<T>>,
+  inFlight: Map<string, Promise<T>>,
   name: string,
   begin: () => Promise<T>,
 ): Promise<T> {
-  let result = underWay.get(name);
+  let result = inFlight.get(name);
   if (!result) {
-    result = begin().finally(() => underWay.delete(name));
-    underWay.set(name, result);
+    result = begin().finally(() => inFlight.delete(name));
+    inFlight.set(name, result);
   }
   return result;
 }

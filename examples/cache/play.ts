@@ -38,25 +38,25 @@ export async function play(stage: Stage): Promise<void> {
   say(`${String(PODS.length)} pods, ${eachOf} at the same time`);
 
   const naive = await Promise.all(PODS.map((name) => start('naive.ts', name)));
-  await askAll('naive.ts, nothing cached', naive);
+  await sendRequests('naive.ts, nothing cached', naive);
   await redis.del('report');
-  await askAll('naive.ts, expired', naive);
+  await sendRequests('naive.ts, expired', naive);
   await Promise.all(naive.map(({ worker }) => worker[Symbol.asyncDispose]()));
   await redis.del('report');
 
   const pods = await Promise.all(PODS.map((name) => start('main.ts', name)));
-  await askAll('main.ts, nothing cached', pods);
-  await askAll('main.ts, fresh', pods);
+  await sendRequests('main.ts, nothing cached', pods);
+  await sendRequests('main.ts, fresh', pods);
   // Make the entry stale, as if a minute had passed.
   await redis.pexpire('report', STALE_MS);
-  await askAll('main.ts, stale', pods, redis);
+  await sendRequests('main.ts, stale', pods, redis);
 
   const frozen = await start('main.ts', 'pod-5', { after: 'has made', signal: 'SIGSTOP' });
   await redis.pexpire('report', STALE_MS);
-  await ask(frozen);
+  await sendRequest(frozen);
   await frozen.worker.printed(/^has made the report$/);
   say('pod-5 is frozen with a report that it has just made');
-  await askAll('main.ts, stale', pods, redis);
+  await sendRequests('main.ts, stale', pods, redis);
   frozen.worker.signal('SIGCONT');
   await frozen.worker.printed(/^report: a newer value is already cached$/);
   say(
@@ -70,23 +70,23 @@ async function startPod(stage: Stage, name: string, options: WorkerOptions): Pro
   return { worker, url: `http://127.0.0.1:${port}/` };
 }
 
-async function ask({ url }: Pod): Promise<string> {
-  const answer = await fetch(url);
-  if (!answer.ok) throw new Error(`the request failed with ${String(answer.status)}`);
-  return (await answer.text()).trim();
+async function sendRequest({ url }: Pod): Promise<string> {
+  const response = await fetch(url);
+  if (!response.ok) throw new Error(`the request failed with ${String(response.status)}`);
+  return (await response.text()).trim();
 }
 
 /** @param untilFresh - if given, waits until the entry in this Redis has been refreshed */
-async function askAll(what: string, pods: readonly Pod[], untilFresh?: Redis): Promise<void> {
+async function sendRequests(what: string, pods: readonly Pod[], untilFresh?: Redis): Promise<void> {
   const makes = (): number => pods.reduce((sum, { worker }) => sum + worker.count(MAKES), 0);
   const before = makes();
   const begunAt = performance.now();
-  const requests = pods.flatMap((pod) => Array.from({ length: REQUESTS }, () => ask(pod)));
+  const requests = pods.flatMap((pod) => Array.from({ length: REQUESTS }, () => sendRequest(pod)));
   await Promise.all(requests);
   const took = `${(performance.now() - begunAt).toFixed(0)} ms`;
   // Keep sending requests until the entry is fresh.
   while (untilFresh && (await untilFresh.pttl('report')) <= STALE_MS) {
-    await Promise.all(pods.map(ask));
+    await Promise.all(pods.map(sendRequest));
     await pause(BETWEEN_REQUESTS_MS);
   }
   const all = `${String(requests.length)} responses in ${took}`;

@@ -3,7 +3,7 @@ import { connect, isLeaseholdError, type Leasehold } from 'leasehold';
 import { Pool } from 'pg';
 
 /** How many buyers a process serves at the same time. */
-const AT_ONCE = 5;
+const CONCURRENCY = 5;
 
 export interface Shop {
   readonly database: Pool;
@@ -37,11 +37,11 @@ export async function serveBuyers(
   let sold = 0;
   const serve = async (): Promise<void> => {
     for (let buyer = buyers.shift(); buyer !== undefined; buyer = buyers.shift()) {
-      if (await sellInTheEnd(sell, buyer)) sold += 1;
+      if (await sellWithRetry(sell, buyer)) sold += 1;
     }
   };
   try {
-    await Promise.all(Array.from({ length: AT_ONCE }, serve));
+    await Promise.all(Array.from({ length: CONCURRENCY }, serve));
     console.log(`has sold ${String(sold)}`);
   } finally {
     // Also runs after SIGTERM, which rejects the waiting calls. `close` lets the current sale finish.
@@ -50,7 +50,7 @@ export async function serveBuyers(
   }
 }
 
-async function sellInTheEnd(
+async function sellWithRetry(
   sell: (buyer: string) => Promise<boolean>,
   buyer: string,
 ): Promise<boolean> {

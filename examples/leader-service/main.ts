@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { connect } from 'leasehold';
 
 /** How long a terminating Pod keeps responding with 503, so that the Service has time to stop routing to it. */
-const SERVES_ON_MS = 20_000;
+const DRAIN_MS = 20_000;
 
 const leasehold = await connect({ releaseOnSignals: true });
 // The operator sets the leader label on the Pod that holds the Lease.
@@ -34,7 +34,7 @@ server.listen(Number(process.env.PORT ?? 8080), () => {
 });
 
 // leasehold also handles SIGTERM, and gives up the leadership immediately.
-process.once('SIGTERM', () => setTimeout(() => process.exit(0), SERVES_ON_MS));
+process.once('SIGTERM', () => setTimeout(() => process.exit(0), DRAIN_MS));
 
 await election.run(async ({ signal }) => {
   tickets = 0;

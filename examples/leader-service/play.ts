@@ -7,7 +7,7 @@ import { Pods } from './pods.ts';
 
 const NAMES = ['tickets-1', 'tickets-2', 'tickets-3'];
 const SELECTOR = 'app=tickets,leasehold.dev/leader=tickets';
-const TRY_AGAIN_MS = 20;
+const RETRY_DELAY_MS = 20;
 
 interface Pod {
   readonly name: string;
@@ -32,7 +32,7 @@ export async function play(stage: Stage): Promise<void> {
 
   const started: Pod[] = [];
   for (const name of NAMES) started.push(await startPod(stage, pods, name));
-  const service = (): Promise<Pod> => reached(pods, started);
+  const service = (): Promise<Pod> => selectedPod(pods, started);
 
   const first = await service();
   say(`the Service reaches ${first.name}`);
@@ -41,9 +41,9 @@ export async function play(stage: Stage): Promise<void> {
   first.worker.signal('SIGTERM');
   say(`${first.name} receives SIGTERM`);
   await first.worker.printed(/^leads no more$/);
-  const answer = await fetch(first.url);
-  say(`${first.name} responds with ${String(answer.status)}, ${(await answer.text()).trim()}`);
-  while ((await service()) === first) await pause(TRY_AGAIN_MS);
+  const response = await fetch(first.url);
+  say(`${first.name} responds with ${String(response.status)}, ${(await response.text()).trim()}`);
+  while ((await service()) === first) await pause(RETRY_DELAY_MS);
   say(`the Service reaches ${(await service()).name}`);
   for (let number = 1; number <= 3; number += 1) say(`  ticket ${await ticketOf(service)}`);
 }
@@ -61,21 +61,21 @@ async function startPod(stage: Stage, pods: Pods, name: string): Promise<Pod> {
 }
 
 /** Simulates the Service and kube-proxy, which a bare API server does not have. */
-async function reached(pods: Pods, started: readonly Pod[]): Promise<Pod> {
+async function selectedPod(pods: Pods, started: readonly Pod[]): Promise<Pod> {
   for (;;) {
     const [name, ...others] = pods.selected(SELECTOR);
     const pod = others.length === 0 && started.find((one) => one.name === name);
     if (pod) return pod;
-    await pause(TRY_AGAIN_MS);
+    await pause(RETRY_DELAY_MS);
   }
 }
 
 /** Requests a ticket, and retries until the request succeeds. */
 async function ticketOf(service: () => Promise<Pod>): Promise<string> {
   for (;;) {
-    const answer = await fetch((await service()).url);
-    const text = await answer.text();
-    if (answer.ok) return text.trim();
-    await pause(TRY_AGAIN_MS);
+    const response = await fetch((await service()).url);
+    const text = await response.text();
+    if (response.ok) return text.trim();
+    await pause(RETRY_DELAY_MS);
   }
 }

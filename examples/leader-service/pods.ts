@@ -31,10 +31,10 @@ export class Pods {
     const { adminToken, handler } = this.#server;
     const headers = { authorization: `Bearer ${adminToken}`, 'content-type': 'application/json' };
     const text = body === undefined ? '' : JSON.stringify(body);
-    const answer = handler.handle({ method, url, headers, body: text });
-    if (answer.status >= 400 || !('body' in answer)) {
-      throw new Error(`${method} ${url} failed with ${String(answer.status)}`);
+    const response = handler.handle({ method, url, headers, body: text });
+    if (response.status >= 400 || !('body' in response)) {
+      throw new Error(`${method} ${url} failed with ${String(response.status)}`);
     }
-    return JSON.parse(answer.body);
+    return JSON.parse(response.body);
   }
 }

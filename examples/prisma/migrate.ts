@@ -10,9 +10,9 @@ const NO_SUCH_TABLE = '42P01';
 /** Runs Prisma, and kills it when the signal aborts. Waits for Prisma to exit, because the lock is released next. */
 export async function migrate(signal: AbortSignal): Promise<void> {
   signal.throwIfAborted();
-  const words = ['migrate', 'deploy', '--config', CONFIG];
+  const args = ['migrate', 'deploy', '--config', CONFIG];
 
-  const prisma = spawn('node_modules/.bin/prisma', words, {
+  const prisma = spawn('node_modules/.bin/prisma', args, {
     stdio: ['ignore', 'ignore', 'inherit'],
   });
   signal.addEventListener('abort', () => prisma.kill());

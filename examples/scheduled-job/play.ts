@@ -5,7 +5,7 @@ import type { Fault, Worker } from '../stage/worker.ts';
 
 const DAY_SECONDS = 4;
 const REPORTS = 4;
-const LOOK_AGAIN_MS = 100;
+const POLL_INTERVAL_MS = 100;
 /** A Pod prints this text before it stores the report. */
 const MIDDLE = 'adds up';
 
@@ -37,19 +37,19 @@ export async function play(stage: Stage): Promise<void> {
   frozen.signal('SIGCONT');
   await frozen.printed(/^is too late/);
   await untilReports(database, REPORTS);
-  await tell(database);
+  await printSummary(database);
 }
 
 async function untilReports(database: Database, wanted: number): Promise<void> {
   for (;;) {
     const { rowCount } = await database.client.query('select from reports.report');
     if ((rowCount ?? 0) >= wanted) return;
-    await pause(LOOK_AGAIN_MS);
+    await pause(POLL_INTERVAL_MS);
   }
 }
 
 /** Recounts the sales from the first to the last day with a report, and prints how the reports compare. */
-async function tell({ client }: Database): Promise<void> {
+async function printSummary({ client }: Database): Promise<void> {
   const { rows } = await client.query<{
     days: number;
     reports: number;

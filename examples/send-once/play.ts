@@ -29,18 +29,18 @@ export async function play(stage: Stage): Promise<void> {
   frozen.signal('SIGCONT');
   await frozen.finished;
   const { rows } = await database.client.query('select from invoice where sent_at is not null');
-  const asked = [...mail.asked.values()].reduce((sum, times) => sum + times, 0);
+  const asked = [...mail.requestCounts.values()].reduce((sum, times) => sum + times, 0);
   say(
-    `${String(rows.length)} invoices, ${String(asked)} requests, ${String(mail.asked.size)} e-mails`,
+    `${String(rows.length)} invoices, ${String(asked)} requests, ${String(mail.requestCounts.size)} e-mails`,
   );
 }
 
 /** Simulates a mail service that supports idempotency keys. */
-async function startMail(stage: Stage): Promise<{ url: string; asked: Map<string, number> }> {
-  const asked = new Map<string, number>();
+async function startMail(stage: Stage): Promise<{ url: string; requestCounts: Map<string, number> }> {
+  const requestCounts = new Map<string, number>();
   const server = createServer((request, response) => {
     const key = String(request.headers['idempotency-key']);
-    asked.set(key, (asked.get(key) ?? 0) + 1);
+    requestCounts.set(key, (requestCounts.get(key) ?? 0) + 1);
     request.resume();
     // Disable keep-alive: a process that was frozen for a long time would reuse a closed connection.
     response.setHeader('connection', 'close').end('{}');
@@ -49,5 +49,5 @@ async function startMail(stage: Stage): Promise<{ url: string; asked: Map<string
   await once(server, 'listening');
   stage.use(server);
   const { port } = server.address() as AddressInfo;
-  return { url: `http://127.0.0.1:${String(port)}/emails`, asked };
+  return { url: `http://127.0.0.1:${String(port)}/emails`, requestCounts };
 }

@@ -5,8 +5,8 @@ import { say, type Stage } from '../stage/stage.ts';
 import type { Fault, Worker } from '../stage/worker.ts';
 
 /** A consumer prints this line before it marks the order as sent. */
-const IN_HAND = /^calls the courier for order (\d+)$/;
-const LOOK_AGAIN_MS = 50;
+const PROCESSING = /^calls the courier for order (\d+)$/;
+const POLL_INTERVAL_MS = 50;
 
 /** Adds new orders until 50 are open. */
 const SELL = `
@@ -27,11 +27,11 @@ export async function play(stage: Stage): Promise<void> {
 
   say('orders of 40 customers, in 8 shards');
   const [first, second] = await Promise.all([consumer('consumer-1'), consumer('consumer-2')]);
-  await selling(client, Promise.all([first.printed(IN_HAND), second.printed(IN_HAND)]));
+  await selling(client, Promise.all([first.printed(PROCESSING), second.printed(PROCESSING)]));
   say('consumer-1 and consumer-2 share them');
 
   const frozen = await consumer('consumer-3', 'SIGSTOP');
-  const [, late = ''] = await selling(client, frozen.printed(IN_HAND));
+  const [, late = ''] = await selling(client, frozen.printed(PROCESSING));
   say(`consumer-3 comes, and IS FROZEN with order ${late} in hand`);
   say(`${await senderOf(client, late)} sends order ${late}`);
   frozen.signal('SIGCONT');
@@ -39,14 +39,14 @@ export async function play(stage: Stage): Promise<void> {
   say('consumer-3 resumes, and its write is rejected');
 
   const killed = await consumer('consumer-4', 'SIGKILL');
-  const [, lost = ''] = await selling(client, killed.printed(IN_HAND));
+  const [, lost = ''] = await selling(client, killed.printed(PROCESSING));
   say(`consumer-4 comes, and IS KILLED with order ${lost} in hand`);
   say(`${await senderOf(client, lost)} sends order ${lost}`);
 
   first.signal('SIGTERM');
   await selling(client, first.finished);
   say('consumer-1 receives SIGTERM, and hands its shards over');
-  await tell(client);
+  await printSummary(client);
 }
 
 /** Keeps adding orders until the promise settles. */
@@ -56,7 +56,7 @@ async function selling<T>(client: Client, happening: Promise<T>): Promise<T> {
   happening.then(end, end);
   while (!over.signal.aborted) {
     await client.query(SELL);
-    await pause(LOOK_AGAIN_MS);
+    await pause(POLL_INTERVAL_MS);
   }
   return happening;
 }
@@ -70,12 +70,12 @@ async function senderOf(client: Client, order: string): Promise<string> {
       [order],
     );
     if (rows[0]) return rows[0].sender;
-    await pause(LOOK_AGAIN_MS);
+    await pause(POLL_INTERVAL_MS);
   }
 }
 
 /** Waits until all orders are sent. Then prints whether each was sent once, and in its customer's sequence. */
-async function tell(client: Client): Promise<void> {
+async function printSummary(client: Client): Promise<void> {
   const { rows } = await client.query<Record<'open' | 'orders' | 'parcels' | 'early', number>>(
     `with parcel as (
        select purchase, lag(purchase) over (partition by customer order by number) as last
@@ -88,8 +88,8 @@ async function tell(client: Client): Promise<void> {
   );
   const [{ open, orders, parcels, early } = { open: 0, orders: 0, parcels: 0, early: 0 }] = rows;
   if (open > 0) {
-    await pause(LOOK_AGAIN_MS);
-    await tell(client);
+    await pause(POLL_INTERVAL_MS);
+    await printSummary(client);
     return;
   }
   say(`${String(orders)} orders, ${String(parcels)} parcels, ${String(early)} out of order`);

@@ -24,8 +24,8 @@ async function endDuringRequests(
   });
   const [, port = ''] = await worker.printed(SERVES);
   const request = async (): Promise<string> => {
-    const answer = await fetch(`http://127.0.0.1:${port}/invoices`, { method: 'POST' });
-    return String(answer.status);
+    const response = await fetch(`http://127.0.0.1:${port}/invoices`, { method: 'POST' });
+    return String(response.status);
   };
   const requests = [request(), request()];
   await worker.printed(/^sends an invoice$/);

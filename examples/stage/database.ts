@@ -3,8 +3,8 @@ import { Client } from 'pg';
 import { startPostgres } from '../../harness/databases/postgres.ts';
 import type { Stage } from './stage.ts';
 
-const TRIES = 400;
-const BETWEEN_TRIES_MS = 50;
+const MAX_ATTEMPTS = 400;
+const RETRY_DELAY_MS = 50;
 
 /** A PostgreSQL server started for the example, and a connection for inspecting its data. */
 export interface Database {
@@ -37,8 +37,8 @@ async function connected(url: string): Promise<Client> {
       await client.connect();
       return client;
     } catch (error) {
-      if (tries === TRIES) throw error;
-      await new Promise((resolve) => setTimeout(resolve, BETWEEN_TRIES_MS));
+      if (tries === MAX_ATTEMPTS) throw error;
+      await new Promise((resolve) => setTimeout(resolve, RETRY_DELAY_MS));
     }
   }
 }

@@ -3,13 +3,13 @@
  * text. This simulates a long GC pause, a VM migration or an OOM kill, at the same point in every run.
  */
 const { FAULT_AFTER = '', FAULT_SIGNAL = 'SIGKILL' } = process.env;
-const write = process.stdout.write.bind(process.stdout) as (...words: unknown[]) => boolean;
-let isOver = FAULT_AFTER === '';
+const write = process.stdout.write.bind(process.stdout) as (...args: unknown[]) => boolean;
+let hasFired = FAULT_AFTER === '';
 
-process.stdout.write = (...words: unknown[]): boolean => {
-  const isTaken = write(...words);
-  if (!isOver && String(words[0]).includes(FAULT_AFTER)) {
-    isOver = true;
+process.stdout.write = (...args: unknown[]): boolean => {
+  const isTaken = write(...args);
+  if (!hasFired && String(args[0]).includes(FAULT_AFTER)) {
+    hasFired = true;
     process.kill(process.pid, FAULT_SIGNAL);
   }
   return isTaken;

@@ -35,8 +35,8 @@ export class Worker implements AsyncDisposable {
   readonly #process: SupervisedProcess;
   readonly #lines: string[] = [];
   readonly #onLine: (line: string) => void;
-  #lookAgain = Promise.withResolvers<undefined>();
-  #isOver = false;
+  #changed = Promise.withResolvers<undefined>();
+  #hasExited = false;
 
   private constructor(name: string, child: SupervisedProcess, onLine: (line: string) => void) {
     this.name = name;
@@ -49,7 +49,7 @@ export class Worker implements AsyncDisposable {
 
   /** @param directory - is removed if the current process is killed */
   static async start(name: string, directory: string, options: WorkerOptions): Promise<Worker> {
-    const { program, words = [], environment, fault, onLine = () => undefined } = options;
+    const { program, words: args = [], environment, fault, onLine = () => undefined } = options;
     const node = [process.execPath, '--import', FROM_SOURCE, ...(fault ? ['--import', FAULT] : [])];
     const failing = fault && { FAULT_AFTER: fault.after, FAULT_SIGNAL: fault.signal };
     const variables = Object.entries({ ...environment, ...failing });
@@ -59,7 +59,7 @@ export class Worker implements AsyncDisposable {
         ...variables.map(([variable, value]) => `${variable}=${value}`),
         ...(options.interpreter ?? node),
         fileURLToPath(program),
-        ...words,
+        ...args,
       ],
       directory,
     });
@@ -75,11 +75,11 @@ export class Worker implements AsyncDisposable {
         const match = pattern.exec(line);
         if (match) return match;
       }
-      if (this.#isOver) {
+      if (this.#hasExited) {
         await this.finished;
         throw new Error(`${this.name} ended without ${String(pattern)}: ${this.#lines.join('\n')}`);
       }
-      await this.#lookAgain.promise;
+      await this.#changed.promise;
     }
   }
 
@@ -103,21 +103,21 @@ export class Worker implements AsyncDisposable {
     child.stderr?.setEncoding('utf8').on('data', (text: string) => (errors += text));
     this.#listen(child.stdout);
     const [code, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals | null];
-    this.#isOver = true;
-    this.#lookAgain.resolve(undefined);
+    this.#hasExited = true;
+    this.#changed.resolve(undefined);
     if (code !== 0 && signal === null) {
       throw new Error(`${this.name} failed with exit code ${String(code)}:\n${errors}`);
     }
   }
 
   #listen(input: Readable | null): void {
-    if (input) createInterface({ input }).on('line', (line) => this.#heard(line));
+    if (input) createInterface({ input }).on('line', (line) => this.#addLine(line));
   }
 
-  #heard(line: string): void {
+  #addLine(line: string): void {
     this.#lines.push(line);
     this.#onLine(line);
-    this.#lookAgain.resolve(undefined);
-    this.#lookAgain = Promise.withResolvers<undefined>();
+    this.#changed.resolve(undefined);
+    this.#changed = Promise.withResolvers<undefined>();
   }
 }

@@ -7,7 +7,7 @@ import type { Fault } from '../stage/worker.ts';
 const OTHERS = ['teller-2', 'teller-3'];
 /** The money has left one account, and has not reached the other. */
 const MIDDLE = 'has debited';
-const AT_FIRST = 100;
+const INITIAL_BALANCE = 100;
 
 interface Banks {
   readonly clients: readonly Client[];
@@ -73,7 +73,7 @@ async function round(
 async function audit(banks: readonly Client[]): Promise<string> {
   const wanted = new Map<string, number>();
   const add = (account: string, amount: number): void => {
-    wanted.set(account, (wanted.get(account) ?? AT_FIRST) + amount);
+    wanted.set(account, (wanted.get(account) ?? INITIAL_BALANCE) + amount);
   };
   const balances = new Map<string, number>();
   for (const bank of banks) {
@@ -91,10 +91,10 @@ async function audit(banks: readonly Client[]): Promise<string> {
   }
   const money = [...balances.values()].reduce((sum, balance) => sum + balance, 0);
   const wrong = [...balances].flatMap(([name, balance]) => {
-    const surplus = balance - (wanted.get(name) ?? AT_FIRST);
+    const surplus = balance - (wanted.get(name) ?? INITIAL_BALANCE);
     if (surplus === 0) return [];
     return [`${name} HAS ${String(Math.abs(surplus))} TOO ${surplus < 0 ? 'LITTLE' : 'MUCH'}`];
   });
   const verdict = wrong.length === 0 ? 'each account is right' : wrong.join(', ');
-  return `${String(money)} of ${String(AT_FIRST * balances.size)}: ${verdict}`;
+  return `${String(money)} of ${String(INITIAL_BALANCE * balances.size)}: ${verdict}`;
 }

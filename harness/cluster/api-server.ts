@@ -46,14 +46,14 @@ export class ApiServer {
       return;
     }
     const { binary, network } = this.#options;
-    const [command = binary, ...words] = [
+    const [command = binary, ...args] = [
       ...(network?.prefix ?? []),
       binary,
       ...apiServerArguments(this.#options),
     ];
     this.#process = await SupervisedProcess.start({
       command,
-      arguments: words,
+      arguments: args,
       logPath: join(this.#options.directory, `${this.#options.name}.log`),
       directory: this.#options.directory,
     });
@@ -86,12 +86,12 @@ function apiServerArguments(options: ApiServerOptions): string[] {
     `--service-account-key-file=${file('service-account.key')}`,
     `--service-account-signing-key-file=${file('service-account.key')}`,
     '--service-cluster-ip-range=10.96.0.0/24',
-    ...(options.network === undefined ? alone : withNode(options.network, file)),
+    ...(options.network === undefined ? standaloneArguments : withNode(options.network, file)),
     ...options.extraArguments,
   ];
 }
 
-const alone: readonly string[] = [
+const standaloneArguments: readonly string[] = [
   '--bind-address=127.0.0.1',
   '--authorization-mode=RBAC',
   // The endpoint reconciler would keep failing, because a loopback address is not a valid Service endpoint.

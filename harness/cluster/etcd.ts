@@ -142,8 +142,8 @@ export class Etcd {
         .on('error', () => {
           finish(false);
         })
-        .on('data', (answer: Buffer) => {
-          finish(answer.equals(SERVING));
+        .on('data', (response: Buffer) => {
+          finish(response.equals(SERVING));
         })
         .end(Buffer.alloc(GRPC_PREFIX_BYTES));
     });

@@ -13,7 +13,7 @@ export interface GoBuild {
   readonly output: string;
   readonly linkerFlags?: string;
   /** Whether the program uses cgo, which needs a C compiler. Default: false. */
-  readonly isPartlyC?: boolean;
+  readonly usesCgo?: boolean;
   /** Printed before the build starts, because the build is slow. */
   readonly announcement: string;
 }
@@ -44,7 +44,7 @@ async function runGo(build: GoBuild, output: string): Promise<void> {
     ['build', '-trimpath', '-buildvcs=false', '-ldflags', linkerFlags, '-o', output, build.package],
     {
       cwd: build.module,
-      env: { ...process.env, CGO_ENABLED: build.isPartlyC === true ? '1' : '0' },
+      env: { ...process.env, CGO_ENABLED: build.usesCgo === true ? '1' : '0' },
       stdio: ['ignore', 'ignore', 'pipe'],
     },
   );

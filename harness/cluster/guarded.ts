@@ -21,7 +21,7 @@ const RULE = {
 };
 
 /** The API server's response to a Lease request. */
-export type Answer = ApiResponse<Lease & { message?: string }>;
+export type LeaseResponse = ApiResponse<Lease & { message?: string }>;
 
 /** A pod of the guarded namespace, as an attacker or a user of the library. */
 export interface Pod {
@@ -31,9 +31,9 @@ export interface Pod {
   readonly token: string;
   /** Path of a kubeconfig with the Pod's token. */
   readonly kubeconfig: string;
-  send(method: Method, name: string, body?: unknown, options?: RequestOptions): Promise<Answer>;
+  send(method: Method, name: string, body?: unknown, options?: RequestOptions): Promise<LeaseResponse>;
   /** Sends a merge patch. */
-  merge(name: string, change: object): Promise<Answer>;
+  merge(name: string, change: object): Promise<LeaseResponse>;
 }
 
 /** The label that puts a namespace, or one election, under the guard. */
@@ -83,7 +83,7 @@ export class Guarded implements AsyncDisposable {
     const guarded = new Guarded(cluster, namespace);
     if (labelled === 'namespace') await guarded.label(ENFORCED);
     const probes = labelled === 'namespace' ? [{}, { 'leasehold.dev/role': 'lock' }] : [ENFORCED];
-    await guarded.#untilRefused(probes);
+    await guarded.#untilEnforced(probes);
     return guarded;
   }
 
@@ -136,15 +136,15 @@ export class Guarded implements AsyncDisposable {
   }
 
   /** Waits until the guard rejects requests: a new policy takes effect shortly after it is created. */
-  async #untilRefused(probes: readonly Readonly<Record<string, string>>[]): Promise<void> {
+  async #untilEnforced(probes: readonly Readonly<Record<string, string>>[]): Promise<void> {
     const probe = await this.pod('probe');
     const spec = { holderIdentity: 'probe', leaseDurationSeconds: 1 };
     for (const labels of probes) {
       await until(
         async () => {
           const lease = { metadata: { name: 'probe', labels }, spec };
-          const answer = await probe.send('POST', '?dryRun=All', lease);
-          return answer.body.message ?? '';
+          const response = await probe.send('POST', '?dryRun=All', lease);
+          return response.body.message ?? '';
         },
         (message) => message.includes('leasehold-guard'),
       );

@@ -44,14 +44,14 @@ export async function client(
     events,
     event: (type) =>
       new Promise((resolve) => {
-        const look = (): void => {
+        const check = (): void => {
           const found = events.find((event) => event.type === type);
           if (!found) return;
-          listeners.delete(look);
+          listeners.delete(check);
           resolve(found as never);
         };
-        listeners.add(look);
-        look();
+        listeners.add(check);
+        check();
       }),
   };
 }
@@ -81,18 +81,18 @@ export async function leaseNames(cluster: Requester, namespace: string): Promise
 
 /** Polls until the result satisfies the predicate. Only the test's timeout limits the wait. */
 export async function until<T>(
-  ask: () => Promise<T>,
-  satisfies: (answer: T) => boolean,
+  poll: () => Promise<T>,
+  satisfies: (result: T) => boolean,
 ): Promise<T> {
   for (;;) {
-    const answer = await ask();
-    if (satisfies(answer)) return answer;
+    const result = await poll();
+    if (satisfies(result)) return result;
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
 }
 
 /** Maps in batches of 100, because 1,000 concurrent requests would time out on a busy machine. */
-export async function inTurns<T, R>(all: readonly T[], act: (one: T) => Promise<R>): Promise<R[]> {
+export async function inBatches<T, R>(all: readonly T[], act: (one: T) => Promise<R>): Promise<R[]> {
   const results: R[] = [];
   for (let from = 0; from < all.length; from += 100) {
     results.push(...(await Promise.all(all.slice(from, from + 100).map(act))));

@@ -1,6 +1,6 @@
 import { formatEntry } from '../../src/protocol/entry.ts';
 import { LEASE_API_VERSION, microTime } from '../../src/protocol/lease.ts';
-import { HOLDER_PREFIX, NEVER_LAPSES } from '../../src/protocol/record.ts';
+import { HOLDER_PREFIX, NEVER_EXPIRES } from '../../src/protocol/record.ts';
 import { newSessionLease } from '../../src/protocol/session-lease.ts';
 import type { ApiServer } from '../../src/testing/index.ts';
 
@@ -95,7 +95,7 @@ export function populate(store: Store): void {
           began,
         ),
       },
-      spec: { holderIdentity: name, leaseDurationSeconds: NEVER_LAPSES, renewTime: now },
+      spec: { holderIdentity: name, leaseDurationSeconds: NEVER_EXPIRES, renewTime: now },
     });
   }
 }

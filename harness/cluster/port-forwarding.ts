@@ -24,7 +24,7 @@ export class PortForwarding {
   ) => { readonly status: number; readonly message: string } | undefined = () => undefined;
   readonly #sockets = new WebSocketServer({
     noServer: true,
-    handleProtocols: (asked) => (asked.has('v4.channel.k8s.io') ? 'v4.channel.k8s.io' : false),
+    handleProtocols: (offered) => (offered.has('v4.channel.k8s.io') ? 'v4.channel.k8s.io' : false),
   });
 
   constructor(server: HttpServer | HttpsServer) {
@@ -32,13 +32,13 @@ export class PortForwarding {
       const { url = '', headers } = request;
       this.requests.push({ url, authorization: headers.authorization });
       const [, , pod = '', port = ''] = PATH.exec(url) ?? [];
-      const refusal =
+      const rejection =
         this.refuse(request) ??
         (pod === '' ? { status: 400, message: url } : undefined) ??
         // Like the API server, reject specific media types: an upgraded connection has none.
         (headers.accept === '*/*' ? undefined : { status: 406, message: 'Not Acceptable' });
-      if (refusal) {
-        answer(socket, refusal);
+      if (rejection) {
+        respond(socket, rejection);
         return;
       }
       this.#sockets.handleUpgrade(request, inPieces(socket), head, (client) => {
@@ -128,7 +128,7 @@ function inPieces(socket: Duplex): Duplex {
   return stream;
 }
 
-function answer(socket: Duplex, { status, message }: { status: number; message: string }): void {
+function respond(socket: Duplex, { status, message }: { status: number; message: string }): void {
   const body = JSON.stringify({ kind: 'Status', status: 'Failure', message, code: status });
   const length = String(Buffer.byteLength(body));
   // The client resets the connection once it has read the rejection.

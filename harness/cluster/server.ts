@@ -37,11 +37,11 @@ export interface ClusterOptions {
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   const { initialResourceVersion } = options;
   const binaries = await findBinaries();
-  await using parts = new AsyncDisposableStack();
+  await using cleanup = new AsyncDisposableStack();
   const directory = await mkdtemp(join(tmpdir(), 'leasehold-cluster-'));
-  parts.defer(() => rm(directory, { recursive: true, force: true }));
+  cleanup.defer(() => rm(directory, { recursive: true, force: true }));
   const etcd = new Etcd(binaries.etcd, directory, options.isDurable ?? false);
-  parts.defer(() => etcd.end());
+  cleanup.defer(() => etcd.end());
   const port = options.port ?? (await freePort());
   const [connection] = await Promise.all([
     writeState(directory, port, options.network),
@@ -57,10 +57,10 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
     isReady: async () => isReady(cluster),
     extraArguments: options.apiServerArguments ?? [],
   });
-  parts.use(cluster);
+  cleanup.use(cluster);
   await cluster.apiServers[0].start();
   // From here on, the cluster is responsible for the cleanup.
-  parts.move();
+  cleanup.move();
   return cluster;
 }
 

@@ -29,12 +29,12 @@ export class PeerServer implements AsyncDisposable {
     port: number,
     directory: string,
     command: string,
-    words: readonly string[],
+    args: readonly string[],
     isReady = () => true,
   ): Promise<PeerServer> {
     const logPath = join(directory, 'log');
     const begin = (): Promise<SupervisedProcess> =>
-      SupervisedProcess.start({ command, arguments: words, logPath, directory });
+      SupervisedProcess.start({ command, arguments: args, logPath, directory });
     const child = await begin();
     await child.waitUntil(() => Promise.resolve(isReady()), startTimeoutMilliseconds);
     return new PeerServer(port, directory, begin, child);

@@ -32,7 +32,7 @@ export async function startPostgres(address?: string): Promise<PeerServer> {
     appendFileSync(join(data, 'pg_hba.conf'), 'host all all samenet trust\n');
   }
   const port = await freePort();
-  const [command = '', ...words] = asUser([
+  const [command = '', ...args] = asUser([
     program('postgres'),
     '-D',
     data,
@@ -45,12 +45,12 @@ export async function startPostgres(address?: string): Promise<PeerServer> {
   ]);
   const isReady = (): boolean =>
     spawnSync(program('pg_isready'), ['-h', '127.0.0.1', '-p', String(port)]).status === 0;
-  return PeerServer.start(port, directory, command, words, isReady);
+  return PeerServer.start(port, directory, command, args, isReady);
 }
 
 /** PostgreSQL refuses to run as root. */
-function asUser(words: readonly string[]): readonly string[] {
+function asUser(args: readonly string[]): readonly string[] {
   return process.getuid?.() === 0
-    ? ['setpriv', `--reuid=${USER}`, '--clear-groups', ...words]
-    : words;
+    ? ['setpriv', `--reuid=${USER}`, '--clear-groups', ...args]
+    : args;
 }

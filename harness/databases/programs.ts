@@ -21,7 +21,7 @@ export type Peer = keyof typeof PEERS;
 export function checkPeers(...peers: readonly Peer[]): void {
   const missing = [...new Set(peers)]
     .map((peer) => PEERS[peer])
-    .filter(([, isThere]) => !isThere());
+    .filter(([, isInstalled]) => !isInstalled());
   if (missing.length === 0) return;
   const packages = missing.map(([name]) => name).join(' ');
   throw new Error(`programs are missing: apt-get install ${packages}`);

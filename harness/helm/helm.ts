@@ -31,13 +31,13 @@ export async function findHelm(): Promise<string> {
  * @throws Error with Helm's stderr if Helm fails
  */
 export async function runHelm(
-  words: readonly string[],
+  args: readonly string[],
   environment: Readonly<Record<string, string>> = {},
   input = '',
 ): Promise<string> {
   // Ignore the user's own cluster and Helm namespace.
   const { KUBECONFIG: _, ...env } = process.env;
-  const running = promisify(execFile)(await findHelm(), words, {
+  const running = promisify(execFile)(await findHelm(), args, {
     cwd: root,
     env: { ...env, HELM_NAMESPACE: 'default', ...environment },
     maxBuffer: 1 << 24,

@@ -1,6 +1,6 @@
 import { statfs } from 'node:fs/promises';
 import { ClusterUnavailableError } from '../cluster/errors.ts';
-import { runAloud, runCommand } from '../node/command.ts';
+import { runWithOutput, runCommand } from '../node/command.ts';
 import { findProgram } from '../node/packages.ts';
 
 interface ImageBuild {
@@ -81,10 +81,10 @@ function builder(
 
 const overlayType = 0x794c7630;
 
-async function run(command: string, words: readonly string[]): Promise<void> {
+async function run(command: string, args: readonly string[]): Promise<void> {
   // The kernel cannot mount overlayfs on overlayfs, and the root of a container is usually an overlayfs.
   const isOverlay = (await statfs('/')).type === overlayType;
-  await runAloud(command, words, {
+  await runWithOutput(command, args, {
     env: { ...(isOverlay ? { STORAGE_DRIVER: 'vfs' } : {}), ...process.env },
   });
 }

@@ -49,8 +49,8 @@ async function debian(): Promise<string> {
     const root = join(directory, 'root');
     const options = ['--variant=minbase', '--include=ca-certificates'];
     await runCommand('debootstrap', ...options, 'trixie', root);
-    const words = ['--exclude=./var/cache/apt/archives/*.deb', '--exclude=./dev/*', '.'];
-    await runCommand('tar', '--create', '--file', unfinished, '--directory', root, ...words);
+    const args = ['--exclude=./var/cache/apt/archives/*.deb', '--exclude=./dev/*', '.'];
+    await runCommand('tar', '--create', '--file', unfinished, '--directory', root, ...args);
     await rename(unfinished, archive);
   } finally {
     await rm(unfinished, { force: true });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { cacheRoot } from '../cluster/binaries.ts';
 import { ClusterUnavailableError } from '../cluster/errors.ts';
 import { hasDocker } from '../image/builder.ts';
-import { runAloud, runCommand } from '../node/command.ts';
+import { runWithOutput, runCommand } from '../node/command.ts';
 import { findProgram } from '../node/packages.ts';
 
 const CLUSTER_NAME = 'leasehold';
@@ -58,18 +58,18 @@ export async function ensureCluster(): Promise<string> {
     await runCommand('kind', 'export', 'kubeconfig', ...CLUSTER_FLAGS);
   } else {
     const flags = [...CLUSTER_FLAGS, '--config', CONFIG, '--wait', '5m'];
-    await runAloud('kind', ['create', 'cluster', ...flags]);
+    await runWithOutput('kind', ['create', 'cluster', ...flags]);
   }
   return KUBECONFIG;
 }
 
 /** @param archive - as `docker save` writes it */
 export async function loadImage(archive: string): Promise<void> {
-  await runAloud('kind', ['load', 'image-archive', archive, '--name', CLUSTER_NAME]);
+  await runWithOutput('kind', ['load', 'image-archive', archive, '--name', CLUSTER_NAME]);
 }
 
 export async function deleteCluster(): Promise<void> {
   await requireKind();
-  await runAloud('kind', ['delete', 'cluster', ...CLUSTER_FLAGS]);
+  await runWithOutput('kind', ['delete', 'cluster', ...CLUSTER_FLAGS]);
   await rm(STATE_DIRECTORY, { recursive: true, force: true });
 }

@@ -14,21 +14,21 @@ export class Cgroups {
   /** The value for the kubelet's `cgroupRoot`. */
   readonly path: string;
   /** Whether the machine uses cgroup v1. */
-  readonly #isOld: boolean;
+  readonly #isV1: boolean;
   readonly #parents: readonly string[];
 
-  private constructor(name: string, isOld: boolean, parents: readonly string[]) {
+  private constructor(name: string, isV1: boolean, parents: readonly string[]) {
     this.path = `/${name}`;
-    this.#isOld = isOld;
+    this.#isV1 = isV1;
     this.#parents = parents;
   }
 
   /** @throws ClusterUnavailableError if this process may not create cgroups */
   static async create(): Promise<Cgroups> {
     const name = `${prefix}${String(process.pid)}`;
-    const isOld = !(await readdir(cgroupRoot)).includes('cgroup.controllers');
-    const parents = isOld ? await hierarchies() : [cgroupRoot];
-    const cgroups = new Cgroups(name, isOld, parents);
+    const isV1 = !(await readdir(cgroupRoot)).includes('cgroup.controllers');
+    const parents = isV1 ? await hierarchies() : [cgroupRoot];
+    const cgroups = new Cgroups(name, isV1, parents);
     await removeAbandoned(parents);
     try {
       for (const parent of parents) await cgroups.#createIn(parent);
@@ -46,12 +46,12 @@ export class Cgroups {
 
   async #createIn(parent: string): Promise<void> {
     const directory = join(parent, this.path);
-    if (!this.#isOld) {
+    if (!this.#isV1) {
       const add = controllers.map((controller) => `+${controller}`).join(' ');
       await writeFile(join(parent, 'cgroup.subtree_control'), add);
     }
     await mkdir(directory);
-    if (!this.#isOld) return;
+    if (!this.#isV1) return;
     for (const file of inherited) {
       const value = await readOrNothing(join(parent, file));
       if (value !== '') await writeFile(join(directory, file), value);
@@ -101,13 +101,13 @@ async function removeEmptied(directory: string): Promise<void> {
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       if (code === 'ENOENT') return;
-      if (code !== 'EBUSY' || attempt === mostAttempts) throw error;
+      if (code !== 'EBUSY' || attempt === maxAttempts) throw error;
       await new Promise((resolve) => setTimeout(resolve, retryMilliseconds));
     }
   }
 }
 
-const mostAttempts = 100;
+const maxAttempts = 100;
 const retryMilliseconds = 20;
 
 async function readOrNothing(path: string): Promise<string> {

@@ -10,14 +10,14 @@ const run = promisify(execFile);
  *
  * @throws ClusterProcessError with the end of its stderr
  */
-export async function runCommand(command: string, ...words: readonly string[]): Promise<string> {
+export async function runCommand(command: string, ...args: readonly string[]): Promise<string> {
   try {
-    const { stdout } = await run(command, words, { maxBuffer: 16 * 1024 * 1024 });
+    const { stdout } = await run(command, args, { maxBuffer: 16 * 1024 * 1024 });
     return stdout;
   } catch (cause) {
     const { stderr = '' } = cause as { stderr?: string };
     throw new ClusterProcessError(
-      `${command} ${words.join(' ')} failed\n${stderr.slice(-3000)}`.trim(),
+      `${command} ${args.join(' ')} failed\n${stderr.slice(-3000)}`.trim(),
       { cause },
     );
   }
@@ -28,15 +28,15 @@ export async function runCommand(command: string, ...words: readonly string[]): 
  *
  * @throws ClusterProcessError if the program fails
  */
-export async function runAloud(
+export async function runWithOutput(
   command: string,
-  words: readonly string[],
+  args: readonly string[],
   options: SpawnOptions = {},
 ): Promise<void> {
-  const child = spawn(command, words, { stdio: ['ignore', 2, 2], ...options });
+  const child = spawn(command, args, { stdio: ['ignore', 2, 2], ...options });
   const [status, signal] = (await once(child, 'close')) as [number | null, string | null];
   if (status !== 0) {
     const end = String(status ?? signal);
-    throw new ClusterProcessError(`${command} ${words.join(' ')} ended with ${end}`);
+    throw new ClusterProcessError(`${command} ${args.join(' ')} ended with ${end}`);
   }
 }

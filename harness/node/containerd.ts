@@ -60,8 +60,8 @@ export class Containerd {
     }
   }
 
-  async #run(...words: readonly string[]): Promise<void> {
-    await runCommand(this.#ctr, '--address', this.socket, '--namespace', 'k8s.io', ...words);
+  async #run(...args: readonly string[]): Promise<void> {
+    await runCommand(this.#ctr, '--address', this.socket, '--namespace', 'k8s.io', ...args);
   }
 }
 

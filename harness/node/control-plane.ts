@@ -76,20 +76,20 @@ export class ControlPlane {
   }
 
   /** Starts a control plane component as a single instance, without leader election. */
-  async #startAs(user: string, binary: string, words: readonly string[] = []): Promise<void> {
+  async #startAs(user: string, binary: string, args: readonly string[] = []): Promise<void> {
     const kubeconfig = await this.writeKubeconfig(user);
     const flags = ['kubeconfig', 'authentication-kubeconfig', 'authorization-kubeconfig'];
     await this.#start(binary, [
       ...flags.map((flag) => `--${flag}=${kubeconfig}`),
       ...['--bind-address=127.0.0.1', '--leader-elect=false'],
-      ...words,
+      ...args,
     ]);
   }
 
-  async #start(binary: string, words: readonly string[]): Promise<void> {
+  async #start(binary: string, args: readonly string[]): Promise<void> {
     const logPath = this.#path(`${binary.slice(binary.lastIndexOf('/') + 1)}.log`);
     this.#processes.push(
-      await this.#machine.startOutside({ command: binary, arguments: words, logPath }),
+      await this.#machine.startOutside({ command: binary, arguments: args, logPath }),
     );
   }
 

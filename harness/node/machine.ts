@@ -92,22 +92,22 @@ export class Machine {
   /** Starts a program in the machine's network, as a process of the host. */
   async startOutside({
     command,
-    arguments: words,
+    arguments: args,
     logPath,
   }: EnterOptions): Promise<SupervisedProcess> {
     const [nsenter = '', ...prefix] = this.networkPrefix;
     return SupervisedProcess.start({
       command: nsenter,
-      arguments: [...prefix, command, ...words],
+      arguments: [...prefix, command, ...args],
       logPath,
     });
   }
 
   /** Starts a program as a process of the machine. */
-  async startInside({ command, arguments: words, logPath }: EnterOptions): Promise<MachineProcess> {
+  async startInside({ command, arguments: args, logPath }: EnterOptions): Promise<MachineProcess> {
     const nsenter = await SupervisedProcess.start({
       command: 'nsenter',
-      arguments: [...this.#insidePrefix(), command, ...words],
+      arguments: [...this.#insidePrefix(), command, ...args],
       logPath,
     });
     this.#inside.push(nsenter);

@@ -10,9 +10,9 @@ import { runCommand } from './command.ts';
 export async function connectTo(pid: number): Promise<string> {
   const [ours, theirs] = freeAddresses();
   const device = `lease${randomBytes(3).toString('hex')}`;
-  const here = (words: string): Promise<string> => runCommand('ip', ...words.split(' '));
-  const there = (words: string): Promise<string> =>
-    runCommand('nsenter', '--target', String(pid), '--net', '--', ...words.split(' '));
+  const here = (command: string): Promise<string> => runCommand('ip', ...command.split(' '));
+  const there = (command: string): Promise<string> =>
+    runCommand('nsenter', '--target', String(pid), '--net', '--', ...command.split(' '));
   await here(`link add ${device} type veth peer name eth0 netns ${String(pid)}`);
   await here(`address add ${ours}/30 dev ${device}`);
   await here(`link set ${device} up`);

@@ -44,21 +44,21 @@ export interface NodeCluster {
 export async function startNode(options: { readonly port?: number } = {}): Promise<NodeCluster> {
   const host = await findHostPrograms();
   const binaries = await findNodeBinaries();
-  await using parts = new AsyncDisposableStack();
+  await using cleanup = new AsyncDisposableStack();
   const directory = await mkdtemp(join(tmpdir(), 'leasehold-node-'));
-  parts.defer(() => rm(directory, { recursive: true, force: true }));
+  cleanup.defer(() => rm(directory, { recursive: true, force: true }));
   const cgroups = await Cgroups.create();
-  parts.defer(() => cgroups.remove());
+  cleanup.defer(() => cgroups.remove());
   const machine = await Machine.start(nodeName, directory);
-  parts.defer(() => machine.end());
+  cleanup.defer(() => machine.end());
   const network = { address: machine.address, prefix: machine.networkPrefix };
   const [cluster, containerd] = await Promise.all([
     startCluster({ ...options, network }),
     startContainerd(machine, binaries, host, directory),
   ]);
-  parts.use(cluster);
+  cleanup.use(cluster);
   const controlPlane = new ControlPlane(cluster, machine, binaries, directory);
-  parts.defer(() => controlPlane.end());
+  cleanup.defer(() => controlPlane.end());
   const kubelet = await startKubelet({
     machine,
     controlPlane,
@@ -72,7 +72,7 @@ export async function startNode(options: { readonly port?: number } = {}): Promi
   await controlPlane.startScheduler();
   await controlPlane.startProxy(nodeName);
   await eventually('the node to be ready', () => isReady(cluster));
-  const running = parts.move();
+  const running = cleanup.move();
   return {
     cluster,
     directory,

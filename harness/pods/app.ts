@@ -16,11 +16,11 @@ import { connect } from 'leasehold';
 const INTERVAL_MS = 10;
 /** The number of concurrent callers in a Pod, and how long each one sleeps between two locks. */
 const CALLERS = 10;
-const REST_MS = 20;
+const PAUSE_MS = 20;
 /** Lock server events that are too frequent to log individually. Only their totals are logged. */
 const FREQUENT = new Set(['acquired', 'released', 'waiting']);
 
-function tell(event: string, more: object = {}): void {
+function log(event: string, more: object = {}): void {
   const { pid, ppid } = process;
   const line = { at: Date.now(), event, pid, ppid, ...more };
   process.stdout.write(
@@ -39,20 +39,20 @@ const leasehold = await connect({
   ttl: process.env.TTL ?? '15s',
   releaseOnSigterm: true,
   onEvent: ({ type, ...more }) => {
-    if (!('server' in more && FREQUENT.has(type))) tell(type, more);
+    if (!('server' in more && FREQUENT.has(type))) log(type, more);
   },
 });
 // Listen only after connecting: the port is the readiness probe, and a rolling update must not stop old Pods before new
 // ones can lead. The response is the host name, which in a Pod is the Pod's name.
 createServer((_, response) => response.end(hostname())).listen(8080);
-tell('connected');
+log('connected');
 
 async function lead(election = 'leader'): Promise<void> {
   // If the operator labels leaders, a rolling update replaces the leader's Pod last.
   await leasehold.election(election, { leaderLabel: true }).run(async ({ signal, fence }) => {
-    tell('leads', { fence });
+    log('leads', { fence });
     await aborted(signal);
-    tell('led', { fence });
+    log('led', { fence });
   });
 }
 
@@ -67,45 +67,45 @@ async function load(): Promise<void> {
   const ending = new AbortController();
   process.once('SIGTERM', () => ending.abort());
   const counts = { requests: 0, failed: 0, failedTwice: 0, slowestMs: 0 };
-  let answered = new Set<string>();
-  const ask = async (): Promise<boolean> => {
-    const askedAt = performance.now();
+  let responders = new Set<string>();
+  const send = async (): Promise<boolean> => {
+    const requestedAt = performance.now();
     try {
       const headers = { connection: 'close' };
-      const answer = await fetch(url, { headers, signal: AbortSignal.timeout(10_000) });
-      const pod = await answer.text();
-      counts.slowestMs = Math.max(counts.slowestMs, Math.round(performance.now() - askedAt));
-      if (answer.ok) answered.add(pod);
-      return answer.ok;
+      const response = await fetch(url, { headers, signal: AbortSignal.timeout(10_000) });
+      const pod = await response.text();
+      counts.slowestMs = Math.max(counts.slowestMs, Math.round(performance.now() - requestedAt));
+      if (response.ok) responders.add(pod);
+      return response.ok;
     } catch {
       return false;
     }
   };
-  const askTwice = async (): Promise<void> => {
+  const sendWithRetry = async (): Promise<void> => {
     counts.requests += 1;
-    if (await ask()) return;
+    if (await send()) return;
     counts.failed += 1;
     // Model a client that retries once, after 250 ms.
     await new Promise((resolve) => setTimeout(resolve, 250));
-    if (!(await ask())) counts.failedTwice += 1;
+    if (!(await send())) counts.failedTwice += 1;
   };
-  tell('loads');
-  const telling = setInterval(() => {
-    tell('answered', { by: [...answered] });
-    answered = new Set();
+  log('loads');
+  const logTimer = setInterval(() => {
+    log('answered', { by: [...responders] });
+    responders = new Set();
   }, 1_000);
-  const asking: Promise<void>[] = [];
+  const pending: Promise<void>[] = [];
   const begunAt = performance.now();
   while (!ending.signal.aborted) {
-    asking.push(askTwice());
+    pending.push(sendWithRetry());
     // Keep a fixed request rate, regardless of pending responses and late timers.
-    const wait = begunAt + asking.length * INTERVAL_MS - performance.now();
+    const wait = begunAt + pending.length * INTERVAL_MS - performance.now();
     await new Promise((resolve) => setTimeout(resolve, Math.max(0, wait)));
   }
-  const perSecond = Math.round((1_000 * asking.length) / (performance.now() - begunAt));
-  await Promise.all(asking);
-  clearInterval(telling);
-  tell('loaded', { ...counts, perSecond });
+  const perSecond = Math.round((1_000 * pending.length) / (performance.now() - begunAt));
+  await Promise.all(pending);
+  clearInterval(logTimer);
+  log('loaded', { ...counts, perSecond });
   // Give the test time to read this line before the container exits.
   setTimeout(() => process.exit(0), 5_000);
 }
@@ -113,25 +113,25 @@ async function load(): Promise<void> {
 async function hold(): Promise<void> {
   const held = await leasehold.lock(process.env.LOCK ?? 'work').acquire();
   const { fence } = held;
-  tell('holds', { fence });
+  log('holds', { fence });
   // Read the time first: a hold that is valid afterwards was also valid at that time.
-  const saying = setInterval(
-    () => tell('still', { at: Date.now(), fence, valid: held.valid }),
+  const logTimer = setInterval(
+    () => log('still', { at: Date.now(), fence, valid: held.valid }),
     1_000,
   );
   await aborted(held.signal);
-  clearInterval(saying);
-  tell('held', { fence, valid: held.valid });
+  clearInterval(logTimer);
+  log('held', { fence, valid: held.valid });
 }
 
 async function turns(): Promise<void> {
   for (let turn = 0; turn < 10; turn += 1) {
     await leasehold.lock('work').run(({ fence }) => {
-      tell('holds', { fence });
-      tell('held', { fence });
+      log('holds', { fence });
+      log('held', { fence });
     });
   }
-  tell('done');
+  log('done');
   await lead();
 }
 
@@ -143,14 +143,14 @@ async function share(): Promise<void> {
   while (!isEnding()) {
     try {
       await leasehold.lock('shared').run(async ({ fence }) => {
-        tell('holds', { fence });
-        await rest();
-        tell('held', { fence });
+        log('holds', { fence });
+        await pause();
+        log('held', { fence });
       });
     } catch (error) {
-      if (!isEnding()) tell('failed', { error: String(error) });
+      if (!isEnding()) log('failed', { error: String(error) });
     }
-    await rest();
+    await pause();
   }
   await ticking;
   await leasehold.close();
@@ -162,14 +162,14 @@ async function shareJob(ending: AbortSignal): Promise<void> {
   const job = leasehold.job('shared-job', { every: '2s', atMost: '30s' });
   while (!ending.aborted) {
     await job
-      .tryRun(({ tick }) => tell('ran', { tick: tick.getTime() }))
-      .catch((error: unknown) => tell('failed', { error: String(error) }));
+      .tryRun(({ tick }) => log('ran', { tick: tick.getTime() }))
+      .catch((error: unknown) => log('failed', { error: String(error) }));
     await new Promise((resolve) => setTimeout(resolve, 200));
   }
 }
 
-function rest(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, REST_MS));
+function pause(): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
 }
 
 async function orders(): Promise<void> {
@@ -183,51 +183,51 @@ async function orders(): Promise<void> {
   /** The request time of each uncontended lock that has not been released yet. */
   const waiting = new Map<string, number>();
   const lock = async (name: string, work?: (fence: bigint) => Promise<void>): Promise<void> => {
-    const askedAt = performance.now();
-    if (!work) waiting.set(name, askedAt);
+    const requestedAt = performance.now();
+    if (!work) waiting.set(name, requestedAt);
     try {
       await server.lock(name).run(async ({ fence }) => {
-        if (!work) counts.slowestMs = Math.max(counts.slowestMs, performance.now() - askedAt);
+        if (!work) counts.slowestMs = Math.max(counts.slowestMs, performance.now() - requestedAt);
         await work?.(fence);
       });
       counts.requests += 1;
     } catch (error) {
       if (ending.signal.aborted) return;
       counts.failed += 1;
-      tell('failed', { error: String(error) });
+      log('failed', { error: String(error) });
     } finally {
       waiting.delete(name);
     }
   };
-  const tellLocked = (): void => {
+  const logLocked = (): void => {
     const now = performance.now();
-    const waitingMs = Math.max(0, ...[...waiting.values()].map((askedAt) => now - askedAt));
-    tell('locked', { ...counts, waitingMs, holds });
+    const waitingMs = Math.max(0, ...[...waiting.values()].map((requestedAt) => now - requestedAt));
+    log('locked', { ...counts, waitingMs, holds });
     counts = { requests: 0, failed: 0, slowestMs: 0 };
     holds = [];
   };
   // The first acquisition opens the connection. This lock stays held, so the client emits an event if it is lost.
   await server.lock(`kept ${hostname()}`).acquire();
-  tell('locks');
-  const telling = setInterval(tellLocked, 1_000);
+  log('locks');
+  const logTimer = setInterval(logLocked, 1_000);
   const one = async (caller: number): Promise<void> => {
     for (let order = 0; !ending.signal.aborted; order += 1) {
       await lock(`${hostname()} ${String(caller)} ${String(order % 100)}`);
-      await rest();
+      await pause();
     }
   };
   const shared = async (): Promise<void> => {
     while (!ending.signal.aborted) {
       await lock('shared', async (fence) => {
         const from = Date.now();
-        await rest();
+        await pause();
         holds.push([fence, from, Date.now()]);
       });
     }
   };
   await Promise.all([shared(), ...Array.from({ length: CALLERS }, (_, caller) => one(caller))]);
-  clearInterval(telling);
-  tellLocked();
+  clearInterval(logTimer);
+  logLocked();
   await leasehold.close();
   process.exit(0);
 }

@@ -13,12 +13,12 @@ export async function helmPath({ surroundings }: World): Promise<string> {
 }
 
 /** Runs Helm in the namespace of a test. */
-export async function helm(world: World, ...words: readonly string[]): Promise<string> {
+export async function helm(world: World, ...args: readonly string[]): Promise<string> {
   const env = {
     ...helmEnvironment(world.surroundings.kubeconfig),
     HELM_NAMESPACE: world.namespace,
   };
-  const { stdout } = await promisify(execFile)(await helmPath(world), words, { cwd: root, env });
+  const { stdout } = await promisify(execFile)(await helmPath(world), args, { cwd: root, env });
   return stdout;
 }
 
@@ -54,7 +54,7 @@ export async function leadingOperator(world: World): Promise<string> {
 
 /** Waits until the operators have logged `count` revoked sessions, and returns all such log lines. */
 export async function revocations(world: World, count: number): Promise<Line[]> {
-  return world.story.until(
+  return world.logs.until(
     'a revocation',
     ({ pod, text }) => pod.includes('leasehold-operator-') && text.includes('"revoked"'),
     count,

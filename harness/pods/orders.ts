@@ -10,7 +10,7 @@ export async function beginOrders(world: World, ...values: readonly string[]): P
   const servers = ['lockServers[0].name=orders', ...values].join();
   await installOperator(world, '--set', servers);
   await world.runDeployment('app', 'orders', 3);
-  await world.story.untilTold('locks', 3);
+  await world.logs.untilLogged('locks', 3);
 }
 
 /** The names of the Pods of the lock servers. */
@@ -27,13 +27,13 @@ export function serverPods(world: World): Promise<string[]> {
  * @returns the longest wait, in milliseconds
  */
 export async function longestWait(world: World, from: number): Promise<number> {
-  const { story } = world;
-  const askedUntil = Date.now() + 1_000;
+  const { logs } = world;
+  const requestedUntil = Date.now() + 1_000;
   const isGranted = ({ event, at, waitingMs = 0 }: Line): boolean =>
-    event === 'locked' && at - waitingMs > askedUntil;
+    event === 'locked' && at - waitingMs > requestedUntil;
   for (const pod of await world.pods('app')) {
-    await story.until(`the locks of ${pod}`, (line) => line.pod === pod && isGranted(line));
+    await logs.until(`the locks of ${pod}`, (line) => line.pod === pod && isGranted(line));
   }
-  const told = story.told('locked').filter(({ at }) => at > from);
+  const told = logs.events('locked').filter(({ at }) => at > from);
   return Math.max(...told.map(({ slowestMs = 0 }) => slowestMs));
 }

@@ -3,7 +3,7 @@ import { cp, mkdtempDisposable, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { chart, root } from '../helm/helm.ts';
-import { runAloud, runCommand } from '../node/command.ts';
+import { runWithOutput, runCommand } from '../node/command.ts';
 import { helmEnvironment, imageFlags } from './helm.ts';
 
 interface Target {
@@ -24,7 +24,7 @@ export async function deployExample(target: Target): Promise<void> {
   // A rebuilt image keeps its tag, so only this annotation makes the Deployments replace their Pods.
   const deployedAt = new Date().toISOString();
   process.stderr.write(`Installing the chart in namespace ${namespace} ...\n`);
-  await runAloud(
+  await runWithOutput(
     helm,
     [
       ...['upgrade', '--install', namespace, chart, '--namespace', namespace, '--create-namespace'],
@@ -45,8 +45,8 @@ export async function deployExample(target: Target): Promise<void> {
   const text = JSON.stringify(kustomization(target, deployedAt));
   await writeFile(join(overlay.path, 'kustomization.yaml'), text);
   const flags = ['--kubeconfig', kubeconfig, '--namespace', namespace];
-  await runAloud(kubectl, ['apply', '--kustomize', overlay.path, ...flags]);
-  await runAloud(kubectl, [
+  await runWithOutput(kubectl, ['apply', '--kustomize', overlay.path, ...flags]);
+  await runWithOutput(kubectl, [
     'rollout',
     'status',
     'deployment/tickets',

@@ -1,6 +1,6 @@
 import { type ApiClient, ApiRequestError } from '../cluster/client.ts';
 
-const longestWaitMilliseconds = 150_000;
+const maxWaitMilliseconds = 150_000;
 
 /** A log line of a container. Lines of the test application also have their JSON fields. */
 export interface Line {
@@ -42,7 +42,7 @@ interface Pod {
 }
 
 /** Collects the complete logs of all containers in a namespace. */
-export class Story {
+export class PodLogs {
   readonly lines: Line[] = [];
   readonly #client: ApiClient;
   readonly #pods: string;
@@ -70,22 +70,22 @@ export class Story {
   }
 
   /** Returns the test application's lines with this event, sorted by time. */
-  told(event: string): Line[] {
+  events(event: string): Line[] {
     return this.lines.filter((line) => line.event === event).sort((a, b) => a.at - b.at);
   }
 
   /** Waits until at least `count` lines match, and returns them. */
-  async until(what: string, fits: (line: Line) => boolean, count = 1): Promise<[Line, ...Line[]]> {
+  async until(what: string, matches: (line: Line) => boolean, count = 1): Promise<[Line, ...Line[]]> {
     let found: Line[] = [];
     await this.#untilTrue(what, () => {
-      found = this.lines.filter(fits);
+      found = this.lines.filter(matches);
       return found.length >= Math.max(count, 1);
     });
     return found as [Line, ...Line[]];
   }
 
   /** Waits until the test application has logged this event `count` times. */
-  async untilTold(event: string, count = 1): Promise<[Line, ...Line[]]> {
+  async untilLogged(event: string, count = 1): Promise<[Line, ...Line[]]> {
     return this.until(event, (line) => line.event === event, count);
   }
 
@@ -124,7 +124,7 @@ export class Story {
   }
 
   async #untilTrue(what: string, isTrue: () => boolean): Promise<void> {
-    const timeout = AbortSignal.timeout(longestWaitMilliseconds);
+    const timeout = AbortSignal.timeout(maxWaitMilliseconds);
     while (!isTrue()) {
       if (this.#failure !== undefined) throw this.#failure as Error;
       if (timeout.aborted)

@@ -6,7 +6,7 @@ import { ApiClient } from '../cluster/client.ts';
 export const surroundingsVariable = 'LEASEHOLD_E2E';
 
 /** Describes the cluster on which the end-to-end suite runs. Serializable as JSON. */
-export interface Surroundings {
+export interface E2eEnvironment {
   /** Path of an admin kubeconfig. */
   readonly kubeconfig: string;
   readonly kubectl: string;
@@ -26,12 +26,12 @@ export interface Surroundings {
   };
 }
 
-export async function surroundings(): Promise<Surroundings> {
+export async function surroundings(): Promise<E2eEnvironment> {
   const path = process.env[surroundingsVariable];
   if (path === undefined) {
     throw new Error('this suite needs a cluster with nodes: run it by npm run e2e');
   }
-  return JSON.parse(await readFile(path, 'utf8')) as Surroundings;
+  return JSON.parse(await readFile(path, 'utf8')) as E2eEnvironment;
 }
 
 /** Creates a client with the kubeconfig's credentials, which may be a token or a client certificate. */

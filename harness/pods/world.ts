@@ -8,9 +8,9 @@ import { applicationRules } from '../cluster/application.ts';
 import type { ApiClient } from '../cluster/client.ts';
 import { readLease } from '../cluster/helpers.ts';
 import type { Lease } from '../../src/protocol/lease.ts';
-import { isBlank } from '../../src/protocol/session-lease.ts';
-import { Story } from './story.ts';
-import { clientOf, surroundings, type Surroundings } from './surroundings.ts';
+import { isSessionRevoked } from '../../src/protocol/session-lease.ts';
+import { PodLogs } from './story.ts';
+import { clientOf, surroundings, type E2eEnvironment } from './surroundings.ts';
 
 const run = promisify(execFile);
 const killedExitCode = 137;
@@ -30,14 +30,14 @@ interface PodStatus {
 export class World {
   readonly client: ApiClient;
   readonly namespace: string;
-  readonly surroundings: Surroundings;
-  readonly story: Story;
+  readonly surroundings: E2eEnvironment;
+  readonly logs: PodLogs;
 
-  private constructor(client: ApiClient, namespace: string, where: Surroundings) {
+  private constructor(client: ApiClient, namespace: string, where: E2eEnvironment) {
     this.client = client;
     this.namespace = namespace;
     this.surroundings = where;
-    this.story = new Story(client, namespace);
+    this.logs = new PodLogs(client, namespace);
   }
 
   /** Creates a namespace with a ServiceAccount, its permissions, and the source of the test application. */
@@ -53,12 +53,12 @@ export class World {
       metadata: { name: 'app' },
       data: { 'app.ts': app },
     });
-    await world.story.begin();
+    await world.logs.begin();
     return world;
   }
 
   async end(): Promise<void> {
-    this.story.end();
+    this.logs.end();
     await this.client.expect('DELETE', `/api/v1/namespaces/${this.namespace}`);
     this.client.closeConnections();
   }
@@ -217,7 +217,7 @@ export class World {
   async untilSessionsAreOld(pod: string): Promise<void> {
     const { metadata } = await this.pod(pod);
     await eventually('a renewal of each session', async () => {
-      const live = (await this.sessionsOf(metadata.uid)).filter((session) => !isBlank(session));
+      const live = (await this.sessionsOf(metadata.uid)).filter((session) => !isSessionRevoked(session));
       return live.every(({ spec }) => {
         const at = (time: string | null | undefined): number => Date.parse(time ?? '');
         return at(spec?.renewTime) - at(spec?.acquireTime) > 2_000;
@@ -243,9 +243,9 @@ export class World {
   async #runInPod(pod: string, script: string): Promise<number> {
     const { kubectl, kubeconfig } = this.surroundings;
     const startedAt = Date.now();
-    const words = ['exec', '--kubeconfig', kubeconfig, '--namespace', this.namespace, pod];
+    const args = ['exec', '--kubeconfig', kubeconfig, '--namespace', this.namespace, pod];
     try {
-      const { stdout } = await run(kubectl, [...words, '--', 'node', '-e', script]);
+      const { stdout } = await run(kubectl, [...args, '--', 'node', '-e', script]);
       return Number(stdout);
     } catch (error) {
       // The script is killed together with the container, sometimes before its output has arrived.

@@ -4,10 +4,10 @@ import { readFileSync, rmSync } from 'node:fs';
 import { SUPERVISOR_VARIABLE } from '../../src/client/announcement.ts';
 
 const SETTINGS = 'LEASEHOLD_CHILD';
-const MOST_ERRORS = 4_000;
+const MAX_STDERR_LENGTH = 4_000;
 
 /** How a child process exited. */
-export interface Death {
+export interface ChildExit {
   /** The time of the kill, or otherwise the time at which the exit was noticed. */
   readonly at: number;
   readonly code: number | null;
@@ -27,10 +27,10 @@ interface ChildOptions {
 }
 
 /** A program in a child process. It receives settings at startup, and exchanges IPC messages with the parent. */
-export class Child<Heard, Told extends object> {
+export class Child<Incoming, Outgoing extends object> {
   readonly name: string;
   /** Resolves when the process has exited and all its messages have been received. */
-  readonly died: Promise<Death>;
+  readonly died: Promise<ChildExit>;
   /** Resolves when the first message arrives, or when the process exits before that. */
   readonly ready: Promise<void>;
   /** The program, or its supervisor. */
@@ -45,13 +45,13 @@ export class Child<Heard, Told extends object> {
     name: string,
     program: string,
     settings: object,
-    onMessage: (message: Heard) => void,
+    onMessage: (message: Incoming) => void,
     { environment = {}, inherited = process.env, execArgv = [], supervisor }: ChildOptions = {},
   ) {
     this.name = name;
     const node = [process.execPath, ...execArgv, program];
-    const [command = '', ...words] = supervisor ? supervised(supervisor, node) : node;
-    this.#child = spawn(command, words, {
+    const [command = '', ...args] = supervisor ? supervised(supervisor, node) : node;
+    this.#child = spawn(command, args, {
       serialization: 'advanced',
       stdio: supervisor ? ['ipc', 'ignore', 'pipe'] : ['ignore', 'ignore', 'pipe', 'ipc'],
       env: { ...inherited, ...environment, [SETTINGS]: JSON.stringify(settings) },
@@ -64,7 +64,7 @@ export class Child<Heard, Told extends object> {
         if (supervisor) this.#supervisedPid ??= (message as { pid: number }).pid;
         this.#isReady = true;
         resolve();
-        onMessage(message as Heard);
+        onMessage(message as Incoming);
       });
       this.#child.once('close', () => resolve());
     });
@@ -107,7 +107,7 @@ export class Child<Heard, Told extends object> {
     this.#frozen = false;
   }
 
-  tell(message: Told): void {
+  send(message: Outgoing): void {
     if (this.#child.connected) this.#child.send(message, () => undefined);
   }
 
@@ -115,10 +115,10 @@ export class Child<Heard, Told extends object> {
     return this.running && signal(this.pid, name);
   }
 
-  async #whenDead(): Promise<Death> {
+  async #whenDead(): Promise<ChildExit> {
     let errors = '';
     this.#child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-      errors = (errors + text).slice(-MOST_ERRORS);
+      errors = (errors + text).slice(-MAX_STDERR_LENGTH);
     });
     const [code, signal] = (await once(this.#child, 'close')) as [number | null, NodeJS.Signals];
     return { at: this.#killedAt ?? performance.now(), code, signal, errors };

@@ -8,7 +8,7 @@ export const SOURCE = fileURLToPath(new URL('../../src/cli/main.ts', import.meta
 export const MAIN = process.env.LEASEHOLD_PROGRAM ?? SOURCE;
 const POLL_MS = 25;
 /** Shorter than the test timeout in `vitest.config.ts`. */
-const LONGEST_WAIT_MS = 240_000;
+const MAX_WAIT_MS = 240_000;
 
 export interface Finished {
   readonly code: number | null;
@@ -43,15 +43,15 @@ export class Program {
     });
   }
 
-  static start(words: readonly string[], environment: Readonly<Record<string, string>>): Program {
-    return Program.spawn(process.execPath, [MAIN, ...words], environment);
+  static start(args: readonly string[], environment: Readonly<Record<string, string>>): Program {
+    return Program.spawn(process.execPath, [MAIN, ...args], environment);
   }
 
   static startInTerminal(
-    words: readonly string[],
+    args: readonly string[],
     environment: Readonly<Record<string, string>>,
   ): Program {
-    return Program.spawnInTerminal([MAIN, ...words], environment);
+    return Program.spawnInTerminal([MAIN, ...args], environment);
   }
 
   /**
@@ -59,21 +59,21 @@ export class Program {
    * starts execs the program, because some shells would exit with 130 on Ctrl-C regardless of the program's exit code.
    */
   static spawnInTerminal(
-    words: readonly string[],
+    args: readonly string[],
     environment: Readonly<Record<string, string>>,
   ): Program {
-    const line = `exec ${[process.execPath, ...words].map(quoted).join(' ')}`;
+    const line = `exec ${[process.execPath, ...args].map(quoted).join(' ')}`;
     const shell = { SHELL: '/bin/sh' };
     return Program.spawn('script', ['-qefc', line, '/dev/null'], { ...shell, ...environment });
   }
 
   static spawn(
     command: string,
-    words: readonly string[],
+    args: readonly string[],
     environment: Readonly<Record<string, string>>,
   ): Program {
     return new Program(
-      spawn(command, words, { env: { ...asUser(), ...environment }, stdio: 'pipe' }),
+      spawn(command, args, { env: { ...asUser(), ...environment }, stdio: 'pipe' }),
     );
   }
 
@@ -101,7 +101,7 @@ export class Program {
   }
 
   /** Waits until stderr matches the pattern, and returns the match. */
-  said(pattern: RegExp): Promise<RegExpExecArray> {
+  printedToStderr(pattern: RegExp): Promise<RegExpExecArray> {
     return this.#untilMatch(pattern, () => this.#errors);
   }
 
@@ -151,7 +151,7 @@ export function isAlive(pid: number): boolean {
 }
 
 /** Returns a shell command that prints `alive` if the process is running. */
-export function sayIfAlive(pid: number): string {
+export function printIfAliveCommand(pid: number): string {
   return `grep -qs '^State:.[^ZX]' /proc/${String(pid)}/status && echo alive`;
 }
 
@@ -174,11 +174,11 @@ export function childOf(pid: number): number {
 /** Polls until the callback returns a truthy value, and resolves with that value. */
 export async function eventually<T>(
   what: string,
-  look: () => T | Promise<T>,
+  poll: () => T | Promise<T>,
 ): Promise<NonNullable<T>> {
-  const deadline = performance.now() + LONGEST_WAIT_MS;
+  const deadline = performance.now() + MAX_WAIT_MS;
   for (;;) {
-    const seen = await look();
+    const seen = await poll();
     if (seen) return seen;
     if (performance.now() > deadline) throw new Error(`timed out waiting for ${what}`);
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));

@@ -1,6 +1,6 @@
 import { Child } from './child.ts';
 
-interface Call {
+interface WorkerRequest {
   readonly id: number;
   readonly name: string;
   readonly argument: unknown;
@@ -14,7 +14,7 @@ interface Reply {
 
 /** A child process whose functions are called over IPC; see {@link serve}. */
 export class Worker {
-  readonly #child: Child<Reply, Call>;
+  readonly #child: Child<Reply, WorkerRequest>;
   readonly #waiting = new Map<number, (reply: Reply) => void>();
   #calls = 0;
 
@@ -36,7 +36,7 @@ export class Worker {
     const id = this.#calls;
     const { promise, resolve } = Promise.withResolvers<Reply>();
     this.#waiting.set(id, resolve);
-    this.#child.tell({ id, name, argument });
+    this.#child.send({ id, name, argument });
     const { error, result } = await promise;
     if (error !== undefined) throw new Error(`${name}: ${error}`);
     return result as T;
@@ -64,7 +64,7 @@ type Functions = Record<string, (argument: never) => unknown> & { stop(): Promis
 /** Called in the worker: serves calls to these functions until `stop` is called or the parent exits. */
 export function serve(functions: Functions): void {
   process.on('disconnect', () => process.exit());
-  process.on('message', ({ id, name, argument }: Call) => {
+  process.on('message', ({ id, name, argument }: WorkerRequest) => {
     const reply = (rest: Omit<Reply, 'id'>): void => {
       process.send?.({ id, ...rest }, () => {
         if (name === 'stop') process.exit();

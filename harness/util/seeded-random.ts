@@ -9,8 +9,8 @@ export class SeededRandom {
     this.next = seeded(seed);
   }
 
-  between(least: number, most: number): number {
-    return least + this.next() * (most - least);
+  between(min: number, max: number): number {
+    return min + this.next() * (max - min);
   }
 
   /** Returns true with the given probability. */

@@ -18,9 +18,9 @@ function explainedValues(values: string): Explained[] {
   let path: { readonly depth: number; readonly key: string; readonly explained: boolean }[] = [];
   let comment: string[] = [];
   for (const line of values.split('\n')) {
-    const [, said] = /^ *# (.*)$/.exec(line) ?? [];
+    const [, commentText] = /^ *# (.*)$/.exec(line) ?? [];
     const [, indent = '', name, value = ''] = /^( *)([\w.-]+):(.*)$/.exec(line) ?? [];
-    if (said !== undefined) comment.push(said);
+    if (commentText !== undefined) comment.push(commentText);
     if (name === undefined) continue;
     path = path.filter(({ depth }) => depth < indent.length);
     const key = [...path.map((outer) => outer.key), name].join('.');

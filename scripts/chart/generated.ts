@@ -37,7 +37,7 @@ export const GENERATED_DIRECTORIES = [
  */
 export async function generatedFiles(
   root: string,
-  helm: (words: readonly string[]) => Promise<string>,
+  helm: (args: readonly string[]) => Promise<string>,
 ): Promise<Map<string, string>> {
   const read = (path: string): Promise<string> => readFile(join(root, path), 'utf8');
   const files = new Map<string, string>();

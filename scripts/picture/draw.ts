@@ -1,4 +1,4 @@
-import { captionsOf, lifeOf, type Run, type Span } from './run.ts';
+import { captionsOf, historyOf, type Run, type Span } from './run.ts';
 import { STYLE } from './style.ts';
 import { Timeline } from './timeline.ts';
 
@@ -54,7 +54,7 @@ interface Row {
 
 /** @param y - the vertical center of the row */
 function rowOf(run: Run, worker: string, y: number, timeline: Timeline): Row {
-  const { end, isKilled, holds, freezes, refusals } = lifeOf(run, worker);
+  const { end, isKilled, holds, freezes, refusals } = historyOf(run, worker);
   const bar = (kind: string, { from, to }: Span): string => {
     const x = timeline.x(from);
     return rectangle(kind, x, y - BAR / 2, timeline.x(to) - x, BAR);

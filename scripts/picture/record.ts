@@ -14,7 +14,7 @@ const BETWEEN_WAITERS_MS = 300;
 const ASLEEP_MS = 1_500;
 const AFTERWARDS_MS = 2_300;
 /** Timeout for each step. Only a program that hangs takes longer. */
-const LONGEST_MS = 300_000;
+const STEP_TIMEOUT_MS = 300_000;
 
 const SIGNALS = { killed: 'SIGKILL', frozen: 'SIGSTOP', woken: 'SIGCONT' } as const;
 /** Use the build, as in production. Run from source, the supervisor would load many modules when the worker dies. */
@@ -41,14 +41,14 @@ export async function record(): Promise<Run> {
   await pause(BETWEEN_WAITERS_MS);
   database.begin('C');
   await pause(TURN_MS - BETWEEN_WAITERS_MS);
-  database.strike('A', 'killed');
+  database.injectFault('A', 'killed');
   await database.next('holds');
   await pause(TURN_MS);
   // Freeze the worker before it receives the response to its read, so that it writes after it resumes.
-  database.moments.once('read', () => database.strike('B', 'frozen'));
+  database.moments.once('read', () => database.injectFault('B', 'frozen'));
   await database.next('holds');
   await pause(ASLEEP_MS);
-  database.strike('B', 'woken');
+  database.injectFault('B', 'woken');
   await database.next('refused');
   await pause(AFTERWARDS_MS);
   return { workers: WORKERS, events: database.events, milliseconds: database.now() };
@@ -61,10 +61,10 @@ class Database implements AsyncDisposable {
   readonly moments = new EventEmitter();
   readonly #workers = new Map<string, { readonly pid: number; readonly ready: ServerResponse }>();
   readonly #server = createServer((request, response) => {
-    const [, worker = '', question = '', value = ''] = (request.url ?? '').split('/');
+    const [, worker = '', operation = '', value = ''] = (request.url ?? '').split('/');
     // Disable keep-alive: a worker that was frozen would reuse a closed connection.
     response.setHeader('connection', 'close');
-    this.#answer(worker, question, value, response);
+    this.#respond(worker, operation, value, response);
   });
   #highestFence = 0n;
   /** When the first worker acquired the lock. */
@@ -90,15 +90,15 @@ class Database implements AsyncDisposable {
     this.#workers.get(worker)?.ready.end();
   }
 
-  strike(worker: string, how: keyof typeof SIGNALS): void {
-    this.#note(worker, how);
+  injectFault(worker: string, how: keyof typeof SIGNALS): void {
+    this.#record(worker, how);
     // Signal only the worker, so that its supervisor has to detect the exit.
     process.kill(this.#workers.get(worker)?.pid ?? NaN, SIGNALS[how]);
     if (how === 'killed') this.#workers.delete(worker);
   }
 
   async next(moment: string): Promise<void> {
-    await once(this.moments, moment, { signal: AbortSignal.timeout(LONGEST_MS) });
+    await once(this.moments, moment, { signal: AbortSignal.timeout(STEP_TIMEOUT_MS) });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -114,8 +114,8 @@ class Database implements AsyncDisposable {
     await once(this.#server, 'close');
   }
 
-  #answer(worker: string, question: string, value: string, response: ServerResponse): void {
-    if (question === 'ready') {
+  #respond(worker: string, operation: string, value: string, response: ServerResponse): void {
+    if (operation === 'ready') {
       // Hold the response back until `begin` is called.
       this.#workers.set(worker, { pid: Number(value), ready: response });
       this.moments.emit('ready');
@@ -124,17 +124,17 @@ class Database implements AsyncDisposable {
     const fence = BigInt(value);
     const isLate = fence < this.#highestFence;
     if (!isLate) this.#highestFence = fence;
-    if (question === 'holds') this.#note(worker, 'holds');
+    if (operation === 'holds') this.#record(worker, 'holds');
     if (isLate) {
-      this.#note(worker, 'refused');
+      this.#record(worker, 'refused');
       // The worker exits now, and its PID may be reused by another program.
       this.#workers.delete(worker);
     }
-    this.moments.emit(isLate ? 'refused' : question);
+    this.moments.emit(isLate ? 'refused' : operation);
     response.writeHead(isLate ? 409 : 200).end();
   }
 
-  #note(worker: string, type: RunEvent['type']): void {
+  #record(worker: string, type: RunEvent['type']): void {
     this.events.push({ at: this.now(), worker, type });
   }
 }

@@ -22,7 +22,7 @@ export interface Span {
 }
 
 /** The history of one worker. */
-interface Life {
+interface WorkerHistory {
   /** When the worker was killed or stopped after a rejected write. Otherwise the end of the run. */
   readonly end: number;
   readonly isKilled: boolean;
@@ -32,7 +32,7 @@ interface Life {
   readonly refusals: readonly number[];
 }
 
-export function lifeOf({ events, milliseconds }: Run, worker: string): Life {
+export function historyOf({ events, milliseconds }: Run, worker: string): WorkerHistory {
   const own = events.filter((event) => event.worker === worker);
   const last = own.find(({ type }) => type === 'killed' || type === 'refused');
   const end = last?.at ?? milliseconds;
@@ -63,7 +63,7 @@ interface Caption {
 }
 
 /** A delay up to this long is described as immediate. */
-const AT_ONCE_MS = 100;
+const IMMEDIATE_MS = 100;
 
 /** Describes the run in short captions. Each is shown until the next one starts. */
 export function captionsOf({ workers, events }: Run): Caption[] {
@@ -92,7 +92,7 @@ function captionOf(
     case 'killed': {
       if (!next) return `${worker} is killed.`;
       const ms = next.at - at;
-      const when = ms <= AT_ONCE_MS ? 'at once' : `${(ms / 1_000).toFixed(1)} s later`;
+      const when = ms <= IMMEDIATE_MS ? 'at once' : `${(ms / 1_000).toFixed(1)} s later`;
       return `${worker} is killed. ${next.worker} has the lock ${when}.`;
     }
     case 'frozen':

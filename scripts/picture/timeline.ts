@@ -1,5 +1,5 @@
 /** How long the final frame is shown before the animation restarts. */
-const REST_MS = 2_500;
+const FINAL_FRAME_MS = 2_500;
 /** How long a text takes to fade in or out. */
 const FADE_MS = 200;
 
@@ -16,7 +16,7 @@ export class Timeline {
     this.#left = left;
     this.#right = right;
     this.#milliseconds = milliseconds;
-    this.#loop = milliseconds + REST_MS;
+    this.#loop = milliseconds + FINAL_FRAME_MS;
   }
 
   x(at: number): number {

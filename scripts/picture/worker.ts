@@ -10,19 +10,19 @@ const PAUSE_MS = 200;
 const { DATABASE_URL = '', NAME = '' } = process.env;
 
 /** Sends a request to the database, and resolves with whether it was accepted. */
-async function ask(question: string, value: bigint | number): Promise<boolean> {
-  const { ok } = await fetch(`${DATABASE_URL}/${NAME}/${question}/${String(value)}`);
+async function send(operation: string, value: bigint | number): Promise<boolean> {
+  const { ok } = await fetch(`${DATABASE_URL}/${NAME}/${operation}/${String(value)}`);
   return ok;
 }
 
 const leasehold = await connect({ ttl: '2s' });
-await ask('ready', process.pid);
+await send('ready', process.pid);
 const held = await leasehold.lock('prices').acquire();
-await ask('holds', held.fence);
+await send('holds', held.fence);
 while (held.valid) {
   // The worker may freeze after the validity check, between read and write. Then only the database can reject the
   // write.
-  await ask('read', held.fence);
-  if (!(await ask('write', held.fence))) break;
+  await send('read', held.fence);
+  if (!(await send('write', held.fence))) break;
   await pause(PAUSE_MS);
 }

@@ -1,11 +1,11 @@
 import { Option, type Command } from 'commander';
 import { SUPERVISOR_VARIABLE } from '../client/announcement.ts';
-import type { Purpose } from '../client/connect.ts';
+import type { InternalOptions } from '../client/connect.ts';
 import type { ClusterChoice, Overrides } from '../kube/cluster.ts';
 import type { LeaseholdEvent } from '../util/events.ts';
 import type { ConnectOptions, Leasehold } from '../index.ts';
 import { withConnectionFlags } from './output/command-line.ts';
-import { say, sayWarning, writeError } from './stderr.ts';
+import { printMessage, printApiWarning, writeError } from './stderr.ts';
 
 export interface ClusterFlags extends ClusterChoice, Overrides {}
 
@@ -61,7 +61,7 @@ export function addConnectionOptions(command: Command): Command {
 export async function open(
   flags: ConnectionFlags,
   options: ConnectOptions,
-  how: Purpose & { readonly isSupervised?: boolean } = {},
+  how: InternalOptions & { readonly isSupervised?: boolean } = {},
 ): Promise<Leasehold> {
   const [{ connectTo }, { openForCommands }, logging] = await Promise.all([
     import('../client/connect.ts'),
@@ -81,33 +81,33 @@ export async function openForServers(flags: ConnectionFlags): Promise<Leasehold>
 async function loggingOf(
   flags: ConnectionFlags,
 ): Promise<Pick<ConnectOptions, 'logger' | 'onEvent'>> {
-  if (!flags.verbose) return { onEvent: warnings() };
+  if (!flags.verbose) return { onEvent: warningPrinter() };
   const { pino } = await import('pino');
   return { logger: pino({ name: 'leasehold', level: 'debug' }, { write: writeError }) };
 }
 
 /** Returns an event listener that prints the few events that matter to users. A repeated error is printed once. */
-export function warnings(): (event: LeaseholdEvent) => void {
-  let told = '';
-  const toldOnce = new Set<string>();
-  const sayOnce = (text: string): void => {
-    if (toldOnce.has(text)) return;
-    toldOnce.add(text);
-    say(text);
+export function warningPrinter(): (event: LeaseholdEvent) => void {
+  let lastError = '';
+  const printedMessages = new Set<string>();
+  const printOnce = (text: string): void => {
+    if (printedMessages.has(text)) return;
+    printedMessages.add(text);
+    printMessage(text);
   };
   return (event) => {
     if (event.type === 'session-warning' || event.type === 'leadership-warning') {
       const seconds = (event.validForMs / 1_000).toFixed(1);
-      say(`the API server does not answer; ${seconds} s are left to renew`);
-    } else if (event.type === 'api-trouble' && event.error !== told) {
-      told = event.error;
-      say(withConnectionFlags(event.error));
+      printMessage(`the API server does not answer; ${seconds} s are left to renew`);
+    } else if (event.type === 'api-trouble' && event.error !== lastError) {
+      lastError = event.error;
+      printMessage(withConnectionFlags(event.error));
     } else if (event.type === 'api-warning') {
-      sayWarning(event.warning);
+      printApiWarning(event.warning);
     } else if (event.type === 'shard-failed') {
-      sayOnce(withConnectionFlags(event.error));
+      printOnce(withConnectionFlags(event.error));
     } else if (event.type === 'unreadable') {
-      sayOnce(`Lease ${event.lease}: ${event.detail}`);
+      printOnce(`Lease ${event.lease}: ${event.detail}`);
     }
   };
 }

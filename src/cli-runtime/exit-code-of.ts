@@ -2,7 +2,7 @@ import { isLeaseholdError } from '../util/errors.ts';
 import { EXIT, EXIT_OF_ERROR, exitCodeOfSignal } from './exit-codes.ts';
 import { withConnectionFlags } from './output/command-line.ts';
 import { SignalHandling } from './signal-receiver.ts';
-import { say } from './stderr.ts';
+import { printMessage } from './stderr.ts';
 
 /** Prints why the command could not be started, and returns the exit code. */
 export function notStarted(
@@ -10,7 +10,7 @@ export function notStarted(
   { code, message }: Pick<NodeJS.ErrnoException, 'code' | 'message'>,
 ): number {
   const isMissing = code === 'ENOENT';
-  say(`${command}: ${isMissing ? 'command not found' : `cannot be executed (${message})`}`);
+  printMessage(`${command}: ${isMissing ? 'command not found' : `cannot be executed (${message})`}`);
   return isMissing ? EXIT.notFound : EXIT.notExecutable;
 }
 
@@ -36,18 +36,18 @@ export function exitCodeOfError(error: unknown): number {
   // The error is only a consequence of the signal that interrupted the program.
   if (signal) return exitCodeOfSignal(signal);
   if (error instanceof Failure) {
-    say(error.message);
+    printMessage(error.message);
     return error.exitCode;
   }
   if (isLeaseholdError(error)) {
-    say(withConnectionFlags(error.message.replace(/\s*\n\s*/g, ' ')));
+    printMessage(withConnectionFlags(error.message.replace(/\s*\n\s*/g, ' ')));
     return EXIT_OF_ERROR[error.code];
   }
   if (isAddressFailure(error)) {
-    say(`cannot serve at this address (${error.message}): choose another one`);
+    printMessage(`cannot serve at this address (${error.message}): choose another one`);
     return EXIT.system;
   }
-  say(
+  printMessage(
     `unexpected error: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`,
   );
   return EXIT.internal;

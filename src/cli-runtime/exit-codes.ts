@@ -65,9 +65,9 @@ export function exitCodeOfSignal(signal: NodeJS.Signals): number {
 const COLUMNS = 80;
 const INDENT = 9;
 
-export type Meaning = readonly [code: string, meaning: string];
+export type ExitCodeHelp = readonly [code: string, meaning: string];
 
-const COMMON: readonly Meaning[] = [
+const COMMON: readonly ExitCodeHelp[] = [
   ['64', 'wrong usage'],
   ['69', 'the API server cannot be reached'],
   ['70', 'unexpected answer of the API server, or leasehold itself failed'],
@@ -75,7 +75,7 @@ const COMMON: readonly Meaning[] = [
   ['78', 'the kubeconfig is missing or wrong'],
 ];
 
-const OF_COMMANDS_RUN: readonly Meaning[] = [
+const CHILD_COMMAND_CODES: readonly ExitCodeHelp[] = [
   ['73', 'the Lease or the namespace cannot be used: it belongs to another program, or is missing'],
   ['126', 'the command was found, but cannot be executed'],
   ['127', 'the command was not found'],
@@ -83,15 +83,15 @@ const OF_COMMANDS_RUN: readonly Meaning[] = [
 ];
 
 /** The section about exit codes in `--help` of commands that run another command. */
-export function exitCodesHelp(own: readonly Meaning[]): string {
-  return section("the command's own, or", [...COMMON, ...OF_COMMANDS_RUN, ...own]);
+export function exitCodesHelp(own: readonly ExitCodeHelp[]): string {
+  return section("the command's own, or", [...COMMON, ...CHILD_COMMAND_CODES, ...own]);
 }
 
-export function plainExitCodesHelp(own: readonly Meaning[]): string {
+export function plainExitCodesHelp(own: readonly ExitCodeHelp[]): string {
   return section('0, or', [...COMMON, ...own]);
 }
 
-function section(first: string, meanings: readonly Meaning[]): string {
+function section(first: string, meanings: readonly ExitCodeHelp[]): string {
   const sorted = meanings.toSorted(([a], [b]) => Number.parseInt(a) - Number.parseInt(b));
   const lines = sorted.flatMap(([code, meaning]) =>
     wrapped(meaning, COLUMNS - INDENT).map(

@@ -2,7 +2,7 @@ import type { IncomingMessage, RequestOptions, Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { builtins } from '../util/builtins.ts';
 
-export const MOST_BODY_BYTES = 16_384;
+export const MAX_BODY_BYTES = 16_384;
 
 /**
  * Starts listening, and resolves with the bound port.
@@ -30,9 +30,9 @@ export async function bodyOf(request: IncomingMessage): Promise<string | undefin
   for await (const chunk of request as AsyncIterable<Buffer>) {
     size += chunk.length;
     // Keep draining an oversized body: many clients read the response only after sending the whole request.
-    if (size <= MOST_BODY_BYTES) chunks.push(chunk);
+    if (size <= MAX_BODY_BYTES) chunks.push(chunk);
   }
-  return size <= MOST_BODY_BYTES ? Buffer.concat(chunks).toString() : undefined;
+  return size <= MAX_BODY_BYTES ? Buffer.concat(chunks).toString() : undefined;
 }
 
 export const POD_UID_HEADER = 'leasehold-pod-uid';

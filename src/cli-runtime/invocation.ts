@@ -6,25 +6,25 @@ const COMMAND =
   /(?<!(?:--|npx|kubectl|by) )\bleasehold (?=(?:completion|dashboard|describe|dev|doctor|elect|exec|fence|ls|operator|pause|probe|release|resign|resize|resume|revoke|run|server|sidecar|trigger|watch)\b)/g;
 
 /** Records how the user invokes this program, such as `npx leasehold`. */
-export function typeAs(words: string): void {
+export function setProgramName(words: string): void {
   setInvocation({ program: words });
 }
 
 /** Rewrites the leasehold commands in the text to match how the user invokes this program, such as `npx leasehold`. */
-export function toType(text: string): string {
+export function withProgramName(text: string): string {
   return text.replace(COMMAND, `${invocation().program} `);
 }
 
 /** Whether the program is installed in a project's `node_modules`, where the user's shell does not find it. */
 export function isLocal(program: string, env: NodeJS.ProcessEnv): boolean {
   if (!program.includes(`${sep}node_modules${sep}`)) return false;
-  const ofProject = join('node_modules', '.bin');
+  const projectBin = join('node_modules', '.bin');
   // Package managers add this directory to the PATH only for programs that they start. A container image may have it on
   // the PATH permanently.
-  const isStarted = env.npm_config_user_agent !== undefined;
+  const isRunByPackageManager = env.npm_config_user_agent !== undefined;
   return !(env.PATH ?? '')
     .split(delimiter)
     .some(
-      (path) => !(isStarted && path.endsWith(ofProject)) && existsSync(join(path, 'leasehold')),
+      (path) => !(isRunByPackageManager && path.endsWith(projectBin)) && existsSync(join(path, 'leasehold')),
     );
 }

@@ -2,12 +2,12 @@ import { delimiter, resolve } from 'node:path';
 import { openCluster as openQuietly, type Cluster } from '../kube/cluster.ts';
 import type { ClusterFlags } from './connection-options.ts';
 import { setInvocation, type Connection } from './output/command-line.ts';
-import { sayWarning } from './stderr.ts';
+import { printApiWarning } from './stderr.ts';
 
 /** Opens the cluster that the flags select, and prints the warnings of its API server. */
 export async function openCluster(flags: ClusterFlags): Promise<Cluster> {
   const cluster = await openForCommands(flags);
-  cluster.transport.onWarning = sayWarning;
+  cluster.transport.onWarning = printApiWarning;
   return cluster;
 }
 

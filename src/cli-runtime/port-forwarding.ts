@@ -28,7 +28,7 @@ export function forwardingNetwork(cluster: Cluster): Network {
   /** Caches each server's Pod by the server's key, because its session may change. */
   const pods = new Map<string, string>();
   /** The first `FORBIDDEN` error. It is reused for all Pods, because later ones differ only in the Pod name. */
-  let denial: Error | undefined;
+  let forbiddenError: Error | undefined;
   const forwardTo =
     ({ address, key, session }: Endpoint): Forward =>
     async (signal) => {
@@ -41,12 +41,12 @@ export function forwardingNetwork(cluster: Cluster): Network {
       const outcome = await forwardPort(cluster, { namespace, pod, port }, signal);
       if (outcome.kind === 'done') return outcome.body;
       const error = errorOf(outcome, `forward port ${String(port)} of Pod ${pod}`, PERMISSION);
-      if (error.code === 'FORBIDDEN') throw (denial ??= error);
+      if (error.code === 'FORBIDDEN') throw (forbiddenError ??= error);
       throw error;
     };
   return {
     dial: (endpoint, listener) =>
-      new EitherWay(endpoint, listener, forwardTo(endpoint), cluster.clock),
+      new FallbackChannel(endpoint, listener, forwardTo(endpoint), cluster.clock),
     listen: (accept) => direct.listen(accept),
   };
 }
@@ -55,7 +55,7 @@ export function forwardingNetwork(cluster: Cluster): Network {
  * A connection that is dialled directly and, if that fails or is slow, also through the API server. The first to open
  * is kept.
  */
-class EitherWay implements Channel {
+class FallbackChannel implements Channel {
   readonly #endpoint: Endpoint;
   readonly #listener: ChannelListener;
   readonly #direct: Channel;
@@ -63,7 +63,7 @@ class EitherWay implements Channel {
   /** Aborts the forwarded connection. */
   readonly #forwarding = new AbortController();
   /** The error of each route. `forwarded` is the empty string if port forwarding is not available. */
-  readonly #troubles: { direct?: string; forwarded?: string } = {};
+  readonly #errors: { direct?: string; forwarded?: string } = {};
   #open: Channel | undefined;
 
   constructor(endpoint: Endpoint, listener: ChannelListener, forward: Forward, clock: Clock) {
@@ -111,28 +111,28 @@ class EitherWay implements Channel {
     }
   }
 
-  #dial(way: 'direct' | 'forwarded', through?: Duplex): Channel {
+  #dial(route: 'direct' | 'forwarded', through?: Duplex): Channel {
     const listener: ChannelListener = {
       opened: () => {
         this.#open = channel;
-        if (way === 'direct') this.#forwarding.abort();
+        if (route === 'direct') this.#forwarding.abort();
         else this.#direct.destroy();
         this.#listener.opened?.();
       },
       received: (text) => this.#listener.received(text),
       closed: (why) => {
         if (this.#open === channel) this.#listener.closed(why);
-        else this.#failed(way, why);
+        else this.#failed(route, why);
       },
     };
     const channel = dial(this.#endpoint, listener, through);
     return channel;
   }
 
-  #failed(way: 'direct' | 'forwarded', why: string): void {
-    this.#troubles[way] = why;
-    if (way === 'direct') this.#directFailed.abort();
-    const { direct, forwarded } = this.#troubles;
+  #failed(route: 'direct' | 'forwarded', why: string): void {
+    this.#errors[route] = why;
+    if (route === 'direct') this.#directFailed.abort();
+    const { direct, forwarded } = this.#errors;
     if (this.#open || direct === undefined || forwarded === undefined) return;
     this.#listener.closed(forwarded === '' ? direct : forwarded);
   }

@@ -6,10 +6,10 @@ import { invalid } from '../util/errors.ts';
  * @param flag - the name to use in the error message
  * @throws LeaseholdError `INVALID_ARGUMENT`
  */
-export function portOf(flag: string, text: string, least: 0 | 1 = 0): number {
+export function portOf(flag: string, text: string, min: 0 | 1 = 0): number {
   const port = Number(text);
-  if (text.trim() !== '' && Number.isInteger(port) && port >= least && port < 65_536) return port;
-  throw invalid(`${flag} must be a number from ${String(least)} to 65535, not ${text}`);
+  if (text.trim() !== '' && Number.isInteger(port) && port >= min && port < 65_536) return port;
+  throw invalid(`${flag} must be a number from ${String(min)} to 65535, not ${text}`);
 }
 
 /**

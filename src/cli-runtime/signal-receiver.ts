@@ -14,7 +14,7 @@ export const FORWARDED_SIGNALS = [
 type Forwarded = (typeof FORWARDED_SIGNALS)[number];
 
 /** Signals that cancel the wait for a lock or for leadership. */
-const ENDING: ReadonlySet<NodeJS.Signals> = new Set([
+const TERMINATING_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set([
   'SIGINT',
   'SIGTERM',
   'SIGHUP',
@@ -37,7 +37,7 @@ export interface SignalReceiver {
 export class SignalHandling {
   /** The instance of this process, if the running CLI command handles signals. */
   static current: SignalHandling | undefined;
-  readonly #given = new AbortController();
+  readonly #waitController = new AbortController();
   readonly #exit: (signal: NodeJS.Signals) => void;
   #received: NodeJS.Signals | undefined;
   #receiver: SignalReceiver | undefined;
@@ -50,13 +50,13 @@ export class SignalHandling {
   ) {
     SignalHandling.current = this;
     this.#exit = exit;
-    for (const signal of FORWARDED_SIGNALS) process.on(signal, () => this.#on(signal));
+    for (const signal of FORWARDED_SIGNALS) process.on(signal, () => this.#onSignal(signal));
     process.on('SIGCONT', () => this.#receiver?.resume());
   }
 
   /** Aborts on the first terminating signal that is not forwarded to the command. */
   get waiting(): AbortSignal {
-    return this.#given.signal;
+    return this.#waitController.signal;
   }
 
   /** The signal that cancelled the wait. */
@@ -70,22 +70,22 @@ export class SignalHandling {
   }
 
   /** Forwards all further signals to the receiver. Pass `undefined` to stop forwarding. */
-  handTo(receiver: SignalReceiver | undefined): void {
+  forwardTo(receiver: SignalReceiver | undefined): void {
     this.#receiver = receiver;
     // Without a command, Ctrl-Z suspends the process as usual.
     process.off('SIGTSTP', this.#suspend);
     if (receiver) process.on('SIGTSTP', this.#suspend);
   }
 
-  #on(signal: Forwarded): void {
+  #onSignal(signal: Forwarded): void {
     if (this.#receiver) {
       this.#isTerminating ||= signal === 'SIGTERM';
       this.#receiver.forward(signal);
-    } else if (!ENDING.has(signal)) return;
+    } else if (!TERMINATING_SIGNALS.has(signal)) return;
     else if (this.#received) this.#exit(signal);
     else {
       this.#received = signal;
-      this.#given.abort();
+      this.#waitController.abort();
     }
   }
 }

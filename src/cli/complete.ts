@@ -12,7 +12,7 @@ const FILES = ':0';
 const NO_FILES = ':4';
 
 /** For each command, the kinds of Lease that its first argument can refer to. */
-const NAMED: Readonly<Record<string, readonly Facts['kind'][]>> = {
+const KINDS_BY_COMMAND: Readonly<Record<string, readonly Facts['kind'][]>> = {
   exec: ['lock'],
   elect: ['election'],
   describe: ['lock', 'election', 'schedule', 'state', 'server', 'session'],
@@ -27,7 +27,7 @@ const NAMED: Readonly<Record<string, readonly Facts['kind'][]>> = {
   server: ['server'],
 };
 
-interface Offer {
+interface Suggestion {
   readonly word: string;
   readonly about?: string;
 }
@@ -46,11 +46,11 @@ export async function complete(program: Command, words: readonly string[]): Prom
   const [, flag, value] = /^(--[a-z-]+)=(.*)$/s.exec(last) ?? [];
   const current = value ?? last;
   const typed = flag === undefined ? before : [...before, flag];
-  const offers = await offersFor(program, typed, last);
-  if (!offers) return [FILES];
+  const suggestions = await suggestionsFor(program, typed, last);
+  if (!suggestions) return [FILES];
   // Skip names with control characters, because the completion script reads line by line.
-  const fitting = offers.filter(({ word }) => word.startsWith(current) && !/\p{Cc}/u.test(word));
-  return [...fitting.map(({ word, about }) => (about ? `${word}\t${about}` : word)), NO_FILES];
+  const matching = suggestions.filter(({ word }) => word.startsWith(current) && !/\p{Cc}/u.test(word));
+  return [...matching.map(({ word, about }) => (about ? `${word}\t${about}` : word)), NO_FILES];
 }
 
 /**
@@ -58,11 +58,11 @@ export async function complete(program: Command, words: readonly string[]): Prom
  *
  * @param last - the word to complete
  */
-async function offersFor(
+async function suggestionsFor(
   program: Command,
   typed: readonly string[],
   last: string,
-): Promise<readonly Offer[] | undefined> {
+): Promise<readonly Suggestion[] | undefined> {
   const [name = '', ...others] = commandFirst(typed);
   const hasCommand = name !== '' && !name.startsWith('-');
   const command = hasCommand
@@ -87,7 +87,7 @@ async function offersFor(
   }
   // The locks of a lock server are not completed: they are not Leases, and querying the server is too slow.
   if (names > 0 || flags.server !== undefined) return [];
-  const kinds = NAMED[name];
+  const kinds = KINDS_BY_COMMAND[name];
   if (kinds) return inCluster(flags, (cluster) => leases(cluster, kinds));
   return (command.registeredArguments[0]?.argChoices ?? []).map((word) => ({ word }));
 }
@@ -127,27 +127,27 @@ function parse(
 /** Reads suggestions from the cluster. Returns none if that fails. */
 async function inCluster(
   flags: ClusterFlags,
-  offers: (cluster: Cluster) => Promise<Offer[]>,
-): Promise<readonly Offer[]> {
+  suggestions: (cluster: Cluster) => Promise<Suggestion[]>,
+): Promise<readonly Suggestion[]> {
   try {
     const { openCluster } = await import('../kube/cluster.ts');
-    return await offers(await openCluster(flags));
+    return await suggestions(await openCluster(flags));
   } catch {
     return [];
   }
 }
 
-async function leases(cluster: Cluster, kinds: readonly Facts['kind'][]): Promise<Offer[]> {
+async function leases(cluster: Cluster, kinds: readonly Facts['kind'][]): Promise<Suggestion[]> {
   const { transport, clock, namespace } = cluster;
   const { listSnapshot } = await import('../inspect/list.ts');
   const { snapshot, chosen } = await listSnapshot(transport, clock, { namespace });
   return snapshot
-    .withoutParts(chosen)
+    .withoutInternalLocks(chosen)
     .filter(({ kind }) => kinds.includes(kind))
     .map(({ name, kind }) => ({ word: name, about: kind === 'server' ? 'lock server' : kind }));
 }
 
-async function namespaces({ transport }: Cluster): Promise<Offer[]> {
+async function namespaces({ transport }: Cluster): Promise<Suggestion[]> {
   const outcome = await transport.request<{ items?: { metadata: { name: string } }[] }>({
     method: 'GET',
     path: '/api/v1/namespaces',

@@ -3,9 +3,9 @@ import { VERSION, checkRuntime } from '../client/version.ts';
 import { EXIT } from '../cli-runtime/exit-codes.ts';
 import { commandFirst } from './command-first.ts';
 import { COMMANDS } from './commands.ts';
-import { isLocal, typeAs } from '../cli-runtime/invocation.ts';
+import { isLocal, setProgramName } from '../cli-runtime/invocation.ts';
 import { exitCodeOfError } from '../cli-runtime/exit-code-of.ts';
-import { print, printed } from '../cli-runtime/output/stdout.ts';
+import { print, flushStdout } from '../cli-runtime/output/stdout.ts';
 
 const MANUAL = `
 Inside a Pod it uses the Pod's service account, elsewhere the kubeconfig that
@@ -17,16 +17,16 @@ Commands that use the cluster also take kubectl's --as, --as-group, --as-uid,
 
 Each command has a manual, such as 'leasehold exec --help'.`;
 
-/** @param typed - how the user invokes the program, such as `npx leasehold` */
-function createProgram(typed: string): Command {
-  const program = new Command(typed)
+/** @param programName - how the user invokes the program, such as `npx leasehold` */
+function createProgram(programName: string): Command {
+  const program = new Command(programName)
     .description('Distributed locks and leader election on Kubernetes Leases.')
     .version(VERSION, '-V, --version', 'print the version')
     .helpOption('-h, --help', 'print this')
     .helpCommand(false)
     .enablePositionalOptions()
     .exitOverride()
-    .showHelpAfterError(`leasehold: see '${typed} --help' or '${typed} COMMAND --help'`)
+    .showHelpAfterError(`leasehold: see '${programName} --help' or '${programName} COMMAND --help'`)
     .configureOutput({
       writeOut: (text) => void print(text),
       outputError: (text, write) => write(text.replace(/^error: /, 'leasehold: ')),
@@ -41,7 +41,7 @@ function createProgram(typed: string): Command {
     });
   for (const add of COMMANDS) add(program);
   for (const command of program.commands) {
-    command.showHelpAfterError(`leasehold: see '${typed} ${command.name()} --help'`);
+    command.showHelpAfterError(`leasehold: see '${programName} ${command.name()} --help'`);
   }
   return program;
 }
@@ -57,27 +57,27 @@ export async function start(name: string): Promise<void> {
   try {
     checkRuntime();
     if (name.startsWith('kubectl_complete-')) {
-      await answer(words);
+      await printCompletions(words);
     } else if (words[0] === '__complete') {
-      await answer(words.slice(1));
+      await printCompletions(words.slice(1));
     } else {
       const isPlugin = name.startsWith('kubectl-');
       const isInProject = isLocal(process.argv[1] ?? '', process.env);
-      const typed = `${isPlugin ? 'kubectl ' : isInProject ? 'npx ' : ''}leasehold`;
-      typeAs(typed);
-      await createProgram(typed).parseAsync(commandFirst(words), { from: 'user' });
+      const programName = `${isPlugin ? 'kubectl ' : isInProject ? 'npx ' : ''}leasehold`;
+      setProgramName(programName);
+      await createProgram(programName).parseAsync(commandFirst(words), { from: 'user' });
     }
   } catch (error) {
     if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? 0 : EXIT.usage;
     else process.exitCode = exitCodeOfError(error);
   }
-  await printed();
+  await flushStdout();
   // Do not wait for timers and idle connections of the library.
   process.exit();
 }
 
 /** Prints the completions for the last word. */
-async function answer(words: readonly string[]): Promise<void> {
+async function printCompletions(words: readonly string[]): Promise<void> {
   const { complete } = await import('./complete.ts');
   const lines = await complete(createProgram('leasehold'), words);
   await print(`${lines.join('\n')}\n`);

@@ -13,7 +13,7 @@ import { builtins } from '../util/builtins.ts';
 import { unlessThrown } from '../util/errors.ts';
 import type { Lease } from '../protocol/lease.ts';
 import type { Cluster, ClusterChoice, Overrides } from '../kube/cluster.ts';
-import { leasePath, sealed } from './sealed-lease.ts';
+import { leasePath, withChecksum } from './sealed-lease.ts';
 
 /**
  * Environment variable with the directory in which a supervisor expects announcement files:
@@ -28,7 +28,7 @@ export const SUPERVISOR_VARIABLE = 'LEASEHOLD_SUPERVISOR';
 export const HEADER_BYTES = 8_192;
 export const SLOT_BYTES = 1_024;
 /** Larger Leases are not cached on disk; the supervisor reads them from the API server instead. */
-const MOST_LEASE_CHARACTERS = 65_536;
+const MAX_LEASE_CHARACTERS = 65_536;
 
 /** The file header: identifies the process and its API server. */
 export interface AnnouncedProcess extends ClusterChoice, Overrides {
@@ -113,7 +113,7 @@ export class Announcement implements Announcer {
 
   sessionEnded(session: string): void {
     this.#clear(this.#sessions, session);
-    for (const [attempt, its] of this.#sessionOf) if (its === session) this.attemptSettled(attempt);
+    for (const [attempt, owner] of this.#sessionOf) if (owner === session) this.attemptSettled(attempt);
   }
 
   attemptBegan(session: string, attempt: string, lock: string): void {
@@ -140,9 +140,9 @@ export class Announcement implements Announcer {
   seen(key: string, lease: Lease | undefined): void {
     const slot = this.#attempts.get(key) ?? this.#terms.get(key);
     if (slot === undefined || this.#file === undefined) return;
-    const text = lease && sealed(lease);
-    if (!text || text.length > MOST_LEASE_CHARACTERS) {
-      this.#forget(slot);
+    const text = lease && withChecksum(lease);
+    if (!text || text.length > MAX_LEASE_CHARACTERS) {
+      this.#removeLeaseFile(slot);
       return;
     }
     try {
@@ -187,10 +187,10 @@ export class Announcement implements Announcer {
     slots.delete(key);
     this.#free.push(slot);
     this.#write('\n', positionOf(slot));
-    this.#forget(slot);
+    this.#removeLeaseFile(slot);
   }
 
-  #forget(slot: number): void {
+  #removeLeaseFile(slot: number): void {
     if (!this.#leases.delete(slot)) return;
     try {
       rmSync(leasePath(this.#path, slot), { force: true });
@@ -199,13 +199,13 @@ export class Announcement implements Announcer {
     }
   }
 
-  #end(removes: boolean): void {
+  #end(shouldDelete: boolean): void {
     const file = this.#file;
     if (file === undefined) return;
     this.#file = undefined;
     try {
-      if (!removes) return;
-      for (const slot of this.#leases) this.#forget(slot);
+      if (!shouldDelete) return;
+      for (const slot of this.#leases) this.#removeLeaseFile(slot);
       unlinkSync(this.#path);
     } catch {
       // The file is gone already.

@@ -2,7 +2,7 @@ import { LeaseholdError } from '../util/errors.ts';
 import { leases, reviewAccess, ruleText } from '../kube/access-review.ts';
 import type { Outcome } from '../kube/outcome.ts';
 import type { Transport } from '../kube/transport/transport.ts';
-import { notReached, type TryAgain } from './first-answer.ts';
+import { connectError, type ShouldRetry } from './first-answer.ts';
 
 const API_VERSION = 'authorization.k8s.io/v1';
 const NEEDED = leases('get', 'watch', 'create', 'update', 'patch', 'delete');
@@ -29,7 +29,7 @@ interface RulesReview {
 export async function checkPermissions(
   transport: Transport,
   namespace: string,
-  mayTryAgain: TryAgain,
+  shouldRetry: ShouldRetry,
 ): Promise<boolean> {
   let review: Outcome<RulesReview>;
   do {
@@ -39,10 +39,10 @@ export async function checkPermissions(
       body: { apiVersion: API_VERSION, kind: 'SelfSubjectRulesReview', spec: { namespace } },
       lane: 'heartbeats',
     });
-  } while (review.kind !== 'done' && (await mayTryAgain(review)));
+  } while (review.kind !== 'done' && (await shouldRetry(review)));
   if (review.kind !== 'done') {
     if (review.kind === 'refused' && review.status === 403) return false;
-    throw notReached(review);
+    throw connectError(review);
   }
   // A malformed list counts as empty.
   const rules = listOf(review.body.status?.resourceRules);

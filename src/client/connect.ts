@@ -1,18 +1,18 @@
 import { setImmediate } from 'node:timers/promises';
-import { limitOf, restOf, ttlSeconds, type Duration } from '../util/duration.ts';
+import { limitOf, idleTimeoutOf, ttlSeconds, type Duration } from '../util/duration.ts';
 import { invalid, textOf } from '../util/errors.ts';
 import type { Observer } from '../util/events.ts';
 import { onceEach } from '../util/once-each.ts';
 import { sharedByCopies } from '../util/shared.ts';
 import { Principal } from '../kube/principal.ts';
 import { ANY_CONTAINER } from '../protocol/lease.ts';
-import { logTo, warnOfSurprise } from './log.ts';
+import { logTo, emitProcessWarning } from './log.ts';
 import { fanOut } from './observers.ts';
 import { openTelemetry } from './open-telemetry.ts';
 import type { Network } from '../lock-server/server/network.ts';
 import { announcementOf } from './announcement.ts';
 import { openCluster, type Cluster } from '../kube/cluster.ts';
-import { untilReached } from './first-answer.ts';
+import { connectRetryPolicy } from './first-answer.ts';
 import { containerOf, identityOf, podClaims, readMounts, type Identity } from './identity.ts';
 import { checkOptions } from './known-options.ts';
 import { Leasehold } from './leasehold.ts';
@@ -43,7 +43,7 @@ export async function connect(options: ConnectOptions = {}): Promise<Leasehold> 
 }
 
 /** Client options that only the leasehold CLI sets. */
-export interface Purpose {
+export interface InternalOptions {
   /** Creates the transport to lock servers. The default is direct TLS. */
   readonly networkOf?: (cluster: Cluster) => Network;
   /**
@@ -57,12 +57,12 @@ export interface Purpose {
 export async function connectTo(
   open: () => Promise<Cluster>,
   options: Omit<ConnectOptions, 'kubeconfig' | 'context' | 'namespace'>,
-  { networkOf, isForOthers = false }: Purpose = {},
+  { networkOf, isForOthers = false }: InternalOptions = {},
 ): Promise<Leasehold> {
   checkRuntime();
   checkOptions('connect', options);
   const ttl = ttlSeconds(options.ttl ?? '15s', 'ttl');
-  const restAfter = restOf(options.restAfter);
+  const restAfter = idleTimeoutOf(options.restAfter);
   const limit = limitOf(options.connectTimeout ?? defaultConnectTimeout(), 'connectTimeout');
   if (options.identity === '') {
     throw invalid('identity is empty: give a name, or leave it out');
@@ -74,7 +74,7 @@ export async function connectTo(
     transport.onWarning = onceEach((warning) => observe({ type: 'api-warning', warning }));
     const isPermitted =
       (options.checkPermissions ?? true) &&
-      (await checkPermissions(transport, namespace, untilReached({ clock, observe }, limit)));
+      (await checkPermissions(transport, namespace, connectRetryPolicy({ clock, observe }, limit)));
     const claims = podClaims(await access.authorization(false));
     const own = identityOf(process.env, claims, cluster, options.identity);
     const identity = { ...own, container: isForOthers ? ANY_CONTAINER : ownContainer(own) };
@@ -142,7 +142,7 @@ async function observerOf(options: Pick<ConnectOptions, 'logger' | 'onEvent'>): 
   const observers: Observer[] = [];
   if (onEvent) observers.push(onEvent);
   if (logger) observers.push(logTo(logger));
-  if (!logger && !onEvent) observers.push(warnOfSurprise);
+  if (!logger && !onEvent) observers.push(emitProcessWarning);
   const telemetry = await openTelemetry(VERSION);
   if (telemetry) observers.push(telemetry);
   return fanOut(observers, (error, event) => {

@@ -4,10 +4,10 @@ import { SILENT, type Announcer } from '../kube/lease/announcer.ts';
 import { invalid, isLeaseholdError, textOf, type LeaseholdError } from '../util/errors.ts';
 import { candidateFields, candidatesOf } from '../protocol/candidates.ts';
 import { leaseName, type LeaseName } from '../protocol/lease-name.ts';
-import type { Parts } from '../util/parts.ts';
+import type { Deps } from '../util/parts.ts';
 import type { Principal } from '../kube/principal.ts';
 import type { StatusReader } from '../protocol/status.ts';
-import type { Works } from '../util/works.ts';
+import type { TaskTracker } from '../util/works.ts';
 import { Election } from '../primitives/election/election.ts';
 import {
   electionSettings,
@@ -21,8 +21,8 @@ import { candidateIdentity } from './identity.ts';
 
 interface ElectionsContext {
   readonly api: LeaseApi;
-  readonly parts: Parts;
-  readonly works: Works;
+  readonly deps: Deps;
+  readonly tasks: TaskTracker;
   readonly status: StatusReader;
   readonly principal: Principal;
   readonly announcer: Announcer | undefined;
@@ -31,7 +31,7 @@ interface ElectionsContext {
   readonly container: string | undefined;
 }
 
-interface Known {
+interface CachedElection {
   readonly election: Election;
   settings: ElectionSettings;
   hasOptions: boolean;
@@ -40,7 +40,7 @@ interface Known {
 /** All elections of one process in one namespace. */
 export class Elections {
   readonly #context: ElectionsContext;
-  readonly #elections = new Map<string, Known>();
+  readonly #elections = new Map<string, CachedElection>();
   #closed = false;
 
   constructor(context: ElectionsContext) {
@@ -58,10 +58,10 @@ export class Elections {
       this.#elections.set(leased.lease, known);
     }
     const given = namesOf(options);
-    const [asked, inForce] = [comparable(settings), comparable(known.settings)];
-    const others = given.filter((option) => asked[option] !== inForce[option]);
-    if (others.length > 0) {
-      if (known.hasOptions || !known.election.configure(settings)) throw differs(name, others);
+    const [requested, current] = [comparable(settings), comparable(known.settings)];
+    const conflicting = given.filter((option) => requested[option] !== current[option]);
+    if (conflicting.length > 0) {
+      if (known.hasOptions || !known.election.configure(settings)) throw conflictingOptionsError(name, conflicting);
       known.settings = settings;
     }
     known.hasOptions ||= given.length > 0;
@@ -74,11 +74,11 @@ export class Elections {
   }
 
   #create(name: LeaseName, settings: ElectionSettings): Election {
-    const { api, parts, works, status, principal, container } = this.#context;
+    const { api, deps, tasks, status, principal, container } = this.#context;
     const { announcer = SILENT, locks } = this.#context;
-    const keepListed = candidateList({ parts, locks });
-    const context = { api, parts, name, status, principal, announcer, keepListed, container };
-    const election = new Election(context, works, settings);
+    const keepListed = candidateList({ deps, locks });
+    const context = { api, deps, name, status, principal, announcer, keepListed, container };
+    const election = new Election(context, tasks, settings);
     // After `close`, a new election rejects all calls.
     if (this.#closed) void election.close();
     return election;
@@ -98,7 +98,7 @@ function comparable(settings: ElectionSettings) {
   return { ...settings, health: settings.health !== undefined };
 }
 
-function differs(name: string, options: readonly string[]): LeaseholdError {
+function conflictingOptionsError(name: string, options: readonly string[]): LeaseholdError {
   return invalid(
     `this client already has election ${name} with another ${options.join(', ')}: set its options in only one place, before it campaigns`,
   );
@@ -111,7 +111,7 @@ const RETRY_MS = 60_000;
  * Keeps a candidate in the candidate list. The list is a shared lock that all candidates hold, so an entry ends with
  * its process.
  */
-export function candidateList({ parts, locks }: { parts: Parts; locks: Locks }): KeepListed {
+export function candidateList({ deps, locks }: { deps: Deps; locks: Locks }): KeepListed {
   return async (election, candidate, signal) => {
     const more = candidateFields(candidate);
     const name = candidatesOf(election);
@@ -125,8 +125,8 @@ export function candidateList({ parts, locks }: { parts: Parts; locks: Locks }):
         await Promise.all([held.release(), cleaned]);
       } catch (error) {
         if (isAborted(signal) || isLeaseholdError(error, 'CLOSED')) return;
-        parts.observe({ type: 'api-trouble', lease: election, error: textOf(error) });
-        await pause(parts.clock, RETRY_MS, signal);
+        deps.observe({ type: 'api-trouble', lease: election, error: textOf(error) });
+        await pause(deps.clock, RETRY_MS, signal);
       }
     }
   };

@@ -5,58 +5,58 @@ import type { Failure } from '../kube/outcome.ts';
 import { errorOf, isTemporary, retryAfterOf } from '../kube/status-error.ts';
 
 /** Resolves with `true` when it is time to retry, and with `false` if a retry is useless. */
-export type TryAgain = (outcome: Failure) => Promise<boolean>;
+export type ShouldRetry = (outcome: Failure) => Promise<boolean>;
 
 /**
  * How long to retry a 401. The API server may need a moment to accept a new token; after this time, the token is
  * considered invalid.
  */
-const REFUSED_MS = 5_000;
+const UNAUTHORIZED_RETRY_MS = 5_000;
 const FIRST_RETRY_MS = 100;
-const MOST_RETRY_MS = 2_000;
+const MAX_RETRY_MS = 2_000;
 /**
  * Node error codes that a retry cannot fix: a wrong address or a wrong certificate. A certificate that is not yet valid
  * is retried, because the clock of a new machine may still be wrong.
  */
-const LASTING =
+const PERMANENT_ERROR_CODE =
   /^(ENOTFOUND|EPROTO|HPE_|ERR_TLS_|ERR_SSL_|UNABLE_TO_|(?!CERT_NOT_YET_VALID).*CERT)/;
 
 /**
  * Returns the retry policy for a client's first request. In a new Pod, the network may become ready after the
  * application starts.
  */
-export function untilReached(
+export function connectRetryPolicy(
   { clock, observe }: { readonly clock: Clock; readonly observe: Observer },
   limit = Infinity,
-): TryAgain {
+): ShouldRetry {
   const until = clock.now() + limit;
   let refusedUntil: number | undefined;
   let retry = FIRST_RETRY_MS;
   return async (outcome) => {
-    if (!isTemporary(outcome) || isLasting(outcome)) return false;
+    if (!isTemporary(outcome) || isPermanent(outcome)) return false;
     const isRefused = outcome.kind === 'refused' && outcome.status === 401;
-    if (isRefused) refusedUntil ??= clock.now() + REFUSED_MS;
+    if (isRefused) refusedUntil ??= clock.now() + UNAUTHORIZED_RETRY_MS;
     const left = Math.min(until, (isRefused && refusedUntil) || until) - clock.now();
     if (left <= 0) return false;
     if (retry === FIRST_RETRY_MS) {
-      const error = `${notReached(outcome).message}; trying again`;
+      const error = `${connectError(outcome).message}; trying again`;
       observe({ type: 'api-trouble', lease: '', error });
     }
     await pause(clock, Math.min(left, Math.max(retry, retryAfterOf(outcome))));
-    retry = Math.min(MOST_RETRY_MS, retry * 2);
+    retry = Math.min(MAX_RETRY_MS, retry * 2);
     return true;
   };
 }
 
-export function notReached(outcome: Failure): LeaseholdError {
+export function connectError(outcome: Failure): LeaseholdError {
   return errorOf(outcome, 'reach the API server to review permissions');
 }
 
-function isLasting(outcome: Failure): boolean {
+function isPermanent(outcome: Failure): boolean {
   if (outcome.kind === 'refused') return false;
   // A status below 500 means that the address belongs to another service. A 5xx from a server or proxy may be
   // transient.
   if (outcome.status !== undefined) return outcome.status < 500;
   const { code } = (outcome.error ?? {}) as { code?: unknown };
-  return typeof code === 'string' && LASTING.test(code);
+  return typeof code === 'string' && PERMANENT_ERROR_CODE.test(code);
 }

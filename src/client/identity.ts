@@ -60,10 +60,10 @@ export function identityOf(
   { access, namespace }: { access: Pick<ClusterAccess, 'server' | 'agent'>; namespace: string },
   chosen: string | undefined,
 ): Identity {
-  const told = isOwnCluster(env, access) ? env : {};
-  const pod = told.POD_NAME ?? claims?.pod;
-  const uid = told.POD_UID ?? claims?.uid;
-  const podNamespace = told.POD_NAMESPACE ?? claims?.namespace;
+  const podEnv = isOwnCluster(env, access) ? env : {};
+  const pod = podEnv.POD_NAME ?? claims?.pod;
+  const uid = podEnv.POD_UID ?? claims?.uid;
+  const podNamespace = podEnv.POD_NAMESPACE ?? claims?.namespace;
   const owner: OwnerReference | undefined =
     pod !== undefined && uid !== undefined && podNamespace === namespace
       ? { apiVersion: 'v1', kind: 'Pod', name: pod, uid }

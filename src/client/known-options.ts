@@ -101,9 +101,9 @@ type Methods = Readonly<Record<string, Readonly<Record<string, true>>>>;
  * The known options of each method of the objects that the client creates, by class, with a description for warnings.
  */
 const METHODS = new Map([
-  methodsOf(Lock, 'a lock', holding(ACQUIRE, TRY)),
-  methodsOf(LockAll, 'several locks', holding(ACQUIRE, TRY)),
-  methodsOf(Semaphore, 'a semaphore', holding(PERMITS, TRY_PERMITS)),
+  methodsOf(Lock, 'a lock', lockMethods(ACQUIRE, TRY)),
+  methodsOf(LockAll, 'several locks', lockMethods(ACQUIRE, TRY)),
+  methodsOf(Semaphore, 'a semaphore', lockMethods(PERMITS, TRY_PERMITS)),
   methodsOf(Election, 'an election', { run: STAND, acquire: STAND, observe: SIGNAL }),
   methodsOf(ScheduledJob, 'a job', {
     run: SIGNAL,
@@ -123,31 +123,31 @@ function methodsOf(one: unknown, of: string, methods: Methods) {
   return [one, { of, methods: { ...methods, status: SIGNAL } as Methods }] as const;
 }
 
-function holding(acquire: Methods[string], tryAcquire: Methods[string]): Methods {
+function lockMethods(acquire: Methods[string], tryAcquire: Methods[string]): Methods {
   return { run: acquire, acquire, tryAcquire, requestRelease: RELEASE };
 }
 
-const told = new Set<string>();
+const warned = new Set<string>();
 
 /** Warns once about each unknown option, which untyped programs may pass. */
 export function checkOptions(name: keyof typeof FUNCTIONS, options: object | undefined): void {
-  warnOfOthers(`${name}()`, FUNCTIONS[name], options);
+  warnAboutUnknown(`${name}()`, FUNCTIONS[name], options);
 }
 
 /**
  * Like {@link checkOptions}, for a method of an object that the client has created. The options are the last argument.
  */
-export function checkCall(one: object, method: string, words: readonly unknown[]): void {
+export function checkCall(one: object, method: string, args: readonly unknown[]): void {
   const { of, methods } = METHODS.get(one.constructor) ?? { of: '', methods: {} };
   const known = Object.hasOwn(methods, method) ? methods[method] : undefined;
-  if (known) warnOfOthers(`${method}() of ${of}`, known, words.at(-1));
+  if (known) warnAboutUnknown(`${method}() of ${of}`, known, args.at(-1));
 }
 
-function warnOfOthers(what: string, known: object, options: unknown): void {
+function warnAboutUnknown(what: string, known: object, options: unknown): void {
   if (typeof options !== 'object' || options === null) return;
   for (const [name, value] of Object.entries(options)) {
-    if (value === undefined || Object.hasOwn(known, name) || told.has(`${what} ${name}`)) continue;
-    told.add(`${what} ${name}`);
+    if (value === undefined || Object.hasOwn(known, name) || warned.has(`${what} ${name}`)) continue;
+    warned.add(`${what} ${name}`);
     const owner = ownerOf(name);
     const hint = owner === undefined ? '' : `; it is an option of ${owner}`;
     process.emitWarning(`leasehold: ${what} has no option ${name}, and ignores it${hint}`);

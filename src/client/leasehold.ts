@@ -5,10 +5,10 @@ import type { Clock } from '../util/clock.ts';
 import { invalid } from '../util/errors.ts';
 import { leaseName } from '../protocol/lease-name.ts';
 import { lockDelaySeconds } from '../protocol/lock-delay.ts';
-import type { Parts } from '../util/parts.ts';
+import type { Deps } from '../util/parts.ts';
 import { isPermits } from '../protocol/permits.ts';
 import { Principal } from '../kube/principal.ts';
-import { Works } from '../util/works.ts';
+import { TaskTracker } from '../util/works.ts';
 import type { Counter } from '../primitives/state/counter.ts';
 import type { Election } from '../primitives/election/election.ts';
 import type { ElectionOptions } from '../primitives/election/options.ts';
@@ -17,15 +17,15 @@ import { statusReader } from '../inspect/status-reader.ts';
 import { leaseApi } from '../kube/lease/lease-api.ts';
 import type { Requests } from '../kube/transport/transport.ts';
 import type { Latch, LatchOptions } from '../primitives/state/latch.ts';
-import { MOST_HOLD_WATCHES, type LockContext } from '../primitives/lock/context.ts';
+import { MAX_HOLD_WATCHES, type LockContext } from '../primitives/lock/context.ts';
 import type { LockAll } from '../primitives/lock/lock-all.ts';
 import type { Lock, LockOptions } from '../primitives/lock/lock.ts';
 import { Locks } from '../primitives/lock/locks.ts';
 import { ReadWriteLock } from '../primitives/lock/read-write-lock.ts';
 import type { Semaphore, SemaphoreOptions } from '../primitives/lock/semaphore.ts';
 import { LockServer } from '../lock-server/client/lock-server.ts';
-import { seldomRenewed, Service } from '../lock-server/client/service.ts';
-import type { Host } from '../lock-server/server/partition-host.ts';
+import { withLongTtl, Service } from '../lock-server/client/service.ts';
+import type { LockServerHost } from '../lock-server/server/partition-host.ts';
 import type { MemoryBudget } from '../lock-server/server/memory-budget.ts';
 import { PARTITIONS } from '../lock-server/server/messages.ts';
 import { serviceNames } from '../lock-server/server/service-names.ts';
@@ -34,19 +34,19 @@ import { serve } from '../lock-server/server/serve.ts';
 import { tlsNetwork } from '../lock-server/server/tls-network.ts';
 import { type ScheduledJob, Schedules } from '../primitives/schedule/job.ts';
 import type { OnceOptions } from '../primitives/schedule/options.ts';
-import { Deaths } from '../session/deaths.ts';
+import { DeathDetector } from '../session/deaths.ts';
 import { Sessions } from '../session/sessions.ts';
 import { AllShards, type Shards, type ShardsOptions } from '../primitives/shards/shards.ts';
-import { Answers } from './answers.ts';
+import { ShutdownProxy } from './answers.ts';
 import { Elections } from './elections.ts';
 import type { Identity } from './identity.ts';
 import { checkOptions } from './known-options.ts';
 import { SharedState } from './shared-state.ts';
 
 /** Minimum request timeout. With a shorter one, a slow API server would leave too many outcomes unknown. */
-const SHORTEST_DEADLINE_MS = 2_000;
+const MIN_DEADLINE_MS = 2_000;
 /** `close` emits `close-waits` if work is still running this long after its signal was aborted. */
-const CLOSE_PATIENCE_MS = 5_000;
+const CLOSE_WARNING_MS = 5_000;
 
 /** Counts the lock server clients created so far, to give the locks of each one distinct keys. */
 let clients = 0;
@@ -77,7 +77,7 @@ export class Leasehold implements AsyncDisposable {
   readonly #elections: Elections;
   readonly #schedules: Schedules;
   readonly #onClosed: () => void;
-  readonly #answers: Answers;
+  readonly #proxy: ShutdownProxy;
   readonly #context: LockContext;
   readonly #untilAllClosed: (closing: Promise<void>) => Promise<unknown>;
   #closing: Promise<void> | undefined;
@@ -86,7 +86,7 @@ export class Leasehold implements AsyncDisposable {
   /** @internal */
   constructor(
     requests: Requests,
-    parts: Parts,
+    deps: Deps,
     settings: {
       namespace: string;
       identity: Identity;
@@ -111,17 +111,17 @@ export class Leasehold implements AsyncDisposable {
       settings;
     this.namespace = namespace;
     this.identity = identity.name;
-    this.clock = parts.clock;
+    this.clock = deps.clock;
     this.#requests = requests;
     this.ttlMs = ttl * 1_000;
     this.#network = settings.network ?? tlsNetwork();
     this.#onClosed = onClosed;
-    this.#answers = new Answers(parts.clock);
+    this.#proxy = new ShutdownProxy(deps.clock);
     this.#untilAllClosed = untilAllClosed;
     // If a connection is dead, a request must fail early enough to try another one within the TTL.
-    const deadline = Math.max(SHORTEST_DEADLINE_MS, (ttl * 1_000) / 3);
+    const deadline = Math.max(MIN_DEADLINE_MS, (ttl * 1_000) / 3);
     const api = leaseApi(requests, namespace, deadline, isPermitted);
-    const ofSessions = {
+    const sessionSettings = {
       ...identity,
       identity: identity.name,
       ttl,
@@ -129,16 +129,16 @@ export class Leasehold implements AsyncDisposable {
       principal,
       announcer,
     };
-    this.#clientSessions = new Sessions(api, parts, seldomRenewed(ofSessions));
+    this.#clientSessions = new Sessions(api, deps, withLongTtl(sessionSettings));
     const context = {
       api,
-      parts,
-      sessions: new Sessions(api, parts, ofSessions),
-      deaths: new Deaths(api, parts),
-      holdWatches: { left: MOST_HOLD_WATCHES },
-      toldDeadlocks: new Set<string>(),
-      works: new Works(),
-      status: statusReader({ api, clock: parts.clock }, this.#ending.signal),
+      deps,
+      sessions: new Sessions(api, deps, sessionSettings),
+      deaths: new DeathDetector(api, deps),
+      holdWatches: { left: MAX_HOLD_WATCHES },
+      reportedDeadlocks: new Set<string>(),
+      tasks: new TaskTracker(),
+      status: statusReader({ api, clock: deps.clock }, this.#ending.signal),
       identity: identity.name,
     };
     this.#context = context;
@@ -161,13 +161,13 @@ export class Leasehold implements AsyncDisposable {
   readWriteLock(name: string, options: LockOptions = {}): ReadWriteLock {
     checkOptions('readWriteLock', options);
     const read = this.#lock(name, 'shared', options);
-    return this.#answers.of(new ReadWriteLock(name, read, this.#lock(name, 'exclusive', options)));
+    return this.#proxy.wrap(new ReadWriteLock(name, read, this.#lock(name, 'exclusive', options)));
   }
 
   /** Returns several locks of `lock(name)`, at least one, to hold all of them or none. See `docs/lock-all.md`. */
   lockAll<const N extends string>(names: readonly N[], options: LockOptions = {}): LockAll<N> {
     checkOptions('lockAll', options);
-    return this.#answers.of(this.#locks.lockAll(names, lockDelaySeconds(options.lockDelay)));
+    return this.#proxy.wrap(this.#locks.lockAll(names, lockDelaySeconds(options.lockDelay)));
   }
 
   /**
@@ -178,7 +178,7 @@ export class Leasehold implements AsyncDisposable {
     checkOptions('semaphore', options);
     const { permits } = options;
     const delay = lockDelaySeconds(options.lockDelay);
-    if (isPermits(permits)) return this.#answers.of(this.#locks.semaphore(name, permits, delay));
+    if (isPermits(permits)) return this.#proxy.wrap(this.#locks.semaphore(name, permits, delay));
     throw invalid(`a semaphore has from 1 to 1,000,000 permits: it is ${String(permits)}`);
   }
 
@@ -201,19 +201,19 @@ export class Leasehold implements AsyncDisposable {
     if (known) return known;
     // Throws if the name is invalid.
     serviceNames(name);
-    const { parts, works, status } = this.#context;
+    const { deps, tasks, status } = this.#context;
     const group = (members: string): Group => this.#groups.group(members);
     const service = new Service(name, {
       sessions: this.#clientSessions,
-      parts,
-      works,
+      deps,
+      tasks,
       status,
       group,
       network: this.#network,
     });
     clients += 1;
     const server = new LockServer(service, `${String(clients)} ${name}`, (lock) =>
-      this.#answers.ofNew(lock),
+      this.#proxy.wrapUncached(lock),
     );
     this.#services.set(lease, server);
     this.#closings.push(() => service.close());
@@ -234,14 +234,14 @@ export class Leasehold implements AsyncDisposable {
     }: {
       readonly signal: AbortSignal;
       readonly memory?: MemoryBudget;
-      readonly onReady?: (host: Host, endpoint: Endpoint) => void;
+      readonly onReady?: (host: LockServerHost, endpoint: Endpoint) => void;
     },
     network = this.#network,
   ): Promise<void> {
-    const { api, parts, sessions, deaths } = this.#context;
+    const { api, deps, sessions, deaths } = this.#context;
     const shards = this.#shards.shards(serviceNames(name).shards, { count: PARTITIONS });
     const { signal: end, unlink } = linked([signal, this.#ending.signal]);
-    const context = { api, parts, sessions, deaths, shards, network, memory, ttl: this.ttlMs };
+    const context = { api, deps, sessions, deaths, shards, network, memory, ttl: this.ttlMs };
     try {
       await serve(context, name, end, onReady);
     } finally {
@@ -251,7 +251,7 @@ export class Leasehold implements AsyncDisposable {
 
   /** Returns the group with this name, which must not be that of a lock. See `docs/group.md`. */
   group(name: string): Group {
-    return this.#answers.of(this.#groups.group(name));
+    return this.#proxy.wrap(this.#groups.group(name));
   }
 
   /**
@@ -260,18 +260,18 @@ export class Leasehold implements AsyncDisposable {
    */
   shards(name: string, options: ShardsOptions): Shards {
     checkOptions('shards', options);
-    return this.#answers.of(this.#shards.shards(name, options), { endsWithClient: true });
+    return this.#proxy.wrap(this.#shards.shards(name, options), { endsWithClient: true });
   }
 
   /** Returns the counter with this name. See `docs/counter.md`. */
   counter(name: string): Counter {
-    return this.#answers.of(this.#shared.counter(name));
+    return this.#proxy.wrap(this.#shared.counter(name));
   }
 
   /** Returns the count-down latch with this name. All programs have to state the same count; see `docs/latch.md`. */
   latch(name: string, options: LatchOptions): Latch {
     checkOptions('latch', options);
-    return this.#answers.of(this.#shared.latch(name, options));
+    return this.#proxy.wrap(this.#shared.latch(name, options));
   }
 
   /**
@@ -280,7 +280,7 @@ export class Leasehold implements AsyncDisposable {
    */
   barrier(name: string, options: BarrierOptions): Barrier {
     checkOptions('barrier', options);
-    return this.#answers.of(this.#shared.barrier(name, options));
+    return this.#proxy.wrap(this.#shared.barrier(name, options));
   }
 
   /**
@@ -291,13 +291,13 @@ export class Leasehold implements AsyncDisposable {
    */
   election(name: string, options: ElectionOptions = {}): Election {
     checkOptions('election', options);
-    return this.#answers.of(this.#elections.election(name, options), { endsWithClient: true });
+    return this.#proxy.wrap(this.#elections.election(name, options), { endsWithClient: true });
   }
 
   /** Returns the scheduled job with this name. See `docs/scheduled-work.md`. */
   job(name: string, options: OnceOptions): ScheduledJob {
     checkOptions('job', options);
-    return this.#answers.of(this.#schedules.job(name, options), { endsWithClient: true });
+    return this.#proxy.wrap(this.#schedules.job(name, options), { endsWithClient: true });
   }
 
   /** Alias of {@link Leasehold.job}. */
@@ -315,13 +315,13 @@ export class Leasehold implements AsyncDisposable {
    */
   close(): Promise<void> {
     if (!this.#closing) {
-      const over: PromiseWithResolvers<void> = Promise.withResolvers();
+      const closed: PromiseWithResolvers<void> = Promise.withResolvers();
       // Set this before any listener is notified, because listeners may call `close()`, too.
-      this.#closing = over.promise;
-      this.#answers.holdBackUntil(this.#untilAllClosed(over.promise));
-      over.resolve(this.#close());
+      this.#closing = closed.promise;
+      this.#proxy.delayUntil(this.#untilAllClosed(closed.promise));
+      closed.resolve(this.#close());
     }
-    return this.#context.works.untilOver(this.#closing);
+    return this.#context.tasks.untilClosed(this.#closing);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -330,16 +330,16 @@ export class Leasehold implements AsyncDisposable {
 
   #lock(name: string, mode: 'exclusive' | 'shared', { lockDelay }: LockOptions): Lock {
     const spec = { mode, lockDelay: lockDelaySeconds(lockDelay) };
-    return this.#answers.of(this.#locks.lock(name, spec));
+    return this.#proxy.wrap(this.#locks.lock(name, spec));
   }
 
   async #close(): Promise<void> {
     this.#ending.abort();
-    const { parts, works, deaths, sessions } = this.#context;
-    const stopWaiting = parts.clock.schedule(CLOSE_PATIENCE_MS, () => {
-      const { names: work } = works;
+    const { deps, tasks, deaths, sessions } = this.#context;
+    const stopWaiting = deps.clock.schedule(CLOSE_WARNING_MS, () => {
+      const { names: work } = tasks;
       if (work.length === 0) return;
-      parts.observe({ type: 'close-waits', work, waitedMs: CLOSE_PATIENCE_MS });
+      deps.observe({ type: 'close-waits', work, waitedMs: CLOSE_WARNING_MS });
     });
     const all = [
       this.#shards,
@@ -353,7 +353,7 @@ export class Leasehold implements AsyncDisposable {
     await Promise.all(ends.map((end) => end()));
     stopWaiting();
     deaths.close();
-    await Promise.all([sessions.close(works.finished()), this.#clientSessions.close()]);
+    await Promise.all([sessions.close(tasks.finished()), this.#clientSessions.close()]);
     this.#requests.close();
     this.#onClosed();
   }

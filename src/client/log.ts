@@ -121,7 +121,7 @@ export function logTo(logger: EventLogger): Observer {
  * Problems that the application would otherwise not notice, because no call rejects with them. An example is failed
  * work.
  */
-const SURPRISES: ReadonlySet<Type> = new Set([
+const WARN_WITHOUT_LOGGER: ReadonlySet<Type> = new Set([
   'run-failed',
   'shard-failed',
   'api-warning',
@@ -130,8 +130,8 @@ const SURPRISES: ReadonlySet<Type> = new Set([
 ]);
 
 /** For programs without a logger: reports those problems as process warnings. */
-export function warnOfSurprise(event: LeaseholdEvent): void {
-  if (SURPRISES.has(event.type)) process.emitWarning(`leasehold: ${lineOf(event)[1]}`);
+export function emitProcessWarning(event: LeaseholdEvent): void {
+  if (WARN_WITHOUT_LOGGER.has(event.type)) process.emitWarning(`leasehold: ${lineOf(event)[1]}`);
 }
 
 export function levelOf(type: Type): Level {

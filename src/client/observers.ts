@@ -26,9 +26,9 @@ export function fanOut(
   return (event) => {
     for (const observe of observers) {
       try {
-        const told = observe(event);
-        if (told !== undefined)
-          Promise.resolve(told).catch((error: unknown) => report(error, event));
+        const result = observe(event);
+        if (result !== undefined)
+          Promise.resolve(result).catch((error: unknown) => report(error, event));
       } catch (error) {
         report(error, event);
       }

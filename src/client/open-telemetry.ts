@@ -50,7 +50,7 @@ function observerOf(meter: Meter, tracer: Tracer): Observer {
   return (event) => {
     events.add(1, { type: event.type });
     if (event.type === 'acquired') {
-      const attributes = { ...placeOf(event), 'leasehold.how': event.how };
+      const attributes = { ...metricAttributes(event), 'leasehold.how': event.how };
       wait.record(event.waitedMs / 1_000, attributes);
       span(`acquire ${event.server ?? event.lock}`, event.waitedMs, {
         ...attributes,
@@ -58,9 +58,9 @@ function observerOf(meter: Meter, tracer: Tracer): Observer {
         'leasehold.fence': String(event.fence),
       });
     } else if (event.type === 'released') {
-      hold.record(event.heldMs / 1_000, placeOf(event));
+      hold.record(event.heldMs / 1_000, metricAttributes(event));
       span(`hold ${event.server ?? event.lock}`, event.heldMs, {
-        ...placeOf(event),
+        ...metricAttributes(event),
         'leasehold.lock': event.lock,
       });
     }
@@ -68,7 +68,7 @@ function observerOf(meter: Meter, tracer: Tracer): Observer {
 }
 
 /** Labels lock server locks by server instead of by lock name, whose cardinality would be too high. */
-function placeOf({
+function metricAttributes({
   lock,
   server,
 }: {

@@ -11,24 +11,24 @@ type Client = Pick<Leasehold, 'close'>;
  * the same with Ctrl-C; and both the shell and the kernel send SIGHUP when a terminal closes. The time is short for
  * SIGINT, because users press Ctrl-C again quickly.
  */
-const ONE_WISH_MS = { SIGTERM: 1_000, SIGHUP: 1_000, SIGINT: 100, SIGUSR2: 1_000 } as const;
+const DEBOUNCE_MS = { SIGTERM: 1_000, SIGHUP: 1_000, SIGINT: 100, SIGUSR2: 1_000 } as const;
 
-export type EndingSignal = keyof typeof ONE_WISH_MS;
-export const ENDING_SIGNALS = Object.keys(ONE_WISH_MS) as EndingSignal[];
+export type EndingSignal = keyof typeof DEBOUNCE_MS;
+export const ENDING_SIGNALS = Object.keys(DEBOUNCE_MS) as EndingSignal[];
 /** An application that handles one of these signals keeps running: it reloads its configuration or writes a report. */
-const GOES_ON: readonly EndingSignal[] = ['SIGHUP', 'SIGUSR2'];
+const NON_FATAL_IF_HANDLED: readonly EndingSignal[] = ['SIGHUP', 'SIGUSR2'];
 
-interface Listening {
+interface Registration {
   /** The signals that close the client. */
   readonly signals: readonly EndingSignal[];
   /** Whether the application closes the client itself if it listens for the signal. */
   readonly unlessHandled: boolean;
 }
 
-const clients = new Map<Client, Listening>();
+const clients = new Map<Client, Registration>();
 let closing = 0;
 /** When the first signal arrived, by `performance.now()`. */
-let toldAt = 0;
+let firstSignalAt = 0;
 
 /**
  * Closes the client on these signals, and then lets the signal terminate the process as usual. With several clients,
@@ -71,11 +71,11 @@ function onSignal(received: NodeJS.Signals): void {
   // Check this before any client closes, while `once` listeners are still registered.
   const isHeardByOthers = doOthersListen(signal);
   if (closing > 0) {
-    if (now - toldAt >= ONE_WISH_MS[signal] && !isHeardByOthers) end(signal);
+    if (now - firstSignalAt >= DEBOUNCE_MS[signal] && !isHeardByOthers) end(signal);
     return;
   }
-  if (GOES_ON.includes(signal) && isHeardByOthers) return;
-  toldAt = now;
+  if (NON_FATAL_IF_HANDLED.includes(signal) && isHeardByOthers) return;
+  firstSignalAt = now;
   for (const [client, { signals, unlessHandled }] of clients) {
     // If the signal ends the process, all clients have to close.
     if (isHeardByOthers && (unlessHandled || !signals.includes(signal))) continue;
@@ -101,7 +101,7 @@ function released(signal: EndingSignal, isHeardByOthers: boolean): void {
   process.kill(process.pid, signal);
   if (isListening(signal)) return;
   if (!process.listeners(signal).some(isOfLeasehold)) {
-    exitIfFirst(signal);
+    exitIfPid1(signal);
     return;
   }
   // An older copy of leasehold mistakes this copy for the application, so it will not exit the process. It removes its
@@ -131,11 +131,11 @@ function isListening(signal: EndingSignal): boolean {
 function end(signal: EndingSignal): void {
   process.off(signal, onSignal);
   process.kill(process.pid, signal);
-  exitIfFirst(signal);
+  exitIfPid1(signal);
 }
 
 /** The kernel ignores signals without a handler for PID 1 of a container, so exit explicitly. */
-function exitIfFirst(signal: EndingSignal): void {
+function exitIfPid1(signal: EndingSignal): void {
   if (process.pid === 1) process.exit(128 + constants.signals[signal]);
 }
 

@@ -10,13 +10,13 @@ export function leasePath(path: string, slot: number): string {
  * Serializes a Lease with a checksum. If the process is killed during the write, the file may mix two versions. Such a
  * file must not be used, because a write based on it would lose changes.
  */
-export function sealed(lease: Lease): string {
+export function withChecksum(lease: Lease): string {
   const text = JSON.stringify(lease);
   return `${String(builtins.zlib.crc32(text))}\n${text}`;
 }
 
 /** Parses a Lease file. Returns undefined if the checksum does not match. */
-export function unsealed(file: string): Lease | undefined {
+export function parseChecksummed(file: string): Lease | undefined {
   const end = file.indexOf('\n');
   const text = file.slice(end + 1);
   return end > 0 && file.slice(0, end) === String(builtins.zlib.crc32(text))

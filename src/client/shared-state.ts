@@ -4,18 +4,18 @@ import { Barrier, leaveAll, type BarrierOptions } from '../primitives/state/barr
 import { invalid } from '../util/errors.ts';
 import { COUNTER, Counter } from '../primitives/state/counter.ts';
 import { isLatchCount, Latch, latchKind, type LatchOptions } from '../primitives/state/latch.ts';
-import type { Patience } from '../primitives/state/patience.ts';
+import type { Deadline } from '../primitives/state/patience.ts';
 import type { StateContext } from '../primitives/state/state-cell.ts';
 import { States } from '../primitives/state/states.ts';
 
 /** A barrier needs an annotation for each party, and all of them must fit into one Lease. */
-const MOST_PARTIES = 500;
+const MAX_PARTIES = 500;
 
 /** The counters, latches and barriers of one process in one namespace. */
 export class SharedState {
   readonly #context: BarrierContext;
   readonly #states: States;
-  readonly #waiting = new Map<Patience, Promise<void>>();
+  readonly #waiting = new Map<Deadline, Promise<void>>();
 
   constructor(context: BarrierContext & StateContext) {
     this.#context = context;
@@ -38,9 +38,9 @@ export class SharedState {
   }
 
   barrier(name: string, { parties }: BarrierOptions): Barrier {
-    if (!Number.isInteger(parties) || parties < 1 || parties > MOST_PARTIES) {
+    if (!Number.isInteger(parties) || parties < 1 || parties > MAX_PARTIES) {
       throw invalid(
-        `a barrier has from 1 to ${String(MOST_PARTIES)} parties: it is ${String(parties)}`,
+        `a barrier has from 1 to ${String(MAX_PARTIES)} parties: it is ${String(parties)}`,
       );
     }
     const cell = this.#states.cell(name, `barrier ${String(parties)}`, barrierKind(name, parties));

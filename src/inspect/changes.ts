@@ -10,7 +10,7 @@ type Details = Partial<
   Omit<Change, 'kind' | 'time' | 'type' | 'namespace' | 'name' | 'lease' | 'heldSeconds'>
 > & { readonly held?: number | undefined; readonly waited?: number | undefined };
 
-interface Known {
+interface TrackedLease {
   readonly facts: Facts;
   /** When the last renewal was observed, by the local monotonic clock. */
   seenAt: number;
@@ -23,10 +23,10 @@ interface Known {
  */
 export class ChangeTracker {
   readonly #clock: Clock;
-  readonly #tell: (change: Change) => void;
-  readonly #known = new Map<string, Known>();
+  readonly #onChange: (change: Change) => void;
+  readonly #known = new Map<string, TrackedLease>();
   /** When each wait, hold, session and term started, if the start was observed. */
-  readonly #beginnings = new Map<string, number>();
+  readonly #startTimes = new Map<string, number>();
   /** The API server's clock minus the local wall clock, in milliseconds. */
   #offset = 0;
   #started = false;
@@ -36,9 +36,9 @@ export class ChangeTracker {
    */
   #isAfterGap = false;
 
-  constructor(clock: Clock, tell: (change: Change) => void) {
+  constructor(clock: Clock, onChange: (change: Change) => void) {
     this.#clock = clock;
-    this.#tell = tell;
+    this.#onChange = onChange;
   }
 
   get known(): readonly Facts[] {
@@ -52,10 +52,10 @@ export class ChangeTracker {
     const before = new Map(this.#known);
     this.#known.clear();
     for (const one of facts) {
-      this.#note(one, Math.max(0, at - (renewalOf(one)?.at ?? at)), before.get(keyOf(one)));
+      this.#store(one, Math.max(0, at - (renewalOf(one)?.at ?? at)), before.get(keyOf(one)));
     }
     // Do not report sessions and leaders that were already overdue at the first list.
-    if (!this.#started) this.#becameLate(() => true);
+    if (!this.#started) this.#markOverdue(() => true);
     this.#started = true;
   }
 
@@ -64,23 +64,23 @@ export class ChangeTracker {
    * refer to them.
    */
   #compare(facts: readonly Facts[]): void {
-    const there = new Set(facts.map(keyOf));
+    const present = new Set(facts.map(keyOf));
     const isSession = ({ kind }: Facts): boolean => kind === 'session';
     const isOther = (one: Facts): boolean => !isSession(one);
-    const gone = this.known.filter((one) => !there.has(keyOf(one)));
+    const gone = this.known.filter((one) => !present.has(keyOf(one)));
     this.#isAfterGap = true;
     facts.filter(isSession).forEach((one) => this.#replace(one));
-    for (const one of gone.filter(isOther)) this.#take(one, undefined);
+    for (const one of gone.filter(isOther)) this.#diff(one, undefined);
     facts.filter(isOther).forEach((one) => this.#replace(one));
-    for (const one of gone.filter(isSession)) this.#take(one, undefined);
+    for (const one of gone.filter(isSession)) this.#diff(one, undefined);
     this.#isAfterGap = false;
   }
 
   /** Stores the new state of a Lease, reports its changes, and returns the previous state. */
-  #replace(facts: Facts): Known | undefined {
+  #replace(facts: Facts): TrackedLease | undefined {
     const key = keyOf(facts);
     const before = this.#known.get(key);
-    this.#take(before?.facts, facts);
+    this.#diff(before?.facts, facts);
     const { seenAt, isOverdue } = before ?? { seenAt: this.#clock.now(), isOverdue: false };
     this.#known.set(key, { facts, seenAt, isOverdue });
     return before;
@@ -89,13 +89,13 @@ export class ChangeTracker {
   written(facts: Facts): void {
     const before = this.#replace(facts);
     const isRenewed = renewalOf(facts)?.id !== (before && renewalOf(before.facts)?.id);
-    if (isRenewed) this.#note(facts, 0, before);
+    if (isRenewed) this.#store(facts, 0, before);
   }
 
   deleted(facts: Facts): void {
     const key = keyOf(facts);
     const before = this.#known.get(key);
-    if (before) this.#take(before.facts, undefined);
+    if (before) this.#diff(before.facts, undefined);
     this.#known.delete(key);
   }
 
@@ -106,23 +106,23 @@ export class ChangeTracker {
    *   event was lost
    */
   tick(isConfirmed: (facts: Facts) => boolean): void {
-    for (const late of this.#becameLate(isConfirmed)) this.#sayOfBeat(late, 'overdue');
+    for (const late of this.#markOverdue(isConfirmed)) this.#emitHeartbeatChange(late, 'overdue');
   }
 
   /** Stores the state of a Lease whose last renewal was `ago` milliseconds ago. */
-  #note(facts: Facts, ago: number, before: Known | undefined): void {
+  #store(facts: Facts, ago: number, before: TrackedLease | undefined): void {
     const renewal = renewalOf(facts);
     const wasOverdue = renewal !== undefined && (before?.isOverdue ?? false);
     const isOverdue = wasOverdue && ago > renewal.every;
     this.#known.set(keyOf(facts), { facts, seenAt: this.#clock.now() - ago, isOverdue });
-    if (wasOverdue && !isOverdue) this.#sayOfBeat(facts, 'renewed');
+    if (wasOverdue && !isOverdue) this.#emitHeartbeatChange(facts, 'renewed');
   }
 
   /**
    * Marks and returns the sessions and elections that have become overdue since the last call, based on the observed
    * renewals.
    */
-  #becameLate(isConfirmed: (facts: Facts) => boolean): Facts[] {
+  #markOverdue(isConfirmed: (facts: Facts) => boolean): Facts[] {
     const now = this.#clock.now();
     const late = [...this.#known.values()].filter(({ facts, seenAt, isOverdue }) => {
       const renewal = renewalOf(facts);
@@ -133,16 +133,16 @@ export class ChangeTracker {
     return late.map(({ facts }) => facts);
   }
 
-  #sayOfBeat(facts: Facts, what: 'overdue' | 'renewed'): void {
+  #emitHeartbeatChange(facts: Facts, what: 'overdue' | 'renewed'): void {
     if (facts.kind === 'session') {
       const { lease: session, process = null } = facts;
-      this.#say(facts, `session-${what}`, { session, process });
+      this.#emit(facts, `session-${what}`, { session, process });
     } else if (facts.kind === 'election') {
-      this.#say(facts, `leader-${what}`, { process: facts.leader ?? null });
+      this.#emit(facts, `leader-${what}`, { process: facts.leader ?? null });
     }
   }
 
-  #take(before: Facts | undefined, after: Facts | undefined): void {
+  #diff(before: Facts | undefined, after: Facts | undefined): void {
     const kind = (after ?? before)?.kind;
     if (
       before &&
@@ -150,8 +150,8 @@ export class ChangeTracker {
       (kind !== before.kind || (kind !== 'lock' && before.uid !== after.uid))
     ) {
       // The Lease was replaced by another one: the old one ended, and a new one began.
-      this.#take(before, undefined);
-      this.#take(undefined, after);
+      this.#diff(before, undefined);
+      this.#diff(undefined, after);
     } else if (kind === 'lock') this.#lock(before as LockFacts, after as LockFacts);
     else if (kind === 'session') this.#session(before as SessionFacts, after as SessionFacts);
     else if (kind === 'election') this.#election(before as ElectionFacts, after as ElectionFacts);
@@ -168,11 +168,11 @@ export class ChangeTracker {
 
     const gone = [...held.values()].filter(({ id }) => !holds.has(id));
     for (const entry of gone) {
-      const reason = this.#deathOf(lock, entry);
+      const reason = this.#lossReason(lock, entry);
       const since = entry.since ?? (held.size === 1 ? before?.grantedAt : undefined);
-      this.#say(lock, reason === undefined ? 'released' : 'lost', {
-        ...this.#who(lock, entry),
-        held: this.#lasted(key(entry.id), since),
+      this.#emit(lock, reason === undefined ? 'released' : 'lost', {
+        ...this.#entryDetails(lock, entry),
+        held: this.#elapsedMs(key(entry.id), since),
         reason: reason ?? null,
       });
     }
@@ -180,40 +180,40 @@ export class ChangeTracker {
     for (const entry of after?.holders ?? []) {
       if (held.has(entry.id)) continue;
       const queued = waited.get(entry.id);
-      this.#say(lock, queued ? 'granted' : 'acquired', {
-        ...this.#who(lock, entry),
+      this.#emit(lock, queued ? 'granted' : 'acquired', {
+        ...this.#entryDetails(lock, entry),
         ...(from === '' ? {} : { from }),
-        ...(queued ? { waited: this.#lasted(key(entry.id), queued.since) } : {}),
+        ...(queued ? { waited: this.#elapsedMs(key(entry.id), queued.since) } : {}),
         fence: entry.fence === undefined ? null : String(entry.fence),
       });
-      this.#begins(key(entry.id));
+      this.#recordStart(key(entry.id));
     }
     for (const [index, entry] of (after?.queue ?? []).entries()) {
       if (waited.has(entry.id) || held.has(entry.id) || holds.has(entry.id)) continue;
-      this.#say(lock, 'waiting', { ...this.#who(lock, entry), position: index + 1 });
-      this.#begins(key(entry.id));
+      this.#emit(lock, 'waiting', { ...this.#entryDetails(lock, entry), position: index + 1 });
+      this.#recordStart(key(entry.id));
     }
     for (const entry of waited.values()) {
       if (waits.has(entry.id) || holds.has(entry.id)) continue;
-      const reason = this.#deathOf(lock, entry);
-      this.#say(lock, reason === undefined ? 'gave-up' : 'dropped', {
-        ...this.#who(lock, entry),
-        waited: this.#lasted(key(entry.id), entry.since),
+      const reason = this.#lossReason(lock, entry);
+      this.#emit(lock, reason === undefined ? 'gave-up' : 'dropped', {
+        ...this.#entryDetails(lock, entry),
+        waited: this.#elapsedMs(key(entry.id), entry.since),
         reason: reason ?? null,
       });
     }
     for (const entry of after?.holders ?? []) {
       const reason = after?.releaseRequests.get(entry.id);
       if (reason === undefined || before?.releaseRequests.has(entry.id)) continue;
-      this.#say(lock, 'asked-to-release', {
-        ...this.#who(lock, entry),
+      this.#emit(lock, 'asked-to-release', {
+        ...this.#entryDetails(lock, entry),
         reason: reason === '' ? null : reason,
       });
     }
     this.#resizing(before, after);
     for (const id of after?.unreadableHolders ?? []) {
       if (!before?.unreadableHolders.includes(id)) {
-        this.#say(lock, 'unreadable', { attempt: id, reason: 'the annotation of a holder' });
+        this.#emit(lock, 'unreadable', { attempt: id, reason: 'the annotation of a holder' });
       }
     }
   }
@@ -224,7 +224,7 @@ export class ChangeTracker {
     const now = is ?? was;
     if (!after || !now || isSameResizing(was, is)) return;
     const { stated } = now;
-    this.#say(after, 'resized', {
+    this.#emit(after, 'resized', {
       mode: 'permit',
       permits: is?.limit ?? stated,
       reason: is ? `its programs state ${String(stated)}` : 'as its programs state',
@@ -237,12 +237,12 @@ export class ChangeTracker {
     const who = { session: session.lease, process: before?.process ?? after?.process ?? null };
     const key = `${keyOf(session)} ${session.uid}`;
     if (!before && after?.process !== undefined) {
-      this.#say(session, 'session-began', who);
-      this.#begins(key);
+      this.#emit(session, 'session-began', who);
+      this.#recordStart(key);
     } else if (before?.process !== undefined && after?.process === undefined) {
       // The session was revoked or deleted. Deleting an already revoked session is not reported.
-      const held = this.#lasted(key, session.startedAt);
-      this.#say(session, after ? 'session-revoked' : 'session-ended', { ...who, held });
+      const held = this.#elapsedMs(key, session.startedAt);
+      this.#emit(session, after ? 'session-revoked' : 'session-ended', { ...who, held });
     }
   }
 
@@ -253,19 +253,19 @@ export class ChangeTracker {
     if (before?.leader !== after?.leader || !isSameTerm) {
       const key = keyOf(election);
       const from = before?.leader;
-      const held = from === undefined ? undefined : this.#lasted(key, before?.since);
+      const held = from === undefined ? undefined : this.#elapsedMs(key, before?.since);
       if (after?.leader !== undefined) {
         const past = from === undefined ? {} : { from, held };
-        this.#say(election, 'leading', { process: after.leader, ...past });
-        this.#begins(key);
+        this.#emit(election, 'leading', { process: after.leader, ...past });
+        this.#recordStart(key);
       } else if (from !== undefined) {
         const reason = after ? null : 'the Lease was deleted';
-        this.#say(election, 'resigned', { process: from, held, reason });
+        this.#emit(election, 'resigned', { process: from, held, reason });
       }
     }
     if (after?.resignRequest && !before?.resignRequest && after.leader !== undefined) {
       const { transferTo } = after.resignRequest;
-      this.#say(election, 'resign-requested', {
+      this.#emit(election, 'resign-requested', {
         process: after.leader,
         reason: transferTo === undefined ? null : `in favour of ${transferTo}`,
       });
@@ -273,7 +273,7 @@ export class ChangeTracker {
   }
 
   /** Why an entry disappeared. Undefined if its owner removed it, as far as is known. */
-  #deathOf(lock: LockFacts, entry: Entry): string | undefined {
+  #lossReason(lock: LockFacts, entry: Entry): string | undefined {
     const session = this.#sessionOf(lock, entry);
     if (session?.voided.has(entry.id)) return 'void';
     if (session && session.process === undefined) return 'session revoked';
@@ -281,7 +281,7 @@ export class ChangeTracker {
     return undefined;
   }
 
-  #who(lock: LockFacts, entry: Entry): Details {
+  #entryDetails(lock: LockFacts, entry: Entry): Details {
     const process = this.#sessionOf(lock, entry)?.process ?? null;
     const permits = entry.of === undefined ? null : entry.weight;
     const metadata = metadataOf(entry) ?? null;
@@ -294,21 +294,21 @@ export class ChangeTracker {
     return found?.kind === 'session' && found.uid === entry.sessionUid ? found : undefined;
   }
 
-  #begins(key: string): void {
-    if (!this.#isAfterGap) this.#beginnings.set(key, this.#clock.now());
+  #recordStart(key: string): void {
+    if (!this.#isAfterGap) this.#startTimes.set(key, this.#clock.now());
   }
 
   /** Milliseconds since the observed start, or since the timestamp in the Lease if the start was not observed. */
-  #lasted(key: string, since: number | undefined): number | undefined {
-    const begun = this.#beginnings.get(key);
-    this.#beginnings.delete(key);
+  #elapsedMs(key: string, since: number | undefined): number | undefined {
+    const begun = this.#startTimes.get(key);
+    this.#startTimes.delete(key);
     if (begun !== undefined) return this.#clock.now() - begun;
     if (since === undefined) return undefined;
     return Math.max(0, this.#clock.wall() + this.#offset - since);
   }
 
-  #say(facts: Facts, type: ChangeType, { held, waited, ...details }: Details): void {
-    this.#tell({
+  #emit(facts: Facts, type: ChangeType, { held, waited, ...details }: Details): void {
+    this.#onChange({
       kind: 'Change',
       time: new Date(this.#clock.wall()).toISOString(),
       type,

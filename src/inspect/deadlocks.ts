@@ -1,14 +1,14 @@
 import {
   WaitGraph,
   type ContendedLock,
-  type HeldUp,
+  type SessionWait,
   type Participant,
 } from '../protocol/deadlock.ts';
 import type { LockFacts, SessionFacts } from './facts.ts';
 import { namesOf, type Snapshot } from './snapshot.ts';
 
 /** The certainty levels of a deadlock, highest first, with the kinds of waits that each level considers. */
-const PROOFS: readonly ['certain' | 'likely' | 'possible', readonly HeldUp['kind'][]][] = [
+const PROOFS: readonly ['certain' | 'likely' | 'possible', readonly SessionWait['kind'][]][] = [
   ['certain', ['awaited', 'yields']],
   ['likely', ['awaited', 'yields', 'inside']],
   ['possible', ['awaited', 'yields', 'inside', 'process']],
@@ -19,15 +19,15 @@ const PROOFS: readonly ['certain' | 'likely' | 'possible', readonly HeldUp['kind
  * earlier one are omitted. See `docs/deadlocks.md`.
  */
 export function deadlocksIn(snapshot: Snapshot) {
-  const living = snapshot.facts.filter((one) => one.kind === 'lock').map(livingIn(snapshot));
+  const liveLocks = snapshot.facts.filter((one) => one.kind === 'lock').map(withLiveEntries(snapshot));
   const sessions = snapshot.facts.filter((one) => one.kind === 'session');
-  const waits = [...sessions.flatMap(told(snapshot)), ...processWaits(living)];
+  const waits = [...sessions.flatMap(publishedWaits(snapshot)), ...processWaits(liveLocks)];
   // Skip building the graphs, which is slow for ten thousand locks.
   if (waits.length === 0) return [];
   const covered = new Set<string>();
   return PROOFS.flatMap(([proof, kinds]) => {
     const known = waits.filter(({ kind }) => kinds.includes(kind));
-    return [...new WaitGraph(living, known).cycles()].flatMap((cycle) => {
+    return [...new WaitGraph(liveLocks, known).cycles()].flatMap((cycle) => {
       const behind = cycle.map(({ wait }) => wait.behind);
       if (behind.some((attempt) => covered.has(attempt))) return [];
       for (const attempt of behind) covered.add(attempt);
@@ -41,18 +41,18 @@ export function deadlocksIn(snapshot: Snapshot) {
  * Removes the entries of dead or overdue processes. They cannot cause a deadlock, because waiters can take over their
  * locks.
  */
-function livingIn(snapshot: Snapshot) {
+function withLiveEntries(snapshot: Snapshot) {
   return (lock: LockFacts): ContendedLock => {
-    const lives = (entry: LockFacts['holders'][number]): boolean => {
+    const isLive = (entry: LockFacts['holders'][number]): boolean => {
       const session = snapshot.sessionOf(lock.namespace, entry);
       return session !== undefined && snapshot.isLive(session) && !session.voided.has(entry.id);
     };
-    return { ...lock, holders: lock.holders.filter(lives), queue: lock.queue.filter(lives) };
+    return { ...lock, holders: lock.holders.filter(isLive), queue: lock.queue.filter(isLive) };
   };
 }
 
-function told(snapshot: Snapshot) {
-  return (session: SessionFacts): HeldUp[] =>
+function publishedWaits(snapshot: Snapshot) {
+  return (session: SessionFacts): SessionWait[] =>
     snapshot.isLive(session)
       ? session.waits.map((wait) => ({ ...wait, session: session.lease }))
       : [];
@@ -62,7 +62,7 @@ function told(snapshot: Snapshot) {
  * Infers a wait for each session that holds one lock and waits for another. This is weak evidence, because separate
  * tasks may be involved.
  */
-function processWaits(locks: readonly ContendedLock[]): HeldUp[] {
+function processWaits(locks: readonly ContendedLock[]): SessionWait[] {
   const keptBy = new Map<string, string[]>();
   for (const { holders } of locks) {
     for (const { id, sessionUid } of holders) {
@@ -72,7 +72,7 @@ function processWaits(locks: readonly ContendedLock[]): HeldUp[] {
     }
   }
   return locks.flatMap(({ namespace, lease, queue }) =>
-    queue.flatMap(({ id, session, sessionUid }): HeldUp[] => {
+    queue.flatMap(({ id, session, sessionUid }): SessionWait[] => {
       const keeps = keptBy.get(sessionUid);
       if (!keeps) return [];
       return [{ kind: 'process', number: 0, session, namespace, lock: lease, behind: id, keeps }];

@@ -17,7 +17,7 @@ import {
 import { lastTerm } from '../protocol/last-term.ts';
 import { HOLDER_PREFIX, QUEUE_PREFIX, parseRecord, type LockRecord } from '../protocol/record.ts';
 import { isSchedule, parseSchedule, type ScheduleRecord } from '../protocol/schedule.ts';
-import { isBlank, isSession, renewedAtServer, voidAttempts } from '../protocol/session-lease.ts';
+import { isSessionRevoked, isSession, renewedAtServer, abandonedAttempts } from '../protocol/session-lease.ts';
 import { PARTY_PREFIX, describeState, isState, parseState } from '../protocol/state.ts';
 import { terraformLock } from '../protocol/terraform-lock.ts';
 import { waitsOf } from '../protocol/waits.ts';
@@ -68,7 +68,7 @@ export interface ScheduleFacts
 }
 
 /** Leaves room for the suffixes of the server's other Leases, whose names are limited to 1,024 characters. */
-const MOST_SERVER_NAME = 1_000;
+const MAX_SERVER_NAME_LENGTH = 1_000;
 const NODE_NAMESPACE = 'kube-node-lease';
 const API_SERVER_LABEL = 'apiserver.kubernetes.io/identity';
 
@@ -82,7 +82,7 @@ export function factsOf(lease: Lease): Facts {
   if (isState(lease)) return stateFacts(lease, identified);
   if (isServer(lease, identified.name)) return { kind: 'server', ...identified };
   const role = lease.metadata.labels?.[ROLE_LABEL];
-  const description = role === undefined ? strangerOf(lease) : `of leasehold, with role ${role}`;
+  const description = role === undefined ? describeNonElection(lease) : `of leasehold, with role ${role}`;
   if (description === undefined) return electionFacts(lease, identified);
   return otherFacts(lease, identified, description);
 }
@@ -100,12 +100,12 @@ function isLock(lease: Lease): boolean {
 
 /** Whether this is the main Lease of a lock server. The server's other Leases are named after their partitions. */
 function isServer({ metadata }: Lease, name: string): boolean {
-  if (metadata.labels?.[ROLE_LABEL] !== SERVER_ROLE || name.length > MOST_SERVER_NAME) return false;
+  if (metadata.labels?.[ROLE_LABEL] !== SERVER_ROLE || name.length > MAX_SERVER_NAME_LENGTH) return false;
   return metadata.name === serviceNames(name).service;
 }
 
 /** Describes a Lease without a role label. Returns undefined if the Lease is an election. */
-function strangerOf(lease: Lease): string | undefined {
+function describeNonElection(lease: Lease): string | undefined {
   const { metadata, spec } = lease;
   if (metadata.namespace === NODE_NAMESPACE) return 'heartbeat of a node';
   if (metadata.labels?.[API_SERVER_LABEL] !== undefined) return 'identity of an API server';
@@ -117,7 +117,7 @@ function strangerOf(lease: Lease): string | undefined {
 function lockFacts(lease: Lease, identified: Identified): LockFacts {
   // Drop the full Lease from the record to save memory.
   const { lease: _, version: _version, ...record } = parseRecord(lease);
-  return { kind: 'lock', ...record, ...identified, grantedAt: moment(lease.spec?.acquireTime) };
+  return { kind: 'lock', ...record, ...identified, grantedAt: parseTime(lease.spec?.acquireTime) };
 }
 
 function scheduleFacts(lease: Lease, identified: Identified): ScheduleFacts {
@@ -144,7 +144,7 @@ function stateFacts(lease: Lease, identified: Identified) {
     kind: 'state',
     ...identified,
     /** By the clock of the last writer. */
-    changedAt: moment(lease.spec?.renewTime),
+    changedAt: parseTime(lease.spec?.renewTime),
     /** The parties that wait at a barrier. */
     parties,
     ...(read ?? { what: undefined, says: 'unreadable', writes: 0 }),
@@ -159,10 +159,10 @@ function electionFacts(lease: Lease, identified: Identified) {
     ...identified,
     leader: free ? undefined : (spec?.holderIdentity ?? undefined),
     /** By the leader's clock. */
-    since: free ? undefined : moment(spec?.acquireTime),
+    since: free ? undefined : parseTime(spec?.acquireTime),
     renewedAt: free ? undefined : renewedAt(lease),
     /** When the last term ended, by the clock of the process that ended it. */
-    releasedAt: free ? moment(spec?.renewTime) : undefined,
+    releasedAt: free ? parseTime(spec?.renewTime) : undefined,
     durationSeconds: spec?.leaseDurationSeconds ?? 0,
     transitions: spec?.leaseTransitions ?? 0,
     last: lastTerm(lease),
@@ -182,15 +182,15 @@ function sessionFacts(lease: Lease, identified: Identified) {
     kind: 'session',
     ...identified,
     /** The name of the Pod or host. Undefined if the session was revoked. */
-    process: isBlank(lease) ? undefined : (spec?.holderIdentity ?? undefined),
+    process: isSessionRevoked(lease) ? undefined : (spec?.holderIdentity ?? undefined),
     /** The name of the Pod that owns the session. */
     pod: metadata.ownerReferences?.find((owner) => owner.kind === 'Pod')?.name,
     container: metadata.annotations?.[CONTAINER_ANNOTATION],
-    startedAt: moment(metadata.creationTimestamp),
+    startedAt: parseTime(metadata.creationTimestamp),
     renewedAt: renewedAt(lease),
     ttlSeconds: spec?.leaseDurationSeconds ?? 0,
     /** The attempts that the session's process has abandoned. */
-    voided: voidAttempts(lease),
+    voided: abandonedAttempts(lease),
     /** The attempt that a waiter has challenged. The session's process must confirm or abandon it. */
     challenge: metadata.annotations?.[CHALLENGE_ANNOTATION],
     waits: waitsOf(lease),
@@ -212,10 +212,10 @@ function otherFacts(lease: Lease, identified: Identified, description: string) {
 
 /** The time of the last renewal, by the API server's clock if available, otherwise by the writer's. */
 function renewedAt(lease: Lease): number | undefined {
-  return renewedAtServer(lease) ?? moment(lease.spec?.renewTime);
+  return renewedAtServer(lease) ?? parseTime(lease.spec?.renewTime);
 }
 
-function moment(text: string | null | undefined): number | undefined {
+function parseTime(text: string | null | undefined): number | undefined {
   const time = Date.parse(text ?? '');
   return Number.isNaN(time) ? undefined : time;
 }

@@ -10,7 +10,7 @@ const ORDER: readonly Facts['kind'][] = [
   'session',
   'other',
 ];
-const MOST_SUGGESTIONS = 3;
+const MAX_SUGGESTIONS = 3;
 
 /** Whether `name` matches the name of the Lease or the name that applications use. */
 export function isNamed(facts: Pick<Facts, 'name' | 'lease'>, name: string): boolean {
@@ -24,23 +24,23 @@ export function findNamed(facts: readonly Facts[], name: string): Facts | undefi
 }
 
 /** Suggests names that are within a small edit distance of `name`, or contain it. */
-export function nearNames(facts: readonly Facts[], name: string): string[] {
+export function similarNames(facts: readonly Facts[], name: string): string[] {
   const wanted = name.toLowerCase();
   const near: { readonly name: string; readonly distance: number }[] = [];
   for (const one of facts) {
-    const have = one.name.toLowerCase();
-    const isPart = wanted.length > 2 && have.includes(wanted);
-    const most = Math.max(1, Math.floor(wanted.length / 3));
-    const distance = isPart ? 0 : editDistance(wanted, have, most);
-    if (distance <= most && one.kind !== 'other') near.push({ name: one.name, distance });
+    const candidate = one.name.toLowerCase();
+    const isSubstring = wanted.length > 2 && candidate.includes(wanted);
+    const max = Math.max(1, Math.floor(wanted.length / 3));
+    const distance = isSubstring ? 0 : editDistance(wanted, candidate, max);
+    if (distance <= max && one.kind !== 'other') near.push({ name: one.name, distance });
   }
   near.sort((a, b) => a.distance - b.distance || a.name.length - b.name.length);
-  return [...new Set(near.map((one) => one.name))].slice(0, MOST_SUGGESTIONS);
+  return [...new Set(near.map((one) => one.name))].slice(0, MAX_SUGGESTIONS);
 }
 
 /** The Levenshtein distance. If it exceeds `max`, the result may be any number above `max`. */
-function editDistance(a: string, b: string, most: number): number {
-  if (Math.abs(a.length - b.length) > most) return most + 1;
+function editDistance(a: string, b: string, max: number): number {
+  if (Math.abs(a.length - b.length) > max) return max + 1;
   let previous = Array.from({ length: b.length + 1 }, (_, index) => index);
   for (let row = 1; row <= a.length; row += 1) {
     const current = [row];

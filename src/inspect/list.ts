@@ -67,7 +67,7 @@ export interface FollowListener extends Omit<CollectionListener<Facts>, 'listed'
  *   because an API server denies all requests for a moment after it starts
  */
 export function follow(
-  parts: { requests: Requests; clock: Clock; random: Random },
+  deps: { requests: Requests; clock: Clock; random: Random },
   scope: ListScope,
   listener: FollowListener,
   signal: AbortSignal,
@@ -75,22 +75,22 @@ export function follow(
   const collection = { path: collectionPath(scope.namespace), selector: scope.selector };
   let hasWatched = false;
   const requests: Requests = {
-    request: (request) => parts.requests.request(request),
-    close: () => parts.requests.close(),
+    request: (request) => deps.requests.request(request),
+    close: () => deps.requests.close(),
     async openWatch(...request) {
-      const opened = await parts.requests.openWatch(...request);
+      const opened = await deps.requests.openWatch(...request);
       hasWatched ||= opened.kind === 'done';
       return opened;
     },
   };
   const watch = new CollectionWatch(
-    { ...parts, requests },
+    { ...deps, requests },
     collection,
     (item) => factsOf(asLease(item)),
     {
       ...listener,
       listed: ({ items, serverTime }) =>
-        listener.listed({ facts: items, at: serverTime ?? parts.clock.wall() }),
+        listener.listed({ facts: items, at: serverTime ?? deps.clock.wall() }),
       interrupted: (failure, everListed) => {
         const isForbidden = failure.kind === 'refused' && failure.status === 403;
         if ((isForbidden && !hasWatched) || !everListed)

@@ -2,7 +2,7 @@ import { isAborted } from '../util/abort.ts';
 import { pause, type Clock, type Random } from '../util/clock.ts';
 import { unlessThrown } from '../util/errors.ts';
 import { GONE } from '../kube/informer/collection.ts';
-import { unanswered, type Failure, type Refused } from '../kube/outcome.ts';
+import { noResponse, type Failure, type Refused } from '../kube/outcome.ts';
 import type { Requests } from '../kube/transport/transport.ts';
 import type { WatchStream } from '../kube/informer/watch-stream.ts';
 import type { Lease } from '../protocol/lease.ts';
@@ -224,7 +224,7 @@ export class LiveView {
     this.#staleSince = contactAt + this.#offset;
     // If a watch is open, dropping it reports the failure.
     if (this.#dropWatch) this.#dropWatch(error);
-    else this.#markStale(unanswered(error));
+    else this.#markStale(noResponse(error));
   }
 
   #markStale(failure: Failure): void {

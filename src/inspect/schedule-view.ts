@@ -5,7 +5,7 @@ import type { ScheduleFacts } from './facts.ts';
 import type { Snapshot } from './snapshot.ts';
 
 /** The latest time that `Date` supports: milliseconds since the epoch. */
-const LAST_MOMENT = 8.64e15;
+const MAX_DATE_MS = 8.64e15;
 
 export function scheduleView(facts: ScheduleFacts, snapshot: Snapshot) {
   const { namespace, name, lease, plan, run, last, earlier, unreadable } = facts;
@@ -94,7 +94,7 @@ function lastView(last: LastRun, snapshot: Snapshot) {
 function nextTick({ plan }: ScheduleFacts, at: number): number | undefined {
   if (!plan || (plan.every ?? 1) <= 0) return undefined;
   const next = unlessThrown(() => ticksOf(plan).next(at)) ?? Infinity;
-  return next <= LAST_MOMENT ? next : undefined;
+  return next <= MAX_DATE_MS ? next : undefined;
 }
 
 function rfc3339(moment: number): string {

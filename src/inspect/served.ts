@@ -3,16 +3,16 @@ import { ROLE_LABEL, microTime } from '../protocol/lease.ts';
 import { factsOf, type LockFacts, type SessionFacts } from './facts.ts';
 import { Snapshot } from './snapshot.ts';
 import type { LockServer } from '../lock-server/client/lock-server.ts';
-import type { ToldEntry, ToldList, ToldLock } from '../lock-server/server/questions.ts';
+import type { EntryInfo, LockPage, LockSnapshot } from '../lock-server/server/questions.ts';
 
 /** Identifies a lock server. */
-export interface Place {
+export interface LockServerRef {
   readonly namespace: string;
   readonly server: string;
 }
 
 /** Queries one lock. Returns undefined if it has no holders and no waiters. */
-export async function findServed(server: LockServer, name: string): Promise<ToldLock | undefined> {
+export async function findServed(server: LockServer, name: string): Promise<LockSnapshot | undefined> {
   return (await server.query({ what: 'lock', name }, name)).lock ?? undefined;
 }
 
@@ -23,29 +23,29 @@ export async function findServed(server: LockServer, name: string): Promise<Told
 export async function listServed(
   server: LockServer,
   partitions: readonly number[],
-  most: number,
-): Promise<{ told: ToldLock[]; total: number; recovering: number[] }> {
-  const lists = await Promise.all(partitions.map((partition) => locksIn(server, partition, most)));
+  max: number,
+): Promise<{ reported: LockSnapshot[]; total: number; recovering: number[] }> {
+  const lists = await Promise.all(partitions.map((partition) => locksIn(server, partition, max)));
   const all = lists.flatMap(({ locks }) => locks).sort((a, b) => (a.lock < b.lock ? -1 : 1));
   return {
-    told: all.slice(0, most),
+    reported: all.slice(0, max),
     total: lists.reduce((sum, { total }) => sum + total, 0),
     recovering: partitions.filter((_, index) => lists[index]?.isRecovering),
   };
 }
 
 /** Pages through the locks of a partition in name order, until it has at least `max` locks or all of them. */
-async function locksIn(server: LockServer, partition: number, most: number): Promise<ToldList> {
-  const locks = new Map<string, ToldLock>();
+async function locksIn(server: LockServer, partition: number, max: number): Promise<LockPage> {
+  const locks = new Map<string, LockSnapshot>();
   for (let after = ''; ;) {
     const list = await server.query({ what: 'list', partition, after }, partition);
     for (const lock of list.locks) locks.set(lock.lock, lock);
-    if (list.isComplete || locks.size >= most) return { ...list, locks: [...locks.values()] };
+    if (list.isComplete || locks.size >= max) return { ...list, locks: [...locks.values()] };
     after = list.locks.at(-1)?.lock ?? '';
   }
 }
 
-export function entriesOf({ holders, queue }: ToldLock): ToldEntry[] {
+export function entriesOf({ holders, queue }: LockSnapshot): EntryInfo[] {
   return [...holders, ...queue];
 }
 
@@ -55,12 +55,12 @@ export function entriesOf({ holders, queue }: ToldLock): ToldEntry[] {
  */
 export async function endedMeanwhile(
   server: LockServer,
-  told: readonly ToldLock[],
+  reported: readonly LockSnapshot[],
   sessions: ReadonlyMap<string, SessionFacts>,
 ): Promise<string[]> {
-  const missingIn = (lock: ToldLock): string[] =>
+  const missingIn = (lock: LockSnapshot): string[] =>
     entriesOf(lock).flatMap(({ session }) => (sessions.has(session) ? [] : [session]));
-  const suspect = told.filter((lock) => missingIn(lock).length > 0);
+  const suspect = reported.filter((lock) => missingIn(lock).length > 0);
   const again = await Promise.all(suspect.map(({ lock }) => findServed(server, lock)));
   const dead = new Set(again.flatMap((lock) => (lock ? missingIn(lock) : [])));
   return suspect.flatMap(missingIn).filter((session) => !dead.has(session));
@@ -68,12 +68,12 @@ export async function endedMeanwhile(
 
 /** Builds a snapshot of these locks and the sessions of their namespace. */
 export function snapshotOfServed(
-  told: readonly ToldLock[],
-  place: Place,
+  reported: readonly LockSnapshot[],
+  serverRef: LockServerRef,
   sessions: ReadonlyMap<string, SessionFacts>,
   at: number,
 ): { snapshot: Snapshot; locks: readonly LockFacts[] } {
-  const locks = told.map((lock) => factsOfServed(lock, place, sessions));
+  const locks = reported.map((lock) => factsOfServed(lock, serverRef, sessions));
   return { snapshot: new Snapshot([...sessions.values(), ...locks], at), locks };
 }
 
@@ -82,12 +82,12 @@ export function snapshotOfServed(
  * way.
  */
 export function factsOfServed(
-  told: ToldLock,
-  { namespace, server }: Place,
+  reported: LockSnapshot,
+  { namespace, server }: LockServerRef,
   sessions: ReadonlyMap<string, SessionFacts>,
 ): LockFacts {
-  const { lock: name, holders, queue, holding, waiting, weight } = told;
-  const entryOf = (entry: ToldEntry): Entry => {
+  const { lock: name, holders, queue, holding, waiting, weight } = reported;
+  const entryOf = (entry: EntryInfo): Entry => {
     const { session, mode, data, since } = entry;
     return {
       id: attemptOf(entry),
@@ -124,7 +124,7 @@ export function factsOfServed(
 }
 
 /** The id of an attempt, in the format used by the events and logs of its process. */
-export function attemptOf({ session, id }: Pick<ToldEntry, 'session' | 'id'>): string {
+export function attemptOf({ session, id }: Pick<EntryInfo, 'session' | 'id'>): string {
   return `${session.slice(session.lastIndexOf('-') + 1)}.${String(id)}`;
 }
 
@@ -132,7 +132,7 @@ export function attemptOf({ session, id }: Pick<ToldEntry, 'session' | 'id'>): s
 export function keyOf({
   session,
   id,
-}: Pick<Entry, 'session' | 'id'>): Pick<ToldEntry, 'session' | 'id'> {
+}: Pick<Entry, 'session' | 'id'>): Pick<EntryInfo, 'session' | 'id'> {
   return { session, id: Number(id.slice(id.lastIndexOf('.') + 1)) };
 }
 
@@ -140,7 +140,7 @@ export function keyOf({
  * A placeholder for a session whose Lease cannot be read. It is shown as live, which is all that the lock server knows
  * about it.
  */
-export function unreadSession(name: string, namespace: string, at: number): SessionFacts {
+export function placeholderSession(name: string, namespace: string, at: number): SessionFacts {
   const holderIdentity = name.slice(0, name.lastIndexOf('-'));
   return factsOf({
     metadata: { name, namespace, uid: '-', labels: { [ROLE_LABEL]: 'session' } },

@@ -5,11 +5,11 @@ import type { Facts, ServerFacts } from './facts.ts';
 import type { Snapshot } from './snapshot.ts';
 
 /** The set of internal locks that lock servers use for membership and partition ownership. */
-export class ServerParts {
+export class InternalLocks {
   readonly #leases = new Set<string>();
 
   /** Adds the internal locks of every lock server in `all`. */
-  see(all: Iterable<Facts>): void {
+  addServers(all: Iterable<Facts>): void {
     for (const { kind, namespace, name } of all) {
       if (kind !== 'server') continue;
       for (const lock of [membersOf(name), ...shardsOf(name)]) {

@@ -15,13 +15,13 @@ import type {
 } from './facts.ts';
 import { sessionOfAttempt } from './find.ts';
 import { scheduleView } from './schedule-view.ts';
-import { ServerParts, serverView } from './server-view.ts';
+import { InternalLocks, serverView } from './server-view.ts';
 import type { EntryView, LeaseNames, LockState, SessionState, View } from './views.ts';
 
 /** Holder states, worst first. The state of a lock is the worst state among its holders. */
-const WORST: readonly LockState[] = ['void', 'blank', 'missing', 'overdue'];
+const WORST_FIRST: readonly LockState[] = ['void', 'blank', 'missing', 'overdue'];
 
-interface Roles {
+interface SessionLocks {
   /** The names of the locks that the session holds. */
   readonly holds: Set<string>;
   readonly waitsFor: Set<string>;
@@ -37,7 +37,7 @@ export class Snapshot {
   readonly at: number;
   readonly #sessions = new Map<string, SessionFacts>();
   readonly #locks = new Map<string, LockFacts>();
-  readonly #roles = new Map<string, Roles>();
+  readonly #roles = new Map<string, SessionLocks>();
 
   constructor(facts: readonly Facts[], at: number) {
     this.facts = facts;
@@ -62,10 +62,10 @@ export class Snapshot {
   }
 
   /** Filters out the internal locks that lock servers use for membership and partition ownership. */
-  withoutParts<One extends Facts>(facts: readonly One[]): readonly One[] {
-    const parts = new ServerParts();
-    parts.see(this.facts);
-    return facts.filter((one) => !parts.has(one));
+  withoutInternalLocks<One extends Facts>(facts: readonly One[]): readonly One[] {
+    const internalLocks = new InternalLocks();
+    internalLocks.addServers(this.facts);
+    return facts.filter((one) => !internalLocks.has(one));
   }
 
   /** The session that the entry refers to, if it exists with the same uid. */
@@ -145,10 +145,10 @@ export class Snapshot {
       attempt: entry.id,
       session: entry.session,
       sessionState: session ? this.#stateOf(session, ttl) : 'missing',
-      sessionRemainingSeconds: session?.process === undefined ? null : this.#left(session, ttl),
+      sessionRemainingSeconds: session?.process === undefined ? null : this.#remainingSeconds(session, ttl),
       sessionAgeSeconds: this.age(session?.startedAt),
       ttlSeconds: ttl,
-      silentSeconds: session?.process === undefined ? null : this.#silence(session, ttl),
+      silentSeconds: session?.process === undefined ? null : this.#silentSeconds(session, ttl),
       process: session?.process ?? null,
       pod: session?.pod ?? null,
       mode: entry.mode,
@@ -226,7 +226,7 @@ export class Snapshot {
       renewed: rfc3339(facts.renewedAt),
       renewedAgoSeconds: this.age(facts.renewedAt),
       ttlSeconds,
-      remainingSeconds: process === undefined ? null : this.#left(facts, ttlSeconds),
+      remainingSeconds: process === undefined ? null : this.#remainingSeconds(facts, ttlSeconds),
       holds: [...(roles?.holds ?? [])],
       waitsFor: [...(roles?.waitsFor ?? [])],
       voidAttempts: [...facts.voided],
@@ -270,12 +270,12 @@ export class Snapshot {
 
   #stateOf(session: SessionFacts, ttl: number): Exclude<SessionState, 'missing'> {
     if (session.process === undefined) return 'blank';
-    const left = this.#left(session, ttl);
+    const left = this.#remainingSeconds(session, ttl);
     return left === null || left < 0 ? 'overdue' : 'live';
   }
 
   /** The remaining TTL in seconds. Both timestamps that it compares are whole seconds. */
-  #left(session: SessionFacts, ttl: number): number | null {
+  #remainingSeconds(session: SessionFacts, ttl: number): number | null {
     const age = this.age(session.renewedAt);
     return age === null ? null : ttl - age;
   }
@@ -284,7 +284,7 @@ export class Snapshot {
    * Seconds since the last renewal, if the session has missed one but is not yet overdue. A session is renewed every
    * third of its TTL, so after half the TTL at least one renewal has failed.
    */
-  #silence(session: SessionFacts, ttl: number): number | null {
+  #silentSeconds(session: SessionFacts, ttl: number): number | null {
     const age = this.age(session.renewedAt);
     return age !== null && age > ttl / 2 && age <= ttl ? age : null;
   }
@@ -298,7 +298,7 @@ export class Snapshot {
     return Math.max(0, Math.floor((this.at - since) / 1_000));
   }
 
-  #rolesOf(lock: LockFacts, entry: Entry): Roles {
+  #rolesOf(lock: LockFacts, entry: Entry): SessionLocks {
     const key = roleKey(lock.namespace, entry.session, entry.sessionUid);
     let roles = this.#roles.get(key);
     if (!roles) {
@@ -315,7 +315,7 @@ function lockState(facts: LockFacts, holders: readonly EntryView[]): LockState {
   const states = holders.map((holder) =>
     holder.void ? 'void' : holder.sessionState === 'live' ? 'held' : holder.sessionState,
   );
-  return WORST.find((state) => states.some((one) => one === state)) ?? 'held';
+  return WORST_FIRST.find((state) => states.some((one) => one === state)) ?? 'held';
 }
 
 /** The mode of the holders, or else of the first waiter. */

@@ -1,4 +1,4 @@
-import { mapSome } from '../util/map-some.ts';
+import { mapConcurrently } from '../util/map-some.ts';
 import { linked, unlessAborted } from '../util/abort.ts';
 import { candidatesOf } from '../protocol/candidates.ts';
 import type { Clock } from '../util/clock.ts';
@@ -7,16 +7,16 @@ import { leaseName } from '../protocol/lease-name.ts';
 import type { Status, StatusEntry, StatusOptions, StatusReader } from '../protocol/status.ts';
 import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import { foundBy } from '../kube/status-error.ts';
-import type { ToldLock } from '../lock-server/server/questions.ts';
+import type { LockSnapshot } from '../lock-server/server/questions.ts';
 import { factsOf, type Facts, type SessionFacts } from './facts.ts';
 import { factsOfServed } from './served.ts';
 import { Snapshot } from './snapshot.ts';
 import type { EntryView, View } from './views.ts';
 
 /** Limits concurrent requests, so that they do not delay other requests of this process. */
-const AT_ONCE = 8;
+const MAX_CONCURRENT_READS = 8;
 /** The same limit as a lock server's. Each reported waiter costs one request for its session. */
-const MOST_WAITERS = 100;
+const MAX_WAITERS = 100;
 
 const UNKNOWN: StatusEntry = {
   process: null,
@@ -30,15 +30,15 @@ const UNKNOWN: StatusEntry = {
   metadata: null,
 };
 
-interface ReadingParts {
+interface StatusReaderDeps {
   readonly api: Pick<LeaseApi, 'get' | 'namespace'>;
   readonly clock: Clock;
 }
 
-interface Look {
+interface ReadResult {
   readonly facts: Facts;
   /** The Leases that `facts` refers to, such as the sessions of its holders. */
-  readonly around: readonly Facts[];
+  readonly related: readonly Facts[];
   /** Changes whenever the object changes. */
   readonly version: string | undefined;
 }
@@ -48,16 +48,16 @@ interface Look {
  *
  * @param closing - aborts when the client closes
  */
-export function statusReader(parts: ReadingParts, closing: AbortSignal): StatusReader {
-  const { namespace } = parts.api;
+export function statusReader(deps: StatusReaderDeps, closing: AbortSignal): StatusReader {
+  const { namespace } = deps.api;
   const reading = async (
     name: string,
     { signal }: StatusOptions = {},
-    look: (leases: Leases) => Promise<Look>,
+    readOnce: (leases: LeaseReader) => Promise<ReadResult>,
   ): Promise<Status> => {
     const { signal: end, unlink } = linked([closing, signal]);
     try {
-      const read = end.aborted ? undefined : settled(() => new Leases(parts, end), look);
+      const read = end.aborted ? undefined : readUntilStable(() => new LeaseReader(deps, end), readOnce);
       const status = await unlessAborted(Promise.resolve(read), end);
       if (status) return status;
     } finally {
@@ -72,17 +72,17 @@ export function statusReader(parts: ReadingParts, closing: AbortSignal): StatusR
       reading(free.metadata.name, options, async (leases) => {
         const found = await leases.read(free.metadata.name);
         const facts = checkKind(found?.facts, factsOf(free));
-        return { facts, around: await leases.namedBy(facts), version: found?.version };
+        return { facts, related: await leases.namedBy(facts), version: found?.version };
       }),
-    ofServed: ({ name, server }, query, options) =>
+    ofServerLock: ({ name, server }, query, options) =>
       reading(name, options, async (leases) => {
-        const { lock } = (await query()) as { readonly lock: ToldLock | null };
-        const nobody = { lock: name, holders: [], holding: 0, weight: 0, queue: [], waiting: 0 };
-        const told = lock ?? nobody;
-        const around = await leases.sessionsOf([...told.holders, ...told.queue]);
-        const byName = new Map(around.map((session) => [session.lease, session]));
-        const facts = factsOfServed(told, { namespace, server }, byName);
-        return { facts, around, version: JSON.stringify(told) };
+        const { lock } = (await query()) as { readonly lock: LockSnapshot | null };
+        const freeLock = { lock: name, holders: [], holding: 0, weight: 0, queue: [], waiting: 0 };
+        const reported = lock ?? freeLock;
+        const related = await leases.sessionsOf([...reported.holders, ...reported.queue]);
+        const byName = new Map(related.map((session) => [session.lease, session]));
+        const facts = factsOfServed(reported, { namespace, server }, byName);
+        return { facts, related, version: JSON.stringify(reported) };
       }),
   };
 }
@@ -91,12 +91,12 @@ export function statusReader(parts: ReadingParts, closing: AbortSignal): StatusR
  * A holder may release the lock and end its session between two reads, and would then look dead. In that case, read
  * again until the lock is unchanged.
  */
-async function settled(open: () => Leases, look: (leases: Leases) => Promise<Look>) {
-  let before: Look['version'] | null = null;
+async function readUntilStable(open: () => LeaseReader, readOnce: (leases: LeaseReader) => Promise<ReadResult>) {
+  let before: ReadResult['version'] | null = null;
   for (;;) {
     const leases = open();
-    const { facts, around, version } = await look(leases);
-    const status = statusOf(new Snapshot([facts, ...around], leases.at).view(facts), leases.at);
+    const { facts, related, version } = await readOnce(leases);
+    const status = statusOf(new Snapshot([facts, ...related], leases.at).view(facts), leases.at);
     const seemsDead = status.state === 'blank' || status.state === 'missing';
     if (!seemsDead || version === before) return status;
     before = version;
@@ -125,25 +125,25 @@ function kindOf(facts: Facts): string | undefined {
 }
 
 /** Reads the Leases for one status snapshot. */
-class Leases {
-  readonly #parts: ReadingParts;
+class LeaseReader {
+  readonly #deps: StatusReaderDeps;
   readonly #signal: AbortSignal;
   #serverTime: number | undefined;
 
-  constructor(parts: ReadingParts, signal: AbortSignal) {
-    this.#parts = parts;
+  constructor(deps: StatusReaderDeps, signal: AbortSignal) {
+    this.#deps = deps;
     this.#signal = signal;
   }
 
   /** The server's clock at its first response, in milliseconds since the epoch. */
   get at(): number {
-    return this.#serverTime ?? this.#parts.clock.wall();
+    return this.#serverTime ?? this.#deps.clock.wall();
   }
 
   /** @throws LeaseholdError if the request fails */
   async read(name: string): Promise<{ facts: Facts; version: string | undefined } | undefined> {
-    const answer = await this.#parts.api.get(name, { signal: this.#signal });
-    const found = foundBy(answer, `Lease ${name}`);
+    const response = await this.#deps.api.get(name, { signal: this.#signal });
+    const found = foundBy(response, `Lease ${name}`);
     if (!found) return undefined;
     this.#serverTime ??= found.serverTime;
     return { facts: factsOf(found.body), version: found.body.metadata.resourceVersion };
@@ -153,7 +153,7 @@ class Leases {
   async namedBy(facts: Facts): Promise<readonly Facts[]> {
     switch (facts.kind) {
       case 'lock':
-        return this.sessionsOf([...facts.holders, ...facts.queue.slice(0, MOST_WAITERS)]);
+        return this.sessionsOf([...facts.holders, ...facts.queue.slice(0, MAX_WAITERS)]);
       case 'schedule':
         return this.sessionsOf(facts.run ? [facts.run] : []);
       case 'state':
@@ -170,7 +170,7 @@ class Leases {
   async sessionsOf(entries: readonly { readonly session: string }[]): Promise<SessionFacts[]> {
     // An entry written by a newer version may have no session name.
     const names = new Set(entries.flatMap(({ session }) => session || []));
-    const found = await mapSome([...names], AT_ONCE, (name) => this.read(name));
+    const found = await mapConcurrently([...names], MAX_CONCURRENT_READS, (name) => this.read(name));
     return found.flatMap((one) => (one?.facts.kind === 'session' ? [one.facts] : []));
   }
 }
@@ -181,13 +181,13 @@ class Leases {
  * @param at - the server's clock: milliseconds since the epoch
  */
 function statusOf(view: View, at: number): Status {
-  const { state, held, holders = [], queue = [], holding, waiting, permits } = partsOf(view);
+  const { state, held, holders = [], queue = [], holding, waiting, permits } = statusFields(view);
   return {
     name: view.name,
     held: held ?? holders.length > 0,
     state,
     holders,
-    queue: queue.slice(0, MOST_WAITERS),
+    queue: queue.slice(0, MAX_WAITERS),
     holding: holding ?? holders.length,
     waiting: waiting ?? queue.length,
     permits: permits ? { held: permits.held, limit: permits.limit } : null,
@@ -195,7 +195,7 @@ function statusOf(view: View, at: number): Status {
   };
 }
 
-function partsOf(view: View) {
+function statusFields(view: View) {
   switch (view.kind) {
     case 'Lock': {
       const { state, permits, holding, waiting } = view;

@@ -10,7 +10,7 @@ import type { SessionFacts } from './facts.ts';
  */
 
 const DEADLINE_MS = 3_000;
-const MOST_EVENTS = 100;
+const MAX_EVENTS = 100;
 
 type KubernetesEvent = Wire<CoreV1Event>;
 
@@ -21,7 +21,7 @@ export async function eventsOf(transport: Transport, namespace: string, lease: s
     path: `/api/v1/namespaces/${namespace}/events`,
     query: {
       fieldSelector: `involvedObject.kind=Lease,involvedObject.name=${lease}`,
-      limit: String(MOST_EVENTS),
+      limit: String(MAX_EVENTS),
     },
     deadline: DEADLINE_MS,
   });
@@ -52,19 +52,19 @@ export async function isNamespaceMissing(transport: Transport, name: string): Pr
 
 type KubernetesPod = Wire<V1Pod>;
 
-export interface PodNow {
+export interface PodInfo {
   readonly node: string | undefined;
   /** When each running container has started, by the clock of the node: milliseconds since the epoch. */
   readonly startedAt: ReadonlyMap<string, number>;
 }
 
 /** Reads these Pods, and omits those that cannot be read. Sends one GET for each; needs `get` on pods. */
-export async function podsNow(
+export async function readPods(
   transport: Transport,
   namespace: string,
   names: readonly string[],
-): Promise<ReadonlyMap<string, PodNow>> {
-  const pods = new Map<string, PodNow>();
+): Promise<ReadonlyMap<string, PodInfo>> {
+  const pods = new Map<string, PodInfo>();
   await Promise.all(
     names.map(async (name) => {
       const outcome = await transport.request<KubernetesPod>({
@@ -84,27 +84,27 @@ export async function podsNow(
 }
 
 /** Tolerance for clock skew between nodes and API servers. */
-const CLOCKS_AGREE_MS = 2_000;
+const CLOCK_SKEW_MS = 2_000;
 
 /** Whether the session's container has restarted since the session began, which proves that its process has exited. */
 export function hasRestarted(
   { startedAt: began, container }: Pick<SessionFacts, 'startedAt' | 'container'>,
-  { startedAt }: PodNow,
+  { startedAt }: PodInfo,
 ): boolean {
   if (began === undefined) return false;
   const all = container === undefined ? [...startedAt.values()] : [startedAt.get(container) ?? NaN];
-  return all.length > 0 && all.every((moment) => moment > began + CLOCKS_AGREE_MS);
+  return all.length > 0 && all.every((moment) => moment > began + CLOCK_SKEW_MS);
 }
 
 /** The names of the sessions whose container has restarted. Sessions whose Pod cannot be read are omitted. */
-export async function restartedOf(
+export async function restartedSessions(
   transport: Transport,
   sessions: readonly SessionFacts[],
 ): Promise<ReadonlySet<string>> {
   const ended = await Promise.all(
     sessions.map(async (session) => {
       const { namespace, pod = '' } = session;
-      const now = pod === '' ? undefined : (await podsNow(transport, namespace, [pod])).get(pod);
+      const now = pod === '' ? undefined : (await readPods(transport, namespace, [pod])).get(pod);
       return now && hasRestarted(session, now) ? [session.lease] : [];
     }),
   );

@@ -12,9 +12,9 @@ export interface Notice {
   readonly message: string;
 }
 
-const MOST_MESSAGE_CHARACTERS = 1_024;
+const MAX_MESSAGE_CHARACTERS = 1_024;
 /** A name has up to 253 characters, including the suffix. */
-const MOST_NAME_CHARACTERS = 230;
+const MAX_NAME_CHARACTERS = 230;
 const DEADLINE_MS = 3_000;
 const COMPONENT = 'leasehold';
 
@@ -34,7 +34,7 @@ export interface WrittenEvent {
 }
 
 export function newEventName(subject: string): string {
-  const prefix = subject.slice(0, MOST_NAME_CHARACTERS).replace(/[.-]+$/, '');
+  const prefix = subject.slice(0, MAX_NAME_CHARACTERS).replace(/[.-]+$/, '');
   return `${prefix}.${randomBytes(8).toString('hex')}`;
 }
 
@@ -63,7 +63,7 @@ export function writeEvent(
       involvedObject: subject,
       type: notice.type,
       reason: notice.reason,
-      message: notice.message.slice(0, MOST_MESSAGE_CHARACTERS),
+      message: notice.message.slice(0, MAX_MESSAGE_CHARACTERS),
       source: { component: COMPONENT, host: hostname() },
       reportingComponent: COMPONENT,
       reportingInstance: hostname().slice(0, 128),
@@ -81,7 +81,7 @@ export function repeatEvent(
   notice: Notice,
   wall: number,
 ): Promise<Outcome<unknown>> {
-  const message = notice.message.slice(0, MOST_MESSAGE_CHARACTERS);
+  const message = notice.message.slice(0, MAX_MESSAGE_CHARACTERS);
   return requests.request({
     method: 'PATCH',
     path: `/api/v1/namespaces/${namespace}/events/${name}`,

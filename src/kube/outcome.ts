@@ -45,7 +45,7 @@ export interface Unknown {
 }
 
 /** @param sent - whether the request may have reached the server */
-export function unanswered(error: unknown, sent = true): Unknown {
+export function noResponse(error: unknown, sent = true): Unknown {
   return { kind: 'unknown', sent, error, retryAfter: undefined };
 }
 

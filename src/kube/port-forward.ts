@@ -2,10 +2,10 @@ import type { IncomingMessage } from 'node:http';
 import { Duplex } from 'node:stream';
 import { WebSocket } from 'ws';
 import { asError, isError } from '../util/errors.ts';
-import { readAnswer } from './transport/response.ts';
+import { parseResponse } from './transport/response.ts';
 import type { Cluster } from './cluster.ts';
 import { Endpoint } from './transport/endpoint.ts';
-import { unanswered, type Outcome } from './outcome.ts';
+import { noResponse, type Outcome } from './outcome.ts';
 import { readBody } from './transport/read-body.ts';
 import { Sockets } from './transport/sockets.ts';
 
@@ -19,7 +19,7 @@ const ERROR = 1;
 /** Each channel starts with the port number. */
 const PORT_BYTES = 2;
 const DEADLINE_MS = 8_000;
-const MOST_ERROR_BYTES = 500;
+const MAX_ERROR_BYTES = 500;
 
 interface PodPort {
   readonly namespace: string;
@@ -45,7 +45,7 @@ export async function forwardPort(
   const sockets = new Sockets(access, clock);
   const upgrade = async (refused: boolean): Promise<Outcome<Duplex>> => {
     const headers = await endpoint.headers(refused, until - clock.now(), signal);
-    if (isError(headers)) return unanswered(headers);
+    if (isError(headers)) return noResponse(headers);
     const socket = new WebSocket(url, PROTOCOL, {
       // The API server rejects any other `Accept` for an upgrade. The cast is needed because the types of ws do not
       // allow headers with several values.
@@ -61,7 +61,7 @@ export async function forwardPort(
     return outcome.kind === 'refused' && outcome.status === 401 ? await upgrade(true) : outcome;
   } catch (error) {
     // For example, OpenSSL cannot parse the certificate.
-    return unanswered(asError(error));
+    return noResponse(asError(error));
   } finally {
     // An upgraded connection is no longer in the pool, so it stays open.
     sockets.close();
@@ -75,12 +75,12 @@ function opened(socket: WebSocket, signal: AbortSignal): Promise<Outcome<Duplex>
   if (signal.aborted) end();
   return new Promise((resolve) => {
     // This listener also absorbs errors after the socket has opened; those are followed by `close`.
-    socket.on('error', (error) => resolve(unanswered(error)));
+    socket.on('error', (error) => resolve(noResponse(error)));
     socket.once('open', () => {
       resolve({ kind: 'done', body: streamOf(socket), serverTime: undefined });
     });
     socket.once('unexpected-response', (_, response) => {
-      void refusal(response).then((outcome) => {
+      void readRejection(response).then((outcome) => {
         resolve(outcome);
         end();
       });
@@ -88,12 +88,12 @@ function opened(socket: WebSocket, signal: AbortSignal): Promise<Outcome<Duplex>
   });
 }
 
-async function refusal(response: IncomingMessage): Promise<Outcome<Duplex>> {
+async function readRejection(response: IncomingMessage): Promise<Outcome<Duplex>> {
   const bytes = await readBody(response);
-  if (isError(bytes)) return unanswered(bytes);
-  const outcome = readAnswer<Duplex>(response.statusCode ?? 0, response.headers, bytes);
+  if (isError(bytes)) return noResponse(bytes);
+  const outcome = parseResponse<Duplex>(response.statusCode ?? 0, response.headers, bytes);
   return outcome.kind === 'done'
-    ? unanswered(new Error('the response is not a WebSocket upgrade'))
+    ? noResponse(new Error('the response is not a WebSocket upgrade'))
     : outcome;
 }
 
@@ -128,7 +128,7 @@ function streamOf(socket: WebSocket): Duplex {
     const skipped = Math.min(left, message.length - 1);
     unread[channel] = left - skipped;
     const bytes = message.subarray(1 + skipped);
-    if (channel === ERROR) problem += bytes.toString('utf8', 0, MOST_ERROR_BYTES - problem.length);
+    if (channel === ERROR) problem += bytes.toString('utf8', 0, MAX_ERROR_BYTES - problem.length);
     else if (bytes.length > 0 && !stream.push(bytes)) socket.pause();
   });
   socket.once('close', () => {

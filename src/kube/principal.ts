@@ -34,25 +34,25 @@ export class Principal {
  * Whether the guard requires dead holders to be removed from the record before the lock is deleted. The guard cannot
  * check the time of a deletion.
  */
-export function guardSaysEmpty(message: string): boolean {
+export function guardRequiresEmpty(message: string): boolean {
   return message.includes('leasehold-guard/delete: ');
 }
 
-export function guardRefuses(message: string): boolean {
+export function isGuardDenial(message: string): boolean {
   return message.includes('leasehold-guard/');
 }
 
 /** Whether the guard rejects the write until another Lease has expired by the server's clock. */
-export function guardSaysHeld(message: string): boolean {
+export function guardReportsHeld(message: string): boolean {
   return message.includes(HELD);
 }
 
 /** Whether the guard rejects the write until it considers a holder's session ended. */
-export function guardSaysAlive(message: string): boolean {
+export function guardReportsAlive(message: string): boolean {
   return message.includes(SETTLE);
 }
 
 /** Whether the guard's rejection is temporary. */
-export function guardSaysWait(message: string): boolean {
-  return guardSaysHeld(message) || guardSaysAlive(message);
+export function isTemporaryGuardDenial(message: string): boolean {
+  return guardReportsHeld(message) || guardReportsAlive(message);
 }

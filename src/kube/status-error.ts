@@ -1,6 +1,6 @@
 import { LeaseholdError, isLeaseholdError, textOf } from '../util/errors.ts';
 import { isRedirect } from './transport/response.ts';
-import { guardRefuses, guardSaysWait } from './principal.ts';
+import { isGuardDenial, isTemporaryGuardDenial } from './principal.ts';
 import {
   isMissing,
   type Done,
@@ -24,7 +24,7 @@ export function errorOf(
   action: string,
   permission = RULE_FOR_LEASES,
 ): LeaseholdError {
-  if (outcome.kind === 'refused') return refusal(outcome, action, permission);
+  if (outcome.kind === 'refused') return rejectionError(outcome, action, permission);
   const message = `cannot ${action}: ${explainUnknown(outcome)}`;
   return new LeaseholdError('API_UNREACHABLE', message, { cause: outcome.error });
 }
@@ -59,49 +59,49 @@ export function foundBy<T>(read: Outcome<T>, what: string): Done<T> | undefined 
   throw errorOf(read, `read ${what}`);
 }
 
-function refusal(refused: Refused, action: string, permission: string): LeaseholdError {
-  const answer = `${String(refused.status)}${refused.reason === '' ? '' : ` ${refused.reason}`}: ${refused.message}`;
+function rejectionError(refused: Refused, action: string, permission: string): LeaseholdError {
+  const response = `${String(refused.status)}${refused.reason === '' ? '' : ` ${refused.reason}`}: ${refused.message}`;
   if (refused.status === 401) {
     return new LeaseholdError(
       'UNAUTHORIZED',
-      `cannot ${action}: the API server does not accept the credentials (${answer}); log in again, or check the token or certificate and that the Pod still exists`,
+      `cannot ${action}: the API server does not accept the credentials (${response}); log in again, or check the token or certificate and that the Pod still exists`,
     );
   }
   if (refused.causes.some((cause) => cause.reason === 'NamespaceTerminating')) {
     return new LeaseholdError(
       'NAMESPACE_TERMINATING',
-      `cannot ${action}: the namespace is being deleted (${answer})`,
+      `cannot ${action}: the namespace is being deleted (${response})`,
     );
   }
-  if (guardSaysWait(refused.message)) {
+  if (isTemporaryGuardDenial(refused.message)) {
     return new LeaseholdError(
       'FORBIDDEN',
-      `cannot ${action}: the guard of the namespace refuses for now (${answer}); wait for what the message names, or act at once with the verb steal (docs/guard.md)`,
+      `cannot ${action}: the guard of the namespace refuses for now (${response}); wait for what the message names, or act at once with the verb steal (docs/guard.md)`,
     );
   }
-  if (guardRefuses(refused.message)) {
+  if (isGuardDenial(refused.message)) {
     return new LeaseholdError(
       'FORBIDDEN',
-      `cannot ${action}: the guard of the namespace refuses (${answer}); the message names the rule, and docs/guard.md explains it`,
+      `cannot ${action}: the guard of the namespace refuses (${response}); the message names the rule, and docs/guard.md explains it`,
     );
   }
   const rule = `bind a Role with ${permission}`;
   if (refused.mayPass) {
     return new LeaseholdError(
       'FORBIDDEN',
-      `cannot ${action}: not permitted for now (${answer}); ${rule}; or wait, if the API server has just started: it may not know its roles yet`,
+      `cannot ${action}: not permitted for now (${response}); ${rule}; or wait, if the API server has just started: it may not know its roles yet`,
     );
   }
   if (refused.status === 403) {
-    return new LeaseholdError('FORBIDDEN', `cannot ${action}: not permitted (${answer}); ${rule}`);
+    return new LeaseholdError('FORBIDDEN', `cannot ${action}: not permitted (${response}); ${rule}`);
   }
   if (refused.status === 404 && /namespaces? /.test(refused.message)) {
     return new LeaseholdError(
       'NAMESPACE_NOT_FOUND',
-      `cannot ${action}: the namespace does not exist (${answer}); create it or name another`,
+      `cannot ${action}: the namespace does not exist (${response}); create it or name another`,
     );
   }
-  return new LeaseholdError('API_ERROR', `cannot ${action}: the API server refused (${answer})`);
+  return new LeaseholdError('API_ERROR', `cannot ${action}: the API server refused (${response})`);
 }
 
 /** The guard's clock has a resolution of one second, so an earlier retry would get the same rejection. */
@@ -109,9 +109,9 @@ const GUARD_WAIT_MS = 1_000;
 
 /** Returns the minimum delay before a retry, in milliseconds. */
 export function retryAfterOf(outcome: Exclude<Outcome<unknown>, { kind: 'done' }>): number {
-  const asked = outcome.retryAfter ?? 0;
-  const isGuard = outcome.kind === 'refused' && guardSaysWait(outcome.message);
-  return isGuard ? Math.max(GUARD_WAIT_MS, asked) : asked;
+  const retryAfter = outcome.retryAfter ?? 0;
+  const isGuard = outcome.kind === 'refused' && isTemporaryGuardDenial(outcome.message);
+  return isGuard ? Math.max(GUARD_WAIT_MS, retryAfter) : retryAfter;
 }
 
 /**
@@ -120,5 +120,5 @@ export function retryAfterOf(outcome: Exclude<Outcome<unknown>, { kind: 'done' }
  */
 export function isTemporary(outcome: Exclude<Outcome<unknown>, { kind: 'done' }>): boolean {
   if (outcome.kind === 'unknown' || outcome.status === 429 || outcome.status === 401) return true;
-  return outcome.status === 403 && guardSaysWait(outcome.message);
+  return outcome.status === 403 && isTemporaryGuardDenial(outcome.message);
 }

@@ -1,7 +1,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import { uptime } from 'node:os';
 import type { Clock } from '../util/clock.ts';
-import { LONGEST_MS } from '../util/duration.ts';
+import { MAX_TIMER_MS } from '../util/duration.ts';
 import { outsideOfWork } from '../util/works.ts';
 
 /**
@@ -43,9 +43,9 @@ export function systemClock(): Clock {
       let timer: NodeJS.Timeout;
       const wait = (left: number): void => {
         // Node treats a longer delay as one millisecond, and warns if it is negative.
-        timer = setTimeout(ring, Math.min(LONGEST_MS, Math.max(0, left)));
+        timer = setTimeout(fire, Math.min(MAX_TIMER_MS, Math.max(0, left)));
       };
-      const ring = (): void => {
+      const fire = (): void => {
         // Node may fire a timer a millisecond early. Callers that compare the time would then miss their deadline
         // check.
         const left = due - performance.now();

@@ -1,4 +1,4 @@
-import type { Workshop } from '../kube/lease/compare-and-swap.ts';
+import type { CasContext } from '../kube/lease/compare-and-swap.ts';
 import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import {
   collectLeases,
@@ -7,7 +7,7 @@ import {
   type ListScope,
 } from '../kube/lease/lease-list.ts';
 import type { Outcome } from '../kube/outcome.ts';
-import { guardSaysWait } from '../kube/principal.ts';
+import { isTemporaryGuardDenial } from '../kube/principal.ts';
 import { errorOf } from '../kube/status-error.ts';
 import type { Requests } from '../kube/transport/transport.ts';
 import type { Lease } from '../protocol/lease.ts';
@@ -73,13 +73,13 @@ const WRITE_TIMEOUT_MS = 1_500;
 /**
  * Returns a compare-and-swap context whose writes time out quickly, and fail at once if the guard says to retry later.
  */
-export function failFastContext(api: LeaseApi, clock: Clock): Workshop {
+export function failFastContext(api: LeaseApi, clock: Clock): CasContext {
   const failIfDeferred = async <T>(
     writing: Promise<Outcome<T>>,
     name: string,
   ): Promise<Outcome<T>> => {
     const outcome = await writing;
-    const isDeferred = outcome.kind === 'refused' && guardSaysWait(outcome.message);
+    const isDeferred = outcome.kind === 'refused' && isTemporaryGuardDenial(outcome.message);
     if (isDeferred) throw errorOf(outcome, `write Lease ${name}`);
     return outcome;
   };
@@ -88,5 +88,5 @@ export function failFastContext(api: LeaseApi, clock: Clock): Workshop {
     replace: (lease, limits) => failIfDeferred(api.replace(lease, limits), lease.metadata.name),
     remove: (lease, limits) => failIfDeferred(api.remove(lease, limits), lease.metadata.name),
   };
-  return { api: failFastApi, clock, patience: WRITE_TIMEOUT_MS };
+  return { api: failFastApi, clock, timeoutMs: WRITE_TIMEOUT_MS };
 }

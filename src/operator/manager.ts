@@ -39,7 +39,7 @@ export interface ManagerOptions {
  * Runs the informers on every replica, and the controllers on the replica that is the leader. {@link run} is the
  * operator's main loop.
  */
-export class Operator {
+export class Manager {
   readonly cache: Cache;
   readonly #garbageCollector: GarbageCollector;
   /** Returns the controllers for one term as leader, in the order in which they start. */
@@ -86,13 +86,13 @@ export class Operator {
   ): Promise<void> {
     const stopInformers = new AbortController();
     const informersFailed = new AbortController();
-    const informers = this.watch(stopInformers.signal);
+    const informers = this.runInformers(stopInformers.signal);
     // After an unexpected error in an informer, shut down cleanly so that another replica takes over.
     informers.catch(() => informersFailed.abort());
     const runTerm = async (term: { signal: AbortSignal }): Promise<void> => {
       onLeadership(true);
       try {
-        await this.lead(term.signal);
+        await this.runControllers(term.signal);
       } finally {
         onLeadership(false);
       }
@@ -106,12 +106,12 @@ export class Operator {
   }
 
   /** Keeps the cache up to date until the signal aborts. Standby replicas do so too, to take over with a warm cache. */
-  watch(signal: AbortSignal): Promise<void> {
+  runInformers(signal: AbortSignal): Promise<void> {
     return this.cache.run(signal);
   }
 
   /** Waits for the cache to sync, then runs all controllers until the signal aborts. */
-  async lead(signal: AbortSignal): Promise<void> {
+  async runControllers(signal: AbortSignal): Promise<void> {
     await this.cache.waitForSync(signal);
     await Promise.all(this.#controllers().map((controller) => controller.run(signal)));
   }

@@ -8,7 +8,7 @@ import type { Report } from './events/report.ts';
 import { CountingTransport } from './metrics/counting-transport.ts';
 import { Metrics } from './metrics/metrics.ts';
 import { serveProbes } from './metrics/probe-server.ts';
-import { Operator, type ManagerOptions } from './manager.ts';
+import { Manager, type ManagerOptions } from './manager.ts';
 import { checkOperatorPermissions } from './permissions.ts';
 
 export const ELECTION = 'leasehold-operator';
@@ -56,7 +56,7 @@ export async function runOperator(
     report({ type: 'failed', what: 'watch all namespaces', error });
   }
   const deps = { requests: transport, clock, random: Math.random, report };
-  const manager = new Operator({ ...deps, namespaces, patterns, leaderLabel, stuckAfter });
+  const manager = new Manager({ ...deps, namespaces, patterns, leaderLabel, stuckAfter });
   metrics.observe(manager);
   const { registry } = metrics;
   const probes = await serveProbes({ isReady: () => manager.cache.synced, registry }, port);

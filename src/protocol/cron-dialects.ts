@@ -1,5 +1,5 @@
 /** The program whose cron dialect an expression uses, and the leasehold options to use instead. */
-export interface Foreign {
+export interface ForeignCron {
   readonly of: string;
   /** The equivalent options, as source code. */
   readonly options: string;
@@ -18,7 +18,7 @@ const WORDS: Record<string, string> = {
 };
 
 /** Detects cron syntax of other programs that is invalid in leasehold or has a different meaning. */
-export function foreignCron(expression: string): Foreign | undefined {
+export function foreignCron(expression: string): ForeignCron | undefined {
   const text = expression.trim();
   const zoned = /^(?:CRON_)?TZ=(\S+)\s+(.+)$/.exec(text);
   if (zoned) {
@@ -33,15 +33,15 @@ export function foreignCron(expression: string): Foreign | undefined {
   const inner = /^cron\((.*)\)$/.exec(text)?.[1];
   const fields = (inner ?? text).trim().split(/\s+/);
   // AWS has a year field instead of a seconds field, so its `?` (any day) appears in our hour or month field.
-  const isOfAws =
+  const isAws =
     inner ?? (fields[2]?.includes('?') || fields[4]?.includes('?') || isYear(fields[5]));
-  if (fields.length === 6 && isOfAws) return { of: 'AWS', options: ofQuartz(['0', ...fields]) };
-  if (fields.length === 7) return { of: 'Quartz', options: ofQuartz(fields) };
+  if (fields.length === 6 && isAws) return { of: 'AWS', options: fromQuartz(['0', ...fields]) };
+  if (fields.length === 7) return { of: 'Quartz', options: fromQuartz(fields) };
   if (fields.some((field) => /^H\b/.test(field))) {
-    const some = fields.map((field, index) => ofJenkins(field, index));
+    const some = fields.map((field, index) => fromJenkins(field, index));
     return { of: 'Jenkins', options: `cron: '${some.join(' ')}'` };
   }
-  const calendar = ofSystemd(text);
+  const calendar = fromSystemd(text);
   return calendar === undefined ? undefined : { of: 'systemd', options: `cron: '${calendar}'` };
 }
 
@@ -49,7 +49,7 @@ export function foreignCron(expression: string): Foreign | undefined {
  * Whether the weekdays are ambiguous: the expression has Quartz's `?` and numeric weekdays, which Quartz counts from
  * SUN = 1.
  */
-export function hasDoubtfulDays(expression: string): boolean {
+export function hasAmbiguousWeekdays(expression: string): boolean {
   const fields = expression.trim().split(/\s+/);
   return fields.length === 6 && fields[3] === '?' && /^[1-7]/.test(fields[5] ?? '');
 }
@@ -58,7 +58,7 @@ function isYear(field = ''): boolean {
   return /^(?:19|20)\d\d/.test(field);
 }
 
-function ofQuartz([second = '0', ...fields]: readonly string[]): string {
+function fromQuartz([second = '0', ...fields]: readonly string[]): string {
   const [minute = '', hour = '', day = '', month = '', weekday = ''] = fields;
   const times = [second, minute, hour, day, month].map((field, index) =>
     field.replace('?', '*').replace(/^(\d+)\//, (_, from: string) => {
@@ -76,7 +76,7 @@ function ofQuartz([second = '0', ...fields]: readonly string[]): string {
 }
 
 /** Replaces Jenkins's `H`, a hash of the job name, with a fixed number. */
-function ofJenkins(field: string, index: number): string {
+function fromJenkins(field: string, index: number): string {
   const first = index < 2 ? '0' : '1';
   return field.replace(
     /^H(?:\((\d+)-(\d+)\))?(\/\d+)?/,
@@ -87,7 +87,7 @@ function ofJenkins(field: string, index: number): string {
   );
 }
 
-function ofSystemd(text: string): string | undefined {
+function fromSystemd(text: string): string | undefined {
   const word = Object.hasOwn(WORDS, text) ? WORDS[text] : undefined;
   const found =
     /^(?:([A-Z][a-z]{2}(?:(?:\.\.|,)[A-Z][a-z]{2})*)\s*)?(?:\*-(\*|\d+)-(\*|\d+)\s*)?(?:(\*|\d+):(\*|\d+)(?::(\d+))?)?$/.exec(

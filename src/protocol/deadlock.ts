@@ -16,14 +16,14 @@ export interface ContendedLock {
 }
 
 /** A wait and its session. `process`: the session waits for one lock and holds another, and nothing else is known. */
-export interface HeldUp extends Omit<Wait, 'kind'> {
+export interface SessionWait extends Omit<Wait, 'kind'> {
   readonly kind: Wait['kind'] | 'process';
   readonly session: string;
 }
 
 /** One session in a cycle. */
 export interface Participant {
-  readonly wait: HeldUp;
+  readonly wait: SessionWait;
   /** The lock that the previous session in the cycle waits for. */
   readonly holds: ContendedLock;
   readonly waitsFor: ContendedLock;
@@ -39,13 +39,13 @@ export type Cycle = readonly [Participant, ...Participant[]];
  */
 export class WaitGraph {
   readonly #locks = new Map<string, ContendedLock>();
-  readonly #waits: readonly HeldUp[];
+  readonly #waits: readonly SessionWait[];
   /** For the attempt id of each hold: the waits during which that hold is not released. */
-  readonly #during = new Map<string, HeldUp[]>();
+  readonly #during = new Map<string, SessionWait[]>();
   /** Attempts that are stuck, as holders or in a queue. */
   readonly #stuck = new Set<string>();
 
-  constructor(locks: Iterable<ContendedLock>, waits: Iterable<HeldUp>) {
+  constructor(locks: Iterable<ContendedLock>, waits: Iterable<SessionWait>) {
     for (const lock of locks) this.#locks.set(keyOf(lock.namespace, lock.lease), lock);
     this.#waits = [...waits];
     for (const wait of this.#waits) {
@@ -59,16 +59,16 @@ export class WaitGraph {
   }
 
   /** The shortest cycle that includes this wait. */
-  cycleThrough(wait: HeldUp): Cycle | undefined {
+  cycleThrough(wait: SessionWait): Cycle | undefined {
     if (!this.#isStuck(wait)) return undefined;
-    const cameBy = new Map<HeldUp, { readonly from: HeldUp; readonly over: ContendedLock }>();
+    const cameBy = new Map<SessionWait, { readonly from: SessionWait; readonly over: ContendedLock }>();
     const passed = new Set<string>();
     const next = [wait];
     for (const from of next) {
       const over = this.#lockOf(from);
       for (const { id } of over ? this.#blockersOf(from, over) : []) {
         if (passed.has(id)) continue;
-        const others = (this.#during.get(id) ?? []).filter((other) => isOther(from, other));
+        const others = (this.#during.get(id) ?? []).filter((other) => mayBlock(from, other));
         if (others.length === (this.#during.get(id)?.length ?? 0)) passed.add(id);
         for (const to of others) {
           if (!over || cameBy.has(to) || !this.#isStuck(to)) continue;
@@ -83,18 +83,18 @@ export class WaitGraph {
 
   /** Cycles that share no wait. Every wait in a cycle is part of one of them, or leads to one. */
   *cycles(): Generator<Cycle, void, undefined> {
-    const told = new Set<HeldUp>();
+    const reported = new Set<SessionWait>();
     for (const wait of this.#waits) {
-      const cycle = told.has(wait) ? undefined : this.cycleThrough(wait);
-      if (!cycle || cycle.some((member) => told.has(member.wait))) continue;
-      for (const member of cycle) told.add(member.wait);
+      const cycle = reported.has(wait) ? undefined : this.cycleThrough(wait);
+      if (!cycle || cycle.some((member) => reported.has(member.wait))) continue;
+      for (const member of cycle) reported.add(member.wait);
       yield cycle;
     }
   }
 
   #cycle(
-    wait: HeldUp,
-    cameBy: ReadonlyMap<HeldUp, { readonly from: HeldUp; readonly over: ContendedLock }>,
+    wait: SessionWait,
+    cameBy: ReadonlyMap<SessionWait, { readonly from: SessionWait; readonly over: ContendedLock }>,
   ): Cycle | undefined {
     const members: Participant[] = [];
     let to = wait;
@@ -138,16 +138,16 @@ export class WaitGraph {
     }
   }
 
-  #isStuck({ namespace, lock, behind }: HeldUp): boolean {
+  #isStuck({ namespace, lock, behind }: SessionWait): boolean {
     return this.#locks.has(keyOf(namespace, lock)) && this.#stuck.has(behind);
   }
 
-  #lockOf({ namespace, lock }: HeldUp): ContendedLock | undefined {
+  #lockOf({ namespace, lock }: SessionWait): ContendedLock | undefined {
     return this.#locks.get(keyOf(namespace, lock));
   }
 
   /** The stuck holders that this wait depends on. */
-  #blockersOf({ behind }: HeldUp, { holders, queue, resized }: ContendedLock): readonly Entry[] {
+  #blockersOf({ behind }: SessionWait, { holders, queue, resized }: ContendedLock): readonly Entry[] {
     const stuckHolders = holders.filter(({ id }) => this.#stuck.has(id));
     const holding = stuckHolders.filter(({ id }) => id === behind);
     if (holding.length > 0) return holding;
@@ -167,7 +167,7 @@ export function cycleText(cycle: Cycle): string {
 }
 
 /** Whether the two waits may block each other: two tasks of one process may be independent. */
-function isOther(from: HeldUp, to: HeldUp): boolean {
+function mayBlock(from: SessionWait, to: SessionWait): boolean {
   return from.session !== to.session || (from.kind !== 'process' && to.kind !== 'process');
 }
 

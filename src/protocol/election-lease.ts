@@ -1,6 +1,6 @@
 import { parsePriority } from './candidates.ts';
 import { foreignLease } from './foreign-lease.ts';
-import { lastTermNote, type TermEnding } from './last-term.ts';
+import { lastTermAnnotation, type TermEnding } from './last-term.ts';
 import {
   ANY_CONTAINER,
   CONTAINER_ANNOTATION,
@@ -11,7 +11,7 @@ import {
   RESIGN_ANNOTATION,
   RESIGN_TO_ANNOTATION,
   ROLE_LABEL,
-  STOOD_ANNOTATION,
+  CANDIDACY_AGE_ANNOTATION,
   TERM_ANNOTATION,
   TRANSFER_ANNOTATION,
   VALUE_ANNOTATION,
@@ -31,9 +31,9 @@ const NO_REQUESTS = {
   [RESIGN_ANNOTATION]: undefined,
   [RESIGN_TO_ANNOTATION]: undefined,
 };
-const NO_NOTES = {
+const NO_TERM_ANNOTATIONS = {
   ...NO_REQUESTS,
-  [STOOD_ANNOTATION]: undefined,
+  [CANDIDACY_AGE_ANNOTATION]: undefined,
   [TERM_ANNOTATION]: undefined,
   [VALUE_ANNOTATION]: undefined,
   [PRIORITY_ANNOTATION]: undefined,
@@ -68,8 +68,8 @@ export function createdSpec(identity: string, seconds: number, now: string): Lea
 
 /** The Lease after a candidate has taken it, free or expired. */
 export function takenOver(lease: Lease, identity: string, seconds: number, now: string): Lease {
-  const silent = isFree(lease) ? {} : lastTermNote(lease, lease.spec?.renewTime ?? now, 'silent');
-  return withSpec(annotated(lease, { ...NO_NOTES, ...silent }), {
+  const silent = isFree(lease) ? {} : lastTermAnnotation(lease, lease.spec?.renewTime ?? now, 'silent');
+  return withSpec(annotated(lease, { ...NO_TERM_ANNOTATIONS, ...silent }), {
     holderIdentity: identity,
     leaseDurationSeconds: seconds,
     acquireTime: now,
@@ -92,7 +92,7 @@ export function released(
   ending: TermEnding,
   transferTo?: string,
 ): Lease {
-  const notes = { ...NO_NOTES, ...lastTermNote(lease, now, ending) };
+  const notes = { ...NO_TERM_ANNOTATIONS, ...lastTermAnnotation(lease, now, ending) };
   return withSpec(annotated(lease, { ...notes, [TRANSFER_ANNOTATION]: transferTo }), {
     holderIdentity: '',
     leaseDurationSeconds: 1,
@@ -111,14 +111,14 @@ export function transferTarget(lease: Lease): string | undefined {
  * Records in a released Lease how long its leader was a candidate. Only a leader that will not campaign again writes
  * this.
  */
-export function withStood(lease: Lease, milliseconds: number): Lease {
+export function withCandidacyAge(lease: Lease, milliseconds: number): Lease {
   const seconds = String(Math.floor(milliseconds / 1_000));
-  return annotated(lease, { [STOOD_ANNOTATION]: seconds });
+  return annotated(lease, { [CANDIDACY_AGE_ANNOTATION]: seconds });
 }
 
 /** How long the last leader was a candidate, in ms; undefined if it campaigns again. */
-export function lastStood(lease: Lease): number | undefined {
-  const seconds = isFree(lease) ? lease.metadata.annotations?.[STOOD_ANNOTATION] : undefined;
+export function lastCandidacyAge(lease: Lease): number | undefined {
+  const seconds = isFree(lease) ? lease.metadata.annotations?.[CANDIDACY_AGE_ANNOTATION] : undefined;
   return /^[0-9]{1,10}$/.test(seconds ?? '') ? Number(seconds) * 1_000 : undefined;
 }
 
@@ -143,10 +143,10 @@ export interface Published {
 }
 
 export function withPublished(lease: Lease, { value, priority }: Published): Lease {
-  const isNothing = value === undefined && priority === undefined;
-  if (isNothing && !lease.metadata.annotations) return lease;
+  const isEmpty = value === undefined && priority === undefined;
+  if (isEmpty && !lease.metadata.annotations) return lease;
   return annotated(lease, {
-    [TERM_ANNOTATION]: isNothing ? undefined : exactTermOf(lease),
+    [TERM_ANNOTATION]: isEmpty ? undefined : exactTermOf(lease),
     [VALUE_ANNOTATION]: value,
     [PRIORITY_ANNOTATION]: priority?.toString(),
   });

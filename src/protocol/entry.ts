@@ -32,13 +32,13 @@ export interface Entry {
 }
 
 export const FORMAT_VERSION = 1;
-const MOST_TTL = 2_147_483_647;
+const MAX_TTL = 2_147_483_647;
 /** In seconds. Longer delays in a record are capped, so that a dead process cannot block a lock for longer. */
-export const MOST_LOCK_DELAY = 3_600;
+export const MAX_LOCK_DELAY = 3_600;
 const ID = /^[0-9a-z]+-[0-9]+$/;
 /** A cache of parsed entries by id. Each change of a lock delivers all entries again, and most are unchanged. */
 const recent = new Map<string, Entry>();
-const MOST_RECENT = 256;
+const MAX_RECENT = 256;
 
 export function attemptId(sessionSuffix: string, counter: number): string {
   return `${sessionSuffix}-${String(counter)}`;
@@ -65,9 +65,9 @@ export function formatEntry(entry: {
   since: string;
 }): string {
   const { session, sessionUid: uid, ttl, mode, weight, of, more, data, principal, seen } = entry;
-  const how = { v: FORMAT_VERSION, session, uid, ttl, mode, weight, of };
-  const about = { data, delay: entry.lockDelay, principal, seen, since: sinceText(entry.since) };
-  const parts = [formatPairs(Object.entries(how)), more, formatPairs(Object.entries(about))];
+  const required = { v: FORMAT_VERSION, session, uid, ttl, mode, weight, of };
+  const optional = { data, delay: entry.lockDelay, principal, seen, since: sinceText(entry.since) };
+  const parts = [formatPairs(Object.entries(required)), more, formatPairs(Object.entries(optional))];
   return parts.filter((part) => part !== undefined).join(' ');
 }
 
@@ -90,7 +90,7 @@ export function parseEntry(id: string, text: string): Entry | undefined {
   const known = recent.get(id);
   if (known?.text === text) return known;
   const entry = readEntry(id, text);
-  if (recent.size >= MOST_RECENT) recent.clear();
+  if (recent.size >= MAX_RECENT) recent.clear();
   if (entry) recent.set(id, entry);
   return entry;
 }
@@ -117,10 +117,10 @@ function readEntry(id: string, text: string): Entry | undefined {
     version,
     session,
     sessionUid,
-    ttl: ttl ?? MOST_TTL,
+    ttl: ttl ?? MAX_TTL,
     mode,
     ...(permits ?? { weight: 1, of: undefined }),
-    lockDelay: Math.min(MOST_LOCK_DELAY, positiveInteger(fields.get('delay')) ?? 0),
+    lockDelay: Math.min(MAX_LOCK_DELAY, positiveInteger(fields.get('delay')) ?? 0),
     seen,
     fence,
     since: Number.isNaN(since) ? undefined : since,
@@ -144,7 +144,7 @@ function permitsOf(
 export function positiveInteger(text: string | undefined): number | undefined {
   if (text === undefined || !/^[1-9][0-9]{0,9}$/.test(text)) return undefined;
   const value = Number(text);
-  return value <= MOST_TTL ? value : undefined;
+  return value <= MAX_TTL ? value : undefined;
 }
 
 /** Undefined if the field is absent, null if it is not a number. */

@@ -13,14 +13,14 @@ interface Job extends Pick<ScheduleRecord, 'plan' | 'run' | 'last' | 'earlier' |
  * `late`: no process has started a due tick. `paused`: a tick was skipped by a pause. `failing`: the last run failed
  * and has no retry left.
  */
-export interface JobTrouble {
+export interface JobProblem {
   readonly kind: 'late' | 'paused' | 'failing';
   /** The first missed tick, or when the first of the known failed runs ended, as Unix time in ms. */
   readonly since: number;
 }
 
 /** A problem that applies only from the time `from`, which may be in the future. */
-export interface ComingTrouble extends JobTrouble {
+export interface UpcomingProblem extends JobProblem {
   readonly from: number;
 }
 
@@ -28,7 +28,7 @@ export interface ComingTrouble extends JobTrouble {
  * The problems that a job has or will have unless its Lease changes. Callers can cache them instead of recomputing
  * ticks.
  */
-export function comingTroubles(job: Job): ComingTrouble[] {
+export function upcomingProblems(job: Job): UpcomingProblem[] {
   const due = dueTick(job);
   const kind = isPaused(job) ? 'paused' : 'late';
   const failed = kind === 'paused' ? undefined : failedSince(job);

@@ -1,4 +1,4 @@
-import { moment, objectOf, optional, text, whole } from '../util/json-fields.ts';
+import { timestamp, objectOf, optional, text, nonNegativeInteger } from '../util/json-fields.ts';
 import { LAST_TERM_ANNOTATION, type Lease } from './lease.ts';
 
 /**
@@ -17,7 +17,7 @@ export interface LastTerm {
   readonly reason: string;
 }
 
-export function lastTermNote(
+export function lastTermAnnotation(
   { spec }: Lease,
   ended: string,
   reason: TermEnding,
@@ -33,11 +33,11 @@ export function lastTerm({ metadata, spec }: Lease): LastTerm | undefined {
   const term = spec?.holderIdentity ? changes - 1 : changes;
   try {
     const note = objectOf(JSON.parse(metadata.annotations?.[LAST_TERM_ANNOTATION] ?? 'null'));
-    if (note.v !== 1 || whole(note.term) !== term) return undefined;
+    if (note.v !== 1 || nonNegativeInteger(note.term) !== term) return undefined;
     return {
       leader: text(note.leader),
-      since: optional(note.since, moment),
-      ended: moment(note.ended),
+      since: optional(note.since, timestamp),
+      ended: timestamp(note.ended),
       reason: text(note.reason),
     };
   } catch {

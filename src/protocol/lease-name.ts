@@ -3,8 +3,8 @@ import { invalid } from '../util/errors.ts';
 import { NAME_ANNOTATION, ROLE_LABEL, type Lease } from './lease.ts';
 
 const DNS_SUBDOMAIN = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/;
-const MOST_NAME_CHARACTERS = 1_024;
-const MOST_LABEL_CHARACTERS = 63;
+const MAX_NAME_LENGTH = 1_024;
+const MAX_LABEL_LENGTH = 63;
 
 /** The name of a lock or election, and the name of the Lease that stores it. */
 export interface LeaseName {
@@ -20,9 +20,9 @@ export interface LeaseName {
  * name maps to itself.
  */
 export function leaseName(original: string): LeaseName {
-  if (typeof original !== 'string' || original === '' || original.length > MOST_NAME_CHARACTERS) {
+  if (typeof original !== 'string' || original === '' || original.length > MAX_NAME_LENGTH) {
     throw invalid(
-      `a name is any string of 1 to ${String(MOST_NAME_CHARACTERS)} characters; this one is ${typeof original === 'string' ? `${String(original.length)} long` : `of type ${typeof original}`}`,
+      `a name is any string of 1 to ${String(MAX_NAME_LENGTH)} characters; this one is ${typeof original === 'string' ? `${String(original.length)} long` : `of type ${typeof original}`}`,
     );
   }
   if (original.length <= 253 && DNS_SUBDOMAIN.test(original)) return { lease: original, original };
@@ -44,9 +44,9 @@ export function newMetadata(
 
 /** The value of the label `leasehold.dev/leader`: the name of the election's Lease, or a slug of it and a hash. */
 export function leaderLabelValue(lease: string): string {
-  if (lease.length <= MOST_LABEL_CHARACTERS) return lease;
+  if (lease.length <= MAX_LABEL_LENGTH) return lease;
   const hash = hashOf(lease);
-  const beginning = lease.slice(0, MOST_LABEL_CHARACTERS - hash.length - 1);
+  const beginning = lease.slice(0, MAX_LABEL_LENGTH - hash.length - 1);
   return `${beginning.replace(/[.-]+$/, '')}-${hash}`;
 }
 
@@ -62,11 +62,11 @@ function hashOf(name: string): string {
   return builtins.crypto.createHash('sha256').update(bytes).digest('hex').slice(0, 16);
 }
 
-function slugOf(text: string, most: number): string {
+function slugOf(text: string, maxLength: number): string {
   return text
     .toLowerCase()
     .replace(/[^a-z0-9]+/g, '-')
-    .slice(0, most)
+    .slice(0, maxLength)
     .replace(/^-+|-+$/g, '');
 }
 

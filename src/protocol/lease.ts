@@ -49,7 +49,7 @@ export const SECRET_ANNOTATION = 'leasehold.dev/secret';
 export const WAITS_ANNOTATION = 'leasehold.dev/waits';
 export const TRANSFER_ANNOTATION = 'leasehold.dev/transfer-to';
 /** On a Lease released by a leader that is shutting down: how many seconds that leader was a candidate. */
-export const STOOD_ANNOTATION = 'leasehold.dev/stood';
+export const CANDIDACY_AGE_ANNOTATION = 'leasehold.dev/stood';
 export const RESIGN_ANNOTATION = 'leasehold.dev/resign';
 export const RESIGN_TO_ANNOTATION = 'leasehold.dev/resign-to';
 /** On an election's Lease: the previous leader, for display only. */
@@ -85,9 +85,9 @@ export function microTime(wall: number): string {
 /** Returns a copy of the Lease with these annotations merged in. An undefined or null value removes the annotation. */
 export function annotated(
   lease: Lease,
-  notes: Readonly<Record<string, string | null | undefined>>,
+  changes: Readonly<Record<string, string | null | undefined>>,
 ): Lease {
-  const all = Object.entries({ ...lease.metadata.annotations, ...notes });
+  const all = Object.entries({ ...lease.metadata.annotations, ...changes });
   const annotations = Object.fromEntries(
     all.filter((note): note is [string, string] => typeof note[1] === 'string'),
   );

@@ -1,5 +1,5 @@
-import { meantSeconds, milliseconds, textOfDuration, type Duration } from '../util/duration.ts';
-import { MOST_LOCK_DELAY, type Entry } from './entry.ts';
+import { secondsHint, milliseconds, textOfDuration, type Duration } from '../util/duration.ts';
+import { MAX_LOCK_DELAY, type Entry } from './entry.ts';
 import { invalid } from '../util/errors.ts';
 
 /**
@@ -17,8 +17,8 @@ export function lockDelaySeconds(
   what = 'lockDelay',
 ): number | undefined {
   const seconds = duration === undefined ? 0 : milliseconds(duration, what) / 1_000;
-  if (Number.isInteger(seconds) && seconds <= MOST_LOCK_DELAY) return seconds || undefined;
+  if (Number.isInteger(seconds) && seconds <= MAX_LOCK_DELAY) return seconds || undefined;
   throw invalid(
-    `${what} is ${textOfDuration(duration)}: ${meantSeconds(duration) ?? `give whole seconds, from '0s' to '${String(MOST_LOCK_DELAY)}s'`}`,
+    `${what} is ${textOfDuration(duration)}: ${secondsHint(duration) ?? `give whole seconds, from '0s' to '${String(MAX_LOCK_DELAY)}s'`}`,
   );
 }

@@ -6,7 +6,7 @@ import { isObject } from '../util/json-fields.ts';
 export type Metadata = Readonly<Record<string, string | number | boolean>>;
 
 /** Each change of a record is sent to all processes that watch it, so entries have to be small. */
-const MOST_CHARACTERS = 256;
+const MAX_LENGTH = 256;
 
 /**
  * Formats metadata as a field of an entry: JSON without spaces, because spaces separate the fields. Undefined if there
@@ -20,9 +20,9 @@ export function formatMetadata(metadata: Metadata | undefined): string | undefin
     throw invalid('metadata is an object whose values are strings, finite numbers or booleans');
   }
   const text = JSON.stringify(metadata).replaceAll(' ', '\\u0020');
-  if (text.length > MOST_CHARACTERS) {
+  if (text.length > MAX_LENGTH) {
     throw invalid(
-      `metadata has at most ${String(MOST_CHARACTERS)} characters as JSON, of which a space counts as 6: it has ${String(text.length)}; store the rest elsewhere, and its location here`,
+      `metadata has at most ${String(MAX_LENGTH)} characters as JSON, of which a space counts as 6: it has ${String(text.length)}; store the rest elsewhere, and its location here`,
     );
   }
   return text;
@@ -58,9 +58,9 @@ export function metadataOf({ text }: Entry): Metadata | undefined {
 
 /** Validates the length of the reason in a release request. */
 export function checkReason(reason: string): void {
-  if (reason.length <= MOST_CHARACTERS) return;
+  if (reason.length <= MAX_LENGTH) return;
   throw invalid(
-    `the reason has at most ${String(MOST_CHARACTERS)} characters: it has ${String(reason.length)}`,
+    `the reason has at most ${String(MAX_LENGTH)} characters: it has ${String(reason.length)}`,
   );
 }
 

@@ -10,13 +10,13 @@ import {
 /** How long after a tick or a manual trigger the run may still start, unless the job catches up on missed ticks. */
 export const LATE_MS = 60_000;
 /** A retry does not start if less than this time is left. This is also the minimum of `atMost`. */
-const SHORTEST_TRY_MS = 1_000;
+const MIN_TRY_MS = 1_000;
 
 /** The fields of a schedule that determine whether a tick is retried. */
-type Tried = Pick<ScheduleRecord, 'run' | 'last' | 'pausing'>;
+type RetryFields = Pick<ScheduleRecord, 'run' | 'last' | 'pausing'>;
 
 /** A run that is due, with the time window in which it may start. Times are Unix time in ms. */
-export interface Occasion extends Try {
+export interface PendingRun extends Try {
   readonly tick: number;
   /** The earliest start time. */
   readonly notBefore: number;
@@ -32,7 +32,7 @@ export function firstTry(
   plan: Plan,
   tick: number,
   now: number,
-): Occasion | undefined {
+): PendingRun | undefined {
   if (tick <= (lastTick(record) ?? -Infinity)) return undefined;
   const began = lastBegan(record);
   return {
@@ -57,7 +57,7 @@ export function firstTry(
  *
  * @returns undefined if the run succeeded, or if no retry or no time is left
  */
-export function nextTry(record: Tried, plan: Plan): Occasion | undefined {
+export function nextTry(record: RetryFields, plan: Plan): PendingRun | undefined {
   const { run, last } = record;
   const before = run ?? last;
   if (!before || before.tick !== lastTick(record)) return undefined;
@@ -68,13 +68,13 @@ export function nextTry(record: Tried, plan: Plan): Occasion | undefined {
   if (tryNumber > Math.min(retries, plan.retries)) return undefined;
   const firstBegan = before.firstBegan ?? began;
   const ends = firstBegan + plan.atMost;
-  const until = ends - SHORTEST_TRY_MS;
+  const until = ends - MIN_TRY_MS;
   // A crashed run is retried no sooner than one TTL after its start. A run that its process stopped is retried
   // immediately.
   const afterFailure = last?.outcome === 'failed' ? plan.backoff * 2 ** (tryNumber - 1) : 0;
   const pause = run ? run.ttl * 1_000 : afterFailure;
-  const over = run ? began : (last?.ended ?? began);
-  const notBefore = Math.max(over + pause, began + plan.atLeast, tick);
+  const endedAt = run ? began : (last?.ended ?? began);
+  const notBefore = Math.max(endedAt + pause, began + plan.atLeast, tick);
   if (notBefore >= until) return undefined;
   return {
     tick,
@@ -93,7 +93,7 @@ export function requestedRun(
   record: ScheduleRecord,
   plan: Plan,
   now: number,
-): Occasion | undefined {
+): PendingRun | undefined {
   const { request } = record;
   if (!request || now - request.at > LATE_MS) return undefined;
   const notBefore = (lastTick(record) ?? -Infinity) + 1;

@@ -5,7 +5,7 @@ export interface Resizing {
   readonly stated: number;
 }
 
-const MOST_PERMITS = 1_000_000;
+const MAX_PERMITS = 1_000_000;
 
 export function formatResizing({ limit, stated }: Resizing): string {
   return `limit=${String(limit)} stated=${String(stated)}`;
@@ -16,12 +16,12 @@ export function parseResizing(text: string): Resizing | undefined {
   const [, limit, stated] = /^limit=([0-9]{1,7}) stated=([1-9][0-9]{0,6})$/.exec(text) ?? [];
   if (limit === undefined || stated === undefined) return undefined;
   const resized = { limit: Number(limit), stated: Number(stated) };
-  return Math.max(resized.limit, resized.stated) <= MOST_PERMITS ? resized : undefined;
+  return Math.max(resized.limit, resized.stated) <= MAX_PERMITS ? resized : undefined;
 }
 
 /** Whether the value is a valid number of permits for a semaphore or one of its holders. */
 export function isPermits(value: number | undefined): value is number {
-  return Number.isSafeInteger(value) && Number(value) >= 1 && Number(value) <= MOST_PERMITS;
+  return Number.isSafeInteger(value) && Number(value) >= 1 && Number(value) <= MAX_PERMITS;
 }
 
 /** Whether `leasehold resize` can set this number. It may be 0. */

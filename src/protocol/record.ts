@@ -10,7 +10,7 @@ export const QUEUE_PREFIX = 'queue.leasehold.dev/';
 export const RELEASE_PREFIX = 'release.leasehold.dev/';
 
 /** The longest possible duration. A lock's Lease does not expire, only the sessions of its holders do. */
-export const NEVER_LAPSES = 2_147_483_647;
+export const NEVER_EXPIRES = 2_147_483_647;
 
 /** The parsed Lease of a lock. */
 export interface LockRecord {
@@ -45,7 +45,7 @@ export function parseRecord(lease: Lease): LockRecord {
     return reason === undefined ? [] : [[id, reason] as const];
   });
   holders.sort(byId);
-  queue.sort(byTurn);
+  queue.sort(byQueueOrder);
   return {
     lease,
     uid: lease.metadata.uid ?? '',
@@ -77,7 +77,7 @@ function byId(a: Entry, b: Entry): number {
   return a.id < b.id ? -1 : 1;
 }
 
-function byTurn(a: Entry, b: Entry): number {
+function byQueueOrder(a: Entry, b: Entry): number {
   const left = a.seen ?? 0n;
   const right = b.seen ?? 0n;
   return left === right ? byId(a, b) : left < right ? -1 : 1;

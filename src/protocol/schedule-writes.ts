@@ -1,6 +1,6 @@
 import { annotated, microTime, type Lease } from './lease.ts';
 import { newMetadata, type LeaseName } from './lease-name.ts';
-import { NEVER_LAPSES } from './record.ts';
+import { NEVER_EXPIRES } from './record.ts';
 import {
   EARLIER_ANNOTATION,
   FORMAT,
@@ -22,7 +22,7 @@ import {
 /**
  * Number of runs kept besides the last one. It is small because every process that runs the job receives each change.
  */
-const MOST_EARLIER = 4;
+const MAX_EARLIER_RUNS = 4;
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -30,7 +30,7 @@ type Fields = Readonly<Record<string, unknown>>;
 export function newSchedule(name: LeaseName, namespace: string, plan: Plan, wall: number): Lease {
   return {
     metadata: newMetadata('state', name, namespace, { [PLAN_ANNOTATION]: planText(plan) }),
-    spec: { leaseDurationSeconds: NEVER_LAPSES, renewTime: microTime(wall) },
+    spec: { leaseDurationSeconds: NEVER_EXPIRES, renewTime: microTime(wall) },
   };
 }
 
@@ -90,11 +90,11 @@ export function withRequest({ lease }: ScheduleRecord, request: RunRequest | und
   return annotated(lease, { [REQUEST_ANNOTATION]: value });
 }
 
-type Notes = Readonly<Record<string, string | undefined>>;
+type AnnotationChanges = Readonly<Record<string, string | undefined>>;
 
 /** Stores a new last run, and moves the previous one to the list of earlier runs. */
-function withLast({ last: before, earlier }: ScheduleRecord, last: LastRun): Notes {
-  const runs = [...(before ? [before] : []), ...earlier].slice(0, MOST_EARLIER);
+function withLast({ last: before, earlier }: ScheduleRecord, last: LastRun): AnnotationChanges {
+  const runs = [...(before ? [before] : []), ...earlier].slice(0, MAX_EARLIER_RUNS);
   return {
     [LAST_ANNOTATION]: json(lastFields(last)),
     [EARLIER_ANNOTATION]: runs.length === 0 ? undefined : json({ runs: runs.map(lastFields) }),
@@ -103,12 +103,12 @@ function withLast({ last: before, earlier }: ScheduleRecord, last: LastRun): Not
 
 function changed(
   { lease }: ScheduleRecord,
-  notes: Notes,
+  changes: AnnotationChanges,
   spec: Readonly<Record<string, string>>,
 ): Lease {
   return {
-    ...annotated(lease, notes),
-    spec: { ...lease.spec, leaseDurationSeconds: NEVER_LAPSES, ...spec },
+    ...annotated(lease, changes),
+    spec: { ...lease.spec, leaseDurationSeconds: NEVER_EXPIRES, ...spec },
   };
 }
 

@@ -2,7 +2,7 @@ import type { Entry } from './entry.ts';
 import { LeaseholdError, unlessThrown } from '../util/errors.ts';
 import { foreignLease } from './foreign-lease.ts';
 import { ROLE_LABEL, versionOf, type Lease } from './lease.ts';
-import { objectOf, moment, optional, text, whole } from '../util/json-fields.ts';
+import { objectOf, timestamp, optional, text, nonNegativeInteger } from '../util/json-fields.ts';
 import type { Timing } from './ticks.ts';
 
 /** The annotations of a schedule, which is a Lease with the role `state`. Each one is a JSON object. */
@@ -129,7 +129,7 @@ export function parseSchedule(lease: Lease): ScheduleRecord {
     if (value === undefined) return undefined;
     try {
       const fields = objectOf(JSON.parse(value));
-      if (whole(fields.v) > FORMAT) parsed.isNewer = true;
+      if (nonNegativeInteger(fields.v) > FORMAT) parsed.isNewer = true;
       return parsed.isNewer ? undefined : as(fields);
     } catch (cause) {
       throw new LeaseholdError(
@@ -165,7 +165,7 @@ function extrasOf(
       (run) => unlessThrown(() => lastOf(objectOf(run))) ?? [],
     ),
     pausing: isPausing ? (read(PAUSED_ANNOTATION, pausingOf) ?? unknown) : undefined,
-    request: read(REQUEST_ANNOTATION, ({ id, at }) => ({ id: text(id), at: moment(at) })),
+    request: read(REQUEST_ANNOTATION, ({ id, at }) => ({ id: text(id), at: timestamp(at) })),
   };
 }
 
@@ -173,31 +173,31 @@ type Fields = Readonly<Record<string, unknown>>;
 
 function planOf(fields: Fields): Plan {
   return {
-    every: optional(fields.everyMs, whole),
+    every: optional(fields.everyMs, nonNegativeInteger),
     cron: optional(fields.cron, text),
     timeZone: optional(fields.timeZone, text),
-    atMost: whole(fields.atMostMs),
-    atLeast: whole(fields.atLeastMs),
+    atMost: nonNegativeInteger(fields.atMostMs),
+    atLeast: nonNegativeInteger(fields.atLeastMs),
     catchUp: fields.catchUp === 'last' ? 'last' : 'skip',
-    retries: optional(fields.retries, whole) ?? 0,
-    backoff: optional(fields.backoffMs, whole) ?? 0,
+    retries: optional(fields.retries, nonNegativeInteger) ?? 0,
+    backoff: optional(fields.backoffMs, nonNegativeInteger) ?? 0,
   };
 }
 
 function pausingOf(fields: Fields): Pausing {
   // Parse `by` and `reason` leniently, so that malformed values do not hide the end of the pause.
-  const [by, reason] = [fields.by, fields.reason].map((said) => {
-    return typeof said === 'string' && said !== '' ? said : undefined;
+  const [by, reason] = [fields.by, fields.reason].map((value) => {
+    return typeof value === 'string' && value !== '' ? value : undefined;
   });
-  const since = optional(fields.since, moment);
-  return { since, until: optional(fields.until, moment), by, reason };
+  const since = optional(fields.since, timestamp);
+  return { since, until: optional(fields.until, timestamp), by, reason };
 }
 
 function tryOf(fields: Fields): Try {
   return {
-    tryNumber: optional(fields.tryNumber, whole) ?? 1,
-    retries: optional(fields.retries, whole) ?? 0,
-    firstBegan: optional(fields.firstBegan, moment),
+    tryNumber: optional(fields.tryNumber, nonNegativeInteger) ?? 1,
+    retries: optional(fields.retries, nonNegativeInteger) ?? 0,
+    firstBegan: optional(fields.firstBegan, timestamp),
     request: optional(fields.request, text),
   };
 }
@@ -207,11 +207,11 @@ function runOf(fields: Fields): RunEntry {
     id: text(fields.attempt),
     session: text(fields.session),
     sessionUid: text(fields.uid),
-    ttl: whole(fields.ttl),
+    ttl: nonNegativeInteger(fields.ttl),
     process: text(fields.process),
-    tick: moment(fields.tick),
-    began: moment(fields.began),
-    atMost: whole(fields.atMostMs),
+    tick: timestamp(fields.tick),
+    began: timestamp(fields.began),
+    atMost: nonNegativeInteger(fields.atMostMs),
     fence: BigInt(text(fields.fence)),
     ...tryOf(fields),
   };
@@ -221,9 +221,9 @@ function lastOf(fields: Fields): LastRun {
   const outcome = RUN_OUTCOMES.find((known) => known === fields.outcome);
   if (!outcome) throw new TypeError('its outcome is missing or unknown');
   return {
-    tick: moment(fields.tick),
-    began: moment(fields.began),
-    ended: optional(fields.ended, moment),
+    tick: timestamp(fields.tick),
+    began: timestamp(fields.began),
+    ended: optional(fields.ended, timestamp),
     process: text(fields.process),
     session: text(fields.session),
     outcome,

@@ -49,7 +49,7 @@ export function isSession(lease: Lease): boolean {
 }
 
 /** Whether the session was revoked. All processes then treat it as dead, and it loses all its locks. */
-export function isBlank(lease: Lease): boolean {
+export function isSessionRevoked(lease: Lease): boolean {
   return !lease.spec?.holderIdentity;
 }
 
@@ -64,7 +64,7 @@ export function heartbeat(lease: Lease | undefined, uid: string): string {
 }
 
 /** Returns the session's Lease in its revoked form, with an empty `holderIdentity`. */
-export function blanked(lease: Lease, now: string): Lease {
+export function asRevoked(lease: Lease, now: string): Lease {
   return {
     ...annotated(lease, { [CHALLENGE_ANNOTATION]: undefined }),
     spec: { ...lease.spec, holderIdentity: '', renewTime: now },
@@ -72,7 +72,7 @@ export function blanked(lease: Lease, now: string): Lease {
 }
 
 /** The ids of the attempts that the session's owner has abandoned. */
-export function voidAttempts(lease: Lease): ReadonlySet<string> {
+export function abandonedAttempts(lease: Lease): ReadonlySet<string> {
   const text = lease.metadata.annotations?.[VOID_ANNOTATION] ?? '';
   return new Set(text.split(' ').filter((id) => id !== ''));
 }

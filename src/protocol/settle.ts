@@ -3,7 +3,7 @@ import { annotated, type Lease } from './lease.ts';
 import { mayHoldBeside } from './mode.ts';
 import {
   HOLDER_PREFIX,
-  NEVER_LAPSES,
+  NEVER_EXPIRES,
   QUEUE_PREFIX,
   RELEASE_PREFIX,
   type LockRecord,
@@ -40,7 +40,7 @@ export function settle(
   isDead: (entry: Entry) => boolean,
   leaving?: string,
 ): Settlement {
-  const goes = (entry: Entry): boolean =>
+  const isRemoved = (entry: Entry): boolean =>
     entry.id === leaving || (entry.version <= FORMAT_VERSION && isDead(entry));
   const annotations: Record<string, string | null> = {};
   const dropped: Entry[] = [];
@@ -51,7 +51,7 @@ export function settle(
 
   const holders: Entry[] = [];
   for (const entry of record.holders) {
-    if (goes(entry)) drop(HOLDER_PREFIX, entry);
+    if (isRemoved(entry)) drop(HOLDER_PREFIX, entry);
     else holders.push(entry);
   }
 
@@ -61,7 +61,7 @@ export function settle(
   const blocked = record.unreadableHolders.length > 0;
   for (const entry of record.queue) {
     const isGranted = held.has(entry.id) && entry.version <= FORMAT_VERSION;
-    if (isGranted || goes(entry)) {
+    if (isGranted || isRemoved(entry)) {
       drop(QUEUE_PREFIX, entry);
     } else if (waiting === 0 && !blocked && mayHoldBeside(holders, entry, record.resized)) {
       annotations[QUEUE_PREFIX + entry.id] = null;
@@ -79,8 +79,8 @@ export function settle(
   for (const entry of granted) {
     // The version after this write will be greater than the one it is based on.
     const fence = String(record.version + 1n);
-    const asked = withField(withField(entry.text, 'seen', undefined), 'since', undefined);
-    annotations[HOLDER_PREFIX + entry.id] = withField(asked, 'fence', fence);
+    const withoutWaitFields = withField(withField(entry.text, 'seen', undefined), 'since', undefined);
+    annotations[HOLDER_PREFIX + entry.id] = withField(withoutWaitFields, 'fence', fence);
   }
   for (const entry of holders) {
     if (granted.includes(entry) || entry.fence !== undefined) continue;
@@ -104,19 +104,19 @@ export function settledLease(
   now: string,
 ): Lease {
   const { spec } = record.lease;
-  const notes = { ...settlement.annotations };
+  const changes = { ...settlement.annotations };
   for (const { id } of settlement.granted) {
     const key = HOLDER_PREFIX + id;
-    notes[key] = withField(notes[key] ?? '', 'since', sinceText(now));
+    changes[key] = withField(changes[key] ?? '', 'since', sinceText(now));
   }
-  const settled = annotated(record.lease, notes);
+  const settled = annotated(record.lease, changes);
   const { annotations = {} } = settled.metadata;
   const requests = Object.keys(annotations).filter((key) => key.startsWith(RELEASE_PREFIX));
   // Remove release requests whose holder is gone.
-  const answered = requests.filter((key) => !(holderKeyOf(key) in annotations));
+  const obsolete = requests.filter((key) => !(holderKeyOf(key) in annotations));
   const granted = settlement.granted.length > 0;
   return {
-    ...annotated(settled, Object.fromEntries(answered.map((key) => [key, null]))),
+    ...annotated(settled, Object.fromEntries(obsolete.map((key) => [key, null]))),
     spec: {
       ...spec,
       holderIdentity: settlement.holderIdentity,
@@ -153,7 +153,7 @@ export function holderIdentityOf(holders: readonly Entry[]): string {
 export function lockSpec(session: string, now: string): Record<string, string | number> {
   return {
     holderIdentity: session,
-    leaseDurationSeconds: NEVER_LAPSES,
+    leaseDurationSeconds: NEVER_EXPIRES,
     acquireTime: now,
     renewTime: now,
     leaseTransitions: 0,

@@ -11,10 +11,10 @@ const APPLIED_PREFIX = 'applied.leasehold.dev/';
 export const PARTY_PREFIX = 'party.leasehold.dev/';
 export const STATE_ROLE = 'state';
 /** Maximum number of writers whose last write is kept in the record. */
-const MOST_APPLIED = 64;
+const MAX_APPLIED = 64;
 
 const STATE_VERSION = 1;
-const OF_ANY_KIND: readonly string[] = ['v', 'kind', 'writes', 'forgotten'];
+const COMMON_FIELDS: readonly string[] = ['v', 'kind', 'writes', 'forgotten'];
 
 /**
  * The last write of one writer. If the response was lost, the writer uses this to find out whether the write was
@@ -71,8 +71,8 @@ export function parseState(lease: Lease): StateRecord {
 
 /** Whether the Lease is a state, even if it cannot be read. */
 export function isState({ metadata }: Lease): boolean {
-  const isMeant = metadata.annotations?.[STATE_ANNOTATION] !== undefined;
-  return isMeant && metadata.labels?.[ROLE_LABEL] === STATE_ROLE;
+  const hasState = metadata.annotations?.[STATE_ANNOTATION] !== undefined;
+  return hasState && metadata.labels?.[ROLE_LABEL] === STATE_ROLE;
 }
 
 export function describeState({ kind, fields, lease }: StateRecord): string {
@@ -89,7 +89,7 @@ export function describeState({ kind, fields, lease }: StateRecord): string {
       return `${String(arrived)} of ${field('parties')} arrived`;
     }
     default:
-      return formatPairs([...fields].filter(([key]) => !OF_ANY_KIND.includes(key)));
+      return formatPairs([...fields].filter(([key]) => !COMMON_FIELDS.includes(key)));
   }
 }
 
@@ -108,7 +108,7 @@ export function writtenState(
 ): Record<string, string> {
   const at = record.writes + 1;
   const applied = new Map(record.applied).set(writer, { ...write, at });
-  const dropped = [...applied].sort(([, a], [, b]) => a.at - b.at).slice(0, -MOST_APPLIED);
+  const dropped = [...applied].sort(([, a], [, b]) => a.at - b.at).slice(0, -MAX_APPLIED);
   for (const [id] of dropped) applied.delete(id);
   const forgotten = Math.max(record.forgotten, ...dropped.map(([, entry]) => entry.at));
   const others = Object.entries(record.lease.metadata.annotations ?? {}).filter(

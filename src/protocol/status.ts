@@ -77,7 +77,7 @@ export interface StatusReader {
    * @param lock - the names of the lock and of its lock server
    * @param query - fetches the lock's state from the server
    */
-  ofServed(
+  ofServerLock(
     lock: { readonly name: string; readonly server: string },
     query: () => Promise<unknown>,
     options?: StatusOptions,

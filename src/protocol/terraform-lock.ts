@@ -27,9 +27,9 @@ export function terraformLock(lease: Lease): TerraformLock | undefined {
   const info = annotations[INFO_ANNOTATION];
   const id = lease.spec?.holderIdentity;
   if (!id || (info === undefined && labels[STATE_LABEL] !== 'true')) return undefined;
-  const told = parsed(info);
+  const fields = parsed(info);
   const text = (key: string): string | undefined => {
-    const value = told[key];
+    const value = fields[key];
     return typeof value === 'string' && value !== '' ? value : undefined;
   };
   const since = Date.parse(text('Created') ?? '');

@@ -22,14 +22,14 @@ export interface Wait {
 const KINDS: readonly WaitKind[] = ['inside', 'awaited', 'yields'];
 const WAIT = /^([1-9][0-9]{0,14}):([a-z]+):([^/:]+)\/([^/:]+):([^:,]+):([^:,]+(?:,[^:,]+)*)$/;
 /** The annotation is part of every renewal, so it has to be small. */
-const MOST_CHARACTERS = 8_192;
+const MAX_LENGTH = 8_192;
 
 /** The value of the annotation, with as many waits as fit. Empty if there are none. */
 export function formatWaits(waits: Iterable<Wait>): string {
   let text = '';
   for (const { number, kind, namespace, lock, behind, keeps } of waits) {
     const one = `${String(number)}:${kind}:${namespace}/${lock}:${behind}:${keeps.join(',')}`;
-    if (text.length + one.length >= MOST_CHARACTERS) continue;
+    if (text.length + one.length >= MAX_LENGTH) continue;
     text = text === '' ? one : `${text} ${one}`;
   }
   return text;

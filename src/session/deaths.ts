@@ -2,52 +2,52 @@ import { inBackground, pause } from '../util/clock.ts';
 import type { Entry } from '../protocol/entry.ts';
 import { CHALLENGE_ANNOTATION, type Lease } from '../protocol/lease.ts';
 import { lockDelayOf } from '../protocol/lock-delay.ts';
-import type { Parts } from '../util/parts.ts';
-import { ASKER, type LeaseApi } from '../kube/lease/lease-api.ts';
+import type { Deps } from '../util/parts.ts';
+import { REQUEST_FIELD_MANAGER, type LeaseApi } from '../kube/lease/lease-api.ts';
 import { WatchedSession } from './watched-session.ts';
 
 /** Maximum number of cached sessions. The least recently used one is evicted first. */
-const MOST_REMEMBERED = 2_000;
+const MAX_CACHED_SESSIONS = 2_000;
 /**
  * How long a death is remembered after the lock-delay. It is limited because an etcd restore may revive the session.
  */
 const FORGOTTEN_AFTER_MS = 3_600_000;
 /** Poll interval for a session whose liveness is not known yet. */
-const LOOK_AGAIN_MS = 500;
+const POLL_MS = 500;
 
 /**
  * Detects and remembers which sessions of other processes are dead. Observations outlive the attempts that made them,
  * so that many short waits can add up to a full TTL.
  */
-export class Deaths {
+export class DeathDetector {
   readonly #api: LeaseApi;
-  readonly #parts: Parts;
+  readonly #deps: Deps;
   readonly #sessions = new Map<string, WatchedSession>();
   readonly #listeners = new Set<() => void>();
-  readonly #burials = new Set<() => void>();
+  readonly #pendingDeletes = new Set<() => void>();
 
-  constructor(api: LeaseApi, parts: Parts) {
+  constructor(api: LeaseApi, deps: Deps) {
     this.#api = api;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   /** Whether the entry may be removed: its attempt is abandoned, or its session has been dead for the lock-delay. */
   readonly isDead = (entry: Entry): boolean => {
     const session = this.#known(entry);
     if (!session) return false;
-    return session.isVoid(entry.id) || (session.deadFor ?? -1) >= lockDelayOf(entry);
+    return session.isAbandoned(entry.id) || (session.deadFor ?? -1) >= lockDelayOf(entry);
   };
 
   /** The remaining lock-delay of the entry in ms; 0 if its session is not known to be dead. */
   delayLeft(entry: Entry): number {
     const session = this.#known(entry);
-    if (session?.deadFor === undefined || session.isVoid(entry.id)) return 0;
+    if (session?.deadFor === undefined || session.isAbandoned(entry.id)) return 0;
     // Round up, because a timer for a tiny remainder would fire without advancing a virtual clock.
     return Math.max(0, Math.ceil(lockDelayOf(entry) - session.deadFor));
   }
 
-  silenceOf(entry: Entry): number | undefined {
-    return this.#known(entry)?.silence;
+  timeSinceRenewal(entry: Entry): number | undefined {
+    return this.#known(entry)?.timeSinceRenewal;
   }
 
   follow(entry: Entry, lock: string, turn: number): () => void {
@@ -58,7 +58,7 @@ export class Deaths {
   async provenDeadNow(entry: Entry, lock: string, signal?: AbortSignal): Promise<boolean> {
     await this.#sessionOf(entry, lock).proveDead(entry, signal);
     const left = this.delayLeft(entry);
-    if (left > 0) await pause(this.#parts.clock, left, signal);
+    if (left > 0) await pause(this.#deps.clock, left, signal);
     return this.isDead(entry);
   }
 
@@ -71,7 +71,7 @@ export class Deaths {
    * Whether the process behind the entry is alive. Sends one GET if the session was renewed within its ttl by the
    * API server's clock. Otherwise waits until the session is renewed, or proven dead.
    */
-  async lives(entry: Entry, lock: string, signal: AbortSignal): Promise<boolean> {
+  async isAlive(entry: Entry, lock: string, signal: AbortSignal): Promise<boolean> {
     const session = this.#sessionOf(entry, lock);
     const isOver = (): boolean => signal.aborted || this.isDead(entry);
     let unfollow: (() => void) | undefined;
@@ -85,7 +85,7 @@ export class Deaths {
         if (!isOver() && (seemsAlive || isRenewed)) return true;
         if (lastSeen !== 'missing') before ??= lastSeen;
         unfollow ??= session.follow(entry, 0);
-        if (!isOver()) await pause(this.#parts.clock, LOOK_AGAIN_MS, signal);
+        if (!isOver()) await pause(this.#deps.clock, POLL_MS, signal);
       }
       return false;
     } finally {
@@ -96,7 +96,7 @@ export class Deaths {
   /** Asks the entry's owner whether the attempt is still current. The owner responds with its next renewal. */
   async challenge({ id, session, sessionUid: uid }: Entry): Promise<void> {
     const annotations = { [CHALLENGE_ANNOTATION]: id };
-    await this.#api.patch(session, { metadata: { uid, annotations } }, { fieldManager: ASKER });
+    await this.#api.patch(session, { metadata: { uid, annotations } }, { fieldManager: REQUEST_FIELD_MANAGER });
   }
 
   /** Calls `listener` whenever another entry turns out to be dead. */
@@ -107,7 +107,7 @@ export class Deaths {
 
   close(): void {
     for (const session of this.#sessions.values()) session.stop();
-    for (const cancel of this.#burials) cancel();
+    for (const cancel of this.#pendingDeletes) cancel();
   }
 
   /**
@@ -129,29 +129,29 @@ export class Deaths {
     // Reinsert the session to keep the map in least-recently-used order.
     this.#sessions.delete(key);
     this.#sessions.set(key, session);
-    this.#forget();
+    this.#evictOldest();
     return session;
   }
 
   #observe(entry: Entry): WatchedSession {
     const changed = (): void =>
-      inBackground(this.#parts.clock, () => {
+      inBackground(this.#deps.clock, () => {
         for (const listener of [...this.#listeners]) listener();
       });
-    const revoked = (lease: Lease, keepFor: number): void => this.#buryLater(lease, keepFor);
-    return new WatchedSession(this.#api, this.#parts, entry, changed, revoked);
+    const revoked = (lease: Lease, keepFor: number): void => this.#deleteLater(lease, keepFor);
+    return new WatchedSession(this.#api, this.#deps, entry, changed, revoked);
   }
 
-  #buryLater(lease: Lease, delay: number): void {
-    const cancel = this.#parts.clock.schedule(delay, () => {
-      this.#burials.delete(cancel);
+  #deleteLater(lease: Lease, delay: number): void {
+    const cancel = this.#deps.clock.schedule(delay, () => {
+      this.#pendingDeletes.delete(cancel);
       void this.#api.remove(lease);
     });
-    this.#burials.add(cancel);
+    this.#pendingDeletes.add(cancel);
   }
 
-  #forget(): void {
-    if (this.#sessions.size <= MOST_REMEMBERED) return;
+  #evictOldest(): void {
+    if (this.#sessions.size <= MAX_CACHED_SESSIONS) return;
     for (const [key, session] of this.#sessions) {
       if (session.isFollowed) continue;
       this.#sessions.delete(key);

@@ -1,15 +1,15 @@
 import type { Entry } from '../protocol/entry.ts';
-import type { Deaths } from './deaths.ts';
+import type { DeathDetector } from './deaths.ts';
 
 /** The sessions that one waiter, group member or barrier party watches, to detect the death of their processes. */
 export class FollowedSessions {
-  readonly #deaths: Deaths;
+  readonly #deaths: DeathDetector;
   readonly #lock: string;
   readonly #unsubscribe: () => void;
   readonly #unfollow = new Map<string, () => void>();
 
   /** @param changed - called whenever any entry turns out to be dead, even one that is not watched here */
-  constructor(deaths: Deaths, lock: string, changed: () => void) {
+  constructor(deaths: DeathDetector, lock: string, changed: () => void) {
     this.#deaths = deaths;
     this.#lock = lock;
     this.#unsubscribe = deaths.subscribe(changed);
@@ -23,9 +23,9 @@ export class FollowedSessions {
    */
   follow(entries: readonly Entry[], turn?: number): void {
     this.keep(entries);
-    for (const [place, entry] of entries.entries()) {
+    for (const [index, entry] of entries.entries()) {
       if (this.#unfollow.has(entry.id)) continue;
-      this.#unfollow.set(entry.id, this.#deaths.follow(entry, this.#lock, turn ?? place));
+      this.#unfollow.set(entry.id, this.#deaths.follow(entry, this.#lock, turn ?? index));
     }
   }
 

@@ -2,12 +2,12 @@ import { pause } from '../util/clock.ts';
 import type { Lease } from '../protocol/lease.ts';
 import {
   heartbeat,
-  isBlank,
+  isSessionRevoked,
   isSession,
   renewedAtServer,
-  voidAttempts,
+  abandonedAttempts,
 } from '../protocol/session-lease.ts';
-import type { Workshop } from '../kube/lease/compare-and-swap.ts';
+import type { CasContext } from '../kube/lease/compare-and-swap.ts';
 import { foundBy } from '../kube/status-error.ts';
 
 /** The state of a session after one read or a short observation. */
@@ -33,7 +33,7 @@ export type PresentSession = Extract<SessionState, { lease: Lease }>;
 const OBSERVE_EVERY_MS = 250;
 
 export async function readSession(
-  { api }: Pick<Workshop, 'api'>,
+  { api }: Pick<CasContext, 'api'>,
   name: string,
   uid?: string,
 ): Promise<SessionState> {
@@ -52,7 +52,7 @@ export function sessionState(
   if (!isSession(lease)) return { state: 'foreign' };
   const renewedAt = renewedAtServer(lease);
   return {
-    state: isBlank(lease) ? 'blank' : 'present',
+    state: isSessionRevoked(lease) ? 'blank' : 'present',
     lease,
     identity: lease.spec?.holderIdentity ?? '',
     ttl: (lease.spec?.leaseDurationSeconds ?? 0) * 1_000,
@@ -60,7 +60,7 @@ export function sessionState(
       renewedAt === undefined || serverTime === undefined
         ? undefined
         : Math.max(0, serverTime - renewedAt),
-    void: voidAttempts(lease),
+    void: abandonedAttempts(lease),
   };
 }
 
@@ -70,7 +70,7 @@ export function isKnownDead(session: SessionState, attempt: string): boolean {
   return session.state === 'present' && session.void.has(attempt);
 }
 
-export function isDisowned(session: SessionState, attempt: string): boolean {
+export function isAbandoned(session: SessionState, attempt: string): boolean {
   return 'void' in session && session.void.has(attempt);
 }
 
@@ -86,17 +86,17 @@ export interface Observed {
 
 /** Reads a session until it renews, ends, or has had enough time to renew. Sends a GET every 250 ms. */
 export async function observeSession(
-  workshop: Workshop,
+  context: CasContext,
   session: PresentSession,
 ): Promise<Observed> {
-  const { clock } = workshop;
+  const { clock } = context;
   const { name, uid = '' } = session.lease.metadata;
   const until = clock.now() + observationTime(session);
   const before = heartbeat(session.lease, uid);
   let latest: SessionState = session;
   while (clock.now() < until && latest.state === 'present') {
     await pause(clock, Math.min(OBSERVE_EVERY_MS, until - clock.now()));
-    latest = await readSession(workshop, name, uid);
+    latest = await readSession(context, name, uid);
     if (latest.state === 'present' && heartbeat(latest.lease, uid) !== before) {
       return { session: latest, renewed: true };
     }

@@ -12,22 +12,22 @@ import {
 import { MARGIN } from '../protocol/validity.ts';
 import { formatWaits, type Wait } from '../protocol/waits.ts';
 import type { LeaseApi } from '../kube/lease/lease-api.ts';
-import { Tenure, type Loss, type TenureTimes } from './tenure.ts';
+import { KeepAlive, type Loss, type KeepAliveTimes } from './tenure.ts';
 import type { Announcer } from '../kube/lease/announcer.ts';
 
 /** A session with this many abandoned attempts accepts no new attempts, because every renewal must list them. */
-const MOST_VOID = 256;
+const MAX_ABANDONED = 256;
 
 /** Maximum number of renewals that `publish` waits for. */
-const MOST_PUBLISHING = 3;
+const MAX_PUBLISH_RENEWALS = 3;
 
 /** Caps the retry interval of sessions with a long TTL, because callers may be waiting for the renewal. */
-const MOST_RETRY_MS = 5_000;
+const MAX_RETRY_MS = 5_000;
 
 /** A session is renewed every third of its ttl, and relied on for 80 % of it. */
-export function sessionTimes(ttlSeconds: number): TenureTimes {
+export function sessionTimes(ttlSeconds: number): KeepAliveTimes {
   const ttl = ttlSeconds * 1_000;
-  const retryEvery = Math.min(ttl / 15, MOST_RETRY_MS);
+  const retryEvery = Math.min(ttl / 15, MAX_RETRY_MS);
   return { ttl, margin: ttl * MARGIN, renewEvery: ttl / 3, retryEvery };
 }
 
@@ -73,21 +73,21 @@ export class Attempt {
 
   /** Call this before sending the request that takes the entry out of the record. */
   leave(): void {
-    if (this.#state === 'current') this.#become('leaving', '');
+    if (this.#state === 'current') this.#setState('leaving', '');
   }
 
   /** Call this when the record is known not to contain the attempt. */
   gone(): void {
-    if (this.doubtful) this.disown('a request of unknown outcome may still take effect');
-    else this.#become('gone', '');
+    if (this.doubtful) this.abandon('a request of unknown outcome may still take effect');
+    else this.#setState('gone', '');
   }
 
   /** Abandons the attempt, so that all processes ignore its entry. An immediate session renewal publishes this. */
-  disown(why: string): void {
-    this.#become('void', why);
+  abandon(why: string): void {
+    this.#setState('void', why);
   }
 
-  #become(state: AttemptState, why: string): void {
+  #setState(state: AttemptState, why: string): void {
     if (this.#state === 'gone' || this.#state === 'void') return;
     this.#state = state;
     this.session.changed(this, why);
@@ -105,7 +105,7 @@ export class Session {
   readonly ttl: number;
   /** The owner's identity for the guard (admission policy), if known. Entries in lock records repeat it. */
   readonly principal: string | undefined;
-  readonly #tenure: Tenure;
+  readonly #keepAlive: KeepAlive;
   readonly #observe: Observer;
   readonly #announcer: Announcer;
   readonly #lost = new AbortController();
@@ -113,16 +113,16 @@ export class Session {
   /** The attempts that are current or leaving, by id. */
   readonly #attempts = new Map<string, Attempt>();
   /** The ids of abandoned attempts, which each renewal lists. */
-  readonly #void = new Set<string>();
+  readonly #abandoned = new Set<string>();
   readonly #whenIdle: (() => void)[] = [];
   readonly #waits = new Map<number, () => Omit<Wait, 'number'> | undefined>();
-  #told = 0;
+  #lastWaitNumber = 0;
   /** Annotations that each renewal stores. */
   readonly #published = new Map<string, string>();
   readonly #whenRenewed: (() => void)[] = [];
 
   constructor(
-    parts: { api: LeaseApi; clock: Clock; observe: Observer; announcer: Announcer },
+    deps: { api: LeaseApi; clock: Clock; observe: Observer; announcer: Announcer },
     suffix: string,
     lease: Lease,
     sentAt: number,
@@ -132,23 +132,23 @@ export class Session {
     this.uid = lease.metadata.uid ?? '';
     this.ttl = lease.spec?.leaseDurationSeconds ?? 0;
     this.principal = lease.metadata.annotations?.[HOLDER_PRINCIPAL_ANNOTATION];
-    this.#observe = parts.observe;
-    this.#announcer = parts.announcer;
+    this.#observe = deps.observe;
+    this.#announcer = deps.announcer;
     const holder = lease.spec?.holderIdentity ?? '';
-    this.#tenure = new Tenure(
+    this.#keepAlive = new KeepAlive(
       {
-        api: parts.api,
-        clock: parts.clock,
+        api: deps.api,
+        clock: deps.clock,
         times: sessionTimes(this.ttl),
         owner: {
           isMine: (read) => read.spec?.holderIdentity === holder,
           renewal: (read, renewTime) => this.#renewal(read, renewTime),
           onWarning: (until) => {
-            const validForMs = until - parts.clock.now();
+            const validForMs = until - deps.clock.now();
             this.#observe({ type: 'session-warning', session: this.name, validForMs });
           },
           onRenewed: () => {
-            for (const tell of this.#whenRenewed.splice(0)) tell();
+            for (const notify of this.#whenRenewed.splice(0)) notify();
           },
           onLost: (loss) => this.#onLost(loss),
         },
@@ -159,16 +159,16 @@ export class Session {
   }
 
   start(): void {
-    this.#tenure.start();
+    this.#keepAlive.start();
   }
 
   /** Whether the process may rely on this session at this moment, by its own clock. */
   get valid(): boolean {
-    return this.#tenure.valid;
+    return this.#keepAlive.valid;
   }
 
   get validUntil(): number {
-    return this.#tenure.validUntil;
+    return this.#keepAlive.validUntil;
   }
 
   get signal(): AbortSignal {
@@ -194,11 +194,11 @@ export class Session {
   }
 
   get open(): boolean {
-    return this.#void.size < MOST_VOID && this.valid;
+    return this.#abandoned.size < MAX_ABANDONED && this.valid;
   }
 
   get lease(): Lease {
-    return this.#tenure.lease;
+    return this.#keepAlive.lease;
   }
 
   get attempts(): number {
@@ -212,7 +212,7 @@ export class Session {
 
   /** Whether every attempt is known to be permanently removed from its record. */
   get settled(): boolean {
-    return this.#attempts.size === 0 && this.#void.size === 0;
+    return this.#attempts.size === 0 && this.#abandoned.size === 0;
   }
 
   untilIdle(): Promise<void> {
@@ -235,11 +235,11 @@ export class Session {
   }
 
   /** Abandons a finished attempt whose entry has reappeared in a record, for example after an etcd restore. */
-  disownIfOver(id: string): void {
-    if (this.#isOver(id)) this.#disown(id, 'found in a record after it had been given up');
+  abandonIfFinished(id: string): void {
+    if (this.#isFinished(id)) this.#abandon(id, 'found in a record after it had been given up');
   }
 
-  get tellsWhatIsSeen(): boolean {
+  get reportsRecords(): boolean {
     return this.#announcer.seen !== undefined;
   }
 
@@ -249,12 +249,12 @@ export class Session {
   }
 
   /** Publishes a wait with each renewal, for the detection of deadlocks. `wait` may return undefined for a while. */
-  tellOf(wait: () => Omit<Wait, 'number'> | undefined): {
+  publishWait(wait: () => Omit<Wait, 'number'> | undefined): {
     readonly number: number;
     readonly stop: () => void;
   } {
-    this.#told += 1;
-    const number = this.#told;
+    this.#lastWaitNumber += 1;
+    const number = this.#lastWaitNumber;
     this.#waits.set(number, wait);
     return { number, stop: () => void this.#waits.delete(number) };
   }
@@ -271,21 +271,21 @@ export class Session {
     this.#published.set(key, value);
     // A renewal in flight may lack the annotation, so allow several. Limit them, in case another writer keeps removing
     // it.
-    for (let tries = 0; tries < MOST_PUBLISHING && this.valid; tries += 1) {
+    for (let tries = 0; tries < MAX_PUBLISH_RENEWALS && this.valid; tries += 1) {
       if (this.lease.metadata.annotations?.[key] === value) return;
       const renewed = new Promise<void>((resolve) => this.#whenRenewed.push(resolve));
-      void this.#tenure.renewNow();
+      void this.#keepAlive.renewNow();
       await unlessAborted(renewed, this.signal);
     }
   }
 
   /** Renews immediately, to find out whether the session was revoked or deleted. */
-  async look(): Promise<void> {
-    await this.#tenure.renewNow();
+  async checkNow(): Promise<void> {
+    await this.#keepAlive.renewNow();
   }
 
   end(): Promise<void> {
-    return this.#tenure.end();
+    return this.#keepAlive.end();
   }
 
   #onLost(loss: Loss): void {
@@ -299,9 +299,9 @@ export class Session {
       [WAITS_ANNOTATION]: _,
       ...annotations
     } = lease.metadata.annotations ?? {};
-    if (challenged !== undefined) this.#answer(challenged);
+    if (challenged !== undefined) this.#respondToChallenge(challenged);
     for (const [key, value] of this.#published) annotations[key] = value;
-    if (this.#void.size > 0) annotations[VOID_ANNOTATION] = [...this.#void].join(' ');
+    if (this.#abandoned.size > 0) annotations[VOID_ANNOTATION] = [...this.#abandoned].join(' ');
     const waits = this.#waits.size === 0 ? '' : formatWaits(this.waits);
     if (waits !== '') annotations[WAITS_ANNOTATION] = waits;
     return {
@@ -315,29 +315,29 @@ export class Session {
   changed(attempt: Attempt, why: string): void {
     const { id, state } = attempt;
     if (state !== 'leaving') this.#attempts.delete(id);
-    if (state === 'void') this.#disown(id, why);
+    if (state === 'void') this.#abandon(id, why);
     if (state === 'gone') this.#announcer.attemptSettled(id);
     if (this.idle) for (const resolve of this.#whenIdle.splice(0)) resolve();
   }
 
-  #answer(challenged: string): void {
-    if (this.#isOver(challenged)) this.#addVoid(challenged, 'challenged');
+  #respondToChallenge(challenged: string): void {
+    if (this.#isFinished(challenged)) this.#addAbandoned(challenged, 'challenged');
     else this.#attempts.get(challenged)?.onChallenge?.();
   }
 
-  #disown(id: string, why: string): void {
-    this.#addVoid(id, why);
-    if (this.valid) void this.#tenure.renewNow();
+  #abandon(id: string, why: string): void {
+    this.#addAbandoned(id, why);
+    if (this.valid) void this.#keepAlive.renewNow();
   }
 
-  #addVoid(id: string, why: string): void {
-    this.#void.add(id);
+  #addAbandoned(id: string, why: string): void {
+    this.#abandoned.add(id);
     this.#observe({ type: 'void', session: this.name, attempt: id, why });
   }
 
   /** Whether this session issued the id, and the attempt is neither active nor already abandoned. */
-  #isOver(id: string): boolean {
-    if (this.#attempts.has(id) || this.#void.has(id)) return false;
+  #isFinished(id: string): boolean {
+    if (this.#attempts.has(id) || this.#abandoned.has(id)) return false;
     const [suffix, counter] = id.split('-');
     const count = Number(counter);
     return (

@@ -5,16 +5,16 @@ import type { Entry } from '../protocol/entry.ts';
 import { closed, type LeaseholdError } from '../util/errors.ts';
 import { microTime, type Lease, type OwnerReference } from '../protocol/lease.ts';
 import { randomHex, sessionPrefix } from '../protocol/lease-name.ts';
-import type { Parts } from '../util/parts.ts';
+import type { Deps } from '../util/parts.ts';
 import type { Principal } from '../kube/principal.ts';
-import { blanked, isBlank, newSessionLease } from '../protocol/session-lease.ts';
+import { asRevoked, isSessionRevoked, newSessionLease } from '../protocol/session-lease.ts';
 import type { Wait } from '../protocol/waits.ts';
 import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import { LeaseView } from '../kube/lease/lease-view.ts';
 import { isMissing, type Outcome } from '../kube/outcome.ts';
 import { errorOf } from '../kube/status-error.ts';
-import { compareAndSwap, type Pace } from '../kube/lease/compare-and-swap.ts';
-import { OF_SESSION, Trouble } from '../kube/lease/trouble.ts';
+import { compareAndSwap, type Backoff } from '../kube/lease/compare-and-swap.ts';
+import { SESSION_KEY, RetryPolicy } from '../kube/lease/trouble.ts';
 import { Session, sessionTimes } from './session.ts';
 
 export interface SessionOptions {
@@ -34,13 +34,13 @@ export interface SessionOptions {
 
 const LIMITS = { lane: 'heartbeats', deadline: 3_000 } as const;
 /** Maximum number of attempts to delete a session, one per TTL. After that, the operator cleans it up. */
-const MOST_BURIALS = 10;
-const MOST_TRIES = 5;
+const MAX_DELETE_ATTEMPTS = 10;
+const MAX_TRIES = 5;
 /**
  * Renewals cost more than a new session within seconds, but a longer idle timeout saves occasional callers the wait for
  * a new session.
  */
-const REST_MS = 60_000;
+const IDLE_TIMEOUT_MS = 60_000;
 
 /**
  * The sessions of this process in one namespace. Usually there is one, which starts with the first lock and ends after
@@ -48,7 +48,7 @@ const REST_MS = 60_000;
  */
 export class Sessions {
   readonly #api: LeaseApi;
-  readonly #parts: Parts;
+  readonly #deps: Deps;
   readonly #options: SessionOptions;
   readonly #announcer: Announcer;
   #current: Session | undefined;
@@ -56,22 +56,22 @@ export class Sessions {
   readonly #all = new Set<Session>();
   readonly #views = new WeakMap<Session, LeaseView>();
   readonly #ending = new Map<Session, Promise<void>>();
-  readonly #impatient = new Set<(error: LeaseholdError) => void>();
+  readonly #failFastCallers = new Set<(error: LeaseholdError) => void>();
   readonly #closing = new AbortController();
   /**
    * Aborts a pending CREATE some time after `#closing`. Aborting immediately could leave behind a session that was
    * stored but not confirmed.
    */
-  readonly #hurry = new AbortController();
+  readonly #abortCreate = new AbortController();
   /** Aborts after `#closing`, once no work runs under the locks of an expired session. */
   readonly #drained = new AbortController();
   #keepers = 0;
   #isWatched: boolean;
-  #staying: Promise<void> | undefined;
+  #keepProcessAlive: Promise<void> | undefined;
 
-  constructor(api: LeaseApi, parts: Parts, options: SessionOptions) {
+  constructor(api: LeaseApi, deps: Deps, options: SessionOptions) {
     this.#api = api;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#options = options;
     this.#announcer = options.announcer ?? SILENT;
     this.#isWatched = options.isWatched ?? false;
@@ -84,7 +84,7 @@ export class Sessions {
     if (session?.open) return session;
     if (session) this.#retire(session);
     this.#current = undefined;
-    this.#starting ??= inBackground(this.#parts.clock, () =>
+    this.#starting ??= inBackground(this.#deps.clock, () =>
       this.#start().finally(() => (this.#starting = undefined)),
     );
     return this.#starting;
@@ -93,11 +93,11 @@ export class Sessions {
   /** Like {@link current}, but fails immediately if the API server cannot be reached. */
   async currentNow(): Promise<Session> {
     const { promise: refused, reject } = Promise.withResolvers<never>();
-    this.#impatient.add(reject);
+    this.#failFastCallers.add(reject);
     try {
       return await Promise.race([this.current(), refused]);
     } finally {
-      this.#impatient.delete(reject);
+      this.#failFastCallers.delete(reject);
     }
   }
 
@@ -125,7 +125,7 @@ export class Sessions {
   }
 
   /** Whether an entry is a current attempt of this process, in a valid session. */
-  standsFor(entry: Entry): boolean {
+  isCurrentEntry(entry: Entry): boolean {
     const owner = this.ownerOf(entry);
     return owner !== undefined && owner.valid && owner.isCurrent(entry.id);
   }
@@ -134,8 +134,8 @@ export class Sessions {
    * Abandons entries that belong to finished attempts of this process. An etcd restore or a manual edit may have
    * brought them back, and they would block the lock for as long as this process lives.
    */
-  disownStrays(entries: readonly Entry[]): void {
-    for (const entry of entries) this.ownerOf(entry)?.disownIfOver(entry.id);
+  abandonStaleEntries(entries: readonly Entry[]): void {
+    for (const entry of entries) this.ownerOf(entry)?.abandonIfFinished(entry.id);
   }
 
   get waits(): readonly (Wait & { readonly session: string })[] {
@@ -153,7 +153,7 @@ export class Sessions {
   async close(workFinished: Promise<void> = Promise.resolve()): Promise<void> {
     this.#closing.abort();
     void workFinished.then(() => this.#drained.abort());
-    const cancel = this.#parts.clock.schedule(LIMITS.deadline, () => this.#hurry.abort());
+    const cancel = this.#deps.clock.schedule(LIMITS.deadline, () => this.#abortCreate.abort());
     await this.#starting?.catch(() => undefined);
     cancel();
     for (const session of this.#all) this.#retire(session);
@@ -161,7 +161,7 @@ export class Sessions {
   }
 
   async #start(): Promise<Session> {
-    const { clock, random } = this.#parts;
+    const { clock, random } = this.#deps;
     const suffix = randomHex(random);
     const name = `${sessionPrefix(this.#options.identity)}-${suffix}`;
     const sentAt = clock.now();
@@ -169,19 +169,19 @@ export class Sessions {
     const { namespace } = this.#api;
     const about = { ...this.#options, name, namespace, now: microTime(clock.wall()) };
     const what = `session Lease ${name}`;
-    const source = { api: this.#api, parts: this.#parts };
-    const trouble = new Trouble(source, name, { what, key: OF_SESSION });
+    const source = { api: this.#api, deps: this.#deps };
+    const retryPolicy = new RetryPolicy(source, name, { what, key: SESSION_KEY });
     for (;;) {
       const lease = newSessionLease({ ...about, principal: principal?.value });
       const confirmed = await this.#createOnce(lease);
       if (confirmed.kind === 'done') {
-        if (isBlank(confirmed.body)) {
+        if (isSessionRevoked(confirmed.body)) {
           // The response was lost, and the session has been revoked since. No record refers to it, so delete it and
           // start over.
           void this.#api.remove(confirmed.body);
           return this.#start();
         }
-        const session = this.#begin(suffix, confirmed.body, sentAt, trouble);
+        const session = this.#begin(suffix, confirmed.body, sentAt, retryPolicy);
         if (isAborted(this.#closing.signal)) {
           this.#retire(session);
           throw closed();
@@ -193,8 +193,8 @@ export class Sessions {
       }
       if (isAborted(this.#closing.signal)) throw closed();
       if (confirmed.kind === 'refused' && principal?.learn(confirmed.message)) continue;
-      const delay = trouble.met(confirmed, 'create');
-      for (const refuse of this.#impatient) refuse(errorOf(confirmed, `create ${what}`));
+      const delay = retryPolicy.onFailure(confirmed, 'create');
+      for (const rejectCaller of this.#failFastCallers) rejectCaller(errorOf(confirmed, `create ${what}`));
       await pause(clock, delay, this.#closing.signal);
       if (this.#closing.signal.aborted) throw closed();
     }
@@ -202,7 +202,7 @@ export class Sessions {
 
   /** The name is unique to this process, so the CREATE can safely be repeated after an unknown outcome. */
   async #createOnce(lease: Lease): Promise<Outcome<Lease>> {
-    const limits = { lane: 'heartbeats', signal: this.#hurry.signal } as const;
+    const limits = { lane: 'heartbeats', signal: this.#abortCreate.signal } as const;
     const created = await this.#api.create(lease, limits);
     if (created.kind === 'done') return created;
     const exists = created.kind === 'refused' && created.reason === 'AlreadyExists';
@@ -214,40 +214,40 @@ export class Sessions {
     return read;
   }
 
-  #begin(suffix: string, lease: Lease, sentAt: number, trouble: Trouble): Session {
-    trouble.over();
-    const { clock, observe } = this.#parts;
-    const parts = { api: trouble.ofHeartbeat(), clock, observe, announcer: this.#announcer };
-    const session = new Session(parts, suffix, lease, sentAt);
+  #begin(suffix: string, lease: Lease, sentAt: number, retryPolicy: RetryPolicy): Session {
+    retryPolicy.reset();
+    const { clock, observe } = this.#deps;
+    const deps = { api: retryPolicy.heartbeatApi(), clock, observe, announcer: this.#announcer };
+    const session = new Session(deps, suffix, lease, sentAt);
     this.#announcer.sessionBegan(session);
     this.#all.add(session);
     this.#current = session;
     session.start();
     if (this.#isWatched) this.#watch(session);
     observe({ type: 'session-started', session: session.name, ttlSeconds: session.ttl });
-    void this.#letRest(session);
+    void this.#retireWhenIdle(session);
     return session;
   }
 
   /** Watches the session's Lease, so that a revocation or deletion is noticed immediately. */
   #watch(session: Session): void {
     if (this.#views.has(session)) return;
-    const view = new LeaseView(this.#api, session.name, this.#parts);
+    const view = new LeaseView(this.#api, session.name, this.#deps);
     view.subscribe(() => {
       const state = view.state();
-      if (state && (!state.lease || isBlank(state.lease))) void session.look();
+      if (state && (!state.lease || isSessionRevoked(state.lease))) void session.checkNow();
     });
     view.startWatch();
     this.#views.set(session, view);
   }
 
   /** Ends the session after the idle timeout. */
-  async #letRest(session: Session): Promise<void> {
-    const { restAfter = REST_MS } = this.#options;
+  async #retireWhenIdle(session: Session): Promise<void> {
+    const { restAfter: idleTimeoutMs = IDLE_TIMEOUT_MS } = this.#options;
     let before: number;
     do {
       before = session.attempts;
-      await pause(this.#parts.clock, restAfter, this.#closing.signal);
+      await pause(this.#deps.clock, idleTimeoutMs, this.#closing.signal);
       // Do not await between these checks and retiring the session: a caller that gets the session starts an attempt
       // immediately.
       if (isAborted(this.#closing.signal) || this.#current !== session) return;
@@ -255,12 +255,12 @@ export class Sessions {
     this.#current = undefined;
     this.#retire(session);
     // Keep the process running until the client closes, as an active session would.
-    this.#staying ??= pause(this.#parts.clock, Infinity, this.#closing.signal);
+    this.#keepProcessAlive ??= pause(this.#deps.clock, Infinity, this.#closing.signal);
   }
 
   #retire(session: Session): void {
     if (this.#ending.has(session)) return;
-    const ending = inBackground(this.#parts.clock, () =>
+    const ending = inBackground(this.#deps.clock, () =>
       this.#untilUnused(session)
         .then(() => this.#remove(session))
         .finally(() => {
@@ -274,7 +274,7 @@ export class Sessions {
 
   /** Waits until all locks are released. If the session is lost, waits until work under its locks had time to stop. */
   async #untilUnused(session: Session): Promise<void> {
-    const { clock } = this.#parts;
+    const { clock } = this.#deps;
     await unlessAborted(unlessAborted(session.untilIdle(), session.signal), this.#closing.signal);
     if (!session.valid) {
       const until = session.validUntil + sessionTimes(session.ttl).margin;
@@ -287,33 +287,33 @@ export class Sessions {
   async #remove(session: Session): Promise<void> {
     // Limit the wait for a renewal in flight. The following writes are safe without its response.
     const late = new AbortController();
-    const cancel = this.#parts.clock.schedule(LIMITS.deadline, () => late.abort());
+    const cancel = this.#deps.clock.schedule(LIMITS.deadline, () => late.abort());
     await unlessAborted(session.end(), late.signal);
     cancel();
-    const left = await this.#removeOrBlank(session, session.lease);
+    const left = await this.#removeOrRevoke(session, session.lease);
     const deleted = left === undefined;
     // If the session was deleted externally, locks may still refer to it. Keep it known to the supervisor, which can
     // free them without waiting a TTL.
-    const isNamed = session.isDeleted && !session.idle;
-    if (!isNamed) this.#announceEnd(session, left);
-    this.#parts.observe({ type: 'session-ended', session: session.name, deleted });
-    if (left ?? isNamed) void this.#buryLater(session, left ?? session.lease);
+    const isReferenced = session.isDeleted && !session.idle;
+    if (!isReferenced) this.#announceEnd(session, left);
+    this.#deps.observe({ type: 'session-ended', session: session.name, deleted });
+    if (left ?? isReferenced) void this.#deleteLater(session, left ?? session.lease);
   }
 
   /** Deletes a session one TTL after its revocation, when all observers have seen the revocation. */
-  async #buryLater(session: Session, lease: Lease): Promise<void> {
+  async #deleteLater(session: Session, lease: Lease): Promise<void> {
     const { signal } = this.#closing;
     let left: Lease | undefined = lease;
-    for (let burial = 0; left && burial < MOST_BURIALS; burial += 1) {
-      await pause(this.#parts.clock, session.ttl * 1_000, signal);
+    for (let round = 0; left && round < MAX_DELETE_ATTEMPTS; round += 1) {
+      await pause(this.#deps.clock, session.ttl * 1_000, signal);
       if (isAborted(signal)) return;
-      left = await this.#removeOrBlank(session, left, isBlank(left));
+      left = await this.#removeOrRevoke(session, left, isSessionRevoked(left));
       this.#announceEnd(session, left);
     }
   }
 
   #announceEnd({ name }: Session, left: Lease | undefined): void {
-    if (!left || isBlank(left)) this.#announcer.sessionEnded(name);
+    if (!left || isSessionRevoked(left)) this.#announcer.sessionEnded(name);
   }
 
   /**
@@ -323,35 +323,35 @@ export class Sessions {
    * @param isOld - whether it has been revoked for a TTL, so that no observer needs it
    * @returns the remaining Lease: revoked, or as last known if the write failed
    */
-  async #removeOrBlank(session: Session, lease: Lease, isOld = false): Promise<Lease | undefined> {
-    const { clock } = this.#parts;
+  async #removeOrRevoke(session: Session, lease: Lease, isOld = false): Promise<Lease | undefined> {
+    const { clock } = this.#deps;
     const api = { ...this.#api, get: (name: string) => this.#api.get(name, LIMITS) };
-    const { signal: hurry } = this.#closing;
-    const trouble = Trouble.silent({ api, clock }, session.name);
-    const pace: Pace = {
-      met: (failure, action) => {
+    const { signal: shutdownSignal } = this.#closing;
+    const retryPolicy = RetryPolicy.silent({ api, clock }, session.name);
+    const backoff: Backoff = {
+      onFailure: (failure, action) => {
         // The outage that caused the session's loss often continues. A closing client does not wait for it to end.
-        if (hurry.aborted && action === 'read') throw errorOf(failure, `read ${session.name}`);
-        return trouble.met(failure, action);
+        if (shutdownSignal.aborted && action === 'read') throw errorOf(failure, `read ${session.name}`);
+        return retryPolicy.onFailure(failure, action);
       },
-      conflict: () => trouble.conflict(),
-      over: () => trouble.over(),
+      onConflict: () => retryPolicy.onConflict(),
+      reset: () => retryPolicy.reset(),
     };
     let left: Lease = lease;
     let tries = 0;
-    const workshop = { api, clock, trouble: pace, hurry, patience: Infinity };
-    return compareAndSwap<Lease | undefined>(workshop, session.name, { lease }, (found) => {
+    const context = { api, clock, retryPolicy: backoff, shutdownSignal, timeoutMs: Infinity };
+    return compareAndSwap<Lease | undefined>(context, session.name, { lease }, (found) => {
       if (found?.metadata.uid !== session.uid) return { result: undefined };
       left = found;
       // Limit the tries: the API server may serve reads while all writes fail.
       tries += 1;
-      if (tries > MOST_TRIES) return { result: found };
-      if (session.settled || (isOld && isBlank(found))) {
+      if (tries > MAX_TRIES) return { result: found };
+      if (session.settled || (isOld && isSessionRevoked(found))) {
         return { write: () => api.remove(found, LIMITS), done: () => undefined };
       }
-      if (isBlank(found)) return { result: found };
-      const blank = blanked(found, microTime(clock.wall()));
-      return { write: () => api.replace(blank, LIMITS), done: (answer) => answer as Lease };
+      if (isSessionRevoked(found)) return { result: found };
+      const revoked = asRevoked(found, microTime(clock.wall()));
+      return { write: () => api.replace(revoked, LIMITS), done: (response) => response as Lease };
     }).catch(() => left);
   }
 }

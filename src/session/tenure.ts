@@ -4,7 +4,7 @@ import { validUntil } from '../protocol/validity.ts';
 import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import { isConflict, isMissing, type Failure, type LeaseOutcome } from '../kube/outcome.ts';
 
-export interface TenureTimes {
+export interface KeepAliveTimes {
   /** How long the Lease may go without a renewal before others may revoke or take it, in ms. */
   readonly ttl: number;
   /** How long before the end of the TTL the owner stops relying on the Lease. */
@@ -15,16 +15,16 @@ export interface TenureTimes {
   readonly retryEvery: number;
 }
 
-const SHORTEST_DEADLINE_MS = 500;
+const MIN_DEADLINE_MS = 500;
 /** Caps the request timeout, so that a dead connection is detected in this time even with a long TTL. */
-const LONGEST_DEADLINE_MS = 20_000;
+const MAX_DEADLINE_MS = 20_000;
 
 export interface Loss {
   readonly reason: 'expired' | 'taken' | 'deleted';
   readonly detail: string;
 }
 
-export interface TenureOwner {
+export interface KeepAliveOwner {
   /** Whether the Lease as read from the server is still the owner's. */
   isMine(lease: Lease): boolean;
   /** Builds the next renewal of the Lease. It must use the given `renewTime`. */
@@ -46,11 +46,11 @@ export interface TenureOwner {
  * Validity counts from the moment before the last successful renewal was sent. A lost Lease is
  * never renewed again, even if the server would accept it.
  */
-export class Tenure {
+export class KeepAlive {
   readonly #api: LeaseApi;
   readonly #clock: Clock;
-  readonly #times: TenureTimes;
-  readonly #owner: TenureOwner;
+  readonly #times: KeepAliveTimes;
+  readonly #owner: KeepAliveOwner;
   #lease: Lease;
   #validUntil: number;
   #state: 'kept' | 'lost' | 'ended' = 'kept';
@@ -68,16 +68,16 @@ export class Tenure {
 
   /** @param sentAt - when the write that returned `lease` was sent */
   constructor(
-    parts: { api: LeaseApi; clock: Clock; times: TenureTimes; owner: TenureOwner },
+    deps: { api: LeaseApi; clock: Clock; times: KeepAliveTimes; owner: KeepAliveOwner },
     lease: Lease,
     sentAt: number,
   ) {
-    this.#api = parts.api;
-    this.#clock = parts.clock;
-    this.#times = parts.times;
-    this.#owner = parts.owner;
+    this.#api = deps.api;
+    this.#clock = deps.clock;
+    this.#times = deps.times;
+    this.#owner = deps.owner;
     this.#lease = lease;
-    this.#validUntil = validUntil(sentAt, parts.times.ttl, parts.times.margin);
+    this.#validUntil = validUntil(sentAt, deps.times.ttl, deps.times.margin);
   }
 
   /** Starts to renew. The constructor does not, as `onLost` may be called at once. */
@@ -122,8 +122,8 @@ export class Tenure {
     return {
       deadline: Math.min(
         this.#times.renewEvery,
-        LONGEST_DEADLINE_MS,
-        Math.max(SHORTEST_DEADLINE_MS, left / 2),
+        MAX_DEADLINE_MS,
+        Math.max(MIN_DEADLINE_MS, left / 2),
       ),
       signal: this.#abort.signal,
       lane: 'heartbeats',
@@ -209,8 +209,8 @@ export class Tenure {
         return;
       }
       if (outcome.kind === 'refused') this.#doubtful.delete(renewTime);
-      const goOn = await this.#afterFailure(outcome);
-      if (!goOn) return;
+      const shouldRetry = await this.#afterFailure(outcome);
+      if (!shouldRetry) return;
     }
   }
 
@@ -273,12 +273,12 @@ export class Tenure {
     this.#owner.onRenewed?.(lease);
   }
 
-  #retryLater(asked: number | undefined): void {
+  #retryLater(retryAfter: number | undefined): void {
     if (this.#state !== 'kept') return;
     this.#cancelRenewal();
     // Cap Retry-After: the server may ask for 30 s, by which time the Lease would be lost.
     const left = this.#validUntil - this.#clock.now();
-    const delay = Math.max(Math.min(asked ?? 0, left / 2), this.#times.retryEvery);
+    const delay = Math.max(Math.min(retryAfter ?? 0, left / 2), this.#times.retryEvery);
     this.#cancelRenewal = this.#clock.schedule(delay, () => void this.renewNow());
   }
 

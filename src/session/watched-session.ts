@@ -2,16 +2,16 @@ import { pause } from '../util/clock.ts';
 import type { Entry } from '../protocol/entry.ts';
 import { microTime, type Lease } from '../protocol/lease.ts';
 import { lockDelayOf } from '../protocol/lock-delay.ts';
-import type { Parts } from '../util/parts.ts';
+import type { Deps } from '../util/parts.ts';
 import {
-  blanked,
+  asRevoked,
   heartbeat,
-  isBlank,
+  isSessionRevoked,
   isSession,
   renewedAtServer,
-  voidAttempts,
+  abandonedAttempts,
 } from '../protocol/session-lease.ts';
-import { Sighting } from '../util/sighting.ts';
+import { Observation } from '../util/sighting.ts';
 import { REVOKER, type LeaseApi } from '../kube/lease/lease-api.ts';
 import { LeaseView } from '../kube/lease/lease-view.ts';
 import { isMissing } from '../kube/outcome.ts';
@@ -20,7 +20,7 @@ import { isMissing } from '../kube/outcome.ts';
 const STAGGER_MS = 150;
 /** Initial backoff after a failed revocation; doubled each time. */
 const FIRST_RETRY_MS = 100;
-const MOST_RETRY_MS = 5_000;
+const MAX_RETRY_MS = 5_000;
 
 /**
  * The session of another process, as this process sees it.
@@ -35,16 +35,16 @@ export class WatchedSession {
   readonly name: string;
   readonly uid: string;
   readonly #api: LeaseApi;
-  readonly #parts: Parts;
+  readonly #deps: Deps;
   readonly #changed: () => void;
   readonly #revoked: (lease: Lease, keepFor: number) => void;
   readonly #view: LeaseView;
   /** The last observed {@link heartbeat} of the session, and when it was first seen. */
-  readonly #sighting = new Sighting();
+  readonly #observation = new Observation();
   #ttl = 0;
   #diedAt: number | undefined;
-  #longestDelay = 0;
-  #void: ReadonlySet<string> = new Set();
+  #maxLockDelay = 0;
+  #abandoned: ReadonlySet<string> = new Set();
   #followers = 0;
   #cancelCheck: () => void = () => undefined;
   #checking = false;
@@ -60,7 +60,7 @@ export class WatchedSession {
    */
   constructor(
     api: LeaseApi,
-    parts: Parts,
+    deps: Deps,
     { session, sessionUid }: Entry,
     changed: () => void,
     revoked: (lease: Lease, keepFor: number) => void,
@@ -68,40 +68,40 @@ export class WatchedSession {
     this.name = session;
     this.uid = sessionUid;
     this.#api = api;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#changed = changed;
     this.#revoked = revoked;
-    this.#view = new LeaseView(api, session, parts);
+    this.#view = new LeaseView(api, session, deps);
     this.#view.subscribe(() => {
       // An unreadable event must not be mistaken for a missing session.
       const state = this.#view.state();
-      if (state) this.#take(state.lease);
+      if (state) this.#update(state.lease);
     });
   }
 
   /** Milliseconds since this process first saw its death; undefined while it may be alive. */
   get deadFor(): number | undefined {
-    return this.#diedAt === undefined ? undefined : this.#parts.clock.now() - this.#diedAt;
+    return this.#diedAt === undefined ? undefined : this.#deps.clock.now() - this.#diedAt;
   }
 
   /** Milliseconds since the last observed renewal; undefined if the session is not being watched, or is dead. */
-  get silence(): number | undefined {
-    const { since } = this.#sighting;
+  get timeSinceRenewal(): number | undefined {
+    const { since } = this.#observation;
     if (since === undefined || !this.#view.synced || this.#isDead()) return undefined;
-    return this.#parts.clock.now() - since;
+    return this.#deps.clock.now() - since;
   }
 
   /** The last observed heartbeat; `missing` if the session does not exist. Undefined before the first observation. */
   get lastSeen(): string | undefined {
-    return this.#sighting.seen;
+    return this.#observation.seen;
   }
 
   get isFollowed(): boolean {
     return this.#followers > 0;
   }
 
-  isVoid(attempt: string): boolean {
-    return this.#void.has(attempt);
+  isAbandoned(attempt: string): boolean {
+    return this.#abandoned.has(attempt);
   }
 
   /** The lock for which the session is observed, for log messages. */
@@ -114,7 +114,7 @@ export class WatchedSession {
    * first.
    */
   follow(entry: Entry, turn: number): () => void {
-    this.#heed(entry);
+    this.#trackEntry(entry);
     this.#turn = turn;
     this.#followers += 1;
     if (this.#followers === 1 && !this.#isDead()) this.#view.startWatch();
@@ -142,7 +142,7 @@ export class WatchedSession {
    */
   async proveDead(entry: Entry, signal?: AbortSignal): Promise<void> {
     if (this.#isDead()) return;
-    this.#heed(entry);
+    this.#trackEntry(entry);
     let proof = this.#proofs.get(signal);
     if (!proof) {
       proof = this.#prove(signal).finally(() => this.#proofs.delete(signal));
@@ -157,17 +157,17 @@ export class WatchedSession {
     const wait = this.#untilProven(first.lease, first.serverTime);
     if (wait === undefined) return;
     if (wait > 0) {
-      const before = this.#sighting.seen;
-      await pause(this.#parts.clock, wait, signal);
+      const before = this.#observation.seen;
+      await pause(this.#deps.clock, wait, signal);
       if (signal?.aborted || !(await this.#read(signal))) return;
-      if (this.#sighting.seen !== before) return;
+      if (this.#observation.seen !== before) return;
     }
     await this.#declareDead();
   }
 
   /** Whether the session was renewed within its TTL, by the API server's clock. This is a hint, not a proof. */
   async seemsAlive(entry: Entry, signal?: AbortSignal): Promise<boolean> {
-    this.#heed(entry);
+    this.#trackEntry(entry);
     const read = await this.#read(signal);
     if (!read?.lease || this.#isDead() || read.lease.metadata.uid !== this.uid) return false;
     const renewedAt = renewedAtServer(read.lease);
@@ -180,17 +180,17 @@ export class WatchedSession {
     return this.#diedAt !== undefined;
   }
 
-  #heed(entry: Entry): void {
+  #trackEntry(entry: Entry): void {
     this.#ttl = Math.max(this.#ttl, entry.ttl * 1_000);
-    this.#longestDelay = Math.max(this.#longestDelay, lockDelayOf(entry));
+    this.#maxLockDelay = Math.max(this.#maxLockDelay, lockDelayOf(entry));
   }
 
   /** How much longer the session must go without a renewal to be proven dead; undefined if it is probably alive. */
   #untilProven(lease: Lease | undefined, serverTime: number | undefined): number | undefined {
-    const { clock } = this.#parts;
-    const seenFor = clock.now() - (this.#sighting.since ?? clock.now());
+    const { clock } = this.#deps;
+    const seenFor = clock.now() - (this.#observation.since ?? clock.now());
     // A missing session has no renewal time, so a full TTL must pass from when it was first seen missing.
-    if (this.#sighting.seen === 'missing' || seenFor >= this.#ttl) return this.#ttl - seenFor;
+    if (this.#observation.seen === 'missing' || seenFor >= this.#ttl) return this.#ttl - seenFor;
     const renewedAt = lease && renewedAtServer(lease);
     if (renewedAt === undefined || serverTime === undefined) return undefined;
     // This only decides whether waiting is worthwhile. It is not a proof, because the clocks of API servers may differ.
@@ -198,17 +198,17 @@ export class WatchedSession {
     return this.#ttl - seenFor;
   }
 
-  #take(lease: Lease | undefined): void {
+  #update(lease: Lease | undefined): void {
     if (this.#isDead()) return;
-    this.#sighting.see(heartbeat(lease, this.uid), this.#parts.clock.now());
+    this.#observation.observe(heartbeat(lease, this.uid), this.#deps.clock.now());
     if (lease?.metadata.uid === this.uid) {
       this.#ttl = Math.max(this.#ttl, (lease.spec?.leaseDurationSeconds ?? 0) * 1_000);
-      const found = voidAttempts(lease);
-      if (found.size > this.#void.size) {
-        this.#void = found;
+      const found = abandonedAttempts(lease);
+      if (found.size > this.#abandoned.size) {
+        this.#abandoned = found;
         this.#changed();
       }
-      if (isBlank(lease) && isSession(lease)) {
+      if (isSessionRevoked(lease) && isSession(lease)) {
         this.#die();
         return;
       }
@@ -217,19 +217,19 @@ export class WatchedSession {
   }
 
   #die(): void {
-    this.#diedAt = this.#parts.clock.now();
+    this.#diedAt = this.#deps.clock.now();
     this.stop();
     this.#changed();
   }
 
   #schedule(): void {
     this.#cancelCheck();
-    const since = this.#sighting.since;
+    const since = this.#observation.since;
     if (since === undefined || this.#isDead() || !this.isFollowed) return;
-    const spread = (this.#turn + this.#parts.random()) * STAGGER_MS;
-    const delay = since + this.#ttl + spread - this.#parts.clock.now();
+    const spread = (this.#turn + this.#deps.random()) * STAGGER_MS;
+    const delay = since + this.#ttl + spread - this.#deps.clock.now();
     const wait = Math.max(1, this.#retry, delay);
-    this.#cancelCheck = this.#parts.clock.schedule(wait, () => void this.#check());
+    this.#cancelCheck = this.#deps.clock.schedule(wait, () => void this.#check());
   }
 
   /** Runs when no renewal was seen for a TTL: reads the session once more, then revokes it. */
@@ -238,15 +238,15 @@ export class WatchedSession {
     this.#checking = true;
     try {
       const read = await this.#read();
-      const since = this.#sighting.since;
+      const since = this.#observation.since;
       if (this.#isDead() || since === undefined || !this.isFollowed) return;
-      if (this.#parts.clock.now() - since < this.#ttl) {
+      if (this.#deps.clock.now() - since < this.#ttl) {
         this.#retry = 0;
         return;
       }
       // Only a successful read can prove that the session is missing, because no compare-and-swap follows to verify it.
-      if (read || this.#sighting.seen !== 'missing') await this.#declareDead();
-      this.#retry = Math.min(MOST_RETRY_MS, Math.max(FIRST_RETRY_MS, this.#retry * 2));
+      if (read || this.#observation.seen !== 'missing') await this.#declareDead();
+      this.#retry = Math.min(MAX_RETRY_MS, Math.max(FIRST_RETRY_MS, this.#retry * 2));
     } finally {
       this.#checking = false;
       this.#schedule();
@@ -260,12 +260,12 @@ export class WatchedSession {
     const outcome = await this.#view.read({ signal });
     if (outcome.kind !== 'done' && !isMissing(outcome)) return undefined;
     const found = outcome.kind === 'done' ? outcome : undefined;
-    this.#take(found?.body);
+    this.#update(found?.body);
     return { lease: found?.body, serverTime: found?.serverTime };
   }
 
   async #declareDead(): Promise<void> {
-    if (this.#sighting.seen === 'missing') this.#die();
+    if (this.#observation.seen === 'missing') this.#die();
     else await this.#revoke();
   }
 
@@ -275,26 +275,26 @@ export class WatchedSession {
    */
   async #revoke(): Promise<void> {
     const lease = this.#view.state()?.lease;
-    const since = this.#sighting.since;
+    const since = this.#observation.since;
     if (!lease || since === undefined || lease.metadata.uid !== this.uid) return;
-    if (heartbeat(lease, this.uid) !== this.#sighting.seen) return;
+    if (heartbeat(lease, this.uid) !== this.#observation.seen) return;
     if (!isSession(lease)) {
       const detail = 'an entry refers to it as a session, but it does not have the role session';
-      this.#parts.observe({ type: 'unreadable', lease: this.name, detail });
+      this.#deps.observe({ type: 'unreadable', lease: this.name, detail });
       return;
     }
-    const unseenMs = Math.round(this.#parts.clock.now() - since);
-    const blank = blanked(lease, microTime(this.#parts.clock.wall()));
-    const outcome = await this.#api.replace(blank, { fieldManager: REVOKER.waiter });
+    const unseenMs = Math.round(this.#deps.clock.now() - since);
+    const revokedLease = asRevoked(lease, microTime(this.#deps.clock.wall()));
+    const outcome = await this.#api.replace(revokedLease, { fieldManager: REVOKER.waiter });
     if (outcome.kind !== 'done') {
       await this.#read();
       return;
     }
     const lock = this.#lock;
     const proof = 'unseen for a ttl';
-    this.#parts.observe({ type: 'session-revoked', session: this.name, lock, unseenMs, proof });
+    this.#deps.observe({ type: 'session-revoked', session: this.name, lock, unseenMs, proof });
     // Keep the revoked Lease for later observers, which count the lock-delay from when they see it.
-    this.#revoked(outcome.body, this.#ttl + this.#longestDelay);
-    this.#take(outcome.body);
+    this.#revoked(outcome.body, this.#ttl + this.#maxLockDelay);
+    this.#update(outcome.body);
   }
 }

@@ -1,4 +1,4 @@
-import { linked, reasonOf, untilOver } from '../util/abort.ts';
+import { linked, reasonOf, rejectOnAbort } from '../util/abort.ts';
 import { pause, type Clock } from '../util/clock.ts';
 import { asError, LeaseholdError } from '../util/errors.ts';
 import { MARGIN } from '../protocol/validity.ts';
@@ -6,7 +6,7 @@ import type { Held, Leasehold } from '../index.ts';
 import { Hold } from '../primitives/lock/held.ts';
 
 /** How long a waiting program has to reconnect before it loses its place in the queue. */
-const ABSENCE_MS = 5_000;
+const RECONNECT_GRACE_MS = 5_000;
 
 const UNDELIVERED = new Error('the program had left before the sidecar could respond');
 
@@ -23,7 +23,7 @@ export interface Grant extends Pick<Held, 'fence' | 'validFor' | 'signal' | 'rel
 }
 
 /** Describes the lock, election or job that a program wants to acquire. */
-export interface Wish {
+export interface ClaimSpec {
   /** Uniquely identifies the lock, election or job. */
   readonly lock: string;
   /** How the lock is to be held. All requests with one id must use the same mode. */
@@ -38,7 +38,7 @@ export interface Wish {
 export type Timing = Pick<Leasehold, 'clock' | 'ttlMs'>;
 
 /** The guarantee that a response gives to the program. */
-export interface Promised {
+export interface Guarantee {
   readonly fence: bigint;
   readonly run: Grant['run'];
   /** How many milliseconds from now the lock is guaranteed to be held. */
@@ -65,22 +65,22 @@ export class Claim {
   #held: Grant | undefined;
   #releasing: Promise<void> | undefined;
   /** How many HTTP requests are waiting for the lock. */
-  #asking = 0;
+  #waitingRequests = 0;
   /** How long the lock is held without a renewal. */
   #holdMs = 0;
   /** When the claim expires unless it is renewed. Never before `#promisedUntil`. */
-  #until = Infinity;
+  #expiresAt = Infinity;
   #cancelEnd: () => void = () => undefined;
   /** Until when earlier responses guarantee the lock to the program. */
   #promisedUntil = 0;
   /** The end of the last guarantee plus a safety margin. By then the program's work must have stopped. */
   #stoppedBy = 0;
   /** The release requests that have already been reported to the program. */
-  readonly #told = new Set<AbortSignal>();
+  readonly #reportedRequests = new Set<AbortSignal>();
 
   /** @param closing - aborts when the sidecar starts to shut down */
   constructor(
-    { lock, mode, lockDelayMs = 0, acquire }: Wish,
+    { lock, mode, lockDelayMs = 0, acquire }: ClaimSpec,
     { clock, ttlMs }: Timing,
     closing: AbortSignal,
   ) {
@@ -93,7 +93,7 @@ export class Claim {
     // Avoid an unhandled rejection if no request is waiting.
     this.#granted.promise.catch(() => undefined);
     acquire(this.over)
-      .then((held) => this.#begin(held))
+      .then((held) => this.#onGranted(held))
       // Also handles a lock that is lost right after it was granted.
       .catch((error: unknown) => this.#end(asError(error)));
   }
@@ -119,20 +119,20 @@ export class Claim {
    * @param disconnected - aborts when the connection is lost. The wait ends unless the program reconnects.
    * @throws the reason of `over` or `disconnected`
    */
-  async granted(holdMs: number, gone: AbortSignal): Promise<void> {
+  async granted(holdMs: number, disconnected: AbortSignal): Promise<void> {
     if (this.#held) {
       this.renew(holdMs);
       return;
     }
     this.#holdMs = holdMs;
-    this.#asking += 1;
-    this.#endNever();
+    this.#waitingRequests += 1;
+    this.#clearExpiry();
     try {
-      await untilOver(this.#granted.promise, gone);
+      await rejectOnAbort(this.#granted.promise, disconnected);
     } finally {
-      this.#asking -= 1;
-      if (this.#asking === 0 && this.#until === Infinity && !this.over.aborted) {
-        this.#endAt(this.#clock.now() + ABSENCE_MS);
+      this.#waitingRequests -= 1;
+      if (this.#waitingRequests === 0 && this.#expiresAt === Infinity && !this.over.aborted) {
+        this.#expireAt(this.#clock.now() + RECONNECT_GRACE_MS);
       }
     }
   }
@@ -145,7 +145,7 @@ export class Claim {
   renew(holdMs = this.#holdMs): void {
     this.#current();
     this.#holdMs = holdMs;
-    if (!this.#closing.aborted) this.#endAt(this.#clock.now() + holdMs);
+    if (!this.#closing.aborted) this.#expireAt(this.#clock.now() + holdMs);
   }
 
   /**
@@ -153,19 +153,19 @@ export class Claim {
    *
    * @throws LeaseholdError `LOST`, `EXPIRED`, or `TIMEOUT` if the claim is still waiting
    */
-  promise(): Promised {
+  promise(): Guarantee {
     const now = this.#clock.now();
     const held = this.#current();
     const { fence, run } = held;
-    const heldFor = Math.min(this.#until - now, held.validFor);
+    const heldFor = Math.min(this.#expiresAt - now, held.validFor);
     this.#promisedUntil = Math.max(this.#promisedUntil, now + heldFor);
     // For a short `hold`, use the margin of a TTL whose validity is as long as that hold.
     const margin = MARGIN * Math.min(this.#ttlMs, this.#holdMs / (1 - MARGIN));
     this.#stoppedBy = Math.max(this.#stoppedBy, now + heldFor + margin);
     if (held instanceof Hold) held.promisedUntil = this.#promisedUntil;
-    const requests = isAskedFor(held) ? [held.releaseRequested, this.#closing] : [this.#closing];
+    const requests = isReleaseRequested(held) ? [held.releaseRequested, this.#closing] : [this.#closing];
     const request = requests.find(({ aborted }) => aborted);
-    if (request) this.#told.add(request);
+    if (request) this.#reportedRequests.add(request);
     const releaseRequested = request ? reasonOf(request).message : null;
     return { fence, run, heldFor, releaseRequested };
   }
@@ -175,19 +175,19 @@ export class Claim {
    *
    * @throws LeaseholdError as {@link promise}; the reason of `disconnected`
    */
-  async news(waitMs: number, gone: AbortSignal): Promise<void> {
+  async waitForChange(waitMs: number, disconnected: AbortSignal): Promise<void> {
     const requests = [this.#current().releaseRequested, this.#closing];
-    const untold = requests.filter((request) => !this.#told.has(request));
-    const { signal, unlink } = linked([this.over, gone, ...untold]);
+    const unreported = requests.filter((request) => !this.#reportedRequests.has(request));
+    const { signal, unlink } = linked([this.over, disconnected, ...unreported]);
     await pause(this.#clock, waitMs, signal);
     unlink();
-    if (gone.aborted) throw reasonOf(gone);
+    if (disconnected.aborted) throw reasonOf(disconnected);
   }
 
   /** Called on shutdown. Ends the claim as soon as the guarantees of earlier responses have expired. */
   close(): void {
     if (this.over.aborted) return;
-    if (this.#held) this.#endAt(this.#promisedUntil);
+    if (this.#held) this.#expireAt(this.#promisedUntil);
     else this.#end(reasonOf(this.#closing));
   }
 
@@ -230,7 +230,7 @@ export class Claim {
     await this.#releasing;
   }
 
-  #begin(held: Grant): void {
+  #onGranted(held: Grant): void {
     if (this.over.aborted) {
       void held.release(UNDELIVERED);
       return;
@@ -239,28 +239,28 @@ export class Claim {
     held.signal.addEventListener('abort', () => this.#end(reasonOf(held.signal)));
     this.#granted.resolve(undefined);
     // If no request is waiting, keep the reconnect deadline: the program has to return before it.
-    if (this.#asking > 0) this.renew();
+    if (this.#waitingRequests > 0) this.renew();
   }
 
   /** Returns the grant, or throws if the claim has ended or is still waiting. */
   #current(): Grant {
     const held = this.#held;
     // The timer may be late.
-    if (this.#clock.now() >= this.#until) this.#expire();
+    if (this.#clock.now() >= this.#expiresAt) this.#expire();
     if (held && held.validFor <= 0) this.#end(lost(this.lock));
     if (this.over.aborted) throw reasonOf(this.over);
     if (held) return held;
     throw new LeaseholdError('TIMEOUT', `this id still waits for ${this.lock}`);
   }
 
-  #endAt(moment: number): void {
-    this.#until = Math.max(moment, this.#promisedUntil);
+  #expireAt(moment: number): void {
+    this.#expiresAt = Math.max(moment, this.#promisedUntil);
     this.#cancelEnd();
-    this.#cancelEnd = this.#clock.schedule(this.#until - this.#clock.now(), () => this.#expire());
+    this.#cancelEnd = this.#clock.schedule(this.#expiresAt - this.#clock.now(), () => this.#expire());
   }
 
-  #endNever(): void {
-    this.#until = Infinity;
+  #clearExpiry(): void {
+    this.#expiresAt = Infinity;
     this.#cancelEnd();
   }
 
@@ -271,8 +271,8 @@ export class Claim {
 }
 
 /** Avoids reading `releaseRequested` of a `Hold`: the signal is created lazily, and most locks never need it. */
-function isAskedFor(held: Grant): boolean {
-  return held instanceof Hold ? held.isAskedFor : held.releaseRequested.aborted;
+function isReleaseRequested(held: Grant): boolean {
+  return held instanceof Hold ? held.isReleaseRequested : held.releaseRequested.aborted;
 }
 
 function lost(lock: string): LeaseholdError {

@@ -1,13 +1,13 @@
 import { firstAbort, reasonOf } from '../util/abort.ts';
 import { isLeaseholdError, LeaseholdError, type LeaseholdErrorCode } from '../util/errors.ts';
 import { onceEach } from '../util/once-each.ts';
-import { Claim, type Timing, type Wish } from './claim.ts';
-import { Refusal } from './refusal.ts';
+import { Claim, type Timing, type ClaimSpec } from './claim.ts';
+import { HttpError } from './refusal.ts';
 
 /** The maximum number of concurrent claims, waiting or holding. */
-const MOST_CLAIMS = 1_000;
+const MAX_CLAIMS = 1_000;
 /** How many finished ids are remembered, so that a late request cannot affect another hold. */
-const MOST_USED = 10_000;
+const MAX_FINISHED_IDS = 10_000;
 /** For how long a `DELETE` cancels a `POST` that arrives after it. */
 const CANCELLATION_MS = 30_000;
 
@@ -18,7 +18,7 @@ const RELEASED = new LeaseholdError(
 );
 
 /** Why a hold ended. Not an `Error`, whose stack and cause would take more than a kilobyte. */
-interface Ending {
+interface EndReason {
   readonly code: LeaseholdErrorCode;
   readonly message: string;
   /** When the id may be used again. */
@@ -31,9 +31,9 @@ export class Claims {
   readonly #warn: (message: string) => void;
   readonly #claims = new Map<string, Claim>();
   /** Why the hold of each finished id ended, oldest first. */
-  readonly #used = new Map<string, Ending>();
+  readonly #finished = new Map<string, EndReason>();
   /** Yields the next id to evict. A new iterator would have to skip thousands of deleted slots each time. */
-  readonly #oldest = this.#used.keys();
+  readonly #oldest = this.#finished.keys();
   /**
    * Ids whose last `POST` was rejected. A `DELETE` for such an id cannot have overtaken a `POST`, so it cancels
    * nothing.
@@ -53,10 +53,10 @@ export class Claims {
    * @param disconnected - aborts when the connection is lost
    * @throws LeaseholdError as `acquire` of the library; `EXPIRED` or `LOST` if the id was used for an earlier hold
    */
-  async acquire(id: string, wish: Wish, holdMs: number, gone: AbortSignal): Promise<Claim> {
-    const claim = this.#claims.get(id) ?? this.#begin(id, wish);
-    if (claim.lock !== wish.lock || claim.mode !== wish.mode) throw inUse(id, claim);
-    await claim.granted(holdMs, gone);
+  async acquire(id: string, spec: ClaimSpec, holdMs: number, disconnected: AbortSignal): Promise<Claim> {
+    const claim = this.#claims.get(id) ?? this.#create(id, spec);
+    if (claim.lock !== spec.lock || claim.mode !== spec.mode) throw inUse(id, claim);
+    await claim.granted(holdMs, disconnected);
     return claim;
   }
 
@@ -65,7 +65,7 @@ export class Claims {
     const claim = this.#claims.get(id);
     if (!claim) {
       const unknown = `the sidecar knows no id ${id}, perhaps because it has restarted: ${lock} is not held by it`;
-      throw this.#endOf(id) ?? new LeaseholdError('LOST', unknown);
+      throw this.#endReasonOf(id) ?? new LeaseholdError('LOST', unknown);
     }
     if (claim.lock === lock) return claim;
     throw inUse(id, claim);
@@ -80,7 +80,7 @@ export class Claims {
     const releasing = this.#claims.has(id) && this.get(id, lock).release(RELEASED, failure);
     // Block the id, because the POST or a retry may still be in flight. Fixed ids are exempt: a script may send a
     // DELETE to clean up before its POST.
-    if (!this.#rejected.has(id) && !this.#endOf(id) && looksRandom(id)) {
+    if (!this.#rejected.has(id) && !this.#endReasonOf(id) && looksRandom(id)) {
       this.#remember(id, RELEASED, this.#timing.clock.now() + CANCELLATION_MS);
     }
     await releasing;
@@ -95,13 +95,13 @@ export class Claims {
     await Promise.all(all.map(({ released }) => firstAbort(released)));
   }
 
-  #begin(id: string, wish: Wish): Claim {
-    const end = this.#endOf(id);
+  #create(id: string, spec: ClaimSpec): Claim {
+    const end = this.#endReasonOf(id);
     if (end) throw end;
     const { signal: closing } = this.#closing;
     if (closing.aborted) throw reasonOf(closing);
-    if (this.#claims.size >= MOST_CLAIMS) {
-      const message = `${String(MOST_CLAIMS)} programs hold locks here or wait for them, which is the limit`;
+    if (this.#claims.size >= MAX_CLAIMS) {
+      const message = `${String(MAX_CLAIMS)} programs hold locks here or wait for them, which is the limit`;
       throw new LeaseholdError('SERVER_LIMIT', message);
     }
     if (!looksRandom(id)) {
@@ -109,7 +109,7 @@ export class Claims {
         `warning: id ${id} does not look random. Two programs that send the same id both hold the lock: use a new random id for each request to acquire`,
       );
     }
-    const claim = new Claim(wish, this.#timing, closing);
+    const claim = new Claim(spec, this.#timing, closing);
     this.#claims.set(id, claim);
     this.#rejected.delete(id);
     claim.released.addEventListener('abort', () => {
@@ -122,21 +122,21 @@ export class Claims {
   }
 
   /** Returns why this id's hold ended, or undefined if the id is unused or has been forgotten. */
-  #endOf(id: string): LeaseholdError | undefined {
-    const ending = this.#used.get(id);
+  #endReasonOf(id: string): LeaseholdError | undefined {
+    const ending = this.#finished.get(id);
     if (!ending || this.#timing.clock.now() >= ending.until) return undefined;
     return new LeaseholdError(ending.code, ending.message);
   }
 
   #noteRejection(id: string): void {
-    if (this.#rejected.size >= MOST_CLAIMS) this.#rejected.clear();
+    if (this.#rejected.size >= MAX_CLAIMS) this.#rejected.clear();
     this.#rejected.add(id);
   }
 
   #remember(id: string, reason: Error, until: number): void {
     const code = isLeaseholdError(reason) ? reason.code : 'LOST';
-    this.#used.set(id, { code, message: reason.message, until });
-    if (this.#used.size > MOST_USED) this.#used.delete(this.#oldest.next().value ?? id);
+    this.#finished.set(id, { code, message: reason.message, until });
+    if (this.#finished.size > MAX_FINISHED_IDS) this.#finished.delete(this.#oldest.next().value ?? id);
   }
 }
 
@@ -151,8 +151,8 @@ function looksRandom(id: string): boolean {
     .some((part) => part.length >= 20 || (part.length >= 6 && /\d.*\d/.test(part)));
 }
 
-function inUse(id: string, { lock, mode }: Claim): Refusal {
-  return new Refusal(
+function inUse(id: string, { lock, mode }: Claim): HttpError {
+  return new HttpError(
     409,
     `id ${id} is in use for ${lock} (${mode}): choose a new one for each lock`,
   );

@@ -1,9 +1,9 @@
-import { linked, reasonOf, untilOver } from '../util/abort.ts';
+import { linked, reasonOf, rejectOnAbort } from '../util/abort.ts';
 import { pause, type Clock } from '../util/clock.ts';
 import { milliseconds, type Duration } from '../util/duration.ts';
 import { isLeaseholdError, LeaseholdError } from '../util/errors.ts';
 import type { Election, Leadership, Leasehold } from '../index.ts';
-import type { Grant, Wish } from './claim.ts';
+import type { Grant, ClaimSpec } from './claim.ts';
 
 /** Enough to take over from a dead leader, which takes the lease duration of 15 s. */
 const OUTCOME_TIMEOUT_MS = 20_000;
@@ -53,7 +53,7 @@ export class Elections {
   }
 
   /** @throws LeaseholdError `INVALID_ARGUMENT` */
-  wish({ name, wait }: CampaignRequest): Wish {
+  claimSpec({ name, wait }: CampaignRequest): ClaimSpec {
     const timeout = milliseconds(wait, 'wait');
     const election = this.#leasehold.election(name);
     const acquire = (signal: AbortSignal): Promise<Grant> =>
@@ -115,7 +115,7 @@ export class Elections {
       const message = `the API server does not respond, so it is unknown who leads ${election.name}`;
       limit.abort(new LeaseholdError('API_UNREACHABLE', message));
     });
-    await untilOver(election.status({ signal }), limit.signal).finally(cancel);
+    await rejectOnAbort(election.status({ signal }), limit.signal).finally(cancel);
   }
 
   /** @throws the reason of `signal`; the caller then has not reserved the candidate */
@@ -139,10 +139,10 @@ function notElected(name: string): LeaseholdError {
  */
 function grantOf(term: Leadership, onResigned: () => void): Grant {
   const lost = new AbortController();
-  const asked = new AbortController();
+  const resignRequested = new AbortController();
   const notify = (): void => {
     const reason = reasonOf(term.signal);
-    (isLeaseholdError(reason, 'LOST') ? lost : asked).abort(reason);
+    (isLeaseholdError(reason, 'LOST') ? lost : resignRequested).abort(reason);
   };
   if (term.signal.aborted) notify();
   else term.signal.addEventListener('abort', notify);
@@ -152,7 +152,7 @@ function grantOf(term: Leadership, onResigned: () => void): Grant {
       return term.validFor;
     },
     signal: lost.signal,
-    releaseRequested: asked.signal,
+    releaseRequested: resignRequested.signal,
     release: () => term.resign().finally(onResigned),
   };
 }

@@ -3,19 +3,19 @@ import type { Socket } from 'node:net';
 import { builtins } from '../util/builtins.ts';
 import type { Clock } from '../util/clock.ts';
 import { LeaseholdError } from '../util/errors.ts';
-import { bodyOf, listen, MOST_BODY_BYTES } from '../cli-runtime/http.ts';
+import { bodyOf, listen, MAX_BODY_BYTES } from '../cli-runtime/http.ts';
 import type { PodGate } from './pod-gate.ts';
-import { readRequest, type Call } from './request.ts';
-import { Refusal, refused } from './refusal.ts';
+import { readRequest, type ParsedRequest } from './request.ts';
+import { HttpError, toErrorResponse } from './refusal.ts';
 
 /** The connection pools of HTTP clients reuse idle connections for about a minute. */
 const KEEP_ALIVE_MS = 75_000;
 /** How long in-flight responses get to finish on shutdown. */
-const LAST_ANSWERS_MS = 1_000;
+const SHUTDOWN_GRACE_MS = 1_000;
 /** The limit on concurrent requests. Each claim may have one that acquires or renews, and one long poll. */
-const MOST_REQUESTS = 2_500;
+const MAX_REQUESTS = 2_500;
 
-export interface Answer {
+export interface HttpResponse {
   readonly status: number;
   /** The body for clients that do not request `text/plain`. Undefined if the response is text only. */
   readonly json?: unknown;
@@ -24,14 +24,14 @@ export interface Answer {
 }
 
 /** Information about a request other than its parameters. */
-export interface Request {
+export interface RequestContext {
   /** By the clock of the sidecar. */
   readonly arrivedAt: number;
   /** Aborts when the connection is lost. */
   readonly gone: AbortSignal;
 }
 
-export type Handler = (call: Call, request: Request) => Answer | Promise<Answer>;
+export type Handler = (call: ParsedRequest, request: RequestContext) => HttpResponse | Promise<HttpResponse>;
 
 /** Serves HTTP on the loopback addresses. */
 export class HttpServer {
@@ -40,7 +40,7 @@ export class HttpServer {
   readonly #clock: Clock;
   readonly #servers: Server[] = [];
   /** The number of requests in flight. */
-  #answering = 0;
+  #inFlight = 0;
 
   constructor(handle: Handler, gate: PodGate, clock: Clock) {
     this.#gate = gate;
@@ -71,7 +71,7 @@ export class HttpServer {
       this.#servers.map(async (server) => {
         const closed = new Promise((resolve) => server.close(resolve));
         server.closeIdleConnections();
-        const stopWaiting = this.#clock.schedule(LAST_ANSWERS_MS, () =>
+        const stopWaiting = this.#clock.schedule(SHUTDOWN_GRACE_MS, () =>
           server.closeAllConnections(),
         );
         await closed;
@@ -85,7 +85,7 @@ export class HttpServer {
       { keepAliveTimeout: KEEP_ALIVE_MS },
       (request, response) => void this.#respond(request, response),
     );
-    server.on('clientError', refuseUnreadable);
+    server.on('clientError', rejectMalformed);
     const chosen = await listen(server, port, host);
     this.#servers.push(server);
     return chosen;
@@ -97,65 +97,65 @@ export class HttpServer {
     response.once('close', () => {
       if (!response.writableFinished) gone.abort();
     });
-    this.#answering += 1;
-    const answer = await this.#answer(request, { arrivedAt, gone: gone.signal });
-    this.#answering -= 1;
-    const isText = answer.json === undefined || request.headers.accept?.includes('text/plain');
-    const body = isText ? answer.text : `${JSON.stringify(answer.json)}\n`;
-    response.writeHead(answer.status, {
+    this.#inFlight += 1;
+    const result = await this.#dispatch(request, { arrivedAt, gone: gone.signal });
+    this.#inFlight -= 1;
+    const isText = result.json === undefined || request.headers.accept?.includes('text/plain');
+    const body = isText ? result.text : `${JSON.stringify(result.json)}\n`;
+    response.writeHead(result.status, {
       'content-type': isText ? 'text/plain; charset=utf-8' : 'application/json',
       'content-length': Buffer.byteLength(body),
       'cache-control': 'no-store',
       ...this.#gate.headers,
-      ...answer.headers,
+      ...result.headers,
     });
     // Node leaves out the body if the method is HEAD.
     response.end(body);
   }
 
   /** Never rejects. */
-  async #answer(request: IncomingMessage, known: Request): Promise<Answer> {
+  async #dispatch(request: IncomingMessage, context: RequestContext): Promise<HttpResponse> {
     const { method = '', headers } = request;
     try {
-      refuseBrowsers(headers);
+      rejectBrowsers(headers);
       const url = this.#gate.admit(request);
-      if (this.#answering > MOST_REQUESTS) {
+      if (this.#inFlight > MAX_REQUESTS) {
         throw new LeaseholdError('SERVER_LIMIT', 'too many requests are in flight');
       }
-      return await this.#handle(readRequest(method, url, await textIn(request)), known);
+      return await this.#handle(readRequest(method, url, await readBodyText(request)), context);
     } catch (error) {
-      const { code, message, ...head } = refused(error);
+      const { code, message, ...head } = toErrorResponse(error);
       return { ...head, json: { code, message }, text: `${code}: ${message}\n` };
     }
   }
 }
 
 /** Rejects browser requests. Otherwise any web page could use the locks of its visitors, also through DNS rebinding. */
-function refuseBrowsers({
+function rejectBrowsers({
   host = '',
   origin,
   'sec-fetch-site': site = 'none',
 }: IncomingMessage['headers']): void {
   if (!/^(localhost|127\.0\.0\.1|\[::1\])(:\d+)?$/i.test(host)) {
-    throw new Refusal(
+    throw new HttpError(
       403,
       `the sidecar serves only this machine: use localhost or 127.0.0.1, not ${host}`,
     );
   }
   if (origin === undefined && site === 'none') return;
-  throw new Refusal(403, 'web pages have no access to the sidecar: call it from a program');
+  throw new HttpError(403, 'web pages have no access to the sidecar: call it from a program');
 }
 
-async function textIn(request: IncomingMessage): Promise<string> {
+async function readBodyText(request: IncomingMessage): Promise<string> {
   const { 'content-length': length = '0', 'transfer-encoding': encoding } = request.headers;
   if (Number(length) === 0 && encoding === undefined) return '';
   const text = await bodyOf(request);
   if (text !== undefined) return text;
-  throw new Refusal(413, `the body is longer than ${String(MOST_BODY_BYTES)} bytes`);
+  throw new HttpError(413, `the body is longer than ${String(MAX_BODY_BYTES)} bytes`);
 }
 
 /** Responds to a request that Node's HTTP parser has rejected. */
-function refuseUnreadable({ code }: NodeJS.ErrnoException, socket: Socket): void {
+function rejectMalformed({ code }: NodeJS.ErrnoException, socket: Socket): void {
   if (!socket.writable) return;
   const isTooLong = code === 'HPE_HEADER_OVERFLOW';
   const message = isTooLong ? 'path and headers are too long' : 'this is not an HTTP request';

@@ -1,8 +1,8 @@
-import { linked, reasonOf, untilOver } from '../util/abort.ts';
+import { linked, reasonOf, rejectOnAbort } from '../util/abort.ts';
 import { isLeaseholdError, LeaseholdError, textOf } from '../util/errors.ts';
 import type { Leasehold, OnceOptions, ScheduledJob, Status } from '../index.ts';
 import { LiveRun } from '../primitives/schedule/live-run.ts';
-import type { Grant, Wish } from './claim.ts';
+import type { Grant, ClaimSpec } from './claim.ts';
 
 /** Limits the start of a run, because the library retries forever while the API server is unreachable. */
 const START_TIMEOUT_MS = 20_000;
@@ -38,7 +38,7 @@ export class Jobs {
   }
 
   /** @throws LeaseholdError `INVALID_ARGUMENT` */
-  wish(request: RunRequest): Wish {
+  claimSpec(request: RunRequest): ClaimSpec {
     const job = this.#job(request);
     return {
       lock: jobOf(request.name),
@@ -86,7 +86,7 @@ export class Jobs {
     );
     const skipped = `job ${job.name} is not due: its latest tick has run, a run is not over, atLeast has not passed, or it is paused`;
     running.then(() => started.reject(new LeaseholdError('TIMEOUT', skipped)), started.reject);
-    const run = await untilOver(started.promise, starting.signal).finally(stopWaiting);
+    const run = await rejectOnAbort(started.promise, starting.signal).finally(stopWaiting);
     const ended = running.then(
       () => undefined,
       (error: unknown) => this.#log(`the run of job ${job.name} has failed: ${textOf(error)}`),

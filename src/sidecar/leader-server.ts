@@ -10,10 +10,10 @@ import { MARGIN } from '../protocol/validity.ts';
 import type { Election, Leadership } from '../index.ts';
 import { listen } from '../cli-runtime/http.ts';
 import type { PodGate } from './pod-gate.ts';
-import { refused } from './refusal.ts';
-import { say } from '../cli-runtime/stderr.ts';
+import { toErrorResponse } from './refusal.ts';
+import { printMessage } from '../cli-runtime/stderr.ts';
 
-const OBSERVE_AGAIN_MS = 5_000;
+const OBSERVE_RETRY_MS = 5_000;
 
 export interface HttpAddress {
   readonly port: number;
@@ -46,11 +46,11 @@ export function httpAddress(text: string): HttpAddress {
  * @param observed - the identity in the Lease
  * @returns an empty string if there is no leader, or the leader is unknown
  */
-export function leaderName(own: string, leads: boolean, seen: string | undefined): string {
+export function leaderName(own: string, leads: boolean, observed: string | undefined): string {
   const ownName = processNameOf(own);
   if (leads) return ownName;
-  if (seen === undefined || seen === own) return '';
-  return [processNameOf(seen), seen].find((name) => name !== ownName) ?? '';
+  if (observed === undefined || observed === own) return '';
+  return [processNameOf(observed), observed].find((name) => name !== ownName) ?? '';
 }
 
 /** The durations of an election, in milliseconds. */
@@ -68,7 +68,7 @@ export function clockMargin({ leaseDuration, renewDeadline, retryPeriod }: Elect
   return Math.min(leaseDuration * MARGIN, (renewDeadline - retryPeriod) / 2);
 }
 
-interface Answer {
+interface LeaderResponse {
   readonly status: number;
   readonly type: 'application/json' | 'text/plain';
   readonly body: string;
@@ -77,23 +77,23 @@ interface Answer {
 /** Reports the leader of an election to other programs over HTTP. See `leasehold elect --help`. */
 export class LeaderServer {
   /** How long a program may rely on a response that this process leads. */
-  readonly #answerCounts: number;
+  readonly #responseValidityMs: number;
   readonly #clockMargin: number;
   readonly #clock: Clock;
-  readonly #tell: (message: string) => void;
+  readonly #log: (message: string) => void;
   #election: Election | undefined;
   /** The identity in the Lease. */
-  #seen: string | undefined;
+  #observed: string | undefined;
   /** When a response last reported that this process leads. */
-  #toldAt = Number.NEGATIVE_INFINITY;
+  #reportedAt = Number.NEGATIVE_INFINITY;
   /** The term that is about to be resigned. */
   #draining: Leadership | undefined;
 
-  constructor(times: ElectionTimes, { clock = systemClock(), log = say } = {}) {
-    this.#answerCounts = times.leaseDuration - times.renewDeadline;
+  constructor(times: ElectionTimes, { clock = systemClock(), log = printMessage } = {}) {
+    this.#responseValidityMs = times.leaseDuration - times.renewDeadline;
     this.#clockMargin = clockMargin(times);
     this.#clock = clock;
-    this.#tell = log;
+    this.#log = log;
   }
 
   /**
@@ -127,13 +127,13 @@ export class LeaderServer {
     for (;;) {
       try {
         for await (const leader of election.observe(signal && { signal })) {
-          this.#seen = leader?.identity;
-          this.#tell(leader ? `${leader.identity} leads` : 'nobody leads');
+          this.#observed = leader?.identity;
+          this.#log(leader ? `${leader.identity} leads` : 'nobody leads');
         }
         return;
       } catch {
-        this.#seen = undefined;
-        await pause(this.#clock, OBSERVE_AGAIN_MS, signal);
+        this.#observed = undefined;
+        await pause(this.#clock, OBSERVE_RETRY_MS, signal);
       }
     }
   }
@@ -150,15 +150,15 @@ export class LeaderServer {
   /** Stops reporting this term as the leader. Resolves when all earlier responses have expired. */
   async drain(term: Leadership): Promise<void> {
     this.#draining = term;
-    const left = this.#toldAt + this.#answerCounts - this.#clock.now();
+    const left = this.#reportedAt + this.#responseValidityMs - this.#clock.now();
     if (left <= 0 || !term.valid) return;
     const seconds = (left / 1_000).toFixed(1);
-    this.#tell(`resigns in ${seconds} s, as a program was told that this process leads`);
+    this.#log(`resigns in ${seconds} s, as a program was told that this process leads`);
     await pause(this.#clock, left);
   }
 
-  answer(method: string, url: string): Answer {
-    const text = (status: number, body: string): Answer => ({ status, type: 'text/plain', body });
+  handle(method: string, url: string): LeaderResponse {
+    const text = (status: number, body: string): LeaderResponse => ({ status, type: 'text/plain', body });
     if (method !== 'GET' && method !== 'HEAD') return text(405, 'use GET\n');
     switch (url.split('?')[0]) {
       case '/':
@@ -176,17 +176,17 @@ export class LeaderServer {
     }
   }
 
-  #respond(request: IncomingMessage, gate: PodGate): Answer {
+  #respond(request: IncomingMessage, gate: PodGate): LeaderResponse {
     try {
-      return this.answer(request.method ?? '', gate.admit(request));
+      return this.handle(request.method ?? '', gate.admit(request));
     } catch (error) {
-      const { status, code, message } = refused(error);
+      const { status, code, message } = toErrorResponse(error);
       return { status, type: 'text/plain', body: `${code}: ${message}\n` };
     }
   }
 
   #name(): string {
-    return this.#election ? leaderName(this.#election.identity, this.#leads(), this.#seen) : '';
+    return this.#election ? leaderName(this.#election.identity, this.#leads(), this.#observed) : '';
   }
 
   /**
@@ -196,7 +196,7 @@ export class LeaderServer {
     const term = this.#election?.leadership;
     if (!term || term === this.#draining || term.signal.aborted) return false;
     if (term.validFor < this.#clockMargin) return false;
-    this.#toldAt = this.#clock.now();
+    this.#reportedAt = this.#clock.now();
     return true;
   }
 }

@@ -1,23 +1,23 @@
-import { linked, unlessAborted, untilOver } from '../util/abort.ts';
+import { linked, unlessAborted, rejectOnAbort } from '../util/abort.ts';
 import type { Clock } from '../util/clock.ts';
 import { asError, LeaseholdError } from '../util/errors.ts';
 import type { Election, Leadership, Leasehold } from '../index.ts';
 import { LeaderServer } from './leader-server.ts';
 import { untilOtherLeads, type Elections } from './elections.ts';
-import type { Answer } from './http-server.ts';
-import { Refusal } from './refusal.ts';
+import type { HttpResponse } from './http-server.ts';
+import { HttpError } from './refusal.ts';
 
 /** The defaults of the library. */
 const ELECTION_TIMES = { leaseDuration: 15_000, renewDeadline: 10_000, retryPeriod: 2_000 };
 /** The Pod leaves the election after this long without a poll, because its program may have died. */
-const UNASKED_MS = 30_000;
+const IDLE_TIMEOUT_MS = 30_000;
 /**
  * A shorter idle timeout for a term that no program has learned of, while no program has polled a second time. Without
  * it, Pods that poll rarely would pass the leadership around between their requests, and none would ever see itself
  * lead.
  */
 const UNREPORTED_TERM_MS = 2_000;
-const MOST_ELECTIONS = 100;
+const MAX_ELECTIONS = 100;
 
 /** The candidacy of this Pod in one election. It ends when programs stop polling. */
 class Candidacy {
@@ -61,14 +61,14 @@ class Candidacy {
   }
 
   /** @throws LeaseholdError if the outcome cannot be read; the reason of `disconnected` */
-  async respond(gone: AbortSignal): Promise<Answer> {
+  async respond(disconnected: AbortSignal): Promise<HttpResponse> {
     this.#pendingRequests += 1;
     this.#cancelLeave();
     try {
-      if (this.#outcome) await untilOver(this.#outcome, gone);
-      const { status, body: text } = this.#server.answer('GET', '/leader');
+      if (this.#outcome) await rejectOnAbort(this.#outcome, disconnected);
+      const { status, body: text } = this.#server.handle('GET', '/leader');
       if (status === 200) this.#isTermUnreported = false;
-      return { status, json: JSON.parse(this.#server.answer('GET', '/').body) as unknown, text };
+      return { status, json: JSON.parse(this.#server.handle('GET', '/').body) as unknown, text };
     } finally {
       this.#pendingRequests -= 1;
       this.#lastRequestAt = this.#clock.now();
@@ -94,7 +94,7 @@ class Candidacy {
     if (this.#pendingRequests > 0 || this.isLeaving) return;
     // Requests in one burst do not show that the program polls often enough to learn of the term.
     const isPolled = this.#lastRequestAt - (this.#firstRequestAt ?? Infinity) > UNREPORTED_TERM_MS;
-    const idleMs = this.#isTermUnreported && !isPolled ? UNREPORTED_TERM_MS : UNASKED_MS;
+    const idleMs = this.#isTermUnreported && !isPolled ? UNREPORTED_TERM_MS : IDLE_TIMEOUT_MS;
     const delay = Math.max(0, this.#lastRequestAt + idleMs - this.#clock.now());
     this.#cancelLeave = this.#clock.schedule(delay, () => this.leave());
   }
@@ -120,12 +120,12 @@ export class Leaders {
    * @param disconnected - aborts when the connection is lost
    * @throws LeaseholdError if the election's `run` has failed; only the first request after the failure gets it
    */
-  async respond(name: string, gone: AbortSignal): Promise<Answer> {
+  async respond(name: string, disconnected: AbortSignal): Promise<HttpResponse> {
     const previous = this.#candidacies.get(name);
-    if (previous?.isLeaving && !this.#isClosing) await untilOver(previous.ended, gone);
-    const candidacy = this.#candidacies.get(name) ?? this.#stand(name);
-    const answer = await candidacy.respond(gone);
-    if (candidacy.failure === undefined) return answer;
+    if (previous?.isLeaving && !this.#isClosing) await rejectOnAbort(previous.ended, disconnected);
+    const candidacy = this.#candidacies.get(name) ?? this.#join(name);
+    const response = await candidacy.respond(disconnected);
+    if (candidacy.failure === undefined) return response;
     if (this.#candidacies.get(name) === candidacy) this.#candidacies.delete(name);
     throw candidacy.failure;
   }
@@ -138,18 +138,18 @@ export class Leaders {
     await Promise.all(all.map(({ ended }) => ended));
   }
 
-  #stand(name: string): Candidacy {
+  #join(name: string): Candidacy {
     if (this.#isClosing) throw new LeaseholdError('CLOSED', 'the sidecar ends');
     // Do not count failed candidacies: they stay in the map until the next poll, which may never come.
-    const standing = [...this.#candidacies.values()].filter(({ failure }) => !failure);
-    if (standing.length >= MOST_ELECTIONS) {
-      const message = `the sidecar takes part in ${String(MOST_ELECTIONS)} elections, which is the limit`;
+    const active = [...this.#candidacies.values()].filter(({ failure }) => !failure);
+    if (active.length >= MAX_ELECTIONS) {
+      const message = `the sidecar takes part in ${String(MAX_ELECTIONS)} elections, which is the limit`;
       throw new LeaseholdError('SERVER_LIMIT', message);
     }
     const election = this.#leasehold.election(name);
     if (!this.#elections.tryTurn(election.name)) {
       const message = `a program of this Pod uses /elections for ${name}: use either /elections or /leader`;
-      throw new Refusal(409, message);
+      throw new HttpError(409, message);
     }
     const log = (text: string): void => this.#log(`election ${name}: ${text}`);
     const candidacy = new Candidacy(election, this.#leasehold.clock, log);

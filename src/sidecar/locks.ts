@@ -4,7 +4,7 @@ import { lockDelaySeconds } from '../protocol/lock-delay.ts';
 import type { Held, Leasehold, Lock, Metadata, Semaphore } from '../index.ts';
 import { heldAtMost } from '../primitives/lock/held.ts';
 import { JobClock } from '../primitives/schedule/job-clock.ts';
-import type { Wish } from './claim.ts';
+import type { ClaimSpec } from './claim.ts';
 
 /** How long the write of `atLeast` is retried. */
 const STORE_TIMEOUT_MS = 10_000;
@@ -46,7 +46,7 @@ export class Locks {
   }
 
   /** @throws LeaseholdError `INVALID_ARGUMENT` */
-  wish(request: LockRequest): Wish {
+  claimSpec(request: LockRequest): ClaimSpec {
     const { name, mode, permits, metadata } = request;
     const timeout = milliseconds(request.wait, 'wait');
     const atMost = atMostOf(request.atMost);
@@ -73,8 +73,8 @@ export class Locks {
       // Start the `atMost` timer only now, so that the requests for `atLeast` do not use up the program's time.
       return heldAtMost(held, atMost);
     };
-    const asked = permits === undefined ? (mode ?? 'write') : `${String(permits)} permits`;
-    return { lock: lockOf(request), mode: asked, lockDelayMs: lockDelay, acquire };
+    const requestedMode = permits === undefined ? (mode ?? 'write') : `${String(permits)} permits`;
+    return { lock: lockOf(request), mode: requestedMode, lockDelayMs: lockDelay, acquire };
   }
 
   /**
@@ -95,7 +95,7 @@ export class Locks {
     // A status includes the API server's time only if its Lease exists.
     const { serverTime } =
       reservedUntil === 0 ? await this.lock(address).status({ signal }) : status;
-    this.#wallClock.learn(Date.parse(serverTime), sentAt);
+    this.#wallClock.sync(Date.parse(serverTime), sentAt);
     const now = this.#wallClock.now();
     if (now >= reservedUntil) {
       if (atLeast === 0) return;

@@ -3,8 +3,8 @@ import { readMounts } from '../client/identity.ts';
 import { LeaseholdError } from '../util/errors.ts';
 import { systemClock } from '../kube/system-clock.ts';
 import { POD_UID_HEADER, requestLocally } from '../cli-runtime/http.ts';
-import { Refusal } from './refusal.ts';
-import { say } from '../cli-runtime/stderr.ts';
+import { HttpError } from './refusal.ts';
+import { printMessage } from '../cli-runtime/stderr.ts';
 
 const POD_PREFIX = /^\/pods\/([^/?]*)\/?(.*)$/s;
 const CONFLICT_PATH = '/port-conflicts';
@@ -42,7 +42,7 @@ export class PodGate {
    * @param scope - what this process serves, such as `namespace billing`
    * @throws LeaseholdError `CONFIGURATION`
    */
-  constructor(env: NodeJS.ProcessEnv, scope: string, { clock = systemClock(), log = say } = {}) {
+  constructor(env: NodeJS.ProcessEnv, scope: string, { clock = systemClock(), log = printMessage } = {}) {
     const { LEASEHOLD_POD_UID: uid = '', LEASEHOLD_POD_IP: podIp = '' } = env;
     this.#isHostNetwork = podIp !== '' && podIp === env.LEASEHOLD_HOST_IP;
     if ((uid !== '' || this.#isHostNetwork) && !/^[\w.-]+$/.test(uid)) {
@@ -68,7 +68,7 @@ export class PodGate {
     if (uid !== undefined) {
       if (uid === this.#uid) return `/${rest}`;
       const owner = this.#uid ? `belongs to Pod ${this.#uid}` : 'has no LEASEHOLD_POD_UID';
-      throw new Refusal(
+      throw new HttpError(
         421,
         `the request is for Pod ${uid}, but the sidecar at this port ${owner}: ${PORT_ADVICE}`,
       );
@@ -77,7 +77,7 @@ export class PodGate {
     if (method === 'POST' && path === CONFLICT_PATH) this.#noteConflict(request);
     if (this.#isHostNetwork) {
       if (path === '/healthz') return url;
-      throw new Refusal(
+      throw new HttpError(
         421,
         `this sidecar uses hostNetwork, so a request has to name its Pod: ${ADVICE}`,
       );
@@ -90,7 +90,7 @@ export class PodGate {
     if (!isForThisPod && !(method === 'POST' && now < this.#otherScopeUntil)) return url;
     // Close the connection, because a probe that only calls `fetch` would pass with any status code.
     if (path === '/healthz') request.socket.destroy();
-    throw new Refusal(
+    throw new HttpError(
       421,
       `another sidecar has tried to listen at this port, so this request may be meant for that one: ${PORT_ADVICE}, or ${ADVICE}`,
     );
@@ -128,7 +128,7 @@ export class PodGate {
     const { remoteAddress = '', localAddress } = socket;
     const isLocal = remoteAddress === localAddress || /^(::ffff:)?127\./.test(remoteAddress);
     if (!isLocal || headers.origin !== undefined) {
-      throw new Refusal(403, 'only a sidecar on this machine can report a port conflict');
+      throw new HttpError(403, 'only a sidecar on this machine can report a port conflict');
     }
     const query = new URLSearchParams(url.slice(CONFLICT_PATH.length));
     const [pod, scope] = [query.get('pod') ?? '', query.get('scope') ?? ''];
@@ -139,7 +139,7 @@ export class PodGate {
         `warning: another sidecar, for ${JSON.stringify(scope)}, has tried to listen at this port. For 6 minutes, requests that may be meant for it get 421: ${PORT_ADVICE}`,
       );
     }
-    throw new Refusal(409, `this port serves ${this.#scope}`);
+    throw new HttpError(409, `this port serves ${this.#scope}`);
   }
 
   /** The UID of this Pod, also without the downward API; empty outside of a Pod. */

@@ -41,7 +41,7 @@ const CODE_OF_STATUS: Readonly<Record<number, LeaseholdErrorCode>> = {
 type Headers = Readonly<Record<string, string>>;
 
 /** An error with an explicit HTTP status. */
-export class Refusal extends LeaseholdError {
+export class HttpError extends LeaseholdError {
   readonly status: number;
   readonly headers: Headers;
 
@@ -52,7 +52,7 @@ export class Refusal extends LeaseholdError {
   }
 }
 
-export interface Refused {
+export interface ErrorResponse {
   readonly status: number;
   readonly headers: Headers;
   readonly code: LeaseholdErrorCode;
@@ -60,19 +60,19 @@ export interface Refused {
 }
 
 /** Converts an error to an HTTP response. */
-export function refused(error: unknown): Refused {
+export function toErrorResponse(error: unknown): ErrorResponse {
   // Report the cause of a timeout: if the API server was unreachable, it is unknown whether another process holds the
   // lock.
   const cause = isLeaseholdError(error, 'TIMEOUT') ? error.cause : undefined;
-  const told = isLeaseholdError(cause) ? cause : error;
-  if (!isLeaseholdError(told)) {
-    const message = `unexpected error: ${textOf(told)}`;
+  const reported = isLeaseholdError(cause) ? cause : error;
+  if (!isLeaseholdError(reported)) {
+    const message = `unexpected error: ${textOf(reported)}`;
     return { status: 500, headers: {}, code: 'API_ERROR', message };
   }
-  const { code } = told;
+  const { code } = reported;
   // In the library's messages, "this process" means the sidecar, not the program that sent the request.
-  const message = told.message.replace(/\s*\n\s*/g, ' ').replaceAll('this process', 'this sidecar');
-  if (told instanceof Refusal) return { status: told.status, headers: told.headers, code, message };
+  const message = reported.message.replace(/\s*\n\s*/g, ' ').replaceAll('this process', 'this sidecar');
+  if (reported instanceof HttpError) return { status: reported.status, headers: reported.headers, code, message };
   const status = STATUS_OF_ERROR[code];
   const headers = status === 503 || status === 429 ? { 'retry-after': '1' } : {};
   return { status, headers, code, message };

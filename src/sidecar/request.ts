@@ -1,7 +1,7 @@
 import openapi from './openapi.json' with { type: 'json' };
 import { unlessThrown, invalid } from '../util/errors.ts';
 import { isObject } from '../util/json-fields.ts';
-import { Refusal } from './refusal.ts';
+import { HttpError } from './refusal.ts';
 
 /** The subset of JSON Schema that the OpenAPI document uses for parameters. */
 interface Schema {
@@ -67,22 +67,22 @@ export const ROUTES = Object.entries(RAW_PATHS).map(
 );
 
 function parameterAt(reference: Reference): Parameter {
-  const { name, in: place, required, schema } = at(reference) as RawParameter;
+  const { name, in: location, required, schema } = resolveRef(reference) as RawParameter;
   const found = 'contentSchema' in schema ? schema.contentSchema : schema;
   // Fields next to the `$ref`, such as a default, override those of its target.
-  const described = { ...(at(found) as Schema), ...found };
+  const described = { ...(resolveRef(found) as Schema), ...found };
   const pattern = new RegExp(described.pattern ?? '');
-  return { name, in: place, required, schema: described, pattern };
+  return { name, in: location, required, schema: described, pattern };
 }
 
 /** Resolves a reference such as `#/components/schemas/Id`. */
-function at({ $ref }: Reference): unknown {
+function resolveRef({ $ref }: Reference): unknown {
   const [, ...keys] = $ref.split('/');
   return keys.reduce((value: unknown, key) => (value as Record<string, unknown>)[key], openapi);
 }
 
 /** A request that has been validated against the OpenAPI document. */
-export interface Call {
+export interface ParsedRequest {
   /** The path template, such as `/locks/{name}`. */
   readonly template: string;
   /** The `operationId`. */
@@ -97,55 +97,55 @@ export interface Call {
  * @param url - path and query
  * @throws LeaseholdError `INVALID_ARGUMENT`
  */
-export function readRequest(method: string, url: string, body: string): Call {
+export function readRequest(method: string, url: string, body: string): ParsedRequest {
   const end = url.includes('?') ? url.indexOf('?') : url.length;
   const { template, operation, inPath } = operationOf(method, url.slice(0, end));
   const fields = [...new URLSearchParams(url.slice(end + 1)), ...fieldsOf(body)];
-  refuseUnknown(fields, operation);
+  rejectUnknown(fields, operation);
   const values: Record<string, unknown> = {};
   for (const parameter of operation.parameters) {
     const { name, schema } = parameter;
     if (parameter.in === 'path') {
-      values[name] = checked(parameter, decoded(inPath[name] ?? ''));
+      values[name] = validate(parameter, decodeSegment(inPath[name] ?? ''));
       continue;
     }
-    const given = fields.filter(([key]) => key === name).map(([, one]) => checked(parameter, one));
+    const given = fields.filter(([key]) => key === name).map(([, one]) => validate(parameter, one));
     if (given.length === 0 && parameter.required) {
       throw invalid(`${name} is missing: give ${schema.description}`);
     }
-    if (given.length > 1) refuseDifferent(name, given);
+    if (given.length > 1) rejectConflicting(name, given);
     values[name] = given.length === 0 ? schema.default : given[0];
   }
   return { template, operation: operation.id, values };
 }
 
-function refuseDifferent(name: string, given: readonly unknown[]): void {
+function rejectConflicting(name: string, given: readonly unknown[]): void {
   const [first, other] = new Set(given.map((one) => JSON.stringify(one)));
   if (other === undefined) return;
   throw invalid(`${name} is given twice, as ${String(first)} and ${other}`);
 }
 
-interface Found {
+interface RouteMatch {
   readonly template: string;
   readonly operation: Operation;
   /** The parameters in the path, percent-encoded. */
   readonly inPath: Readonly<Record<string, string>>;
 }
 
-function operationOf(method: string, path: string): Found {
+function operationOf(method: string, path: string): RouteMatch {
   for (const { template, operations, pattern } of ROUTES) {
     const found = pattern.exec(path);
     if (!found) continue;
     const operation = operations[method === 'HEAD' ? 'get' : method.toLowerCase()];
     if (operation) return { template, operation, inPath: found.groups ?? {} };
     const allow = Object.keys(operations).join(', ').toUpperCase();
-    throw new Refusal(405, `${template} takes ${allow}, not ${method}`, { allow });
+    throw new HttpError(405, `${template} takes ${allow}, not ${method}`, { allow });
   }
   const all = ROUTES.map(({ template }) => template).join(', ');
-  throw new Refusal(404, `there is no ${path}: see ${all}; a / in a name is written as %2F`);
+  throw new HttpError(404, `there is no ${path}: see ${all}; a / in a name is written as %2F`);
 }
 
-function refuseUnknown(fields: readonly [string, unknown][], { parameters }: Operation): void {
+function rejectUnknown(fields: readonly [string, unknown][], { parameters }: Operation): void {
   const known = parameters.filter((one) => one.in === 'query').map(({ name }) => name);
   const unknown = fields.find(([name]) => !known.includes(name));
   if (!unknown) return;
@@ -153,7 +153,7 @@ function refuseUnknown(fields: readonly [string, unknown][], { parameters }: Ope
   throw invalid(`there is no parameter ${unknown[0]}: ${all}`);
 }
 
-function decoded(part: string): string {
+function decodeSegment(part: string): string {
   const text = unlessThrown(() => decodeURIComponent(part));
   if (text !== undefined) return text;
   throw invalid(`${part} in the path is not percent-encoded UTF-8`);
@@ -169,20 +169,20 @@ function fieldsOf(body: string): [string, unknown][] {
 }
 
 /** @throws LeaseholdError `INVALID_ARGUMENT` if the value does not match its schema */
-function checked(parameter: Parameter, given: unknown): unknown {
+function validate(parameter: Parameter, given: unknown): unknown {
   const { name, schema } = parameter;
-  const value = typeof given === 'string' ? parsed(schema, given) : given;
-  if (fits(parameter, value)) return value;
+  const value = typeof given === 'string' ? coerce(schema, given) : given;
+  if (matchesSchema(parameter, value)) return value;
   throw invalid(`${name} is ${JSON.stringify(given)}: give ${schema.description}`);
 }
 
 /** Converts a query value, which is always a string, to the type of its schema. */
-function parsed({ type }: Schema, text: string): unknown {
+function coerce({ type }: Schema, text: string): unknown {
   const isText = type === 'string' || (type.includes('string') && !/^\d+$/.test(text));
   return isText ? text : (unlessThrown(() => JSON.parse(text) as unknown) ?? text);
 }
 
-function fits({ schema, pattern }: Parameter, value: unknown): boolean {
+function matchesSchema({ schema, pattern }: Parameter, value: unknown): boolean {
   const { type, minimum = -Infinity, maximum = Infinity, minLength = 0 } = schema;
   if (typeof value === 'string') {
     const isKnown = schema.enum?.includes(value) ?? true;

@@ -1,35 +1,35 @@
 import { randomUUID } from 'node:crypto';
 import openapi from './openapi.json' with { type: 'json' };
-import { meantSeconds, milliseconds, type Duration } from '../util/duration.ts';
+import { secondsHint, milliseconds, type Duration } from '../util/duration.ts';
 import { invalid } from '../util/errors.ts';
 import type { Leasehold, Status } from '../index.ts';
-import { say } from '../cli-runtime/stderr.ts';
-import type { Claim, Wish } from './claim.ts';
+import { printMessage } from '../cli-runtime/stderr.ts';
+import type { Claim, ClaimSpec } from './claim.ts';
 import { Claims } from './claims.ts';
 import { electionOf, Elections, type CampaignRequest } from './elections.ts';
-import type { Answer, Request } from './http-server.ts';
+import type { HttpResponse, RequestContext } from './http-server.ts';
 import { jobOf, Jobs, type RunRequest } from './jobs.ts';
 import { Leaders } from './leaders.ts';
 import { lockOf, Locks, type LockAddress, type LockRequest } from './locks.ts';
-import type { Call } from './request.ts';
+import type { ParsedRequest } from './request.ts';
 
 /** With a shorter hold, a program could not renew it in time. */
-const SHORTEST_HOLD_MS = 1_000;
+const MIN_HOLD_MS = 1_000;
 
 /** Parameters of all operations that start a claim. */
-interface Wanted {
+interface AcquireParams {
   readonly name: string;
   readonly id?: string;
   readonly hold: Duration;
 }
 
 /** Parameters of all operations on a claim. */
-interface Named extends LockAddress {
+interface ClaimParams extends LockAddress {
   readonly id: string;
 }
 
 /** Parameters of `finishRun`. */
-interface Finished extends Named {
+interface FinishParams extends ClaimParams {
   readonly outcome?: 'done' | 'failed';
   readonly error?: string;
 }
@@ -43,7 +43,7 @@ export class Sidecar {
   readonly #jobs: Jobs;
   readonly #leaders: Leaders;
 
-  constructor(leasehold: Leasehold, log: (message: string) => void = say) {
+  constructor(leasehold: Leasehold, log: (message: string) => void = printMessage) {
     this.#leasehold = leasehold;
     this.#claims = new Claims(leasehold, log);
     this.#locks = new Locks(leasehold);
@@ -53,32 +53,32 @@ export class Sidecar {
   }
 
   /** Dispatches a request to the handler of its operation in `src/sidecar/openapi.json`. */
-  handle(call: Call, request: Request): Answer | Promise<Answer> {
+  handle(call: ParsedRequest, request: RequestContext): HttpResponse | Promise<HttpResponse> {
     const { operation, values } = call;
     const address = values as LockAddress;
     switch (operation.replace(/OnServer$/, '')) {
       case 'acquire':
-        return this.#acquire(this.#locks.wish(values as LockRequest), values as Wanted, request);
+        return this.#acquire(this.#locks.claimSpec(values as LockRequest), values as AcquireParams, request);
       case 'campaign':
         return this.#acquire(
-          this.#elections.wish(values as CampaignRequest),
-          values as Wanted,
+          this.#elections.claimSpec(values as CampaignRequest),
+          values as AcquireParams,
           request,
         );
       case 'startRun':
-        return this.#acquire(this.#jobs.wish(values as RunRequest), values as Wanted, request);
+        return this.#acquire(this.#jobs.claimSpec(values as RunRequest), values as AcquireParams, request);
       case 'renew':
       case 'renewTerm':
       case 'renewRun':
-        return this.#renew(subjectOf(call), values as Named & { hold?: Duration }, request);
+        return this.#renew(subjectOf(call), values as ClaimParams & { hold?: Duration }, request);
       case 'look':
       case 'getTerm':
       case 'getRun':
-        return this.#look(subjectOf(call), values as Named & { wait: Duration }, request);
+        return this.#poll(subjectOf(call), values as ClaimParams & { wait: Duration }, request);
       case 'release':
       case 'resign':
       case 'finishRun':
-        return this.#release(subjectOf(call), values as Finished);
+        return this.#release(subjectOf(call), values as FinishParams);
       case 'requestRelease':
         return this.#requestRelease(address);
       case 'status':
@@ -103,30 +103,30 @@ export class Sidecar {
     await Promise.all([this.#claims.close(), this.#leaders.close()]);
   }
 
-  async #acquire(wish: Wish, wanted: Wanted, request: Request): Promise<Answer> {
-    const { id = randomUUID(), name, hold } = wanted;
-    const claim = await this.#claims.acquire(id, wish, holdOf(hold), request.gone);
-    return this.#held(claim, { id, name }, request);
+  async #acquire(spec: ClaimSpec, params: AcquireParams, request: RequestContext): Promise<HttpResponse> {
+    const { id = randomUUID(), name, hold } = params;
+    const claim = await this.#claims.acquire(id, spec, holdOf(hold), request.gone);
+    return this.#heldResponse(claim, { id, name }, request);
   }
 
-  #renew(subject: string, named: Named & { hold?: Duration }, request: Request): Answer {
-    const claim = this.#claims.get(named.id, subject);
-    claim.renew(named.hold === undefined ? undefined : holdOf(named.hold));
-    return this.#held(claim, named, request);
+  #renew(subject: string, params: ClaimParams & { hold?: Duration }, request: RequestContext): HttpResponse {
+    const claim = this.#claims.get(params.id, subject);
+    claim.renew(params.hold === undefined ? undefined : holdOf(params.hold));
+    return this.#heldResponse(claim, params, request);
   }
 
-  async #look(
+  async #poll(
     subject: string,
-    named: Named & { wait: Duration },
-    request: Request,
-  ): Promise<Answer> {
-    const claim = this.#claims.get(named.id, subject);
-    const wait = milliseconds(named.wait, 'wait');
-    if (wait > 0) await claim.news(wait, request.gone);
-    return this.#held(claim, named, request);
+    params: ClaimParams & { wait: Duration },
+    request: RequestContext,
+  ): Promise<HttpResponse> {
+    const claim = this.#claims.get(params.id, subject);
+    const wait = milliseconds(params.wait, 'wait');
+    if (wait > 0) await claim.waitForChange(wait, request.gone);
+    return this.#heldResponse(claim, params, request);
   }
 
-  async #release(subject: string, { id, name, outcome, error }: Finished): Promise<Answer> {
+  async #release(subject: string, { id, name, outcome, error }: FinishParams): Promise<HttpResponse> {
     if (error !== undefined && outcome !== 'failed') throw invalid('error needs outcome=failed');
     const failure =
       outcome === 'failed' ? new Error(error ?? 'the program has reported a failure') : undefined;
@@ -134,18 +134,18 @@ export class Sidecar {
     return { status: 200, json: { id, name }, text: '' };
   }
 
-  async #requestRelease(address: LockAddress & { readonly reason?: string }): Promise<Answer> {
+  async #requestRelease(address: LockAddress & { readonly reason?: string }): Promise<HttpResponse> {
     const { name, reason } = address;
     const holders = await this.#locks.lock(address).requestRelease(reason ? { reason } : {});
     return { status: 200, json: { name, holders }, text: `${String(holders)}\n` };
   }
 
-  #held(claim: Claim, { id, name }: Named, { arrivedAt }: Request): Answer {
+  #heldResponse(claim: Claim, { id, name }: ClaimParams, { arrivedAt }: RequestContext): HttpResponse {
     // Read the clock before computing the guarantee, because the sidecar may be paused between the two steps.
     const waited = seconds(this.#leasehold.clock.now() - arrivedAt);
-    const promised = claim.promise();
-    const { releaseRequested, run } = promised;
-    const [fence, heldFor] = [String(promised.fence), seconds(promised.heldFor)];
+    const guarantee = claim.promise();
+    const { releaseRequested, run } = guarantee;
+    const [fence, heldFor] = [String(guarantee.fence), seconds(guarantee.heldFor)];
     const headers = {
       'leasehold-id': id,
       'leasehold-fence': fence,
@@ -159,20 +159,20 @@ export class Sidecar {
 }
 
 /** Returns the lock, election or job of a request, in the format of {@link ClaimSpec.lock}. */
-function subjectOf({ template, values }: Call): string {
+function subjectOf({ template, values }: ParsedRequest): string {
   const address = values as LockAddress;
   if (template.startsWith('/elections/')) return electionOf(address.name);
   return template.startsWith('/jobs/') ? jobOf(address.name) : lockOf(address);
 }
 
-function statusResponse(status: Status): Answer {
+function statusResponse(status: Status): HttpResponse {
   return { status: 200, json: status, text: `${status.state}\n` };
 }
 
 function holdOf(hold: Duration): number {
   const holdMs = milliseconds(hold, 'hold');
-  if (holdMs >= SHORTEST_HOLD_MS) return holdMs;
-  const advice = meantSeconds(hold) ?? 'give 1s or more';
+  if (holdMs >= MIN_HOLD_MS) return holdMs;
+  const advice = secondsHint(hold) ?? 'give 1s or more';
   throw invalid(`hold is ${String(hold)}: ${advice}`);
 }
 

@@ -10,7 +10,7 @@ import {
   type AnnouncedProcess,
 } from '../client/announcement.ts';
 import { unlessThrown } from '../util/errors.ts';
-import { leasePath, unsealed } from '../client/sealed-lease.ts';
+import { leasePath, parseChecksummed } from '../client/sealed-lease.ts';
 import type { AnnouncedSession, AnnouncedTerm } from '../kube/lease/announcer.ts';
 import type { Lease } from '../protocol/lease.ts';
 
@@ -103,7 +103,7 @@ export class Announcements {
     const path = join(this.#directory, name);
     // If a copy of a Lease is unreadable, the supervisor gets the Lease from the API server instead.
     const leaseOf = (slot: number): Lease | undefined =>
-      unlessThrown(() => unsealed(readFileSync(leasePath(path, slot), 'utf8')));
+      unlessThrown(() => parseChecksummed(readFileSync(leasePath(path, slot), 'utf8')));
     return unlessThrown(() => parse(readFileSync(path), leaseOf));
   }
 

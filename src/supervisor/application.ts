@@ -4,7 +4,7 @@ import { Supervisor } from './supervisor.ts';
 import { notStarted } from '../cli-runtime/exit-code-of.ts';
 import { exitCodeOfSignal } from '../cli-runtime/exit-codes.ts';
 import { FORWARDED_SIGNALS } from '../cli-runtime/signal-receiver.ts';
-import { say } from '../cli-runtime/stderr.ts';
+import { printMessage } from '../cli-runtime/stderr.ts';
 import { isForeground } from './terminal.ts';
 
 /**
@@ -13,18 +13,18 @@ import { isForeground } from './terminal.ts';
  * @param environment - environment variables of the command
  */
 export function superviseCommand(
-  [command = '', ...words]: readonly string[],
+  [command = '', ...args]: readonly string[],
   environment: NodeJS.ProcessEnv,
 ): Promise<number> {
   // Install the signal handlers before the command starts, so that no signal can kill the supervisor and orphan the
   // command.
   let child: ChildProcess | undefined;
-  const asked = forwardSignals(() => child);
+  const shutdown = forwardSignals(() => child);
   const start = (variables: NodeJS.ProcessEnv): ChildProcess => {
     const env = { ...environment, ...variables };
-    return (child = spawn(command, words, { stdio: 'inherit', env }));
+    return (child = spawn(command, args, { stdio: 'inherit', env }));
   };
-  return supervise(command, start, asked);
+  return supervise(command, start, shutdown);
 }
 
 /**
@@ -38,21 +38,21 @@ export function superviseCommand(
 export async function supervise(
   command: string,
   start: (variables: NodeJS.ProcessEnv) => ChildProcess,
-  asked: AbortSignal,
-  longestEndMs?: number,
+  shutdown: AbortSignal,
+  shutdownTimeoutMs?: number,
 ): Promise<number> {
-  const supervisor = new Supervisor(say, longestEndMs);
+  const supervisor = new Supervisor(printMessage, shutdownTimeoutMs);
   let child: ChildProcess;
   try {
     child = start(supervisor.variables);
   } catch (error) {
     // `spawn` throws some errors synchronously, and reports the others by an `error` event.
-    await supervisor.ended(asked);
+    await supervisor.ended(shutdown);
     return notStarted(command, error as NodeJS.ErrnoException);
   }
   if (child.pid !== undefined) supervisor.started(child.pid);
   const code = await exitCodeOf(child, command);
-  await supervisor.ended(asked);
+  await supervisor.ended(shutdown);
   return code;
 }
 
@@ -77,19 +77,19 @@ function exitCodeOf(child: ChildProcess, command: string): Promise<number> {
  * @returns an AbortSignal that aborts on SIGTERM or SIGINT
  */
 function forwardSignals(child: () => ChildProcess | undefined): AbortSignal {
-  const asked = new AbortController();
-  let terms = 0;
+  const shutdown = new AbortController();
+  let sigtermCount = 0;
   const forward = (signal: NodeJS.Signals): void => {
-    if (signal === 'SIGTERM' || signal === 'SIGINT') asked.abort();
+    if (signal === 'SIGTERM' || signal === 'SIGINT') shutdown.abort();
     if (signal === 'SIGTERM') {
-      terms += 1;
-      child()?.kill(terms === 1 ? 'SIGTERM' : 'SIGKILL');
+      sigtermCount += 1;
+      child()?.kill(sigtermCount === 1 ? 'SIGTERM' : 'SIGKILL');
     } else if (!isFromTerminal(signal)) {
       child()?.kill(signal);
     }
   };
   for (const signal of FORWARDED_SIGNALS) process.on(signal, forward);
-  return asked.signal;
+  return shutdown.signal;
 }
 
 /** The terminal sends its signals to the whole process group, so the command has received them already. */

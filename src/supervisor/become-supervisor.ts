@@ -26,14 +26,14 @@ const NODE_ARGUMENTS = [
  * the platform cannot replace a process.
  */
 export function becomeSupervisor(
-  words: readonly string[],
+  args: readonly string[],
   variables: Readonly<Record<string, string>> = {},
 ): void {
   if (!process.execve || process.platform === 'win32') return;
   const { NODE_OPTIONS: options, ...env } = process.env;
   process.execve(
     process.execPath,
-    [process.execPath, ...process.execArgv, ...NODE_ARGUMENTS, SUPERVISE, ...words],
+    [process.execPath, ...process.execArgv, ...NODE_ARGUMENTS, SUPERVISE, ...args],
     { ...env, ...variables, ...(options !== undefined && { [NODE_OPTIONS_OF_COMMAND]: options }) },
   );
 }

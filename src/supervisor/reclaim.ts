@@ -7,9 +7,9 @@ import { lockDelayOf } from '../protocol/lock-delay.ts';
 import { REVOKER } from '../kube/lease/lease-api.ts';
 import { isConflict, isMissing, type LeaseOutcome } from '../kube/outcome.ts';
 import { errorOf, foundBy } from '../kube/status-error.ts';
-import { bury, isOf, settleLock } from '../admin/repair/revoke.ts';
-import { compareAndSwap, type Workshop } from '../kube/lease/compare-and-swap.ts';
-import { Trouble } from '../kube/lease/trouble.ts';
+import { deleteRevokedSession, belongsTo, settleLock } from '../admin/repair/revoke.ts';
+import { compareAndSwap, type CasContext } from '../kube/lease/compare-and-swap.ts';
+import { RetryPolicy } from '../kube/lease/trouble.ts';
 import { NO_LEASE, type AnnouncedSession, type AnnouncedTerm } from '../kube/lease/announcer.ts';
 import type { AnnouncedAttempt, LastTerm } from './announcements.ts';
 import { released } from '../protocol/election-lease.ts';
@@ -26,11 +26,11 @@ export interface Reclaimed {
 }
 
 /** After this delay, a request that the process sent just before it died has been stored or rejected. */
-const LATE_LOOK_MS = 100;
+const REREAD_DELAY_MS = 100;
 /** The maximum retry backoff. It is short because other processes are waiting. */
-const MOST_RETRY_MS = 500;
+const MAX_BACKOFF_MS = 500;
 /** The session is revoked after this time, even if its locks are not settled yet. */
-const LONGEST_HEAD_START_MS = 50;
+const MAX_HEAD_START_MS = 50;
 
 /**
  * Settles the locks of a dead process's session, and revokes the session. The locks come first, because other processes
@@ -44,56 +44,56 @@ const LONGEST_HEAD_START_MS = 50;
  * @throws LeaseholdError if any step failed; the independent steps have still run
  */
 export async function reclaim(
-  workshop: Workshop,
+  casContext: CasContext,
   session: DeadSession,
   signal: AbortSignal,
 ): Promise<Reclaimed> {
-  const { api, clock } = workshop;
-  const look = (lock: string, read: Read): Promise<Look> =>
-    readAndSettle(workshop, session, lock, read, signal);
-  const lookFirst = async (lock: string): Promise<Look> => {
+  const { api, clock } = casContext;
+  const settleAfterRead = (lock: string, read: Read): Promise<LockResult> =>
+    readAndSettle(casContext, session, lock, read, signal);
+  const settleFirst = async (lock: string): Promise<LockResult> => {
     const { seen } =
       session.attempts.find((attempt) => attempt.lock === lock && attempt.seen) ?? {};
-    const atOnce = seen ? await settleOne(workshop, session, seen) : NOTHING;
-    return atOnce.attempts.length > 0 ? atOnce : look(lock, (name) => api.getCached(name));
+    const atOnce = seen ? await settleOne(casContext, session, seen) : NOT_IN_LOCK;
+    return atOnce.attempts.length > 0 ? atOnce : settleAfterRead(lock, (name) => api.getCached(name));
   };
   // Settle the locks before sending anything else, because other processes are waiting for them.
   const settled = new AbortController();
   const named = session.attempts.filter(({ lock }) => lock !== NO_LEASE);
-  const looking = Promise.allSettled(locksOf(named).map(lookFirst));
-  void looking.then(() => settled.abort());
+  const settling = Promise.allSettled(locksOf(named).map(settleFirst));
+  void settling.then(() => settled.abort());
   const headStart = linked([signal, settled.signal]);
-  await pause(clock, LONGEST_HEAD_START_MS, headStart.signal);
+  await pause(clock, MAX_HEAD_START_MS, headStart.signal);
   headStart.unlink();
-  const [revoked] = await Promise.allSettled([revoke(workshop, session, signal)]);
-  const first = await looking;
-  const blank = valueOf(revoked);
-  const looks = first.map(valueOf);
-  const missed = unseen(named, looks);
+  const [revoked] = await Promise.allSettled([revoke(casContext, session, signal)]);
+  const first = await settling;
+  const revokedLease = valueOf(revoked);
+  const results = first.map(valueOf);
+  const missed = attemptsNotFound(named, results);
   if (missed.length > 0) {
-    await pause(clock, LATE_LOOK_MS, signal);
+    await pause(clock, REREAD_DELAY_MS, signal);
     const again = await Promise.allSettled(
-      locksOf(missed).map((lock) => look(lock, (name) => api.get(name))),
+      locksOf(missed).map((lock) => settleAfterRead(lock, (name) => api.get(name))),
     );
-    looks.push(...again.map(valueOf));
+    results.push(...again.map(valueOf));
   }
   const isNeeded =
-    looks.some(({ isDelayed }) => isDelayed) ||
-    unseen(missed, looks).length > 0 ||
+    results.some(({ isDelayed }) => isDelayed) ||
+    attemptsNotFound(missed, results).length > 0 ||
     // If the session used lock servers, keep it, so that they can see that it is revoked.
     named.length < session.attempts.length;
-  if (blank && !isNeeded) await bury(workshop, blank);
-  const found = looks.filter(({ attempts }) => attempts.length > 0);
+  if (revokedLease && !isNeeded) await deleteRevokedSession(casContext, revokedLease);
+  const found = results.filter(({ attempts }) => attempts.length > 0);
   return { locks: found.length, passedOn: found.filter(({ passedOn }) => passedOn).length };
 }
 
 /** @returns the revoked session; undefined if it no longer exists */
 async function revoke(
-  workshop: Workshop,
+  casContext: CasContext,
   { name, uid }: DeadSession,
   signal: AbortSignal,
 ): Promise<Lease | undefined> {
-  const { api, clock } = workshop;
+  const { api, clock } = casContext;
   const send = (): Promise<LeaseOutcome> =>
     api.patch(
       name,
@@ -104,8 +104,8 @@ async function revoke(
       // Use the heartbeat lane, so that this request does not queue behind the reads of many locks.
       { lane: 'heartbeats', fieldManager: REVOKER.supervisor },
     );
-  const trouble = Trouble.silent(workshop, name, MOST_RETRY_MS);
-  const outcome = await trouble.retry(send, 'revoke', signal);
+  const retryPolicy = RetryPolicy.silent(casContext, name, MAX_BACKOFF_MS);
+  const outcome = await retryPolicy.retry(send, 'revoke', signal);
   if (outcome.kind === 'done') return outcome.body;
   if (isMissing(outcome) || isConflict(outcome)) return undefined;
   throw errorOf(outcome, `revoke session ${name}`);
@@ -113,7 +113,7 @@ async function revoke(
 
 type Read = (lock: string) => Promise<LeaseOutcome>;
 
-interface Look {
+interface LockResult {
   /** The IDs of the session's attempts that were in the lock. */
   readonly attempts: readonly string[];
   readonly passedOn: boolean;
@@ -121,33 +121,33 @@ interface Look {
   readonly isDelayed: boolean;
 }
 
-const NOTHING: Look = { attempts: [], passedOn: false, isDelayed: false };
+const NOT_IN_LOCK: LockResult = { attempts: [], passedOn: false, isDelayed: false };
 
 async function readAndSettle(
-  workshop: Workshop,
+  casContext: CasContext,
   session: DeadSession,
   lock: string,
   read: Read,
   signal: AbortSignal,
-): Promise<Look> {
-  const trouble = Trouble.silent(workshop, lock, MOST_RETRY_MS);
-  const outcome = foundBy(await trouble.retry(() => read(lock), 'read', signal), `lock ${lock}`);
-  if (!outcome) return NOTHING;
-  return settleOne(workshop, session, outcome.body);
+): Promise<LockResult> {
+  const retryPolicy = RetryPolicy.silent(casContext, lock, MAX_BACKOFF_MS);
+  const outcome = foundBy(await retryPolicy.retry(() => read(lock), 'read', signal), `lock ${lock}`);
+  if (!outcome) return NOT_IN_LOCK;
+  return settleOne(casContext, session, outcome.body);
 }
 
 /** Removes the session's entries from the lock, if it has any. */
-async function settleOne(workshop: Workshop, session: DeadSession, lease: Lease): Promise<Look> {
+async function settleOne(casContext: CasContext, session: DeadSession, lease: Lease): Promise<LockResult> {
   const record = recordIn(lease);
-  if (!record) return NOTHING;
-  const isIts = isOf(session);
+  if (!record) return NOT_IN_LOCK;
+  const isOwnEntry = belongsTo(session);
   // Leave entries with a lock-delay to the waiters, because the supervisor exits before the delay ends.
-  const isDead = (entry: Entry): boolean => isIts(entry) && lockDelayOf(entry) === 0;
+  const isDead = (entry: Entry): boolean => isOwnEntry(entry) && lockDelayOf(entry) === 0;
   const held = record.holders.some(isDead);
-  const isDelayed = record.holders.some((entry) => isIts(entry) && !isDead(entry));
-  const attempts = [...record.holders, ...record.queue].filter(isIts).map(({ id }) => id);
-  if (attempts.length === 0) return NOTHING;
-  const { holders } = await settleLock(workshop, record, isDead, REVOKER.supervisor);
+  const isDelayed = record.holders.some((entry) => isOwnEntry(entry) && !isDead(entry));
+  const attempts = [...record.holders, ...record.queue].filter(isOwnEntry).map(({ id }) => id);
+  if (attempts.length === 0) return NOT_IN_LOCK;
+  const { holders } = await settleLock(casContext, record, isDead, REVOKER.supervisor);
   return { attempts, passedOn: held && holders.length > 0, isDelayed };
 }
 
@@ -155,8 +155,8 @@ function locksOf(attempts: readonly AnnouncedAttempt[]): string[] {
   return [...new Set(attempts.map(({ lock }) => lock))];
 }
 
-function unseen(attempts: readonly AnnouncedAttempt[], looks: readonly Look[]): AnnouncedAttempt[] {
-  const seen = new Set(looks.flatMap((look) => look.attempts));
+function attemptsNotFound(attempts: readonly AnnouncedAttempt[], results: readonly LockResult[]): AnnouncedAttempt[] {
+  const seen = new Set(results.flatMap((look) => look.attempts));
   return attempts.filter(({ id }) => !seen.has(id));
 }
 
@@ -175,26 +175,26 @@ function valueOf<T>(result: PromiseSettledResult<T>): T {
  * @throws LeaseholdError if the Lease could not be read or written
  */
 export async function giveUpTerm(
-  workshop: Workshop,
+  casContext: CasContext,
   term: LastTerm,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const { api, clock } = workshop;
+  const { api, clock } = casContext;
   const { election } = term;
-  const trouble = Trouble.silent(workshop, election, MOST_RETRY_MS);
-  const look = async (read: () => Promise<LeaseOutcome>): Promise<Lease | undefined> => {
-    const found = foundBy(await trouble.retry(read, 'read', signal), `election ${election}`);
-    return found && isIn(term, found.body) ? found.body : undefined;
+  const retryPolicy = RetryPolicy.silent(casContext, election, MAX_BACKOFF_MS);
+  const readIfInTerm = async (read: () => Promise<LeaseOutcome>): Promise<Lease | undefined> => {
+    const found = foundBy(await retryPolicy.retry(read, 'read', signal), `election ${election}`);
+    return found && isInTerm(term, found.body) ? found.body : undefined;
   };
   const { seen } = term;
-  let found = seen && isIn(term, seen) ? seen : await look(() => api.getCached(election));
+  let found = seen && isInTerm(term, seen) ? seen : await readIfInTerm(() => api.getCached(election));
   if (!found) {
-    await pause(clock, LATE_LOOK_MS, signal);
-    found = await look(() => api.get(election));
+    await pause(clock, REREAD_DELAY_MS, signal);
+    found = await readIfInTerm(() => api.get(election));
   }
   if (!found) return false;
-  return compareAndSwap<boolean>(workshop, election, { lease: found }, (lease, inDoubt) => {
-    if (!lease || !isIn(term, lease)) return { result: inDoubt };
+  return compareAndSwap<boolean>(casContext, election, { lease: found }, (lease, inDoubt) => {
+    if (!lease || !isInTerm(term, lease)) return { result: inDoubt };
     return {
       write: () => api.replace(released(lease, microTime(clock.wall()), 'ended')),
       done: () => true,
@@ -203,6 +203,6 @@ export async function giveUpTerm(
 }
 
 /** Whether the Lease is still in this term. No other process writes the same identity with the same `acquireTime`. */
-function isIn({ identity, acquireTime }: AnnouncedTerm, { spec }: Lease): boolean {
+function isInTerm({ identity, acquireTime }: AnnouncedTerm, { spec }: Lease): boolean {
   return spec?.holderIdentity === identity && spec.acquireTime === acquireTime && !spec.strategy;
 }

@@ -4,26 +4,26 @@ import { systemClock } from '../kube/system-clock.ts';
 import { supervise } from './application.ts';
 import { exitCodeOfSignal } from '../cli-runtime/exit-codes.ts';
 import { SignalHandling } from '../cli-runtime/signal-receiver.ts';
-import { say } from '../cli-runtime/stderr.ts';
+import { printMessage } from '../cli-runtime/stderr.ts';
 
 /**
  * Exit codes that indicate a crash; Node exits with 1 on an uncaught error. The server never chooses any of these
  * itself.
  */
-const CRASHES: ReadonlySet<number> = new Set([
+const CRASH_EXIT_CODES: ReadonlySet<number> = new Set([
   1,
   ...(['SIGABRT', 'SIGBUS', 'SIGFPE', 'SIGILL', 'SIGKILL', 'SIGSEGV', 'SIGTRAP'] as const).map(
     exitCodeOfSignal,
   ),
 ]);
 /** A server that crashes after running for this long is restarted without backoff. */
-const SOON_MS = 30_000;
-const LONGEST_PAUSE_MS = 10_000;
+const STABLE_AFTER_MS = 30_000;
+const MAX_BACKOFF_MS = 10_000;
 /**
  * After a shutdown request, how long to try to release locks. Short, so that an unreachable API server does not delay
  * the exit.
  */
-const LONGEST_END_MS = 1_000;
+const SHUTDOWN_TIMEOUT_MS = 1_000;
 
 /**
  * Runs a lock server and restarts it after each crash. Resolves with the exit code. The server shuts down gracefully on
@@ -31,7 +31,7 @@ const LONGEST_END_MS = 1_000;
  * signal to the supervisor kills the server, and the supervisor exits.
  */
 export async function superviseServer(
-  [command = '', ...words]: readonly string[],
+  [command = '', ...args]: readonly string[],
   environment: NodeJS.ProcessEnv,
 ): Promise<number> {
   const clock = systemClock();
@@ -41,24 +41,24 @@ export async function superviseServer(
     second.exitCode = exitCodeOfSignal(signal);
     server?.kill('SIGKILL');
   });
-  const asked = signals.waiting;
-  asked.addEventListener('abort', () => server?.kill(signals.received));
+  const shutdown = signals.waiting;
+  shutdown.addEventListener('abort', () => server?.kill(signals.received));
   const start = (variables: NodeJS.ProcessEnv): ChildProcess => {
     const env = { ...environment, ...variables };
     // The IPC channel lets the server detect that the supervisor has died.
-    server = spawn(command, words, { stdio: ['inherit', 'inherit', 'inherit', 'ipc'], env });
+    server = spawn(command, args, { stdio: ['inherit', 'inherit', 'inherit', 'ipc'], env });
     return server;
   };
-  let nextPauseMs = 0;
-  while (!asked.aborted) {
+  let backoffMs = 0;
+  while (!shutdown.aborted) {
     const startedAt = clock.now();
-    const code = await supervise(command, start, asked, LONGEST_END_MS);
-    if (signals.received || !CRASHES.has(code)) return second.exitCode ?? code;
-    if (clock.now() - startedAt > SOON_MS) nextPauseMs = 0;
-    const when = nextPauseMs === 0 ? 'at once' : `in ${String(nextPauseMs / 1_000)} s`;
-    say(`the lock server has crashed with exit code ${String(code)} and starts again ${when}`);
-    await pause(clock, nextPauseMs, asked);
-    nextPauseMs = Math.min(2 * nextPauseMs + 500, LONGEST_PAUSE_MS);
+    const code = await supervise(command, start, shutdown, SHUTDOWN_TIMEOUT_MS);
+    if (signals.received || !CRASH_EXIT_CODES.has(code)) return second.exitCode ?? code;
+    if (clock.now() - startedAt > STABLE_AFTER_MS) backoffMs = 0;
+    const when = backoffMs === 0 ? 'at once' : `in ${String(backoffMs / 1_000)} s`;
+    printMessage(`the lock server has crashed with exit code ${String(code)} and starts again ${when}`);
+    await pause(clock, backoffMs, shutdown);
+    backoffMs = Math.min(2 * backoffMs + 500, MAX_BACKOFF_MS);
   }
   return 0;
 }

@@ -8,8 +8,8 @@ import { superviseServer } from './supervise-server.ts';
 
 const { [NODE_OPTIONS_OF_COMMAND]: options, ...environment } = process.env;
 if (options !== undefined) environment.NODE_OPTIONS = options;
-const words = process.argv.slice(2);
+const args = process.argv.slice(2);
 const isServer = SUPERVISED_SERVER in environment;
-process.title = [isServer ? 'leasehold supervises' : 'leasehold run --', ...words].join(' ');
+process.title = [isServer ? 'leasehold supervises' : 'leasehold run --', ...args].join(' ');
 const supervise = isServer ? superviseServer : superviseCommand;
-void supervise(words, environment).then((code) => process.exit(code));
+void supervise(args, environment).then((code) => process.exit(code));

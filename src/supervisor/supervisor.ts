@@ -2,7 +2,7 @@ import { LeaseholdError, textOf } from '../util/errors.ts';
 import { leaseApi } from '../kube/lease/lease-api.ts';
 import { openCluster, type Cluster } from '../kube/cluster.ts';
 import type { AnnouncedProcess } from '../client/announcement.ts';
-import type { Workshop } from '../kube/lease/compare-and-swap.ts';
+import type { CasContext } from '../kube/lease/compare-and-swap.ts';
 import { Announcements, isChild, type Announced, type LastTerm } from './announcements.ts';
 import { giveUpTerm, reclaim, type DeadSession } from './reclaim.ts';
 
@@ -10,10 +10,10 @@ import { giveUpTerm, reclaim, type DeadSession } from './reclaim.ts';
  * Upper limit for releasing locks, so that a long TTL does not delay the container's restart. Waiters get the locks
  * after the TTL anyway.
  */
-const LONGEST_RECLAIM_MS = 60_000;
+const MAX_RECLAIM_MS = 60_000;
 /** The default lease duration of an election. */
 const TERM_MS = 15_000;
-const LONGEST_END_MS = 5_000;
+const SHUTDOWN_TIMEOUT_MS = 5_000;
 /** Short enough to retry on a new connection if the current one is dead. */
 const REQUEST_DEADLINE_MS = 2_000;
 
@@ -21,14 +21,14 @@ const REMEDY =
   "make the application the direct child: start it as 'leasehold run -- node app.js' instead of through npm, or use 'exec node app.js' in a script";
 
 /** What the supervisor has released for a dead process. */
-interface Done {
+interface ReclaimCounts {
   readonly sessions: number;
   readonly locks: number;
   readonly passedOn: number;
   readonly terms: number;
 }
 
-const NOTHING: Done = { sessions: 0, locks: 0, passedOn: 0, terms: 0 };
+const NOTHING: ReclaimCounts = { sessions: 0, locks: 0, passedOn: 0, terms: 0 };
 
 /**
  * The part of `leasehold run` that releases the command's locks if the command dies. Until then it has no timers, and
@@ -36,19 +36,19 @@ const NOTHING: Done = { sessions: 0, locks: 0, passedOn: 0, terms: 0 };
  */
 export class Supervisor {
   readonly #announcements: Announcements | undefined;
-  readonly #say: (message: string) => void;
-  readonly #longestEndMs: number;
+  readonly #log: (message: string) => void;
+  readonly #shutdownTimeoutMs: number;
   readonly #clusters = new Map<string, Promise<Cluster>>();
   #child: number | undefined;
-  #hasToldOfOther = false;
+  #hasWarnedOfIndirectChild = false;
 
   /** @param shutdownTimeoutMs - how long to try to release the locks after a shutdown request */
-  constructor(say: (message: string) => void, longestEndMs = LONGEST_END_MS) {
-    this.#say = say;
-    this.#longestEndMs = longestEndMs;
+  constructor(log: (message: string) => void, shutdownTimeoutMs = SHUTDOWN_TIMEOUT_MS) {
+    this.#log = log;
+    this.#shutdownTimeoutMs = shutdownTimeoutMs;
     this.#announcements = Announcements.open();
     if (!this.#announcements) {
-      say(
+      log(
         'neither /dev/shm nor the directory for temporary files can be written to, so the locks of the command wait for their ttl if it dies; mount an emptyDir at /tmp',
       );
     }
@@ -63,7 +63,7 @@ export class Supervisor {
     this.#child = child;
     this.#announcements?.onFirst((first) => {
       if (isChild(first, child)) void this.#warmUp(first);
-      else this.#tellOfOther(first.pid);
+      else this.#warnOfIndirectChild(first.pid);
     });
   }
 
@@ -72,32 +72,32 @@ export class Supervisor {
    *
    * @param shutdown - aborts when a signal requests the shutdown of the command
    */
-  async ended(asked: AbortSignal): Promise<void> {
+  async ended(shutdown: AbortSignal): Promise<void> {
     if (!this.#announcements) return;
     try {
-      await this.#reclaim(this.#announcements.read(), asked);
+      await this.#reclaim(this.#announcements.read(), shutdown);
     } catch (error) {
-      this.#say(`the locks of the command wait for their ttl: ${textOf(error)}`);
+      this.#log(`the locks of the command wait for their ttl: ${textOf(error)}`);
     } finally {
       this.#announcements.close();
     }
   }
 
-  async #reclaim(announced: readonly Announced[], asked: AbortSignal): Promise<void> {
+  async #reclaim(announced: readonly Announced[], shutdown: AbortSignal): Promise<void> {
     const left = announced.filter(({ sessions, terms }) => sessions.length + terms.length > 0);
     const child = this.#child;
     const own = left.filter((one) => child !== undefined && isChild(one.process, child));
     const other = left.find((one) => !own.includes(one));
-    if (other) this.#tellOfOther(other.process.pid);
+    if (other) this.#warnOfIndirectChild(other.process.pid);
     if (own.length === 0) return;
     const startedAt = performance.now();
-    const results = await this.#inTime(own, asked);
+    const results = await this.#reclaimWithTimeout(own, shutdown);
     const took = (performance.now() - startedAt).toFixed(0);
     const done = results.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
-    const sum = (count: (one: Done) => number): string =>
+    const sum = (count: (one: ReclaimCounts) => number): string =>
       String(done.reduce((total, one) => total + count(one), 0));
     if (done.some(({ sessions, terms }) => sessions + terms > 0)) {
-      this.#say(
+      this.#log(
         `the command died without closing its client: revoked ${sum((one) => one.sessions)} session(s), settled ${sum((one) => one.locks)} lock(s), ${sum((one) => one.passedOn)} of them passed on, gave up ${sum((one) => one.terms)} leadership(s), in ${took} ms`,
       );
     }
@@ -105,10 +105,10 @@ export class Supervisor {
     if (failed) throw failed.reason as Error;
   }
 
-  async #inTime(
+  async #reclaimWithTimeout(
     own: readonly Announced[],
-    asked: AbortSignal,
-  ): Promise<PromiseSettledResult<Done>[]> {
+    shutdown: AbortSignal,
+  ): Promise<PromiseSettledResult<ReclaimCounts>[]> {
     const giveUp = new AbortController();
     const late = Promise.withResolvers<never>();
     const startedAt = performance.now();
@@ -117,19 +117,19 @@ export class Supervisor {
       const seconds = ((performance.now() - startedAt) / 1_000).toFixed(0);
       late.reject(new Error(`the API server did not respond to all requests within ${seconds} s`));
     };
-    const longest = longestOf(own);
-    const timers = [setTimeout(end, longest)];
-    const hurry = (): void => {
-      timers.push(setTimeout(end, this.#longestEndMs - (performance.now() - startedAt)));
+    const timeoutMs = reclaimTimeoutOf(own);
+    const timers = [setTimeout(end, timeoutMs)];
+    const onShutdown = (): void => {
+      timers.push(setTimeout(end, this.#shutdownTimeoutMs - (performance.now() - startedAt)));
     };
-    const tell = (): void => {
-      this.#say(
-        `the API server does not answer; trying for up to ${String(longest / 1_000)} s to pass the locks of the command on, or until SIGTERM`,
+    const logDelay = (): void => {
+      this.#log(
+        `the API server does not answer; trying for up to ${String(timeoutMs / 1_000)} s to pass the locks of the command on, or until SIGTERM`,
       );
     };
-    if (asked.aborted) hurry();
-    else if (longest > LONGEST_END_MS) timers.push(setTimeout(tell, LONGEST_END_MS));
-    asked.addEventListener('abort', hurry, { once: true });
+    if (shutdown.aborted) onShutdown();
+    else if (timeoutMs > SHUTDOWN_TIMEOUT_MS) timers.push(setTimeout(logDelay, SHUTDOWN_TIMEOUT_MS));
+    shutdown.addEventListener('abort', onShutdown, { once: true });
     try {
       const reclaiming = own.flatMap(({ process, sessions, terms }) => [
         ...sessions.map((session) => this.#reclaimSession(process, session, giveUp.signal)),
@@ -138,7 +138,7 @@ export class Supervisor {
       return await Promise.race([Promise.allSettled(reclaiming), late.promise]);
     } finally {
       for (const timer of timers) clearTimeout(timer);
-      asked.removeEventListener('abort', hurry);
+      shutdown.removeEventListener('abort', onShutdown);
     }
   }
 
@@ -146,19 +146,19 @@ export class Supervisor {
     process: AnnouncedProcess,
     session: DeadSession,
     signal: AbortSignal,
-  ): Promise<Done> {
-    const workshop = await this.#workshopOf(process);
+  ): Promise<ReclaimCounts> {
+    const casContext = await this.#casContextOf(process);
     // Stop retrying after the TTL: by then the waiters have revoked the session themselves.
-    const useful = AbortSignal.any([signal, AbortSignal.timeout(session.ttl * 1_000)]);
-    return { ...NOTHING, sessions: 1, ...(await reclaim(workshop, session, useful)) };
+    const retrySignal = AbortSignal.any([signal, AbortSignal.timeout(session.ttl * 1_000)]);
+    return { ...NOTHING, sessions: 1, ...(await reclaim(casContext, session, retrySignal)) };
   }
 
-  async #giveUpTerm(process: AnnouncedProcess, term: LastTerm, signal: AbortSignal): Promise<Done> {
-    const isGivenUp = await giveUpTerm(await this.#workshopOf(process), term, signal);
+  async #giveUpTerm(process: AnnouncedProcess, term: LastTerm, signal: AbortSignal): Promise<ReclaimCounts> {
+    const isGivenUp = await giveUpTerm(await this.#casContextOf(process), term, signal);
     return { ...NOTHING, terms: isGivenUp ? 1 : 0 };
   }
 
-  async #workshopOf(process: AnnouncedProcess): Promise<Workshop> {
+  async #casContextOf(process: AnnouncedProcess): Promise<CasContext> {
     const { access, transport, clock } = await this.#clusterOf(process);
     // Ignore a trailing slash, which a `KubeConfig` object strips from the address.
     if (access.server.replace(/\/$/, '') !== process.server.replace(/\/$/, '')) {
@@ -168,7 +168,7 @@ export class Supervisor {
       );
     }
     const api = leaseApi(transport, process.namespace, REQUEST_DEADLINE_MS);
-    return { api, clock, patience: LONGEST_RECLAIM_MS };
+    return { api, clock, timeoutMs: MAX_RECLAIM_MS };
   }
 
   /** Loads the kubeconfig and opens the connections in advance, so that releasing locks needs no TLS handshake. */
@@ -199,20 +199,20 @@ export class Supervisor {
     return opened;
   }
 
-  #tellOfOther(pid: number): void {
-    if (this.#hasToldOfOther) return;
-    this.#hasToldOfOther = true;
-    this.#say(
+  #warnOfIndirectChild(pid: number): void {
+    if (this.#hasWarnedOfIndirectChild) return;
+    this.#hasWarnedOfIndirectChild = true;
+    this.#log(
       `process ${String(pid)} uses leasehold and is not the command itself, so its death cannot be detected and its locks then wait for their ttl; ${REMEDY}`,
     );
   }
 }
 
 /** How long it is useful to retry, in milliseconds: the longest TTL, up to a limit. */
-function longestOf(own: readonly Announced[]): number {
+function reclaimTimeoutOf(own: readonly Announced[]): number {
   const times = own.flatMap(({ sessions, terms }) => [
     ...sessions.map(({ ttl }) => ttl * 1_000),
     ...terms.map(() => TERM_MS),
   ]);
-  return Math.min(LONGEST_RECLAIM_MS, Math.max(...times));
+  return Math.min(MAX_RECLAIM_MS, Math.max(...times));
 }

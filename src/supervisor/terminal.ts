@@ -4,7 +4,7 @@ import { isatty } from 'node:tty';
 import type { CommandLine } from './watchdog/watchdog-messages.ts';
 
 /** How long to wait for the shell to move a command to the foreground. */
-const LONGEST_MOVE_MS = 1_000;
+const FOREGROUND_TIMEOUT_MS = 1_000;
 
 /** Needed to run a command in the terminal. Minimal container images have no shell. */
 export const SHELL = '/bin/sh';
@@ -30,7 +30,7 @@ export function isForeground(id = 'self'): boolean {
  * starts.
  */
 export async function untilForeground(id: string): Promise<void> {
-  const until = performance.now() + LONGEST_MOVE_MS;
+  const until = performance.now() + FOREGROUND_TIMEOUT_MS;
   while (!isForeground(id) && performance.now() < until) await delay(1);
 }
 

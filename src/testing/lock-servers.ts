@@ -8,7 +8,7 @@ import { connectToServer } from './connect-to-server.ts';
 /** The identity of all embedded lock servers. */
 const IDENTITY = 'lock-server-inside';
 
-interface Serving {
+interface RunningServer {
   stop(): Promise<void>;
 }
 
@@ -21,7 +21,7 @@ export class LockServers {
   /** One client for each namespace. */
   readonly #clients = new Map<string, Promise<Leasehold>>();
   /** The running reconcile loops, by namespace and service. */
-  readonly #kept = new Map<string, Promise<void>>();
+  readonly #loops = new Map<string, Promise<void>>();
   readonly #closing = new AbortController();
 
   constructor(server: ApiServer) {
@@ -29,13 +29,13 @@ export class LockServers {
     server.handler.onLeaseWatch = (namespace, lease) => {
       const service = serviceOfMembers(lease);
       const key = `${namespace}/${lease}`;
-      if (service === undefined || this.#kept.has(key) || this.#closing.signal.aborted) return;
-      const keeping = this.#keep(namespace, service).catch((error: unknown) => {
+      if (service === undefined || this.#loops.has(key) || this.#closing.signal.aborted) return;
+      const loop = this.#reconcile(namespace, service).catch((error: unknown) => {
         // For example, the namespace was deleted. The next client's watch starts a new lock server.
-        this.#kept.delete(key);
+        this.#loops.delete(key);
         warn(service, error);
       });
-      this.#kept.set(key, keeping);
+      this.#loops.set(key, loop);
     };
   }
 
@@ -45,15 +45,15 @@ export class LockServers {
    */
   async close(): Promise<void> {
     this.#closing.abort();
-    await Promise.all(this.#kept.values());
+    await Promise.all(this.#loops.values());
     await Promise.all([...this.#clients.values()].map(async (client) => (await client).close()));
   }
 
-  async #keep(namespace: string, service: string): Promise<void> {
+  async #reconcile(namespace: string, service: string): Promise<void> {
     const { signal } = this.#closing;
     const leasehold = await this.#client(namespace);
     const members = leasehold.group(membersOf(service));
-    let own: Serving | undefined;
+    let own: RunningServer | undefined;
     try {
       for await (const { members: all } of members.observe({ signal })) {
         if (all.every(({ session }) => session.startsWith(`${IDENTITY}-`))) {
@@ -84,16 +84,16 @@ export class LockServers {
   }
 }
 
-function serve(leasehold: Leasehold, service: string): Serving {
+function serve(leasehold: Leasehold, service: string): RunningServer {
   const end = new AbortController();
   const network = tlsNetwork({ port: 0, host: '127.0.0.1' });
-  const over = leasehold
+  const stopped = leasehold
     .serve(service, { signal: end.signal }, network)
     .catch((error: unknown) => warn(service, error));
   return {
     stop: async () => {
       end.abort();
-      await over;
+      await stopped;
     },
   };
 }

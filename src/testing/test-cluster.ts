@@ -4,14 +4,14 @@ import type { Entry } from '../protocol/entry.ts';
 import type { Lease } from '../protocol/lease.ts';
 import { leaseName, sessionPrefix } from '../protocol/lease-name.ts';
 import { parseRecord, type LockRecord } from '../protocol/record.ts';
-import type { Host as ServingHost } from '../lock-server/server/partition-host.ts';
+import type { LockServerHost as ServingHost } from '../lock-server/server/partition-host.ts';
 import { serviceNames } from '../lock-server/server/service-names.ts';
 import { partitionOf } from '../lock-server/server/messages.ts';
 import type { Entry as ServedEntry } from '../lock-server/server/kept-lock.ts';
 import { ApiHandler } from './api-server/handler.ts';
 import { TestProcess, type TestProcessOptions } from './test-process.ts';
 import { DirectNetwork } from './virtual/direct-network.ts';
-import { Host } from './virtual/host.ts';
+import { VirtualHost } from './virtual/host.ts';
 import { VirtualTime } from './virtual/time.ts';
 
 export interface TestClusterOptions {
@@ -73,7 +73,7 @@ export class TestCluster implements AsyncDisposable {
   /** @throws TypeError if `initialResourceVersion` is invalid */
   constructor(options: TestClusterOptions = {}) {
     this.handler = new ApiHandler({
-      clock: new Host(this.#time),
+      clock: new VirtualHost(this.#time),
       random: Math.random,
       tokenKey: randomBytes(16).toString('hex'),
       initialResourceVersion: options.initialResourceVersion,
@@ -84,8 +84,8 @@ export class TestCluster implements AsyncDisposable {
   process(name: string, options: TestProcessOptions = {}): TestProcess {
     this.#makeNamespace(options.namespace ?? 'default');
     const { handler } = this;
-    const surroundings = { handler, time: this.#time, network: this.#network };
-    const process = new TestProcess(name, surroundings, options);
+    const deps = { handler, time: this.#time, network: this.#network };
+    const process = new TestProcess(name, deps, options);
     this.#processes.add(process);
     return process;
   }

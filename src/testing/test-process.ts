@@ -6,7 +6,7 @@ import { fanOut } from '../client/observers.ts';
 import type { ApiHandler } from './api-server/handler.ts';
 import type { DirectNetwork } from './virtual/direct-network.ts';
 import { DirectRequests } from './virtual/direct-requests.ts';
-import { Host } from './virtual/host.ts';
+import { VirtualHost } from './virtual/host.ts';
 import type { VirtualTime } from './virtual/time.ts';
 
 export interface TestProcessOptions {
@@ -29,17 +29,17 @@ export class TestProcess {
   readonly leasehold: Leasehold;
   /** All events so far. */
   readonly events: readonly LeaseholdEvent[];
-  readonly #host: Host;
+  readonly #host: VirtualHost;
   readonly #requests: DirectRequests;
   readonly #network: DirectNetwork;
 
   /** @internal */
   constructor(
     name: string,
-    surroundings: { handler: ApiHandler; time: VirtualTime; network: DirectNetwork },
+    deps: { handler: ApiHandler; time: VirtualTime; network: DirectNetwork },
     options: TestProcessOptions,
   ) {
-    const { handler, time, network } = surroundings;
+    const { handler, time, network } = deps;
     const { namespace = 'default', ttl = '15s', onEvent } = options;
     const events: LeaseholdEvent[] = [];
     const note: Observer = (event) => void events.push(event);
@@ -48,7 +48,7 @@ export class TestProcess {
     });
     this.name = name;
     this.events = events;
-    this.#host = new Host(time);
+    this.#host = new VirtualHost(time);
     this.#network = network;
     this.#requests = new DirectRequests(handler, this.#host, handler.tokens.ofUser(name));
     this.leasehold = new Leasehold(

@@ -16,7 +16,7 @@ export function unlessAborted<T>(
 }
 
 /** Resolves like the promise, but rejects with the signal's reason as soon as it aborts. */
-export function untilOver<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+export function rejectOnAbort<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const onAbort = (): void => reject(reasonOf(signal));
     if (signal.aborted) onAbort();
@@ -60,11 +60,11 @@ export function isAborted(signal: AbortSignal | undefined): boolean {
 /** Resolves as soon as one of the signals aborts. */
 export function firstAbort(...signals: readonly AbortSignal[]): Promise<void> {
   return new Promise((resolve) => {
-    const over = (): void => {
-      for (const signal of signals) signal.removeEventListener('abort', over);
+    const onAbort = (): void => {
+      for (const signal of signals) signal.removeEventListener('abort', onAbort);
       resolve();
     };
-    for (const signal of signals) signal.addEventListener('abort', over);
-    if (signals.some(({ aborted }) => aborted)) over();
+    for (const signal of signals) signal.addEventListener('abort', onAbort);
+    if (signals.some(({ aborted }) => aborted)) onAbort();
   });
 }

@@ -7,7 +7,7 @@ const UNITS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
 const FORM = /^(\d+(?:\.\d+)?) ?(?:(ms|milliseconds?)|(s|seconds?)|(m|minutes?)|(h|hours?))$/;
 
 /** The longest delay of a Node timer: about 24.8 days. */
-export const LONGEST_MS = 2_147_483_647;
+export const MAX_TIMER_MS = 2_147_483_647;
 
 /**
  * Converts a duration to milliseconds.
@@ -18,9 +18,9 @@ export const LONGEST_MS = 2_147_483_647;
  */
 export function milliseconds(duration: Duration, what: string): number {
   const value = typeof duration === 'number' ? duration : parse(duration);
-  if (value === undefined || !Number.isFinite(value) || value < 0 || value > LONGEST_MS) {
+  if (value === undefined || !Number.isFinite(value) || value < 0 || value > MAX_TIMER_MS) {
     const isText = typeof duration === 'string';
-    const others = isText ? "up to '596h'" : `or milliseconds from 0 to ${String(LONGEST_MS)}`;
+    const others = isText ? "up to '596h'" : `or milliseconds from 0 to ${String(MAX_TIMER_MS)}`;
     throw invalid(
       `${what} is ${textOfDuration(duration)}: give '500ms', '30s', '5m' or '2h', ${others}`,
     );
@@ -41,12 +41,12 @@ export function atMostOf(duration: Duration | undefined): number | undefined {
 }
 
 /** Converts the option `restAfter`, the idle timeout of a session, to milliseconds. Undefined selects the default. */
-export function restOf(duration: Duration | undefined): number | undefined {
+export function idleTimeoutOf(duration: Duration | undefined): number | undefined {
   if (duration === undefined) return undefined;
   const rest = limitOf(duration, 'restAfter') ?? Infinity;
   if (rest >= UNITS.s) return rest;
   throw invalid(
-    `restAfter is ${textOfDuration(duration)}: ${meantSeconds(duration) ?? "give at least '1s'"}`,
+    `restAfter is ${textOfDuration(duration)}: ${secondsHint(duration) ?? "give at least '1s'"}`,
   );
 }
 
@@ -55,7 +55,7 @@ export function ttlSeconds(duration: Duration, what: string): number {
   const seconds = milliseconds(duration, what) / 1_000;
   if (!Number.isInteger(seconds) || seconds < 2 || seconds > 3_600) {
     throw invalid(
-      `${what} is ${textOfDuration(duration)}: ${meantSeconds(duration) ?? "give whole seconds, from '2s' to '3600s'"}`,
+      `${what} is ${textOfDuration(duration)}: ${secondsHint(duration) ?? "give whole seconds, from '2s' to '3600s'"}`,
     );
   }
   return seconds;
@@ -67,13 +67,13 @@ export function textOfDuration(duration: unknown): string {
 }
 
 /** Returns a hint for a number so small that the user probably meant seconds. Returns undefined for other values. */
-export function meantSeconds(duration: unknown): string | undefined {
+export function secondsHint(duration: unknown): string | undefined {
   const seconds = asSeconds(duration);
   return seconds && `numbers are milliseconds. For seconds, write ${seconds}`;
 }
 
 /** Like {@link secondsHint}, but formatted as the suffix of a timeout message. */
-export function hintOfSeconds(timeout: unknown): string {
+export function secondsHintSuffix(timeout: unknown): string {
   const seconds = asSeconds(timeout);
   return seconds ? `; numbers are milliseconds: for seconds, write ${seconds}` : '';
 }

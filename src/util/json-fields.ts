@@ -16,7 +16,7 @@ export function text(value: unknown): string {
   throw new TypeError('it is not a non-empty string');
 }
 
-export function whole(value: unknown): number {
+export function nonNegativeInteger(value: unknown): number {
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
   throw new TypeError('it is not a non-negative integer');
 }
@@ -25,7 +25,7 @@ export function whole(value: unknown): number {
 const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/i;
 
 /** Parses RFC 3339 and returns milliseconds since the epoch. */
-export function moment(value: unknown): number {
+export function timestamp(value: unknown): number {
   const time = RFC_3339.test(text(value)) ? Date.parse(text(value)) : Number.NaN;
   if (!Number.isNaN(time)) return time;
   throw new TypeError('it is not an RFC 3339 time');

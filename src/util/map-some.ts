@@ -2,9 +2,9 @@
  * Calls `work` for each item, with at most `concurrency` calls at a time. If one call rejects, the other workers
  * continue.
  */
-export async function mapSome<Item, Result>(
+export async function mapConcurrently<Item, Result>(
   items: readonly Item[],
-  most: number,
+  concurrency: number,
   work: (item: Item) => Promise<Result>,
 ): Promise<Result[]> {
   const results: Result[] = [];
@@ -12,6 +12,6 @@ export async function mapSome<Item, Result>(
   const worker = async (): Promise<void> => {
     for (const [at, item] of rest) results[at] = await work(item);
   };
-  await Promise.all(Array.from({ length: most }, worker));
+  await Promise.all(Array.from({ length: concurrency }, worker));
   return results;
 }

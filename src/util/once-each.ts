@@ -2,13 +2,13 @@
  * Maximum number of distinct texts to report. Warnings of admission policies may contain object names, so their number
  * is unbounded.
  */
-const MOST_TOLD = 100;
+const MAX_REPORTED = 100;
 
-export function onceEach(tell: (text: string) => void): (text: string) => void {
-  const told = new Set<string>();
+export function onceEach(report: (text: string) => void): (text: string) => void {
+  const reported = new Set<string>();
   return (text) => {
-    if (told.size >= MOST_TOLD || told.has(text)) return;
-    told.add(text);
-    tell(text);
+    if (reported.size >= MAX_REPORTED || reported.has(text)) return;
+    reported.add(text);
+    report(text);
   };
 }

@@ -3,12 +3,12 @@
  * the same holder, or a run that has not ended. It outlives individual attempts, so that many short waits add up to a
  * long one.
  */
-export class Sighting {
+export class Observation {
   #seen: string | undefined;
   #since = 0;
 
   /** Records the value observed at `now`. Returns since when it has been unchanged. */
-  see(what: string, now: number): number {
+  observe(what: string, now: number): number {
     if (what !== this.#seen) {
       this.#seen = what;
       this.#since = now;

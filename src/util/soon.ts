@@ -10,7 +10,7 @@ export function afterReads(task: () => void): void {
 }
 
 /** Calls `task` with `process.nextTick`: after the current code, and before any further I/O. */
-export function atLast(task: () => void): void {
+export function onNextTick(task: () => void): void {
   nextTick(task);
 }
 

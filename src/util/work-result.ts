@@ -5,7 +5,7 @@ import { invalid } from './errors.ts';
 /** The text that appears in the compiler error for work that returns a generator. */
 type ReadInside = 'this is read only after the work has ended: read it inside of the work';
 
-type IsLater<T> =
+type IsLazy<T> =
   T extends AsyncIterable<unknown>
     ? // Streams and clients are async iterables, too, but have more members than a generator.
       keyof T extends keyof AsyncGenerator
@@ -18,17 +18,17 @@ type IsLater<T> =
 /**
  * A tuple with one element if `T` is evaluated lazily, and an empty one otherwise. `any` and `never` count as not lazy.
  */
-type Later<T> = 0 extends 1 & T
+type LazyMarker<T> = 0 extends 1 & T
   ? []
   : [T] extends [never]
     ? []
-    : true extends IsLater<T>
+    : true extends IsLazy<T>
       ? [1]
       : [];
 
 /** Makes the compiler reject work that returns a generator: the lock would be released before the generator is read. */
 // In generic functions `T` is unknown. Comparing the length of a tuple makes the compiler accept their work anyway.
-export type Ended<T> = [...Later<T>]['length'] extends 1 ? ReadInside : unknown;
+export type Ended<T> = [...LazyMarker<T>]['length'] extends 1 ? ReadInside : unknown;
 
 /**
  * Runs work that must be finished when its promise resolves, because its lock is released then.
@@ -39,16 +39,16 @@ export type Ended<T> = [...Later<T>]['length'] extends 1 ? ReadInside : unknown;
  */
 export async function resultOf<T>(work: () => T | Promise<T>): Promise<T> {
   const result = await work();
-  const unread = typeof result === 'object' && result !== null ? unreadIn(result) : undefined;
+  const unread = typeof result === 'object' && result !== null ? describeLazy(result) : undefined;
   if (unread === undefined) return result;
-  void close(result as Unread);
+  void close(result as LazyResult);
   throw invalid(
     `the work has returned ${unread}, which is read only after the work has ended and released what it holds: read it inside of the work, such as "for await (const row of rows()) await send(row)", or return "Array.fromAsync(rows())"`,
   );
 }
 
 /** The methods of generators and streams that are needed to close them. */
-type Unread = Partial<
+type LazyResult = Partial<
   Pick<Readable, 'on' | 'destroy'> & Pick<ReadableStream, 'cancel'> & Pick<AsyncGenerator, 'return'>
 >;
 
@@ -56,11 +56,11 @@ type Unread = Partial<
  * Describes a result that is consumed lazily, or returns undefined. Sockets, clients and cursors are iterable, too, but
  * are allowed: work may open them for later use.
  */
-function unreadIn(result: object): string | undefined {
+function describeLazy(result: object): string | undefined {
   // Do not access properties of other objects: a getter may have side effects or throw.
   if (!(Symbol.asyncIterator in result || Symbol.iterator in result)) return undefined;
   if (builtins.stream.isReadable(result as Readable) === true) {
-    return isForLater(result as Readable) ? undefined : 'a stream';
+    return hasOtherUse(result as Readable) ? undefined : 'a stream';
   }
   const { next, on, return: end } = result as Record<string, unknown>;
   if (Symbol.asyncIterator in result) {
@@ -75,7 +75,7 @@ function unreadIn(result: object): string | undefined {
 }
 
 /** Whether a stream has another use than being read: an HTTP response with headers, or a socket. */
-function isForLater(stream: Readable): boolean {
+function hasOtherUse(stream: Readable): boolean {
   if ('headers' in stream) return true;
   const isFed = '_transform' in stream && stream.listenerCount('unpipe') > 0;
   return 'write' in stream && !isFed;
@@ -89,7 +89,7 @@ function keysOf(one: object): readonly unknown[] {
   return [...own, ...keysOf(prototype)];
 }
 
-async function close(unread: Unread): Promise<void> {
+async function close(unread: LazyResult): Promise<void> {
   try {
     if (unread.destroy) {
       // The stream may still emit an error from opening after it was destroyed.

@@ -39,7 +39,7 @@ export class Cluster implements AsyncDisposable {
     const env = { KUBECONFIG: join(this.#directory, 'kubeconfig') };
     const program = Program.start(['sidecar', '--port', '0', '--ttl', ttl], env);
     this.#sidecars.push(program);
-    const [url] = await program.said(/http:\/\/127\.0\.0\.1:\d+(?=\D)/);
+    const [url] = await program.printedToStderr(/http:\/\/127\.0\.0\.1:\d+(?=\D)/);
     return { program, url };
   }
 

@@ -38,9 +38,9 @@ test('a force-deleted Pod whose container still runs keeps its lock until the TT
   await eventually('a next holder', async () =>
     (await world().lease('work'))?.spec?.holderIdentity?.startsWith(waiter),
   );
-  const [next] = await told(second.metadata, 'holds');
-  const [lost] = await told(first.metadata, 'held');
-  const held = (await told(first.metadata, 'still')).filter(({ valid }) => valid);
+  const [next] = await loggedOnNode(second.metadata, 'holds');
+  const [lost] = await loggedOnNode(first.metadata, 'held');
+  const held = (await loggedOnNode(first.metadata, 'still')).filter(({ valid }) => valid);
   process.stdout.write(
     `from the deletion by force to the next holder: ${String(next.at - deletedAt)} ms, and ${String(next.at - renewedAt)} ms from a renewal before it\n`,
   );
@@ -67,7 +67,7 @@ interface PodName {
  * Waits for lines in the log file on the node. The log API is unavailable, because the kubelet is frozen and the Pod
  * object is deleted.
  */
-async function told({ name, uid }: PodName, event: string): Promise<[Line, ...Line[]]> {
+async function loggedOnNode({ name, uid }: PodName, event: string): Promise<[Line, ...Line[]]> {
   const directory = `${world().namespace}_${name}_${uid}`;
   return eventually(`the event ${event} from ${name}`, async () => {
     const text = await readFile(join(node?.podLogs ?? '', directory, 'main/0.log'), 'utf8');

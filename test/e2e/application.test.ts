@@ -1,22 +1,22 @@
 import { expect, test } from 'vitest';
-import { expectApart, turnsIn } from './succession.ts';
+import { expectDisjoint, turnsIn } from './succession.ts';
 import { useWorld } from './use-world.ts';
 
 const world = useWorld();
 
 test('three replicas take turns at a lock and elect one leader, and each session is owned by its Pod', async () => {
   await world().runDeployment('app', 'turns', 3);
-  await world().story.untilTold('done', 3);
-  await world().story.untilTold('leads');
+  await world().logs.untilLogged('done', 3);
+  await world().logs.untilLogged('leads');
 
   const turns = turnsIn(world(), 'holds', 'held');
   expect(turns).toHaveLength(30);
-  expectApart(turns);
-  expect(world().story.told('leads')).toHaveLength(1);
+  expectDisjoint(turns);
+  expect(world().logs.events('leads')).toHaveLength(1);
 
   const pods = new Set(
     world()
-      .story.told('held')
+      .logs.events('held')
       .map(({ pod }) => pod),
   );
   expect(pods.size).toBe(3);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { isBlank } from '../../src/protocol/session-lease.ts';
+import { isSessionRevoked } from '../../src/protocol/session-lease.ts';
 import { installOperator, leadingOperator, revocations } from '../../harness/pods/operator.ts';
 import { LONG_TTL, expectNoTtl, holderAndWaiter, nextHolder } from './succession.ts';
 import { useWorld } from './use-world.ts';
@@ -19,13 +19,13 @@ describe("when the lock holder's process is killed inside its container", () => 
 
     expect(next.pod).toBe(waiter);
     expectNoTtl(world());
-    const [said] = await world().story.until('the report of the supervisor', ({ text }) =>
+    const [message] = await world().logs.until('the report of the supervisor', ({ text }) =>
       text.includes('died without closing its client'),
     );
-    expect(said.pod).toBe(holder.pod);
-    expect(said.text).toMatch(/revoked 1 session\(s\), settled 1 lock\(s\), 1 of them passed on/);
+    expect(message.pod).toBe(holder.pod);
+    expect(message.text).toMatch(/revoked 1 session\(s\), settled 1 lock\(s\), 1 of them passed on/);
     // The container restarts, and its new process waits for the lock.
-    const [again] = await world().story.until(
+    const [again] = await world().logs.until(
       'a new wait',
       ({ pod, event, at }) => pod === holder.pod && event === 'waiting' && at > killedAt,
     );
@@ -48,7 +48,7 @@ describe("when the lock holder's container is killed", () => {
     expect(before.map(({ text }) => text)).toEqual([expect.stringContaining('containerd://')]);
 
     // Kill the new holder while the restarted process waits. Only the sessions of exited containers may be revoked.
-    await world().story.until(
+    await world().logs.until(
       'a new wait',
       ({ pod, event, at }) => pod === holder.pod && event === 'waiting' && at > killedAt,
     );
@@ -56,7 +56,7 @@ describe("when the lock holder's container is killed", () => {
     const third = await nextHolder(world(), next);
     expect(third.pod).toBe(holder.pod);
     expectNoTtl(world());
-    const live = (await world().sessionsOf(metadata.uid)).filter((session) => !isBlank(session));
+    const live = (await world().sessionsOf(metadata.uid)).filter((session) => !isSessionRevoked(session));
     expect(live).toHaveLength(1);
     expect(await revocations(world(), 2)).toHaveLength(2);
   });

@@ -28,14 +28,14 @@ afterEach(async () => {
 
 /** Checks that the lock is still valid after more than one TTL, which proves that the session was renewed. */
 async function expectStillHeld(kept: Line): Promise<void> {
-  const told = (): Line[] => world().story.lines.filter(({ pod }) => pod === kept.pod);
-  const from = Math.max(...told().map(({ at }) => at));
-  await world().story.until(
+  const podLines = (): Line[] => world().logs.lines.filter(({ pod }) => pod === kept.pod);
+  const from = Math.max(...podLines().map(({ at }) => at));
+  await world().logs.until(
     'a lock that is still valid',
     ({ pod, event, at }) => pod === kept.pod && event === 'still' && at > from + TTL_MS,
   );
-  expect(told().filter(({ event, valid }) => event === 'held' || valid === false)).toEqual([]);
-  expect(told().filter(({ event }) => event === 'holds')).toEqual([kept]);
+  expect(podLines().filter(({ event, valid }) => event === 'held' || valid === false)).toEqual([]);
+  expect(podLines().filter(({ event }) => event === 'holds')).toEqual([kept]);
 }
 
 /** Runs a Pod whose Lease permissions come from the chart. */
@@ -89,15 +89,15 @@ test('after helm install, the lock of a crashed Pod is handed over, and helm uni
   expect(notes).toMatch(/leasehold .* is installed in namespace/);
 
   for (const name of ['first', 'second']) await runByTheChart(name, LONG_TTL);
-  const [holder] = await world().story.untilTold('holds');
+  const [holder] = await world().logs.untilLogged('holds');
   process.stdout.write(
     `from helm install to a lock in a Pod: ${String(holder.at - startedAt)} ms\n`,
   );
 
-  await world().story.untilTold('waiting');
+  await world().logs.untilLogged('waiting');
   await leadingOperator(world());
   await world().killContainer(holder.pod);
-  const [, next] = await world().story.untilTold('holds', 2);
+  const [, next] = await world().logs.untilLogged('holds', 2);
   expect(next?.pod).not.toBe(holder.pod);
   expectNoTtl(world());
   expect(await revocations(world(), 1)).toHaveLength(1);
@@ -109,7 +109,7 @@ test('after helm install, the lock of a crashed Pod is handed over, and helm uni
     await world().deletePod(`${release}-leasehold-${name}`);
   // This Pod uses the release's role and binding. Its default TTL is short enough to reveal failed renewals soon.
   await runByTheChart('third', { LOCK: 'kept' });
-  const [holding] = await world().story.until('its lock', ({ pod, event }) => {
+  const [holding] = await world().logs.until('its lock', ({ pod, event }) => {
     return pod === 'third' && event === 'holds';
   });
   await helm(world(), 'uninstall', release, '--wait', '--timeout', '150s');
@@ -136,7 +136,7 @@ test('an upgrade from the released chart keeps every lock', async () => {
   );
   await runByTheChart('by-the-chart', { LOCK: 'a' });
   await world().runPod('by-itself', 'hold', { LOCK: 'b' });
-  const kept = await world().story.untilTold('holds', 2);
+  const kept = await world().logs.untilLogged('holds', 2);
   await helm(
     world(),
     ...['upgrade', release, chart, '--reset-then-reuse-values', '--wait', '--timeout', '150s'],

@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
 import { eventually } from '../../harness/process/program.ts';
 import { rollOut } from '../../harness/pods/rollout.ts';
-import { expectApart, turnsIn } from './succession.ts';
+import { expectDisjoint, turnsIn } from './succession.ts';
 import { useWorld } from './use-world.ts';
 
 const world = useWorld();
 
 test('a rolling update hands over the leadership without overlapping terms', async () => {
   await world().runDeployment('app', 'lead', 3);
-  await world().story.untilTold('connected', 3);
-  await world().story.untilTold('leads');
+  await world().logs.untilLogged('connected', 3);
+  await world().logs.untilLogged('leads');
   const old = await world().pods('app');
 
   await rollOut(world(), 'app');
@@ -18,16 +18,16 @@ test('a rolling update hands over the leadership without overlapping terms', asy
     return (await world().pods('app')).find((name) => holder.startsWith(name));
   });
   expect(old).not.toContain(leader);
-  await world().story.until('its lead', ({ pod, event }) => pod === leader && event === 'leads');
+  await world().logs.until('its lead', ({ pod, event }) => pod === leader && event === 'leads');
   // Each Pod has its own log stream, and those of the old Pods may lag.
-  await world().story.untilEnded(old);
+  await world().logs.untilEnded(old);
 
   // Wait until every term except the current one has logged its end.
-  await world().story.untilTold('led', world().story.told('leads').length - 1);
+  await world().logs.untilLogged('led', world().logs.events('leads').length - 1);
   const terms = turnsIn(world(), 'leads', 'led');
   expect(terms.length).toBeGreaterThan(1);
-  expect(world().story.told('leads').at(-1)?.pod).toBe(leader);
-  expectApart(terms);
+  expect(world().logs.events('leads').at(-1)?.pod).toBe(leader);
+  expectDisjoint(terms);
   const gaps = terms.slice(1).map(([, from], index) => from - (terms[index]?.[2] ?? 0));
   process.stdout.write(`between the terms of the rolling update: ${gaps.join(', ')} ms\n`);
 });

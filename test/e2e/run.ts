@@ -15,7 +15,7 @@ import { buildClientsImage, buildProjectImage } from '../../harness/image/projec
 import { ensureCluster, loadImage, requireTools } from '../../harness/kind/kind.ts';
 import { startNode } from '../../harness/node/node.ts';
 import { findHostPrograms } from '../../harness/node/packages.ts';
-import { type Surroundings, surroundingsVariable } from '../../harness/pods/surroundings.ts';
+import { type E2eEnvironment, surroundingsVariable } from '../../harness/pods/surroundings.ts';
 
 const KIND_FLAG = '--kind';
 const args = process.argv.slice(2);
@@ -23,7 +23,7 @@ const image = 'leasehold.test/leasehold:e2e';
 const publicPython = 'docker.io/library/python:3-slim';
 const clientsImage = 'leasehold.test/clients:e2e';
 /** The limit for the unpacked image size that docs/install.md states. */
-const mostMegabytes = 200;
+const maxMegabytes = 200;
 /** Aborts on SIGINT or SIGTERM. The script then cleans up and exits. */
 const interruption = new AbortController();
 const interrupted = interruption.signal;
@@ -34,18 +34,18 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
 }
 
 /** Leaves the cluster running after the suite, for the next run. */
-async function startOnKind(directory: string): Promise<Surroundings> {
+async function startOnKind(directory: string): Promise<E2eEnvironment> {
   const tools = await requireTools();
   const kubeconfig = await ensureCluster();
   await loadImage(await buildImage(dockerBuilder, directory));
   return { ...tools, kubeconfig, image, python: publicPython };
 }
 
-/** @param ends - collects the resources to dispose of after the suite */
+/** @param cleanup - collects the resources to dispose of after the suite */
 async function start(
   directory: string,
-  ends: AsyncDisposableStack,
-): Promise<Omit<Surroundings, 'kubectl'>> {
+  cleanup: AsyncDisposableStack,
+): Promise<Omit<E2eEnvironment, 'kubectl'>> {
   const { LEASEHOLD_E2E_KUBECONFIG: kubeconfig, LEASEHOLD_E2E_IMAGE: given } = process.env;
   if (kubeconfig !== undefined) {
     // The chart needs the repository and the tag separately.
@@ -64,7 +64,7 @@ async function start(
   await buildClientsImage(builder, clientsImage);
   await builder.save(clientsImage, clientsArchive);
   const node = await startNode();
-  ends.defer(() => node.stop());
+  cleanup.defer(() => node.stop());
   await node.importImage(archive);
   await node.importImage(clientsArchive);
   const { cluster, podLogs, kubelet } = node;
@@ -83,8 +83,8 @@ async function buildImage(builder: Builder, directory: string): Promise<string> 
   await builder.save(image, archive);
   const megabytes = (await stat(archive)).size / 1e6;
   process.stderr.write(`the image has ${megabytes.toFixed(0)} MB\n`);
-  if (megabytes >= mostMegabytes) {
-    throw new Error(`the image must be smaller than ${String(mostMegabytes)} MB`);
+  if (megabytes >= maxMegabytes) {
+    throw new Error(`the image must be smaller than ${String(maxMegabytes)} MB`);
   }
   return archive;
 }
@@ -104,10 +104,10 @@ async function runSuite(path: string, hasLocalNode: boolean): Promise<number> {
 }
 
 async function main(directory: string): Promise<void> {
-  await using ends = new AsyncDisposableStack();
+  await using cleanup = new AsyncDisposableStack();
   const surroundings = args.includes(KIND_FLAG)
     ? await startOnKind(directory)
-    : { ...(await start(directory, ends)), kubectl: await findKubectl() };
+    : { ...(await start(directory, cleanup)), kubectl: await findKubectl() };
   const path = join(directory, 'surroundings.json');
   await writeFile(path, JSON.stringify(surroundings));
   process.exitCode = interrupted.aborted

@@ -24,9 +24,9 @@ function labelled(): Promise<string[]> {
 }
 
 /** Waits until all responses have come from this Pod for five consecutive seconds. */
-async function answersAlone(pod: string): Promise<void> {
+async function untilOnlyResponder(pod: string): Promise<void> {
   await eventually(`responses from only ${pod}`, () => {
-    const last = world().story.told('answered').slice(-5);
+    const last = world().logs.events('answered').slice(-5);
     return last.length === 5 && last.every(({ by }) => by?.join() === pod);
   });
 }
@@ -35,7 +35,7 @@ test('a Service routes to the leader, and no request fails twice during a rollin
   await installOperator(world(), '--set', 'operator.leaderLabel=true');
   const address = await createService();
   await world().runDeployment('web', 'serve', 3);
-  const [leader] = await world().story.untilTold('leads');
+  const [leader] = await world().logs.untilLogged('leads');
   await eventually('the label of the leader', async () => {
     return (await labelled()).join() === leader.pod;
   });
@@ -50,17 +50,17 @@ test('a Service routes to the leader, and no request fails twice during a rollin
 
   const old = await world().pods('web');
   await world().runPod('client', 'load', { URL: `http://${address}/` });
-  await world().story.untilTold('loads');
-  await answersAlone(leader.pod);
+  await world().logs.untilLogged('loads');
+  await untilOnlyResponder(leader.pod);
   await rollOut(world(), 'web');
   const last = await eventually('the label on one of the new Pods alone', async () => {
     const [name = '', ...others] = await labelled();
     return name !== '' && others.length === 0 && !old.includes(name) ? name : undefined;
   });
-  await world().story.until('its lead', ({ pod, event }) => pod === last && event === 'leads');
-  await answersAlone(last);
+  await world().logs.until('its lead', ({ pod, event }) => pod === last && event === 'leads');
+  await untilOnlyResponder(last);
   await world().deletePod('client');
-  const [ended] = await world().story.untilTold('loaded');
+  const [ended] = await world().logs.untilLogged('loaded');
   const { requests = 0, perSecond = 0, failed, failedTwice, slowestMs } = ended;
   process.stdout.write(
     `at ${String(perSecond)} a second to the leader's Service: ${String(requests)} requests, ${String(failed)} failed, ${String(failedTwice)} of them again; the slowest response took ${String(slowestMs)} ms\n`,

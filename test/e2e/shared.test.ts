@@ -7,7 +7,7 @@ import { installOperator } from '../../harness/pods/operator.ts';
 import { rollOut } from '../../harness/pods/rollout.ts';
 import { surroundings } from '../../harness/pods/surroundings.ts';
 import { onlyIf } from '../support/conditions.ts';
-import { expectApart, turnsIn } from './succession.ts';
+import { expectDisjoint, turnsIn } from './succession.ts';
 import { useWorld } from './use-world.ts';
 
 const { clients } = await surroundings();
@@ -76,28 +76,28 @@ async function installPython(): Promise<void> {
 
 /** Waits for the end of every hold that has begun so far, and checks that none of them overlap. */
 async function expectNoOverlap(): Promise<void> {
-  const { story } = world();
-  const fences = new Set(story.told('holds').map(({ fence }) => fence));
+  const { logs } = world();
+  const fences = new Set(logs.events('holds').map(({ fence }) => fence));
   // Each Pod has its own log stream, and some streams lag.
-  await story.until(
+  await logs.until(
     'the end of each hold',
     ({ event, fence }) => event === 'held' && fences.has(fence),
     fences.size,
   );
-  expectApart(turnsIn(world(), 'holds', 'held').filter(([fence]) => fences.has(fence)));
+  expectDisjoint(turnsIn(world(), 'holds', 'held').filter(([fence]) => fences.has(fence)));
 }
 
 test('Python programs with sidecars share a lock with Node, through a rolling update and a kill', async () => {
-  const { story } = world();
+  const { logs } = world();
   // The operator detects the sidecar's exit while the program still relies on the sidecar's last response.
   await installOperator(world());
   await installPython();
   await world().runDeployment('node', 'share', 1);
-  const [{ pod: node }] = await story.untilTold('connected');
+  const [{ pod: node }] = await logs.untilLogged('connected');
   const isPython = ({ pod, event }: { pod: string; event: string }): boolean =>
     pod !== node && event === 'holds';
-  await story.until('a hold of Python', isPython);
-  await story.until('a hold of Node', ({ pod, event }) => pod === node && event === 'holds');
+  await logs.until('a hold of Python', isPython);
+  await logs.until('a hold of Node', ({ pod, event }) => pod === node && event === 'holds');
 
   await rollOut(world(), 'invoices');
   const pods = await world().podsOf('app=invoices');
@@ -106,9 +106,9 @@ test('Python programs with sidecars share a lock with Node, through a rolling up
   const isOfNew = (line: { pod: string; event: string; at: number }): boolean =>
     isPython(line) && line.at > updatedAt && pods.includes(line.pod);
   // Kill the sidecar of a Pod while its program is using the lock.
-  const [{ pod: victim }] = await story.until('a hold of a new Pod', isOfNew);
+  const [{ pod: victim }] = await logs.until('a hold of a new Pod', isOfNew);
   const killedAt = await world().killContainer(victim);
-  await story.until(
+  await logs.until(
     'a hold by the next sidecar',
     (line) => isOfNew(line) && line.pod === victim && line.at > killedAt,
   );
@@ -120,7 +120,7 @@ test('Python programs with sidecars share a lock with Node, through a rolling up
 onlyIf(clients !== undefined).test(
   'Python, Go, Java and Node share one lock and one job through a rolling update',
   async () => {
-    const { story } = world();
+    const { logs } = world();
     for (const language of LANGUAGES) {
       await deploy(language, 1, {
         image: clients,
@@ -132,7 +132,7 @@ onlyIf(clients !== undefined).test(
     const untilAllHaveWorked = async (except: readonly string[]): Promise<void> => {
       for (const name of deployments) {
         for (const event of ['held', 'ran']) {
-          await story.until(
+          await logs.until(
             `"${event}" from ${name}`,
             (line) =>
               line.event === event && line.pod.startsWith(`${name}-`) && !except.includes(line.pod),
@@ -144,11 +144,11 @@ onlyIf(clients !== undefined).test(
 
     const oldPods = (await Promise.all(deployments.map((name) => world().pods(name)))).flat();
     await Promise.all(deployments.map((name) => rollOut(world(), name, 1)));
-    await story.untilEnded(oldPods);
+    await logs.untilEnded(oldPods);
     await untilAllHaveWorked(oldPods);
 
     await expectNoOverlap();
-    const ticks = story.told('ran').map(({ tick }) => tick);
+    const ticks = logs.events('ran').map(({ tick }) => tick);
     expect(ticks).toEqual([...new Set(ticks)]);
   },
 );

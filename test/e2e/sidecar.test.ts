@@ -24,12 +24,12 @@ async function deployment(): Promise<object> {
 }
 
 /** Returns the sidecar's response to a request from inside its Pod. */
-async function answerOf(pod: string): Promise<unknown> {
+async function responseOf(pod: string): Promise<unknown> {
   const { kubectl, kubeconfig } = world().surroundings;
   const script = `fetch('http://127.0.0.1:4040/').then(async (it) => console.log(await it.text()))`;
   const where = ['--kubeconfig', kubeconfig, '--namespace', world().namespace];
-  const words = ['exec', ...where, pod, '--container', 'leader', '--', 'node', '-e', script];
-  return JSON.parse((await promisify(execFile)(kubectl, words)).stdout);
+  const args = ['exec', ...where, pod, '--container', 'leader', '--', 'node', '-e', script];
+  return JSON.parse((await promisify(execFile)(kubectl, args)).stdout);
 }
 
 test('a Python program with a sidecar works only in the leader Pod, and fails over when that Pod is deleted', async () => {
@@ -40,19 +40,19 @@ test('a Python program with a sidecar works only in the leader Pod, and fails ov
   });
   await world().create('/apis/apps/v1', 'deployments', await deployment());
 
-  const [{ pod: first }] = await world().story.until('a report', ({ text }) => sends.test(text));
-  await world().story.until('both programs', ({ text }) => text === 'starts', 2);
+  const [{ pod: first }] = await world().logs.until('a report', ({ text }) => sends.test(text));
+  await world().logs.until('both programs', ({ text }) => text === 'starts', 2);
   for (const pod of await world().podsOf('app=reports')) {
-    expect(await answerOf(pod)).toEqual({ name: first });
+    expect(await responseOf(pod)).toEqual({ name: first });
   }
 
   await world().deletePod(first);
   const isNext = ({ pod, text }: { pod: string; text: string }): boolean =>
     pod !== first && sends.test(text);
-  const [next] = await world().story.until('a report of another Pod', isNext);
-  await world().story.untilEnded([first]);
+  const [next] = await world().logs.until('a report of another Pod', isNext);
+  await world().logs.untilEnded([first]);
   const timeOf = (text: string): number => Number(sends.exec(text)?.[1]);
-  const last = world().story.lines.findLast(({ pod, text }) => pod === first && sends.test(text));
+  const last = world().logs.lines.findLast(({ pod, text }) => pod === first && sends.test(text));
   // Both Pods share the node's clock. The first program could rely on its last response for 5 seconds.
   expect(timeOf(next.text)).toBeGreaterThan(timeOf(last?.text ?? '') + 4.9);
 });

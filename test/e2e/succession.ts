@@ -11,15 +11,15 @@ export async function holderAndWaiter(
   environment: Readonly<Record<string, string>> = {},
 ): Promise<{ readonly holder: Line; readonly waiter: string }> {
   await world.runPod('first', 'hold', environment);
-  const [holder] = await world.story.untilTold('holds');
+  const [holder] = await world.logs.untilLogged('holds');
   await world.runPod('second', 'hold', environment);
-  await world.story.untilTold('waiting');
+  await world.logs.untilLogged('waiting');
   return { holder, waiter: 'second' };
 }
 
 /** Waits for the next holder of the lock after `holder`. */
 export async function nextHolder(world: World, holder: Line): Promise<Line> {
-  const [next] = await world.story.until(
+  const [next] = await world.logs.until(
     'a next holder',
     ({ event, fence }) => event === 'holds' && BigInt(fence ?? 0) > BigInt(holder.fence ?? 0),
   );
@@ -28,23 +28,23 @@ export async function nextHolder(world: World, holder: Line): Promise<Line> {
 
 /** Checks that no client revoked an expired session, so no handover relied on the TTL. */
 export function expectNoTtl(world: World): void {
-  expect(world.story.told('session-revoked')).toEqual([]);
+  expect(world.logs.events('session-revoked')).toEqual([]);
 }
 
 /** A hold or a term: its fencing token, and the interval in which the holder relied on it. */
 export type Turn = readonly [fence: string, from: number, until: number];
 
 /** Builds the turns from the start and end events that the test application has logged. */
-export function turnsIn({ story }: World, beginning: string, end: string): Turn[] {
-  const ends = new Map(story.told(end).map(({ fence, at }) => [fence, at]));
-  return story
-    .told(beginning)
+export function turnsIn({ logs }: World, beginning: string, end: string): Turn[] {
+  const ends = new Map(logs.events(end).map(({ fence, at }) => [fence, at]));
+  return logs
+    .events(beginning)
     .map(({ fence = '', at }): Turn => [fence, at, ends.get(fence) ?? Infinity])
     .sort(([a], [b]) => (BigInt(a) < BigInt(b) ? -1 : 1));
 }
 
 /** Checks that each turn ended before the next one began. All Pods share the node's clock. */
-export function expectApart(turns: readonly Turn[]): void {
+export function expectDisjoint(turns: readonly Turn[]): void {
   for (const [index, [fence, from]] of turns.slice(1).entries()) {
     const [before, , until] = turns[index] ?? ['', 0, Infinity];
     expect(fence).not.toBe(before);

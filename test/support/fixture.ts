@@ -11,7 +11,7 @@ import { leasePath, readLease } from '../../harness/cluster/helpers.ts';
 import { Program, type Finished } from '../../harness/process/program.ts';
 
 /** The commands that run with an application's permissions. The others inspect and repair, and run as the admin. */
-const OF_APPLICATIONS = new Set(['elect', 'exec', 'run', 'sidecar']);
+const APPLICATION_COMMANDS = new Set(['elect', 'exec', 'run', 'sidecar']);
 
 /** Replace the default durations of a command, unless the test sets one of these flags. */
 const LONG_DURATIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -36,15 +36,15 @@ async function createFixture() {
   let files = 0;
 
   /** Starts a command in the fixture's namespace, unless the arguments name another one. */
-  const start = (...words: readonly string[]): Program => {
-    const [command = '', ...rest] = words;
-    const user = OF_APPLICATIONS.has(command) ? application : environment;
+  const start = (...args: readonly string[]): Program => {
+    const [command = '', ...rest] = args;
+    const user = APPLICATION_COMMANDS.has(command) ? application : environment;
     const durations = Object.entries(LONG_DURATIONS[command] ?? {});
     const defaults = durations.some(([flag]) => rest.includes(flag)) ? [] : durations.flat();
     // Insert the options first, because everything after `--` belongs to the wrapped command.
     return Program.start([command, '-n', namespace, ...defaults, ...rest], user);
   };
-  const run = (...words: readonly string[]): Promise<Finished> => start(...words).finished;
+  const run = (...args: readonly string[]): Promise<Finished> => start(...args).finished;
 
   /** Starts a lock server on free ports, so that many tests can run at a time. */
   const serve = (name: string, ...options: readonly string[]): Program => {
@@ -89,8 +89,8 @@ async function createFixture() {
     },
 
     /** Runs a command with `-o json`, checks its exit code and returns the parsed output. */
-    async json<T = Record<string, unknown>>(code: number, ...words: readonly string[]): Promise<T> {
-      const finished = await run(...words, '-o', 'json');
+    async json<T = Record<string, unknown>>(code: number, ...args: readonly string[]): Promise<T> {
+      const finished = await run(...args, '-o', 'json');
       expect(finished, finished.errors).toMatchObject({ code });
       return JSON.parse(finished.output) as T;
     },

@@ -21,9 +21,9 @@ export async function outsideOf(cluster: ClusterAccess): Promise<Outside> {
       agent: false,
       headers: { ...headers, authorization: `Bearer ${cluster.adminToken}` },
     });
-    onward.on('response', (answer) => {
-      response.writeHead(answer.statusCode ?? 0, answer.headers);
-      answer.pipe(response);
+    onward.on('response', (upstream) => {
+      response.writeHead(upstream.statusCode ?? 0, upstream.headers);
+      upstream.pipe(response);
     });
     onward.on('error', () => response.destroy());
     response.on('close', () => onward.destroy());

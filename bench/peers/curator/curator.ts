@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { freePort } from '../../../harness/process/ports.ts';
 import { SupervisedProcess } from '../../../harness/process/process.ts';
-import type { Contest, Player, Span, What } from '../../player.ts';
+import type { Contest, Player, Span, Repetition } from '../../player.ts';
 import { PeerServer, peerDirectory } from '../../../harness/databases/peer-server.ts';
 import { checkPeers } from '../../../harness/databases/programs.ts';
 
-interface Answer {
+interface PlayerResponse {
   readonly id: number;
   readonly result?: unknown;
   readonly error?: string;
@@ -42,8 +42,8 @@ export class Curator implements AsyncDisposable {
   async player(): Promise<Player> {
     const program = join(import.meta.dirname, 'Player.java');
     const address = `127.0.0.1:${String(this.#server.port)}`;
-    const words = ['-cp', this.#classPath, program, address];
-    return new CuratorPlayer(await SupervisedProcess.start({ command: 'java', arguments: words }));
+    const args = ['-cp', this.#classPath, program, address];
+    return new CuratorPlayer(await SupervisedProcess.start({ command: 'java', arguments: args }));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -53,15 +53,15 @@ export class Curator implements AsyncDisposable {
 
 async function fetchClassPath(file: string): Promise<string> {
   const pom = join(import.meta.dirname, 'pom.xml');
-  const words = ['-B', '-q', '-f', pom, 'dependency:build-classpath', `-Dmdep.outputFile=${file}`];
-  const { status, stdout } = spawnSync('mvn', words, { encoding: 'utf8' });
+  const args = ['-B', '-q', '-f', pom, 'dependency:build-classpath', `-Dmdep.outputFile=${file}`];
+  const { status, stdout } = spawnSync('mvn', args, { encoding: 'utf8' });
   if (status !== 0) throw new Error(`Maven cannot fetch Apache Curator: ${stdout}`);
   return readFile(file, 'utf8');
 }
 
 class CuratorPlayer implements Player {
   readonly #process: SupervisedProcess;
-  readonly #waiting = new Map<number, (answer: Answer) => void>();
+  readonly #waiting = new Map<number, (response: PlayerResponse) => void>();
   #calls = 0;
 
   constructor(player: SupervisedProcess) {
@@ -70,21 +70,21 @@ class CuratorPlayer implements Player {
     if (!stdout || !stderr) throw new TypeError('a player needs pipes');
     stderr.pipe(process.stderr);
     createInterface({ input: stdout }).on('line', (line) => {
-      const answer = JSON.parse(line) as Answer;
-      this.#waiting.get(answer.id)?.(answer);
-      this.#waiting.delete(answer.id);
+      const response = JSON.parse(line) as PlayerResponse;
+      this.#waiting.get(response.id)?.(response);
+      this.#waiting.delete(response.id);
     });
     void player.exited.then(() => {
       for (const settle of this.#waiting.values()) settle({ id: 0, error: 'the player is gone' });
     });
   }
 
-  call(action: string, what: What): Promise<Span>;
+  call(action: string, what: Repetition): Promise<Span>;
   call(action: 'contend', what: Contest): Promise<number>;
-  async call(action: string, what: What | Contest): Promise<unknown> {
+  async call(action: string, what: Repetition | Contest): Promise<unknown> {
     this.#calls += 1;
     const id = this.#calls;
-    const { result, error } = await new Promise<Answer>((resolve) => {
+    const { result, error } = await new Promise<PlayerResponse>((resolve) => {
       this.#waiting.set(id, resolve);
       this.#process.child.stdin?.write(`${String(id)} ${action} ${what.join(' ')}\n`);
     });

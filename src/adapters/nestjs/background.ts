@@ -6,8 +6,8 @@ import {
   type Leasehold,
   type ScheduledRun,
 } from '../../index.ts';
-import { underHold } from './current-hold.ts';
-import { Declarations, observeObjects, type JobMethod, type Needed } from './declarations.ts';
+import { runWithHold } from './current-hold.ts';
+import { Declarations, observeInstances, type JobMethod, type BackgroundTask } from './declarations.ts';
 
 const RETRY_MS = 30_000;
 
@@ -26,27 +26,27 @@ interface Term {
 export class Background implements OnApplicationShutdown {
   readonly leasehold: Leasehold;
   readonly #modules: ModulesContainer;
-  readonly #patience: number | undefined;
+  readonly #stopTimeoutMs: number | undefined;
   readonly #logger = new Logger('Leasehold');
   readonly #stop = new AbortController();
   readonly #running = new Map<string, Promise<void>>();
   readonly #terms = new Map<string, Term>();
 
   /** @param stopTimeoutMs - how long the application waits for jobs and leaders on shutdown */
-  constructor(leasehold: Leasehold, modules: ModulesContainer, patience: number | undefined) {
+  constructor(leasehold: Leasehold, modules: ModulesContainer, stopTimeoutMs: number | undefined) {
     this.leasehold = leasehold;
     this.#modules = modules;
-    this.#patience = patience;
+    this.#stopTimeoutMs = stopTimeoutMs;
   }
 
   /** @throws LeaseholdError `INVALID_ARGUMENT` if a decorator has invalid options */
   start(): void {
     const declarations = new Declarations(this.#modules);
-    this.#begin(declarations.all());
+    this.#startAll(declarations.all());
     // Nest has no hook for modules that are loaded lazily.
-    observeObjects(this.#modules, (instance) => {
+    observeInstances(this.#modules, (instance) => {
       try {
-        this.#begin(declarations.ofNew(instance));
+        this.#startAll(declarations.ofNewInstance(instance));
       } catch (error) {
         this.#logger.error(error);
       }
@@ -58,11 +58,11 @@ export class Background implements OnApplicationShutdown {
     this.#stop.abort();
     const ended = new AbortController();
     void Promise.all(this.#running.values()).then(() => ended.abort());
-    await aborted(ended.signal, this.#patience);
+    await aborted(ended.signal, this.#stopTimeoutMs);
     if (this.#running.size === 0) return;
     const names = [...this.#running.keys()].join(', ');
     this.#logger.warn(
-      `not stopped after ${String((this.#patience ?? 0) / 1_000)} s: ${names}. Shutdown continues, and other processes wait until this work has finished`,
+      `not stopped after ${String((this.#stopTimeoutMs ?? 0) / 1_000)} s: ${names}. Shutdown continues, and other processes wait until this work has finished`,
     );
   }
 
@@ -86,22 +86,22 @@ export class Background implements OnApplicationShutdown {
     }
   }
 
-  #begin(needed: readonly Needed[]): void {
+  #startAll(declarations: readonly BackgroundTask[]): void {
     // Check all options before anything starts.
-    const tasks = needed.map((one) => {
-      if (one.kind === 'job') return this.#taskOf(one);
+    const tasks = declarations.map((one) => {
+      if (one.kind === 'job') return this.#jobTask(one);
       this.leasehold.election(one.name, one.options);
-      return this.#candidacy(one.name);
+      return this.#electionTask(one.name);
     });
-    for (const [what, task] of tasks) this.#keep(what, task);
+    for (const [label, task] of tasks) this.#runWithRestart(label, task);
   }
 
-  #taskOf({ name, options, instance, key }: JobMethod): [string, Task] {
+  #jobTask({ name, options, instance, key }: JobMethod): [string, Task] {
     const job = this.leasehold.job(name, options);
     const work = async (run: ScheduledRun): Promise<unknown> => {
       try {
         const method = Reflect.get(instance, key) as (run: ScheduledRun) => unknown;
-        return await underHold(run, () => method.call(instance, run));
+        return await runWithHold(run, () => method.call(instance, run));
       } catch (error) {
         // Logged here because the event for a failed run has no stack trace.
         this.#logger.error(error);
@@ -111,7 +111,7 @@ export class Background implements OnApplicationShutdown {
     return [`job ${name}`, (signal) => job.run(work, { signal })];
   }
 
-  #candidacy(name: string): [string, Task] {
+  #electionTask(name: string): [string, Task] {
     const election = this.leasehold.election(name);
     const lead = async (leadership: Leadership): Promise<void> => {
       const term = { leadership, calls: new Set<Promise<unknown>>() };
@@ -123,10 +123,10 @@ export class Background implements OnApplicationShutdown {
   }
 
   /** Runs the task, and restarts it if it fails, for example because a permission is missing. */
-  #keep(what: string, task: Task): void {
-    if (this.#running.has(what)) return;
+  #runWithRestart(label: string, task: Task): void {
+    if (this.#running.has(label)) return;
     const { signal } = this.#stop;
-    const life = async (): Promise<void> => {
+    const loop = async (): Promise<void> => {
       while (!signal.aborted) {
         try {
           await task(signal);
@@ -134,15 +134,15 @@ export class Background implements OnApplicationShutdown {
         } catch (error) {
           if (isLeaseholdError(error, 'CLOSED')) return;
           const seconds = String(RETRY_MS / 1_000);
-          this.#logger.error(`${what} has stopped, and starts again in ${seconds} s`);
+          this.#logger.error(`${label} has stopped, and starts again in ${seconds} s`);
           this.#logger.error(error);
         }
         await aborted(signal, RETRY_MS);
       }
     };
     this.#running.set(
-      what,
-      life().finally(() => this.#running.delete(what)),
+      label,
+      loop().finally(() => this.#running.delete(label)),
     );
   }
 }
@@ -150,10 +150,10 @@ export class Background implements OnApplicationShutdown {
 type Task = (signal: AbortSignal) => Promise<void>;
 
 /** Resolves when the signal aborts, or after `timeoutMs`. */
-async function aborted(signal: AbortSignal, most?: number): Promise<void> {
+async function aborted(signal: AbortSignal, timeoutMs?: number): Promise<void> {
   const over: PromiseWithResolvers<void> = Promise.withResolvers();
   const end = (): void => over.resolve();
-  const timer = most === undefined ? undefined : setTimeout(end, most);
+  const timer = timeoutMs === undefined ? undefined : setTimeout(end, timeoutMs);
   signal.addEventListener('abort', end, { once: true });
   if (signal.aborted) end();
   await over.promise;

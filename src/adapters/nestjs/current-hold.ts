@@ -16,7 +16,7 @@ export interface Hold {
 const current = new AsyncLocalStorage<Hold>();
 
 /** Runs `work`, in which {@link currentHold} returns this hold. */
-export function underHold<T>(hold: Hold, work: () => T): T {
+export function runWithHold<T>(hold: Hold, work: () => T): T {
   return current.run(hold, work);
 }
 

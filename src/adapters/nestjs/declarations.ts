@@ -24,7 +24,7 @@ export interface JobMethod extends JobDeclaration {
 }
 
 /** A job or election to run in the background. */
-export type Needed = JobMethod | ElectionDeclaration;
+export type BackgroundTask = JobMethod | ElectionDeclaration;
 
 type ModuleOf<Container> = Container extends Map<string, infer Module> ? Module : never;
 type Wrapper =
@@ -58,8 +58,8 @@ export function addDeclaration(
 }
 
 /** Calls `callback` with each instance that Nest creates from now on, if its class has a decorated method. */
-export function observeObjects(modules: ModulesContainer, use: (instance: object) => void): void {
-  observers.set(modules, use);
+export function observeInstances(modules: ModulesContainer, callback: (instance: object) => void): void {
+  observers.set(modules, callback);
 }
 
 /** Collects the declarations of an application's classes, without duplicates. */
@@ -77,11 +77,11 @@ export class Declarations {
    *
    * @throws LeaseholdError `INVALID_ARGUMENT` if a job could not run
    */
-  all(): readonly Needed[] {
+  all(): readonly BackgroundTask[] {
     const all = this.#wrappers().flatMap((wrapper) => {
-      const instance = instanceOf(wrapper);
+      const instance = singletonOf(wrapper);
       const prototype: unknown = instance ? prototypeOf(instance) : wrapper.metatype?.prototype;
-      return [...this.#of(wrapper.name, prototype, instance)];
+      return [...this.#collect(wrapper.name, prototype, instance)];
     });
     // Several modules can provide the same class.
     return all.filter((one) => one.kind === 'election' || this.#jobs.get(one.name) === one);
@@ -92,11 +92,11 @@ export class Declarations {
    *
    * @throws LeaseholdError as {@link Declarations.all}
    */
-  ofNew(instance: object): readonly Needed[] {
+  ofNewInstance(instance: object): readonly BackgroundTask[] {
     const prototype = prototypeOf(instance);
     if (this.#prototypes.has(prototype)) return [];
-    const isOnly = this.#wrappers().some((wrapper) => instanceOf(wrapper) === instance);
-    return [...this.#of(instance.constructor.name, prototype, isOnly ? instance : undefined)];
+    const isSingleton = this.#wrappers().some((wrapper) => singletonOf(wrapper) === instance);
+    return [...this.#collect(instance.constructor.name, prototype, isSingleton ? instance : undefined)];
   }
 
   #wrappers(): readonly Wrapper[] {
@@ -109,7 +109,7 @@ export class Declarations {
     ]);
   }
 
-  *#of(className: unknown, prototype: unknown, instance: object | undefined): Generator<Needed> {
+  *#collect(className: unknown, prototype: unknown, instance: object | undefined): Generator<BackgroundTask> {
     if (typeof prototype === 'object' && prototype) this.#prototypes.add(prototype);
     for (const [key, declaration] of declarationsOf(prototype)) {
       if (declaration.kind === 'election') {
@@ -117,18 +117,18 @@ export class Declarations {
         continue;
       }
       const { name } = declaration;
-      const refuse = (why: string): LeaseholdError => {
+      const invalidJob = (why: string): LeaseholdError => {
         const where = `${String(className)}.${String(key)}`;
         return new LeaseholdError('INVALID_ARGUMENT', `@Scheduled('${name}') of ${where}: ${why}`);
       };
       if (!instance)
-        throw refuse(
+        throw invalidJob(
           'a provider with a scope has no instance to run the job on; use the default scope',
         );
       const known = this.#jobs.get(name);
       const isSame = known?.key === key && prototypeOf(known.instance) === prototype;
       if (known && !isSame) {
-        throw refuse('another method has the same name, and only one of them would run');
+        throw invalidJob('another method has the same name, and only one of them would run');
       }
       const job = { ...declaration, instance, key };
       this.#jobs.set(name, job);
@@ -142,7 +142,7 @@ function prototypeOf(instance: object): object {
 }
 
 /** Returns the provider's singleton instance, or undefined if the provider is request-scoped or transient. */
-function instanceOf(wrapper: Wrapper): object | undefined {
+function singletonOf(wrapper: Wrapper): object | undefined {
   if (wrapper.isTransient || !wrapper.isDependencyTreeStatic()) return undefined;
   const instance: unknown = wrapper.instance;
   return typeof instance === 'object' && instance !== null ? instance : undefined;

@@ -8,9 +8,9 @@ import {
   type ScheduledRun,
 } from '../../index.ts';
 import { Background } from './background.ts';
-import { underHold } from './current-hold.ts';
+import { runWithHold } from './current-hold.ts';
 import { addDeclaration } from './declarations.ts';
-import { nameFrom } from './lock-name.ts';
+import { compileNameTemplate } from './lock-name.ts';
 
 /**
  * A decorator for asynchronous methods whose parameters begin with `Args`, and that return a promise of `Result`. It
@@ -43,11 +43,11 @@ export function Locked<Args extends readonly unknown[] = []>(
   return (target, key, descriptor) => {
     const nameOf =
       typeof name === 'string'
-        ? nameFrom(name, String(descriptor.value), placeOf(target, key))
+        ? compileNameTemplate(name, String(descriptor.value), qualifiedName(target, key))
         : (args: readonly unknown[]) => name(...(args as Args));
-    surround(target, key, descriptor, ({ leasehold }, args, call) => {
+    wrapMethod(target, key, descriptor, ({ leasehold }, args, call) => {
       const lock = leasehold.lock(nameOf(args), lockDelay === undefined ? {} : { lockDelay });
-      return lock.run((held) => underHold(held, call), options);
+      return lock.run((held) => runWithHold(held, call), options);
     });
   };
 }
@@ -66,8 +66,8 @@ export function LeaderOnly(
   options?: ElectionOptions,
 ): MethodDecoratorOf<[], void> {
   return (target, key, descriptor) => {
-    surround(target, key, descriptor, async (background, _, call) => {
-      await background.whileLeading(election, (leadership) => underHold(leadership, call));
+    wrapMethod(target, key, descriptor, async (background, _, call) => {
+      await background.whileLeading(election, (leadership) => runWithHold(leadership, call));
     });
     addDeclaration(target, key, { kind: 'election', name: election, options });
   };
@@ -92,7 +92,7 @@ export function Scheduled(
 }
 
 /** Intercepts a call of a decorated method. `call` invokes the original method. */
-type Around = (
+type Interceptor = (
   background: Background,
   args: readonly unknown[],
   call: () => Promise<unknown>,
@@ -102,26 +102,26 @@ type Around = (
 const BACKGROUND = Symbol('LeaseholdModule');
 
 /** Returns a name such as `Invoices.pay`, for error messages. */
-function placeOf(target: object, key: string | symbol): string {
+function qualifiedName(target: object, key: string | symbol): string {
   return `${target.constructor.name}.${String(key)}`;
 }
 
 /** Replaces a method with a wrapper that runs `around`. The wrapper keeps the method's name and metadata. */
-function surround(
+function wrapMethod(
   target: object,
   key: string | symbol,
   descriptor: PropertyDescriptor,
-  around: Around,
+  around: Interceptor,
 ): void {
   const method = descriptor.value as ((...args: unknown[]) => Promise<unknown>) | undefined;
   if (!method || typeof target === 'function') {
     throw new LeaseholdError(
       'INVALID_ARGUMENT',
-      `${placeOf(target, key)} cannot be decorated: it is not a method of an object`,
+      `${qualifiedName(target, key)} cannot be decorated: it is not a method of an object`,
     );
   }
   Inject(Background)(target, BACKGROUND);
-  const surrounded = async function (
+  const wrapper = async function (
     this: { readonly [BACKGROUND]?: Background },
     ...args: unknown[]
   ): Promise<unknown> {
@@ -129,11 +129,11 @@ function surround(
     if (background) return around(background, args, () => method.apply(this, args));
     throw new LeaseholdError(
       'INVALID_ARGUMENT',
-      `${placeOf(target, key)} needs an object that Nest has created: in a test, use Test.createTestingModule`,
+      `${qualifiedName(target, key)} needs an object that Nest has created: in a test, use Test.createTestingModule`,
     );
   };
   const { name, length } = method;
-  Object.defineProperties(surrounded, {
+  Object.defineProperties(wrapper, {
     name: { value: name },
     length: { value: length },
     // Lets a `@Locked` above another leasehold decorator parse the original parameter names.
@@ -141,7 +141,7 @@ function surround(
   });
   // Copy the metadata of decorators below this one, such as `@Get()`.
   for (const one of Reflect.getMetadataKeys(method)) {
-    Reflect.defineMetadata(one, Reflect.getMetadata(one, method), surrounded);
+    Reflect.defineMetadata(one, Reflect.getMetadata(one, method), wrapper);
   }
-  descriptor.value = surrounded;
+  descriptor.value = wrapper;
 }

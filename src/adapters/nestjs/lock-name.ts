@@ -4,10 +4,10 @@ import { LeaseholdError } from '../../index.ts';
 export type NameOf = (args: readonly unknown[]) => string;
 
 const SPACE = String.raw`(?:\s|/\*[\s\S]*?\*/|//.*\n)*`;
-const WORD = String.raw`[\p{ID_Start}$_][\p{ID_Continue}$]*`;
-const HEAD = new RegExp(`^(?:async\\b)?\\s*(?:function\\b)?\\s*\\*?\\s*(?:${WORD})?\\s*\\(`, 'u');
-const PARAMETER = new RegExp(`${SPACE}(${WORD})${SPACE}([,)=])`, 'uy');
-const PLACE = new RegExp(`:(${WORD}(?:\\.${WORD})*)`, 'gu');
+const IDENTIFIER = String.raw`[\p{ID_Start}$_][\p{ID_Continue}$]*`;
+const FUNCTION_HEAD = new RegExp(`^(?:async\\b)?\\s*(?:function\\b)?\\s*\\*?\\s*(?:${IDENTIFIER})?\\s*\\(`, 'u');
+const PARAMETER = new RegExp(`${SPACE}(${IDENTIFIER})${SPACE}([,)=])`, 'uy');
+const PLACEHOLDER = new RegExp(`:(${IDENTIFIER}(?:\\.${IDENTIFIER})*)`, 'gu');
 
 /**
  * Compiles a template such as `invoice-:id` or `invoice-:order.id`, whose placeholders refer to method parameters.
@@ -16,10 +16,10 @@ const PLACE = new RegExp(`:(${WORD}(?:\\.${WORD})*)`, 'gu');
  * @param where - the method's name, for error messages
  * @throws LeaseholdError `INVALID_ARGUMENT` if the method has no such parameter
  */
-export function nameFrom(template: string, source: string, where: string): NameOf {
+export function compileNameTemplate(template: string, source: string, where: string): NameOf {
   const parameters = parametersOf(source);
-  const places = new Map(
-    [...template.matchAll(PLACE)].map(([, path = '']) => {
+  const placeholders = new Map(
+    [...template.matchAll(PLACEHOLDER)].map(([, path = '']) => {
       const [parameter = '', ...properties] = path.split('.');
       const index = parameters.indexOf(parameter);
       if (index !== -1) return [path, { index, properties }];
@@ -30,9 +30,9 @@ export function nameFrom(template: string, source: string, where: string): NameO
     }),
   );
   return (args) =>
-    template.replace(PLACE, (place, path: string) => {
-      const { index = 0, properties = [] } = places.get(path) ?? {};
-      return textOf(valueAt(args[index], properties), place, where);
+    template.replace(PLACEHOLDER, (placeholder, path: string) => {
+      const { index = 0, properties = [] } = placeholders.get(path) ?? {};
+      return textOf(valueAt(args[index], properties), placeholder, where);
     });
 }
 
@@ -42,7 +42,7 @@ export function nameFrom(template: string, source: string, where: string): NameO
  */
 export function parametersOf(source: string): readonly string[] {
   const names: string[] = [];
-  PARAMETER.lastIndex = HEAD.exec(source)?.[0].length ?? source.length;
+  PARAMETER.lastIndex = FUNCTION_HEAD.exec(source)?.[0].length ?? source.length;
   for (let found; (found = PARAMETER.exec(source));) {
     names.push(found[1] ?? '');
     if (found[2] !== ',') break;
@@ -58,12 +58,12 @@ function valueAt(argument: unknown, properties: readonly string[]): unknown {
 }
 
 /** Rejects empty strings, objects and the like, which would make calls with different arguments share one lock. */
-function textOf(value: unknown, place: string, where: string): string {
+function textOf(value: unknown, placeholder: string, where: string): string {
   const isText = typeof value === 'string' && value !== '';
   if (isText || typeof value === 'number' || typeof value === 'bigint') return String(value);
   const what = value === '' ? 'empty' : value === null ? 'null' : `of type ${typeof value}`;
   throw new LeaseholdError(
     'INVALID_ARGUMENT',
-    `the name of the lock of ${where} needs a string or number for ${place}, and it is ${what}`,
+    `the name of the lock of ${where} needs a string or number for ${placeholder}, and it is ${what}`,
   );
 }

@@ -16,7 +16,7 @@ import {
   type EventLogger,
 } from '../../index.ts';
 import { Background } from './background.ts';
-import { bound } from './bound.ts';
+import { bindMethods } from './bound.ts';
 import { LeaseholdHealthIndicator } from './health.ts';
 import { orderHooks, Outermost, OutermostModule } from './outermost.ts';
 
@@ -72,14 +72,14 @@ export class LeaseholdModule {
   static forRootAsync(options: LeaseholdModuleAsyncOptions): DynamicModule {
     const { isGlobal = false, imports = [], inject = [], useFactory } = options;
     const read = async (...injected: unknown[]): Promise<ClientOptions> => useFactory(...injected);
-    const given = (...injected: unknown[]): Given => {
+    const given = (...injected: unknown[]): OptionsHolder => {
       const result = read(...injected);
       // Avoid an unhandled rejection. Providers that await the options still get the error.
       result.catch(() => undefined);
       return { options: result };
     };
     return {
-      ...provided({ provide: GIVEN, inject, useFactory: given }, open, isGlobal),
+      ...buildModule({ provide: OPTIONS, inject, useFactory: given }, connectClient, isGlobal),
       imports: [OutermostModule, ...imports],
     };
   }
@@ -89,9 +89,9 @@ export class LeaseholdModule {
    * with the application.
    */
   static forClient(leasehold: Leasehold): DynamicModule {
-    const given = (): Given => ({ options: Promise.resolve({}) });
+    const given = (): OptionsHolder => ({ options: Promise.resolve({}) });
     return {
-      ...provided({ provide: GIVEN, useFactory: given }, () => leasehold, true),
+      ...buildModule({ provide: OPTIONS, useFactory: given }, () => leasehold, true),
       imports: [OutermostModule],
     };
   }
@@ -99,14 +99,14 @@ export class LeaseholdModule {
 Module({})(LeaseholdModule);
 
 /** The result of `useFactory`, wrapped so that Nest does not await it. */
-interface Given {
+interface OptionsHolder {
   readonly options: Promise<ClientOptions>;
 }
-const GIVEN = Symbol('options of LeaseholdModule');
+const OPTIONS = Symbol('options of LeaseholdModule');
 
-function provided(
-  given: FactoryProvider<Given>,
-  client: (given: Given) => Leasehold | Promise<Leasehold>,
+function buildModule(
+  given: FactoryProvider<OptionsHolder>,
+  client: (given: OptionsHolder) => Leasehold | Promise<Leasehold>,
   isGlobal: boolean,
 ): DynamicModule {
   return {
@@ -116,34 +116,34 @@ function provided(
       given,
       {
         provide: Leasehold,
-        inject: [GIVEN],
-        useFactory: async (one: Given) => bound(await client(one)),
+        inject: [OPTIONS],
+        useFactory: async (one: OptionsHolder) => bindMethods(await client(one)),
       },
       {
         provide: Background,
-        inject: [Leasehold, GIVEN, ModulesContainer, Outermost],
+        inject: [Leasehold, OPTIONS, ModulesContainer, Outermost],
         useFactory: runBackground,
       },
       {
         provide: LeaseholdHealthIndicator,
         inject: [Leasehold],
-        useFactory: (leasehold: Leasehold) => bound(new LeaseholdHealthIndicator(leasehold)),
+        useFactory: (leasehold: Leasehold) => bindMethods(new LeaseholdHealthIndicator(leasehold)),
       },
     ],
     exports: [Leasehold, Background, LeaseholdHealthIndicator],
   };
 }
 
-async function open({ options }: Given): Promise<Leasehold> {
-  const { background: _isOn, stopTimeout: _patience, ...others } = await options;
+async function connectClient({ options }: OptionsHolder): Promise<Leasehold> {
+  const { background: _isOn, stopTimeout: _stopTimeout, ...others } = await options;
   return connect({ logger: nestLogger(), releaseOnSignals: 'unless-handled', ...others });
 }
 
 async function runBackground(
   leasehold: Leasehold,
-  { options }: Given,
+  { options }: OptionsHolder,
   modules: ModulesContainer,
-  { works }: Outermost,
+  { tasks }: Outermost,
 ): Promise<Background> {
   // A test that overrides the client may lack the configuration that `useFactory` reads.
   const given = await options.catch((): ClientOptions => ({}));
@@ -156,13 +156,13 @@ async function runBackground(
   }
   const background = new Background(leasehold, modules, limitOf(stopTimeout, 'stopTimeout'));
   orderHooks(modules, LeaseholdModule);
-  works.push({
+  tasks.push({
     start: () => {
       if (isOn) background.start();
     },
     stop: () => background.stop(),
   });
-  return bound(background);
+  return bindMethods(background);
 }
 
 /** Drops `debug` events: Nest prints all levels by default, and every lock emits some. */

@@ -10,21 +10,21 @@ interface Work {
 
 /** Starts work when all other providers have started, and stops it before any of them closes. */
 export class Outermost implements OnApplicationBootstrap, OnModuleDestroy {
-  readonly works: Work[] = [];
+  readonly tasks: Work[] = [];
 
   onApplicationBootstrap(): void {
-    if (this.works.length > 1) {
+    if (this.tasks.length > 1) {
       // With two modules, one could be the leader while the decorated methods check the other.
       throw new LeaseholdError(
         'INVALID_ARGUMENT',
         'LeaseholdModule is imported twice: import it once, with isGlobal: true',
       );
     }
-    for (const work of this.works) work.start();
+    for (const work of this.tasks) work.start();
   }
 
   async onModuleDestroy(): Promise<void> {
-    await Promise.all(this.works.map((work) => work.stop()));
+    await Promise.all(this.tasks.map((work) => work.stop()));
   }
 }
 

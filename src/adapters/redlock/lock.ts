@@ -61,10 +61,10 @@ export class Lock {
 /** The state behind a `Lock`: locks that this process holds until they are released, are lost or expire. */
 export class Holding {
   /** Whether the locks have an expiry time, which can be extended. */
-  readonly isLimited: boolean;
+  readonly hasExpiry: boolean;
   readonly #held: HeldAll;
   readonly #clock: Clock;
-  #cancelEnd: () => void = () => undefined;
+  #cancelExpiry: () => void = () => undefined;
 
   /**
    * @param duration - milliseconds after which the locks are released; undefined for no limit
@@ -78,11 +78,11 @@ export class Holding {
   ) {
     this.#held = held;
     this.#clock = clock;
-    this.isLimited = duration !== undefined;
+    this.hasExpiry = duration !== undefined;
     if (duration !== undefined) this.extend(duration);
     const { signal } = held;
     const end = (): void => {
-      this.#cancelEnd();
+      this.#cancelExpiry();
       onLost(reasonOf(signal));
     };
     if (signal.aborted) end();
@@ -97,15 +97,15 @@ export class Holding {
 
   /** Sets the expiry to `duration` from now. Does nothing if there is no expiry. */
   extend(duration: number): void {
-    if (!this.isLimited) return;
-    this.#cancelEnd();
-    this.#cancelEnd = this.#clock.schedule(duration, () => void this.#held.release());
+    if (!this.hasExpiry) return;
+    this.#cancelExpiry();
+    this.#cancelExpiry = this.#clock.schedule(duration, () => void this.#held.release());
   }
 
   /** Resolves with false if the locks were no longer held. */
   async release(): Promise<boolean> {
     const wasHeld = this.#held.valid;
-    this.#cancelEnd();
+    this.#cancelExpiry();
     await this.#held.release();
     return wasHeld;
   }

@@ -5,10 +5,10 @@ import { isError, isLeaseholdError } from '../../util/errors.ts';
 import { resultOf, type Ended } from '../../util/work-result.ts';
 import type { HeldAll } from '../../primitives/lock/held-all.ts';
 import type { LockAll } from '../../primitives/lock/lock-all.ts';
-import { inside } from '../../primitives/lock/run-inside.ts';
+import { enclosingHolds } from '../../primitives/lock/run-inside.ts';
 import { ExecutionError, ResourceLockedError, type ExecutionStats } from './errors.ts';
 import { Holding, holdings, Lock } from './lock.ts';
-import { longestWait, settingsOf, type Settings } from './settings.ts';
+import { maxWaitMs, mergeSettings, type Settings } from './settings.ts';
 
 export interface ExecutionResult {
   readonly attempts: readonly Promise<ExecutionStats>[];
@@ -28,7 +28,7 @@ export interface RedlockUsingContext {
 type Routine<T> = (signal: RedlockAbortSignal, context: RedlockUsingContext) => Promise<T>;
 
 /** The same message as in redlock, because programs may match on it. */
-const FAILED = 'The operation was unable to achieve a quorum during its retry window.';
+const QUORUM_ERROR_MESSAGE = 'The operation was unable to achieve a quorum during its retry window.';
 
 /**
  * The API of redlock on the locks of leasehold. See `docs/redlock.md`.
@@ -62,7 +62,7 @@ export class Redlock extends EventEmitter {
     this.on('error', () => undefined);
     this.#client = client;
     this.clients = new Set([client]);
-    this.settings = settingsOf(settings);
+    this.settings = mergeSettings(settings);
   }
 
   /** Closes the client, see {@link Leasehold.close}. */
@@ -81,14 +81,14 @@ export class Redlock extends EventEmitter {
     const locks = this.#client.lockAll(resources);
     let held: HeldAll;
     try {
-      held = await this.#take(locks, settings);
+      held = await this.#acquireAll(locks, settings);
     } catch (error) {
-      throw this.#told(this.#failure(resources, error));
+      throw this.#emitFailure(this.#failure(resources, error));
     }
     const holding = new Holding(held, this.#client.clock, duration, (reason) => {
       this.emit('error', reason);
     });
-    return this.#lock(holding, { resources, duration, settings });
+    return this.#createLock(holding, { resources, duration, settings });
   }
 
   /**
@@ -99,7 +99,7 @@ export class Redlock extends EventEmitter {
   async release(lock: Lock, _settings?: Settings): Promise<ExecutionResult> {
     const start = Date.now();
     lock.expiration = 0;
-    if (!(await holdings.get(lock)?.release())) throw this.#told(this.#failure(lock.resources));
+    if (!(await holdings.get(lock)?.release())) throw this.#emitFailure(this.#failure(lock.resources));
     return { attempts: [this.#vote()], start };
   }
 
@@ -118,7 +118,7 @@ export class Redlock extends EventEmitter {
     holding.extend(duration);
     existing.expiration = 0;
     const { resources, value } = existing;
-    return Promise.resolve(this.#lock(holding, { resources, duration, settings, value }));
+    return Promise.resolve(this.#createLock(holding, { resources, duration, settings, value }));
   }
 
   /**
@@ -151,42 +151,42 @@ export class Redlock extends EventEmitter {
       signal.error = failure;
       // Abort before emitting the event, because a listener may throw.
       controller.abort();
-      this.#told(failure);
+      this.#emitFailure(failure);
     };
     const result: PromiseWithResolvers<T> = Promise.withResolvers();
     const locks = this.#client.lockAll(resources);
     try {
       await locks.runHolding(
-        () => this.#take(locks, settings),
+        () => this.#acquireAll(locks, settings),
         async (held) => {
           const holding = new Holding(held, this.#client.clock, undefined, onLost);
-          const lock = this.#lock(holding, { resources, duration, settings });
+          const lock = this.#createLock(holding, { resources, duration, settings });
           result.resolve(resultOf(() => routine(signal, { lock, extensions: 0 })));
           // Losing the lock takes precedence over the routine's own result or error.
           await result.promise.catch(() => undefined);
         },
       );
     } catch (error) {
-      throw signal.error ?? this.#told(this.#failure(resources, error));
+      throw signal.error ?? this.#emitFailure(this.#failure(resources, error));
     }
     return result.promise;
   }
 
-  async #take(locks: LockAll, settings: Settings | undefined): Promise<HeldAll> {
-    const timeout = longestWait(settingsOf(settings, this.settings));
+  async #acquireAll(locks: LockAll, settings: Settings | undefined): Promise<HeldAll> {
+    const timeout = maxWaitMs(mergeSettings(settings, this.settings));
     // Like redlock, skip the reentrancy check: a routine may start other work that waits for the same lock.
-    const held = await inside.run(new Map(), () =>
+    const held = await enclosingHolds.run(new Map(), () =>
       timeout === 0 ? locks.tryAcquire() : locks.acquire({ timeout }),
     );
-    if (!held) throw locked(locks.names);
+    if (!held) throw lockedError(locks.names);
     return held;
   }
 
-  #lock(holding: Holding, { resources, duration, settings, value }: Asked): Lock {
-    const { driftFactor } = settingsOf(settings, this.settings);
+  #createLock(holding: Holding, { resources, duration, settings, value }: LockParams): Lock {
+    const { driftFactor } = mergeSettings(settings, this.settings);
     const drift = Math.round(driftFactor * duration) + 2;
     const end = Math.floor(this.#client.clock.wall()) + duration - drift;
-    const expiration = holding.isLimited ? end : Infinity;
+    const expiration = holding.hasExpiry ? end : Infinity;
     const name = value ?? randomBytes(16).toString('hex');
     const lock = new Lock(this, resources, name, [this.#vote()], expiration, settings);
     holdings.set(lock, holding);
@@ -195,12 +195,12 @@ export class Redlock extends EventEmitter {
 
   /** @param cause - the reason for the failure; undefined if the resources were locked, or no longer held */
   #failure(resources: readonly string[], cause?: unknown): ExecutionError {
-    const error = isError(cause) && !isTaken(cause) ? cause : locked(resources, cause);
-    return new ExecutionError(FAILED, [this.#vote(error)], { cause: error });
+    const error = isError(cause) && !isHeldByOther(cause) ? cause : lockedError(resources, cause);
+    return new ExecutionError(QUORUM_ERROR_MESSAGE, [this.#vote(error)], { cause: error });
   }
 
   /** Emits the failure's cause as an `error` event, and returns the failure. */
-  #told(failure: ExecutionError): ExecutionError {
+  #emitFailure(failure: ExecutionError): ExecutionError {
     this.emit('error', failure.cause);
     return failure;
   }
@@ -216,7 +216,7 @@ export class Redlock extends EventEmitter {
 }
 
 /** The parameters of an acquisition or extension. */
-interface Asked {
+interface LockParams {
   readonly resources: string[];
   readonly duration: number;
   readonly settings: Settings | undefined;
@@ -232,13 +232,13 @@ function checkDuration(duration: number): void {
 }
 
 /** Whether a wait timed out because another process held the lock, rather than because of API server errors. */
-function isTaken(error: Error): boolean {
+function isHeldByOther(error: Error): boolean {
   let first = error;
   while (isError(first.cause)) first = first.cause;
   return isLeaseholdError(first, 'TIMEOUT');
 }
 
-function locked({ length }: readonly string[], cause?: unknown): ResourceLockedError {
+function lockedError({ length }: readonly string[], cause?: unknown): ResourceLockedError {
   return new ResourceLockedError(
     `The operation was applied to: 0 of the ${String(length)} requested resources.`,
     { cause },

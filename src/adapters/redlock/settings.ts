@@ -1,4 +1,4 @@
-import { LONGEST_MS } from '../../util/duration.ts';
+import { MAX_TIMER_MS } from '../../util/duration.ts';
 
 /** The settings of redlock. Each call can override them. */
 export interface Settings {
@@ -26,24 +26,24 @@ const DEFAULTS: Required<Settings> = {
 };
 
 /** Even a free lock takes several requests to acquire, so a shorter timeout could expire first. */
-const SHORTEST_WAIT_MS = 1_000;
+const MIN_WAIT_MS = 1_000;
 
 /** Merges the settings of a call with the defaults. */
-export function settingsOf(
-  own: Settings | undefined,
-  others: Required<Settings> = DEFAULTS,
+export function mergeSettings(
+  overrides: Settings | undefined,
+  defaults: Required<Settings> = DEFAULTS,
 ): Required<Settings> {
-  const given = Object.entries(own ?? {}).filter(([, value]) => typeof value === 'number');
-  return { ...others, ...Object.fromEntries(given) };
+  const given = Object.entries(overrides ?? {}).filter(([, value]) => typeof value === 'number');
+  return { ...defaults, ...Object.fromEntries(given) };
 }
 
 /**
  * Returns how many milliseconds a caller waits in the queue: the longest time for which redlock would retry. 0 means a
  * single attempt, and `Infinity` no limit.
  */
-export function longestWait({ retryCount, retryDelay, retryJitter }: Required<Settings>): number {
+export function maxWaitMs({ retryCount, retryDelay, retryJitter }: Required<Settings>): number {
   if (retryCount === -1 || retryCount === Infinity) return Infinity;
   if (retryCount <= 0) return 0;
-  const wait = Math.max(SHORTEST_WAIT_MS, retryCount * (retryDelay + retryJitter));
-  return wait > LONGEST_MS ? Infinity : wait;
+  const wait = Math.max(MIN_WAIT_MS, retryCount * (retryDelay + retryJitter));
+  return wait > MAX_TIMER_MS ? Infinity : wait;
 }

@@ -3,7 +3,7 @@ import type { Cluster } from '../../kube/cluster.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
 import { ROLE_LABEL, type Lease } from '../../protocol/lease.ts';
 import type { Facts } from '../../inspect/facts.ts';
-import { nearNames } from '../../inspect/find.ts';
+import { similarNames } from '../../inspect/find.ts';
 import { listLeases } from '../../inspect/list.ts';
 import { Snapshot } from '../../inspect/snapshot.ts';
 import { isNamespaceMissing } from '../../inspect/surroundings.ts';
@@ -12,36 +12,36 @@ import { SERVER_ROLE } from '../../lock-server/server/service-names.ts';
 import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
 import { printable, shellWord } from '../../cli-runtime/output/text.ts';
-import { say } from '../../cli-runtime/stderr.ts';
+import { printMessage } from '../../cli-runtime/stderr.ts';
 
 const DEADLINE_MS = 3_000;
-const MOST = 3;
+const MAX_NAMESPACES = 3;
 
 /**
  * Prints a hint if the namespace does not exist, because a mistyped namespace looks like an empty one. Prints nothing
  * if the user may not read the namespace.
  */
-export async function sayIfMissing(
+export async function warnIfNamespaceMissing(
   { transport }: Pick<Cluster, 'transport'>,
   namespace: string | undefined,
 ): Promise<void> {
   if (namespace === undefined || !(await isNamespaceMissing(transport, namespace))) return;
-  say(`namespace ${namespace} does not exist: check -n and the context`);
+  printMessage(`namespace ${namespace} does not exist: check -n and the context`);
 }
 
 /** Suggests similar names of this kind in the namespace. Prints nothing if the user may not list Leases. */
-export async function sayNearNames(
+export async function suggestSimilarNames(
   name: string,
   kind: Facts['kind'],
   cluster: Pick<Cluster, 'transport' | 'clock' | 'namespace'>,
 ): Promise<void> {
-  const all = await leasesIn(cluster);
-  const shown = new Snapshot(all, cluster.clock.wall()).withoutParts(all);
-  const names = nearNames(
+  const all = await tryListLeases(cluster);
+  const shown = new Snapshot(all, cluster.clock.wall()).withoutInternalLocks(all);
+  const names = similarNames(
     shown.filter((one) => one.kind === kind),
     name,
   );
-  if (names.length > 0) say(`did you mean ${names.map(printable).join(', ')}?`);
+  if (names.length > 0) printMessage(`did you mean ${names.map(printable).join(', ')}?`);
 }
 
 /**
@@ -50,7 +50,7 @@ export async function sayNearNames(
  *
  * @param words - the command without connection flags; the second word is the name
  */
-export async function sayOtherNamespaces(
+export async function suggestOtherNamespaces(
   words: readonly string[],
   { transport, namespace }: Pick<Cluster, 'transport' | 'namespace'>,
 ): Promise<void> {
@@ -66,8 +66,8 @@ export async function sayOtherNamespaces(
   const others = (outcome.body.items ?? [])
     .map(({ metadata }) => metadata.namespace ?? '')
     .filter((other) => other !== namespace);
-  for (const other of others.slice(0, MOST)) {
-    say(`namespace ${other} has one of that name: ${cmd`leasehold ${words} -n ${other}`}`);
+  for (const other of others.slice(0, MAX_NAMESPACES)) {
+    printMessage(`namespace ${other} has one of that name: ${cmd`leasehold ${words} -n ${other}`}`);
   }
 }
 
@@ -78,7 +78,7 @@ export async function sayOtherNamespaces(
  * @param words - the command without connection flags, such as `describe order-17`
  * @param known - Leases that the caller has already listed
  */
-export async function sayElsewhere(
+export async function suggestOtherLocations(
   words: readonly string[],
   cluster: Pick<Cluster, 'transport' | 'clock' | 'namespace'>,
   flags: ClusterFlags & { readonly server?: string },
@@ -87,22 +87,22 @@ export async function sayElsewhere(
   const { server } = flags;
   const { namespace } = cluster;
   const command = cmd`leasehold ${words} -n ${namespace}`;
-  if (server === undefined) await sayOtherNamespaces(words, cluster);
-  else say(`perhaps it is in a Lease: ${command}`);
-  const all = known ?? (await leasesIn(cluster, `${ROLE_LABEL}=${SERVER_ROLE}`));
+  if (server === undefined) await suggestOtherNamespaces(words, cluster);
+  else printMessage(`perhaps it is in a Lease: ${command}`);
+  const all = known ?? (await tryListLeases(cluster, `${ROLE_LABEL}=${SERVER_ROLE}`));
   const others = all
     .filter((one) => one.kind === 'server' && one.namespace === namespace && one.name !== server)
     .map(({ name }) => name);
   const [first] = others;
   if (first === undefined) return;
   const names = others.length === 1 ? '' : ` (${others.map(shellWord).join(', ')})`;
-  say(
+  printMessage(
     `perhaps on ${server === undefined ? 'a' : 'another'} lock server${names}: ${cmd`leasehold ${words} -n ${namespace} --server ${first}`}`,
   );
 }
 
 /** Returns an empty array if the Leases cannot be listed. */
-async function leasesIn(
+async function tryListLeases(
   { transport, clock, namespace }: Pick<Cluster, 'transport' | 'clock' | 'namespace'>,
   selector?: string,
 ): Promise<readonly Facts[]> {

@@ -4,53 +4,53 @@ import { leaseName } from '../../protocol/lease-name.ts';
 import { lockDelayOf } from '../../protocol/lock-delay.ts';
 import { parseRecord } from '../../protocol/record.ts';
 import type { Facts } from '../../inspect/facts.ts';
-import { findNamed, isNamed, nearNames } from '../../inspect/find.ts';
+import { findNamed, isNamed, similarNames } from '../../inspect/find.ts';
 import { listSnapshot } from '../../inspect/list.ts';
 import { LiveView, type LiveViewListener } from '../../inspect/live-view.ts';
-import { ServerParts } from '../../inspect/server-view.ts';
+import { InternalLocks } from '../../inspect/server-view.ts';
 import { eventsOf } from '../../inspect/surroundings.ts';
-import type { Workshop } from '../../kube/lease/compare-and-swap.ts';
+import type { CasContext } from '../../kube/lease/compare-and-swap.ts';
 import { listError } from '../../kube/lease/lease-list.ts';
-import { askToRelease } from '../../primitives/lock/release-request.ts';
+import { writeReleaseRequests } from '../../primitives/lock/release-request.ts';
 import {
   findHolder,
   holderIds,
   isSilent,
   releaseHolder,
-  tellHolder,
+  notifyHolder,
   type Holder,
 } from '../repair/release-by-force.ts';
 import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
-import { sayElsewhere, sayIfMissing, sayNearNames } from './elsewhere.ts';
-import { refusePart } from './reject-partition.ts';
+import { suggestOtherLocations, warnIfNamespaceMissing, suggestSimilarNames } from './elsewhere.ts';
+import { rejectInternalLock } from './reject-partition.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
 import { counted } from '../../cli-runtime/output/mode-text.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
-import { mayHoldFor, partyText, seconds } from './session-text.ts';
-import { say } from '../../cli-runtime/stderr.ts';
-import type { Locks, Loser } from './with-locks.ts';
+import { remainingValidityMs, partyText, seconds } from './session-text.ts';
+import { printMessage } from '../../cli-runtime/stderr.ts';
+import type { LockBackend, EvictableHolder } from './with-locks.ts';
 
 /** The backend for locks that are stored in Leases. It also covers elections, sessions and all other Leases. */
-export function leaseLocks(cluster: Cluster, flags: ClusterFlags): Locks {
+export function leaseLocks(cluster: Cluster, flags: ClusterFlags): LockBackend {
   const { transport, clock } = cluster;
   return {
     async list({ allNamespaces, selector, kind, deadlocks }) {
       const namespace = allNamespaces ? undefined : cluster.namespace;
       const { snapshot, chosen } = await listSnapshot(transport, clock, { namespace, selector });
-      const ofLeasehold = snapshot.withoutParts(chosen).filter((one) => one.kind !== 'other');
+      const ofLeasehold = snapshot.withoutInternalLocks(chosen).filter((one) => one.kind !== 'other');
       const facts =
         kind === 'all' ? chosen : ofLeasehold.filter((one) => (kind ?? one.kind) === one.kind);
       return {
         snapshot,
         facts,
-        async none() {
+        async printEmpty() {
           const ofKind = kind === 'all' ? 'Leases' : (kind ?? 'lock, election or session');
           const where = namespace === undefined ? 'any namespace' : `namespace ${namespace}`;
           const by = selector === undefined ? '' : ` has the labels ${selector}`;
-          say(`no ${deadlocks ? 'deadlock' : ofKind} in ${where}${by}`);
-          if (snapshot.facts.length === 0) await sayIfMissing(cluster, namespace);
+          printMessage(`no ${deadlocks ? 'deadlock' : ofKind} in ${where}${by}`);
+          if (snapshot.facts.length === 0) await warnIfNamespaceMissing(cluster, namespace);
           if (kind !== 'lock' || allNamespaces) return;
-          await sayElsewhere(['ls'], cluster, flags, snapshot.facts);
+          await suggestOtherLocations(['ls'], cluster, flags, snapshot.facts);
         },
         end: () => 0,
       };
@@ -63,80 +63,80 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): Locks {
       if (facts) {
         return { snapshot, facts, events: () => eventsOf(transport, namespace, facts.lease) };
       }
-      const names = nearNames(snapshot.withoutParts(snapshot.facts), name).map(printable);
+      const names = similarNames(snapshot.withoutInternalLocks(snapshot.facts), name).map(printable);
       const hint =
         names.length === 0
           ? 'a lock that nobody holds has no Lease'
           : `did you mean ${names.join(', ')}?`;
-      say(`no lock, election or session ${printable(name)} in namespace ${namespace}; ${hint}`);
-      if (snapshot.facts.length === 0) await sayIfMissing(cluster, namespace);
-      await sayElsewhere(['describe', name], cluster, flags, snapshot.facts);
+      printMessage(`no lock, election or session ${printable(name)} in namespace ${namespace}; ${hint}`);
+      if (snapshot.facts.length === 0) await warnIfNamespaceMissing(cluster, namespace);
+      await suggestOtherLocations(['describe', name], cluster, flags, snapshot.facts);
       return undefined;
     },
 
     async follow({ name, allNamespaces, kind }, viewer, signal) {
       const namespace = allNamespaces ? undefined : cluster.namespace;
       const where = namespace === undefined ? 'all namespaces' : `namespace ${namespace}`;
-      const parts = new ServerParts();
-      const isMeant = (one: Named): boolean => name === undefined || isNamed(one, name);
-      const isShown = (one: Named): boolean =>
-        kind === 'all' || !parts.has(one) || (name !== undefined && isMeant(one));
+      const internalLocks = new InternalLocks();
+      const matchesName = (one: LeaseRef): boolean => name === undefined || isNamed(one, name);
+      const isShown = (one: LeaseRef): boolean =>
+        kind === 'all' || !internalLocks.has(one) || (name !== undefined && matchesName(one));
       const listener: LiveViewListener = {
-        received: (facts) => parts.see(facts),
+        received: (facts) => internalLocks.addServers(facts),
         changed(change) {
-          const does = change.session === name || change.process === name;
-          if (isShown(change) && (does || isMeant(change))) viewer.changed(change);
+          const isActor = change.session === name || change.process === name;
+          if (isShown(change) && (isActor || matchesName(change))) viewer.changed(change);
         },
         listed({ facts }) {
-          if (!viewer.hears(`${where}: ${summary(facts.filter(isShown))}`)) return;
-          if (facts.length === 0) void sayIfMissing(cluster, namespace);
-          if (name === undefined || facts.some(isMeant)) return;
-          void sayElsewhere(['watch', name], cluster, flags, facts);
+          if (!viewer.onConnected(`${where}: ${summary(facts.filter(isShown))}`)) return;
+          if (facts.length === 0) void warnIfNamespaceMissing(cluster, namespace);
+          if (name === undefined || facts.some(matchesName)) return;
+          void suggestOtherLocations(['watch', name], cluster, flags, facts);
         },
-        stale: (failure) => viewer.fails(listError(failure, { namespace }, ['watch']).message),
-        resumed: () => void viewer.hears(where),
+        stale: (failure) => viewer.onInterrupted(listError(failure, { namespace }, ['watch']).message),
+        resumed: () => void viewer.onConnected(where),
       };
       const deps = { requests: transport, clock, random: Math.random };
       await new LiveView(deps, { namespace }, listener).run(signal);
     },
 
     async held(run, name, { attempt, ask, force }) {
-      const { workshop, namespace } = run;
-      await refusePart(workshop.api, name);
+      const { casContext, namespace } = run;
+      await rejectInternalLock(casContext.api, name);
       const { lease } = leaseName(name);
-      const { record, holder } = await findHolder(workshop, lease, attempt);
+      const { record, holder } = await findHolder(casContext, lease, attempt);
       const held = record ? holderIds(record) : [];
       return {
         record,
         title: name,
         argument: [name],
-        hearing:
+        deliveryNote:
           'The holder receives the request immediately once it has held the lock for a second.',
         ask: (reason, holders) =>
-          askToRelease(
-            workshop,
+          writeReleaseRequests(
+            casContext,
             lease,
             reason,
             holders.map(({ id }) => id),
           ),
         async attempts() {
-          const read = foundBy(await workshop.api.get(lease), `lock ${name}`);
+          const read = foundBy(await casContext.api.get(lease), `lock ${name}`);
           return read ? holderIds(parseRecord(read.body)) : [];
         },
         holder: holder && {
           ...holder,
-          warning: warning(holder, namespace),
-          take: () => take(run.workshop, name, holder),
+          warning: stealWarning(holder, namespace),
+          take: () => take(run.casContext, name, holder),
         },
-        nobody: !record
+        noHolderMessage: !record
           ? `lock ${name} is free: there is no Lease ${lease} in namespace ${namespace}; check the name and -n`
           : held.length === 0
             ? `nobody holds lock ${name}; the next waiter will take it`
             : `no attempt ${attempt ?? ''} holds lock ${name}; it is held by ${held.join(', ')}`,
-        async elsewhere() {
-          await sayNearNames(name, 'lock', cluster);
-          const how = ask ? ['--ask'] : force ? ['--force'] : [];
-          await sayElsewhere(['release', name, ...how], cluster, flags);
+        async suggestLocations() {
+          await suggestSimilarNames(name, 'lock', cluster);
+          const modeFlags = ask ? ['--ask'] : force ? ['--force'] : [];
+          await suggestOtherLocations(['release', name, ...modeFlags], cluster, flags);
         },
         note: async (notice) => record !== undefined && run.note(record.lease, notice),
       };
@@ -144,7 +144,7 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): Locks {
   };
 }
 
-type Named = Pick<Facts, 'namespace' | 'name' | 'lease'>;
+type LeaseRef = Pick<Facts, 'namespace' | 'name' | 'lease'>;
 
 function summary(facts: readonly Facts[]): string {
   return (['lock', 'election', 'session'] as const)
@@ -153,7 +153,7 @@ function summary(facts: readonly Facts[]): string {
 }
 
 /** Explains what happens if the lock is taken from this holder. */
-function warning({ entry, session }: Holder, namespace: string): string {
+function stealWarning({ entry, session }: Holder, namespace: string): string {
   if (session?.state === 'blank') {
     const delay = entry ? lockDelayOf(entry) : 0;
     const when = delay > 0 ? ` ${seconds(delay)} later, because of its lock-delay` : '';
@@ -165,20 +165,20 @@ function warning({ entry, session }: Holder, namespace: string): string {
   if (!isSilent(session)) {
     return `WARNING: this is a steal. The holder renewed ${seconds(session.renewedAgo ?? 0)} ago, and may be alive. If so, it continues until it notices: immediately if it watches the lock, otherwise at its next renewal, within ${seconds(session.ttl / 3)}; later if it is paused or partitioned. Until then two processes are working, and only the fencing token protects the data that they write.`;
   }
-  const left = mayHoldFor(session);
+  const left = remainingValidityMs(session);
   const all = `To free all its locks: ${cmd`leasehold revoke ${entry.session} -n ${namespace}`}`;
   return left === 0
     ? `Its process is dead, paused or partitioned, and its locks have expired by its own clock. Waiters free them automatically. ${all}`
     : `Its process is dead, paused or partitioned. If it is not dead, it may continue for another ${seconds(left)}, and only the fencing token protects the data that it and the next holder write. ${all}`;
 }
 
-async function take(workshop: Workshop, name: string, holder: Holder): ReturnType<Loser['take']> {
+async function take(casContext: CasContext, name: string, holder: Holder): ReturnType<EvictableHolder['take']> {
   const { id, entry, session } = holder;
-  const released = await releaseHolder(workshop, holder);
+  const released = await releaseHolder(casContext, holder);
   if (released.kind === 'released') {
     const identity = session && 'identity' in session ? ` of ${session.identity}` : '';
     const from = `attempt ${id}${entry ? `${identity} (session ${entry.session})` : ''}`;
-    const holderAsked = await tellHolder(workshop, holder);
+    const holderAsked = await notifyHolder(casContext, holder);
     return { ...released, result: released.kind, from, holderAsked };
   }
   const others = released.kind === 'gone' ? released.holders.map(partyText) : [];

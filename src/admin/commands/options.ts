@@ -1,6 +1,6 @@
 import { Option, type Command } from 'commander';
 import { addClusterOptions, type ClusterFlags } from '../../cli-runtime/connection-options.ts';
-import { plainExitCodesHelp, type Meaning } from '../../cli-runtime/exit-codes.ts';
+import { plainExitCodesHelp, type ExitCodeHelp } from '../../cli-runtime/exit-codes.ts';
 import type { RepairWork } from './repair-run.ts';
 
 export interface RepairFlags extends ClusterFlags {
@@ -12,7 +12,7 @@ export interface RepairFlags extends ClusterFlags {
 }
 
 /** Exit codes of all repair commands, in addition to the common ones. */
-const EXIT_CODES: readonly Meaning[] = [
+const EXIT_CODES: readonly ExitCodeHelp[] = [
   ['66', 'there is no Lease with this name'],
   ['73', 'the Lease or the namespace cannot be used: it belongs to another program, or is missing'],
   ['80', 'nothing was changed: not confirmed, or stdin is not a terminal and --yes is missing'],
@@ -27,7 +27,7 @@ const EXIT_CODES: readonly Meaning[] = [
 export function addRepair(
   command: Command,
   manual: string,
-  exitCodes: readonly Meaning[],
+  exitCodes: readonly ExitCodeHelp[],
   load: () => Promise<(name: string, flags: never) => Promise<number>>,
 ): void {
   command

@@ -6,7 +6,7 @@ import { openCluster } from '../../cli-runtime/open-cluster.ts';
 import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
 
 const DEADLINE_MS = 3_000;
-const PART = /^(.+)\.server\.(?:members|shard-\d+)$/s;
+const INTERNAL_LOCK_NAME = /^(.+)\.server\.(?:members|shard-\d+)$/s;
 
 /**
  * Rejects the internal locks that lock servers use to distribute partitions, because taking one would stop the server.
@@ -15,8 +15,8 @@ const PART = /^(.+)\.server\.(?:members|shard-\d+)$/s;
  *
  * @throws LeaseholdError `FOREIGN_LEASE`
  */
-export async function refusePart(api: Pick<LeaseApi, 'get'>, lock: string): Promise<void> {
-  const [, server] = PART.exec(lock) ?? [];
+export async function rejectInternalLock(api: Pick<LeaseApi, 'get'>, lock: string): Promise<void> {
+  const [, server] = INTERNAL_LOCK_NAME.exec(lock) ?? [];
   if (server === undefined) return;
   const read = await api.get(serviceNames(server).service);
   if (read.kind !== 'done' || read.body.metadata.labels?.[ROLE_LABEL] !== SERVER_ROLE) return;
@@ -27,10 +27,10 @@ export async function refusePart(api: Pick<LeaseApi, 'get'>, lock: string): Prom
 }
 
 /** Runs the check above for a command that has not opened the cluster yet. */
-export async function refusePartIn(flags: ClusterFlags, lock: string): Promise<void> {
+export async function rejectInternalLockIn(flags: ClusterFlags, lock: string): Promise<void> {
   const { transport, namespace } = await openCluster(flags);
   try {
-    await refusePart(leaseApi(transport, namespace, DEADLINE_MS), lock);
+    await rejectInternalLock(leaseApi(transport, namespace, DEADLINE_MS), lock);
   } finally {
     transport.close();
   }

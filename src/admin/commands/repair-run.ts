@@ -3,7 +3,7 @@ import { isatty } from 'node:tty';
 import type { Cluster } from '../../kube/cluster.ts';
 import { LEASE_API_VERSION, type Lease } from '../../protocol/lease.ts';
 import type { Facts } from '../../inspect/facts.ts';
-import type { Workshop } from '../../kube/lease/compare-and-swap.ts';
+import type { CasContext } from '../../kube/lease/compare-and-swap.ts';
 import { writeEvent, type Notice } from '../../kube/kubernetes-events.ts';
 import { leaseApi } from '../../kube/lease/lease-api.ts';
 import { listAllLeases } from '../../kube/lease/lease-list.ts';
@@ -12,13 +12,13 @@ import { errorOf } from '../../kube/status-error.ts';
 import type { ListLeases } from '../repair/revoke.ts';
 import { openCluster } from '../../cli-runtime/open-cluster.ts';
 import { EXIT } from '../../cli-runtime/exit-codes.ts';
-import { toType } from '../../cli-runtime/invocation.ts';
+import { withProgramName } from '../../cli-runtime/invocation.ts';
 import { exitCodeOfError } from '../../cli-runtime/exit-code-of.ts';
 import { jsonLines } from '../../cli-runtime/output/json.ts';
 import { print, printLines } from '../../cli-runtime/output/stdout.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
-import { sayNearNames, sayOtherNamespaces } from './elsewhere.ts';
-import { say } from '../../cli-runtime/stderr.ts';
+import { suggestSimilarNames, suggestOtherNamespaces } from './elsewhere.ts';
+import { printMessage } from '../../cli-runtime/stderr.ts';
 import { wrapped } from '../../cli-runtime/output/wrapped.ts';
 import type { RepairFlags } from './options.ts';
 
@@ -27,40 +27,40 @@ const DEADLINE_MS = 5_000;
 const COLUMNS = 79;
 
 /** The plan or outcome of a repair, as printed by `-o json`. */
-type Result = Readonly<Record<string, unknown>>;
+type RepairReport = Readonly<Record<string, unknown>>;
 
 /** One run of a repair command: it shows the current state, prompts for confirmation, acts, and reports the result. */
 export class RepairRun {
   readonly cluster: Cluster;
   readonly namespace: string;
-  readonly workshop: Workshop;
+  readonly casContext: CasContext;
   readonly list: ListLeases;
   readonly #flags: RepairFlags;
-  #shown: Result = {};
+  #reportFields: RepairReport = {};
   #user: string | undefined;
 
   constructor(cluster: Cluster, flags: RepairFlags) {
     const { transport, namespace, clock } = cluster;
     this.cluster = cluster;
     this.namespace = namespace;
-    this.workshop = { api: leaseApi(transport, namespace, DEADLINE_MS), clock };
+    this.casContext = { api: leaseApi(transport, namespace, DEADLINE_MS), clock };
     this.list = async () => (await listAllLeases(transport, namespace)).leases;
     this.#flags = flags;
   }
 
   /** Sets the fields that every JSON report contains: its kind, and the state that was shown to the user. */
-  about(kind: string, shown: Result): void {
-    this.#shown = { kind, namespace: this.namespace, ...shown };
+  about(kind: string, shown: RepairReport): void {
+    this.#reportFields = { kind, namespace: this.namespace, ...shown };
   }
 
   /** Prints a human-readable line. It goes to stderr if stdout is used for JSON. */
   line(text = ''): void {
-    (this.#isJson ? process.stderr : process.stdout).write(`${printable(toType(text))}\n`);
+    (this.#isJson ? process.stderr : process.stdout).write(`${printable(withProgramName(text))}\n`);
   }
 
   /** Prints to stderr why the repair was skipped or is incomplete. */
-  complain(text: string): void {
-    say(printable(text));
+  printError(text: string): void {
+    printMessage(printable(text));
   }
 
   /**
@@ -73,15 +73,15 @@ export class RepairRun {
     kind: Facts['kind'],
     words: readonly [command: string, name: string, ...string[]],
   ): Promise<number> {
-    this.complain(text);
-    await sayNearNames(words[1], kind, this.cluster);
-    await sayOtherNamespaces(words, this.cluster);
+    this.printError(text);
+    await suggestSimilarNames(words[1], kind, this.cluster);
+    await suggestOtherNamespaces(words, this.cluster);
     return EXIT.noSuchName;
   }
 
   /** Reports that nothing was changed, because the state changed after it was shown to the user. */
-  async unchanged(why: string, result: Result): Promise<number> {
-    this.complain(`nothing was changed: ${why}`);
+  async unchanged(why: string, result: RepairReport): Promise<number> {
+    this.printError(`nothing was changed: ${why}`);
     await this.report(result);
     return EXIT.unchanged;
   }
@@ -116,10 +116,10 @@ export class RepairRun {
       return 0;
     }
     if (this.#flags.yes) return undefined;
-    const isThere = isatty(0);
-    if (isThere && (await saysYes(question))) return undefined;
+    const isInteractive = isatty(0);
+    if (isInteractive && (await promptYesNo(question))) return undefined;
     const why = ': stdin is not a terminal, so there is no confirmation prompt; add --yes';
-    say(`nothing was changed${isThere ? '' : why}`);
+    printMessage(`nothing was changed${isInteractive ? '' : why}`);
     await this.report({ result: 'declined' });
     return EXIT.declined;
   }
@@ -145,19 +145,19 @@ export class RepairRun {
     const about = { apiVersion: LEASE_API_VERSION, kind: 'Lease', namespace, name, uid };
     const subject = { ...about, resourceVersion };
     const message = `${notice.message}; by ${(await this.user()) ?? 'somebody'}`;
-    const told = { ...notice, message };
-    const outcome = await writeEvent(transport, subject, told, clock.wall());
+    const attributed = { ...notice, message };
+    const outcome = await writeEvent(transport, subject, attributed, clock.wall());
     if (outcome.kind === 'done') return true;
     const isForbidden = outcome.kind === 'refused' && outcome.status === 403;
     const why = isForbidden
       ? 'not permitted; the rule to add is { apiGroups: [""], resources: ["events"], verbs: ["create"] }'
       : errorOf(outcome, 'write it').message;
-    this.complain(`it was done, but writing an Event about it failed: ${why}`);
+    this.printError(`it was done, but writing an Event about it failed: ${why}`);
     return false;
   }
 
-  async report(result: Result): Promise<void> {
-    if (this.#isJson) await printLines(jsonLines({ ...this.#shown, ...result }));
+  async report(result: RepairReport): Promise<void> {
+    if (this.#isJson) await printLines(jsonLines({ ...this.#reportFields, ...result }));
   }
 
   get #isJson(): boolean {
@@ -166,20 +166,20 @@ export class RepairRun {
 }
 
 /** Prompts on stderr, because a program may be reading stdout. Any input other than "y" or "yes" counts as no. */
-async function saysYes(question: string): Promise<boolean> {
+async function promptYesNo(question: string): Promise<boolean> {
   // With `terminal: true`, readline would intercept Ctrl-C, which should terminate the program.
-  const dialogue = createInterface({
+  const readline = createInterface({
     input: process.stdin,
     output: process.stderr,
     terminal: false,
   });
   // At the end of input (Ctrl-D), `question()` does not resolve, so treat that as an empty reply.
-  const closed = new Promise<string>((resolve) => dialogue.once('close', () => resolve('')));
+  const closed = new Promise<string>((resolve) => readline.once('close', () => resolve('')));
   try {
-    const answer = await Promise.race([dialogue.question(`${question} [y/N] `), closed]);
-    return /^y(es)?$/i.test(answer.trim());
+    const reply = await Promise.race([readline.question(`${question} [y/N] `), closed]);
+    return /^y(es)?$/i.test(reply.trim());
   } finally {
-    dialogue.close();
+    readline.close();
   }
 }
 

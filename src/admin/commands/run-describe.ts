@@ -1,5 +1,5 @@
 import { withoutLease } from '../../inspect/served.ts';
-import { hasRestarted, podsNow } from '../../inspect/surroundings.ts';
+import { hasRestarted, readPods } from '../../inspect/surroundings.ts';
 import type { View } from '../../inspect/views.ts';
 import { checkDeadlocks } from '../doctor/check-stuck.ts';
 import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
@@ -15,7 +15,7 @@ export interface DescribeFlags extends ClusterFlags {
   readonly server?: string;
 }
 
-const MOST_EVENTS = 5;
+const MAX_EVENTS = 5;
 
 export async function describe(name: string, flags: DescribeFlags): Promise<number> {
   const cluster = await openCluster(flags);
@@ -27,7 +27,7 @@ export async function describe(name: string, flags: DescribeFlags): Promise<numb
     const view = snapshot.view(facts);
     const [all, pods] = await Promise.all([
       found.events(),
-      podsNow(cluster.transport, cluster.namespace, podsOf(view)),
+      readPods(cluster.transport, cluster.namespace, podsOf(view)),
     ]);
     const nodes = new Map([...pods].flatMap(([pod, { node }]) => (node ? [[pod, node]] : [])));
     const restarted = snapshot.facts
@@ -39,7 +39,7 @@ export async function describe(name: string, flags: DescribeFlags): Promise<numb
     const deadlock = checkDeadlocks(snapshot).find(
       ({ data }) => view.kind === 'Lock' && (data?.locks as string[]).includes(view.name),
     );
-    const events = all?.slice(-MOST_EVENTS);
+    const events = all?.slice(-MAX_EVENTS);
     await printLines(
       flags.output === 'json'
         ? jsonLines({

@@ -4,7 +4,7 @@ import { deadlockLines, listing } from '../output/listing.ts';
 import { jsonListLines } from '../../cli-runtime/output/json.ts';
 import { printLines } from '../../cli-runtime/output/stdout.ts';
 import { openCluster } from '../../cli-runtime/open-cluster.ts';
-import { withLocks, type Listed, type ListFlags } from './with-locks.ts';
+import { withLocks, type LockListing, type ListFlags } from './with-locks.ts';
 
 export async function list(flags: ListFlags): Promise<number> {
   const { allNamespaces = false, output, server } = flags;
@@ -21,7 +21,7 @@ export async function list(flags: ListFlags): Promise<number> {
       };
       await printLines(jsonListLines(head, deadlocks ?? itemsOf(listed)));
     } else if ((deadlocks ?? facts).length === 0) {
-      await listed.none();
+      await listed.printEmpty();
     } else {
       const style = {
         namespaces: allNamespaces,
@@ -35,6 +35,6 @@ export async function list(flags: ListFlags): Promise<number> {
   });
 }
 
-function* itemsOf({ snapshot, facts }: Listed): Generator<object, void, undefined> {
+function* itemsOf({ snapshot, facts }: LockListing): Generator<object, void, undefined> {
   for (const view of snapshot.views(facts)) yield withoutLease(view);
 }

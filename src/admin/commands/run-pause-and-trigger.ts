@@ -8,7 +8,7 @@ import {
   findJob,
   requestRun,
   setPaused,
-  type ShownJob,
+  type JobSnapshot,
 } from '../../primitives/schedule/pause-and-trigger.ts';
 import { EXIT } from '../../cli-runtime/exit-codes.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
@@ -48,9 +48,9 @@ export function runPause(name: string, flags: PauseFlags, isPause: boolean): Pro
     const declined = await run.confirm(isPause ? 'Pause it?' : 'Resume it?');
     if (declined !== undefined) return declined;
     const reason = run.reason(given);
-    const who = isPause ? { by: await run.user(), reason: reason || undefined } : undefined;
-    const change = await setPaused(run.workshop, record.lease.metadata.name, now(), who);
-    if (change === 'missing') return gone(run, name);
+    const pausedBy = isPause ? { by: await run.user(), reason: reason || undefined } : undefined;
+    const change = await setPaused(run.casContext, record.lease.metadata.name, now(), pausedBy);
+    if (change === 'missing') return reportDeleted(run, name);
     run.line(
       isPause
         ? `Job ${name} is paused. To resume it: ${cmd`leasehold resume ${name} -n ${run.namespace}`}`
@@ -80,17 +80,17 @@ export function runTrigger(name: string, flags: RepairFlags): Promise<number> {
     const declined = await run.confirm('Run it?');
     if (declined !== undefined) return declined;
     const wanted = { id: randomBytes(6).toString('hex'), at: now() };
-    const request = await requestRun(run.workshop, lease, wanted);
-    if (!request) return gone(run, name);
+    const request = await requestRun(run.casContext, lease, wanted);
+    if (!request) return reportDeleted(run, name);
     const eventWritten = await run.note(record.lease, {
       type: 'Normal',
       reason: 'Triggered',
       message: 'the job was triggered by leasehold trigger',
     });
     run.line('The run was requested; waiting for a process to start it.');
-    const outcome = await awaitRun(run.workshop, lease, request);
+    const outcome = await awaitRun(run.casContext, lease, request);
     if (outcome.kind === 'not-begun') {
-      run.complain(
+      run.printError(
         `no process started the run within a minute, so the request was withdrawn: check that a process with a leasehold newer than 0.1.0 runs job ${name}, and that no other run is in progress: ${cmd`leasehold describe ${name} -n ${run.namespace}`}`,
       );
       await run.report({ result: 'not-begun', eventWritten });
@@ -111,11 +111,11 @@ export function runTrigger(name: string, flags: RepairFlags): Promise<number> {
 function withJob(
   name: string,
   flags: RepairFlags,
-  act: (run: RepairRun, job: ShownJob) => Promise<number>,
+  act: (run: RepairRun, job: JobSnapshot) => Promise<number>,
 ): Promise<number> {
   return repair(flags, async (run) => {
     const { lease } = leaseName(name);
-    const job = await findJob(run.workshop, lease);
+    const job = await findJob(run.casContext, lease);
     if (job) return act(run, job);
     return run.notFound(
       `there is no job ${name}, so no Lease ${lease}, in namespace ${run.namespace}: check the name and -n`,
@@ -125,7 +125,7 @@ function withJob(
   });
 }
 
-function show(run: RepairRun, name: string, { record, now }: ShownJob): void {
+function show(run: RepairRun, name: string, { record, now }: JobSnapshot): void {
   run.line(`Job ${name} in namespace ${run.namespace}`);
   run.facts([
     ['state', stateText(record, now())],
@@ -136,7 +136,7 @@ function show(run: RepairRun, name: string, { record, now }: ShownJob): void {
 function stateText(record: ScheduleRecord, now: number): string {
   const { run } = record;
   const states = [
-    ...(run ? [`runs for ${span(now - run.began)}, in ${run.process}`] : []),
+    ...(run ? [`runs for ${formatSpan(now - run.began)}, in ${run.process}`] : []),
     ...(isPaused(record) ? [`paused ${pauseText(pauseView(record))}`.trimEnd()] : []),
   ];
   return states.length === 0 ? 'waits for its next tick' : states.join('; ');
@@ -144,15 +144,15 @@ function stateText(record: ScheduleRecord, now: number): string {
 
 function lastText({ last }: ScheduleRecord, now: number): string {
   if (!last) return 'none yet';
-  return `${last.outcome}, ${span(now - last.began)} ago, in ${last.process}`;
+  return `${last.outcome}, ${formatSpan(now - last.began)} ago, in ${last.process}`;
 }
 
-async function gone(run: RepairRun, name: string): Promise<number> {
-  run.complain(`nothing was changed: the Lease of job ${name} was deleted meanwhile`);
+async function reportDeleted(run: RepairRun, name: string): Promise<number> {
+  run.printError(`nothing was changed: the Lease of job ${name} was deleted meanwhile`);
   await run.report({ result: 'missing' });
   return EXIT.noSuchName;
 }
 
-function span(ms: number): string {
+function formatSpan(ms: number): string {
   return durationText(Math.max(0, ms) / 1_000);
 }

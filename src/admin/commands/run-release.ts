@@ -8,8 +8,8 @@ import { repair, type RepairRun } from './repair-run.ts';
 import { partyText, sessionResult, sessionText } from './session-text.ts';
 import { withLocks, type HeldLock, type ReleaseFlags } from './with-locks.ts';
 
-const PATIENCE_MS = 5_000;
-const LOOK_EVERY_MS = 250;
+const RELEASE_TIMEOUT_MS = 5_000;
+const POLL_INTERVAL_MS = 250;
 
 /**
  * `leasehold release`: requests a voluntary release from the holders (`--ask`), or takes the lock from one holder
@@ -21,24 +21,24 @@ export function release(name: string, flags: ReleaseFlags): Promise<number> {
   return repair(flags, (run) =>
     withLocks(run.cluster, flags, command, async (locks) => {
       const lock = await locks.held(run, name, flags);
-      return flags.ask ? ask(run, name, lock, flags) : take(run, name, lock, flags);
+      return flags.ask ? requestRelease(run, name, lock, flags) : forceRelease(run, name, lock, flags);
     }),
   );
 }
 
-async function ask(
+async function requestRelease(
   run: RepairRun,
   name: string,
   lock: HeldLock,
   flags: ReleaseFlags,
 ): Promise<number> {
   const { reason: given = '', attempt, server } = flags;
-  const isMeant = (id: string): boolean => attempt === undefined || id === attempt;
-  const holders = (lock.record?.holders ?? []).filter(({ id }) => isMeant(id));
+  const matchesAttempt = (id: string): boolean => attempt === undefined || id === attempt;
+  const holders = (lock.record?.holders ?? []).filter(({ id }) => matchesAttempt(id));
   if (holders.length === 0) {
-    const unreadable = lock.record?.unreadableHolders.find(isMeant);
+    const unreadable = lock.record?.unreadableHolders.find(matchesAttempt);
     const by = attempt ? ` by ${attempt}` : '';
-    run.complain(
+    run.printError(
       unreadable === undefined
         ? `nobody holds lock ${lock.title}${by} in namespace ${run.namespace}`
         : `cannot request the release of lock ${name}: the annotation of its holder ${unreadable} cannot be read`,
@@ -51,10 +51,10 @@ async function ask(
     ['reason', given === '' ? 'none' : given],
   ]);
   run.paragraph(
-    `${lock.hearing} Releasing the lock is up to the holder. Programs that do not use 'releaseRequested' ignore the request.`,
+    `${lock.deliveryNote} Releasing the lock is up to the holder. Programs that do not use 'releaseRequested' ignore the request.`,
   );
-  const nothing = { result: 'gone', asked: [], kept: [] };
-  run.about('ReleaseRequest', { lock: name, server, reason: given, ...nothing });
+  const emptyResult = { result: 'gone', asked: [], kept: [] };
+  run.about('ReleaseRequest', { lock: name, server, reason: given, ...emptyResult });
   const declined = await run.confirm('Ask for the lock?');
   if (declined !== undefined) return declined;
   const reason = run.reason(given);
@@ -68,12 +68,12 @@ async function ask(
     reason: 'ReleaseRequested',
     message: `attempt ${asked.join(', ')} was asked to release the lock${reason === '' ? '' : `: ${reason}`}`,
   });
-  const kept = await keptBy(run, lock, asked).catch(() => null);
+  const kept = await waitForRelease(run, lock, asked).catch(() => null);
   if (kept === null) run.line('Whether it was released is unknown.');
   else if (kept.length === 0) run.line('It was released.');
   else {
     run.line(
-      `After ${String(PATIENCE_MS / 1_000)}s it is still held by ${kept.join(', ')}. What else you can do: ${cmd`leasehold describe ${lock.argument} -n ${run.namespace}`}`,
+      `After ${String(RELEASE_TIMEOUT_MS / 1_000)}s it is still held by ${kept.join(', ')}. What else you can do: ${cmd`leasehold describe ${lock.argument} -n ${run.namespace}`}`,
     );
   }
   await run.report({ result: 'asked', asked, kept, eventWritten });
@@ -81,21 +81,21 @@ async function ask(
 }
 
 /** Waits a few seconds for the `asked` attempts to release the lock. Returns the attempts that still hold it. */
-async function keptBy(
-  { workshop: { clock } }: RepairRun,
+async function waitForRelease(
+  { casContext: { clock } }: RepairRun,
   lock: HeldLock,
   asked: readonly string[],
 ): Promise<readonly string[]> {
-  const until = clock.now() + PATIENCE_MS;
+  const until = clock.now() + RELEASE_TIMEOUT_MS;
   for (;;) {
     const present = await lock.attempts();
     const kept = asked.filter((id) => present.includes(id));
     if (kept.length === 0 || clock.now() >= until) return kept;
-    await pause(clock, LOOK_EVERY_MS);
+    await pause(clock, POLL_INTERVAL_MS);
   }
 }
 
-async function take(
+async function forceRelease(
   run: RepairRun,
   name: string,
   lock: HeldLock,
@@ -105,12 +105,12 @@ async function take(
   if (!record || !holder) {
     const several = record ? idsOf(record) : [];
     if (flags.attempt === undefined && several.length > 1) {
-      run.complain(
+      run.printError(
         `lock ${name} has several holders: choose one with --attempt ${several.join(' | ')}`,
       );
       return EXIT.usage;
     }
-    run.complain(lock.nobody);
+    run.printError(lock.noHolderMessage);
     return notHeld(lock);
   }
   const { id, entry, session, warning } = holder;
@@ -133,7 +133,7 @@ async function take(
   const { server } = flags;
   run.about('Release', { lock: name, server, attempt: id, session: sessionResult(session) });
   if (!flags.force) {
-    run.complain(
+    run.printError(
       'nothing was changed: request a release with --ask; stealing the lock needs --force',
     );
     await run.report({ result: 'declined' });
@@ -145,7 +145,7 @@ async function take(
   const { result } = taken;
   if (result !== 'released') return run.unchanged(taken.why, { result });
   const { granted, deleted, confirmed, holderAsked, from } = taken;
-  const doubt = confirmed ? '' : ' (the response was lost, but the Lease confirms it)';
+  const unconfirmedNote = confirmed ? '' : ' (the response was lost, but the Lease confirms it)';
   const next =
     granted.length > 0
       ? `granted to ${granted.map(partyText).join(', ')}`
@@ -154,8 +154,8 @@ async function take(
         : 'nobody was granted';
   run.line(
     others > 0
-      ? `Attempt ${id} does not hold lock ${name} any more${doubt}, others do; ${next}.`
-      : `Lock ${name} was released${doubt}; ${next}.`,
+      ? `Attempt ${id} does not hold lock ${name} any more${unconfirmedNote}, others do; ${next}.`
+      : `Lock ${name} was released${unconfirmedNote}; ${next}.`,
   );
   const eventWritten = await lock.note({
     type: 'Warning',
@@ -176,7 +176,7 @@ async function take(
 /** Returns the exit code for a lock without a matching holder. Prints hints if the lock does not exist at all. */
 async function notHeld(lock: HeldLock): Promise<number> {
   if (lock.record) return EXIT.unchanged;
-  await lock.elsewhere();
+  await lock.suggestLocations();
   return EXIT.noSuchName;
 }
 
@@ -187,6 +187,6 @@ function idsOf({ holders, unreadableHolders }: NonNullable<HeldLock['record']>):
 
 function holderText(holder: Entry): string {
   const metadata = metadataOf(holder);
-  const said = metadata === undefined ? '' : `, ${JSON.stringify(metadata)}`;
-  return `${holder.session}, attempt ${holder.id}${said}`;
+  const suffix = metadata === undefined ? '' : `, ${JSON.stringify(metadata)}`;
+  return `${holder.session}, attempt ${holder.id}${suffix}`;
 }

@@ -4,7 +4,7 @@ import { RESIGN_ANNOTATION, type Lease } from '../../protocol/lease.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
 import { renewedAtServer } from '../../protocol/session-lease.ts';
 import {
-  askToResign,
+  requestResignation,
   awaitResignation,
   findLeader,
   forceResign,
@@ -24,30 +24,30 @@ export interface ResignFlags extends RepairFlags {
 }
 
 /** Lower bound of the default timeout, which is the lease duration. */
-const SHORTEST_TIMEOUT_MS = 5_000;
+const MIN_TIMEOUT_MS = 5_000;
 /** How long to wait for the next leader. The other candidates give the one named by `--to` this much time. */
-const SUCCESSOR_MS = 3_000;
+const SUCCESSOR_TIMEOUT_MS = 3_000;
 /** The field manager of leasehold's own writes. */
-const MANAGER = 'leasehold';
+const FIELD_MANAGER = 'leasehold';
 
 export function runResign(name: string, flags: ResignFlags): Promise<number> {
   const timeout =
     flags.timeout === undefined ? undefined : milliseconds(flags.timeout, '--timeout');
   return repair(flags, async (run) => {
-    const term = await findLeader(run.workshop, leaseName(name).lease);
+    const term = await findLeader(run.casContext, leaseName(name).lease);
     if (!term) {
       const why = `there is no election ${name} in namespace ${run.namespace}`;
       return run.notFound(why, 'election', ['resign', name]);
     }
     if (isFree(term.lease)) {
-      run.complain(`nobody leads election ${name}: there is nothing to do`);
+      run.printError(`nobody leads election ${name}: there is nothing to do`);
       return EXIT.unchanged;
     }
-    return decide(run, name, term, flags, timeout);
+    return confirmAndResign(run, name, term, flags, timeout);
   });
 }
 
-async function decide(
+async function confirmAndResign(
   run: RepairRun,
   name: string,
   term: ShownTerm,
@@ -66,7 +66,7 @@ async function decide(
   });
   const declined = await run.confirm(force ? 'Take the Lease from it?' : 'Ask it to resign?');
   if (declined !== undefined) return declined;
-  const asked = await (force ? forceResign : askToResign)(run.workshop, term, to);
+  const asked = await (force ? forceResign : requestResignation)(run.casContext, term, to);
   if (asked.kind === 'over' && !asked.inDoubt) {
     const why = `that term is over, and ${leaderText(asked.lease)}`;
     return run.unchanged(why, { result: 'over', leaderNow: leaderOf(asked.lease) });
@@ -74,9 +74,9 @@ async function decide(
   const eventWritten = await run.note(term.lease, notice(term, flags));
   if (!force) run.line('It was asked to resign; waiting until its work has ended.');
   const duration = (spec?.leaseDurationSeconds ?? 0) * 1_000;
-  const awaited = await awaitResignation(run.workshop, term, asked.lease ?? term.lease, {
-    timeout: timeout ?? Math.max(SHORTEST_TIMEOUT_MS, duration),
-    settle: SUCCESSOR_MS,
+  const awaited = await awaitResignation(run.casContext, term, asked.lease ?? term.lease, {
+    timeout: timeout ?? Math.max(MIN_TIMEOUT_MS, duration),
+    settle: SUCCESSOR_TIMEOUT_MS,
   });
   const old = spec?.holderIdentity ?? '';
   if (awaited.kind === 'still-leads') {
@@ -84,7 +84,7 @@ async function decide(
     const why = awaited.renewed
       ? 'it has renewed since, so its work is still stopping, or its library ignores the request'
       : 'it has not renewed since, so it is paused, partitioned, or dead and about to be replaced';
-    run.complain(
+    run.printError(
       `${old} still leads election ${name}: ${why}. The request remains active; to withdraw it: ${cmd`kubectl annotate lease ${term.lease.metadata.name} -n ${run.namespace} ${RESIGN_ANNOTATION}-`}`,
     );
     return EXIT.timeout;
@@ -94,7 +94,7 @@ async function decide(
   const result = force && leadsAgain ? 'taken-back' : awaited.kind;
   await run.report({ result, leaderNow, eventWritten });
   if (force && leadsAgain) {
-    run.complain(`${old} took election ${name} right back`);
+    run.printError(`${old} took election ${name} right back`);
     return EXIT.timeout;
   }
   run.line(
@@ -130,10 +130,10 @@ function warning(writer: string | undefined, flags: ResignFlags): string {
   if (flags.force) {
     return 'WARNING: the Lease is taken without notifying the leader, which may take it right back. If another candidate takes it, both may act as leader until the old leader notices: with leasehold at its next renewal (2s by default), with client-go at its renew deadline (10s by default).';
   }
-  const orderly =
+  const graceful =
     'The leader sees the request at its next renewal, tells its work to stop, and resigns when that has ended.';
-  if (writer === undefined || writer === MANAGER) return orderly;
-  return `${orderly} NOTE: this Lease is renewed by ${writer}. Unless that program uses leasehold, it ignores the request: restart it, or see --force.`;
+  if (writer === undefined || writer === FIELD_MANAGER) return graceful;
+  return `${graceful} NOTE: this Lease is renewed by ${writer}. Unless that program uses leasehold, it ignores the request: restart it, or see --force.`;
 }
 
 /** The field manager of the last renewal. */

@@ -5,11 +5,11 @@ import {
   findSemaphore,
   hasPermits,
   resize,
-  type Resized,
-  type ShownSemaphore,
+  type ResizeResult,
+  type SemaphoreSnapshot,
 } from '../../primitives/lock/resize.ts';
 import { counted } from '../../cli-runtime/output/mode-text.ts';
-import { refusePart } from './reject-partition.ts';
+import { rejectInternalLock } from './reject-partition.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
 import type { RepairFlags } from './options.ts';
 import { repair, type RepairRun } from './repair-run.ts';
@@ -23,9 +23,9 @@ export function runResize(name: string, flags: ResizeFlags): Promise<number> {
   return repair(flags, async (run) => {
     const permits = numberOf('--permits', flags.permits, 0);
     const stated = flags.stated === undefined ? undefined : numberOf('--stated', flags.stated, 1);
-    await refusePart(run.workshop.api, name);
-    const semaphore = await findSemaphore(run.workshop, name, stated);
-    if (semaphore) return change(run, semaphore, permits);
+    await rejectInternalLock(run.casContext.api, name);
+    const semaphore = await findSemaphore(run.casContext, name, stated);
+    if (semaphore) return confirmAndResize(run, semaphore, permits);
     return run.notFound(
       `nobody holds or waits for permits of ${name}, so there is no Lease in namespace ${run.namespace}: check the name and -n, or add --stated N with the limit that its programs are configured with`,
       'lock',
@@ -34,7 +34,7 @@ export function runResize(name: string, flags: ResizeFlags): Promise<number> {
   });
 }
 
-async function change(run: RepairRun, semaphore: ShownSemaphore, permits: number): Promise<number> {
+async function confirmAndResize(run: RepairRun, semaphore: SemaphoreSnapshot, permits: number): Promise<number> {
   const { name, record, stated, limit } = semaphore;
   run.about('Resizing', {
     semaphore: name.original,
@@ -44,23 +44,23 @@ async function change(run: RepairRun, semaphore: ShownSemaphore, permits: number
     held: heldOf(semaphore),
   });
   if (hasPermits(record, stated, permits)) {
-    run.line(already(semaphore));
+    run.line(unchangedText(semaphore));
     await run.report({ result: 'already' });
     return 0;
   }
   show(run, semaphore, permits);
   const declined = await run.confirm(`Change it to ${counted(permits, 'permit')}?`);
   if (declined !== undefined) return declined;
-  const resized = await resize(run.workshop, semaphore, permits);
+  const resized = await resize(run.casContext, semaphore, permits);
   if (resized.kind === 'already') {
-    run.line(already({ ...semaphore, limit: permits }));
+    run.line(unchangedText({ ...semaphore, limit: permits }));
     await run.report({ result: 'already' });
     return 0;
   }
   if (resized.kind !== 'resized') {
-    return run.unchanged(changed(name.original, resized.resized), { result: resized.kind });
+    return run.unchanged(conflictText(name.original, resized.resized), { result: resized.kind });
   }
-  run.line(done(semaphore, permits, resized));
+  run.line(resizedText(semaphore, permits, resized));
   const eventWritten = await run.note(resized.lease, {
     type: 'Normal',
     reason: 'Resized',
@@ -71,9 +71,9 @@ async function change(run: RepairRun, semaphore: ShownSemaphore, permits: number
   return 0;
 }
 
-function show(run: RepairRun, semaphore: ShownSemaphore, permits: number): void {
+function show(run: RepairRun, semaphore: SemaphoreSnapshot, permits: number): void {
   const { name, record, stated, limit } = semaphore;
-  const back = cmd`leasehold resize ${name.original} --permits ${String(limit)} -n ${run.namespace}`;
+  const undoCommand = cmd`leasehold resize ${name.original} --permits ${String(limit)} -n ${run.namespace}`;
   run.line(`Semaphore ${name.original} in namespace ${run.namespace}`);
   const byHolders = record?.holders.length === 1 ? 'holder' : 'holders';
   run.facts([
@@ -86,18 +86,18 @@ function show(run: RepairRun, semaphore: ShownSemaphore, permits: number): void 
         : 'none: there is no Lease yet',
     ],
     ['queue', queueText(semaphore)],
-    ['back', back],
+    ['back', undoCommand],
   ]);
   for (const text of consequences(semaphore, permits)) run.paragraph(text);
 }
 
-function queueText({ record }: ShownSemaphore): string {
+function queueText({ record }: SemaphoreSnapshot): string {
   const [first] = record?.queue ?? [];
   if (!record || !first) return 'nobody waits';
   return `${String(record.queue.length)} waiting, the first for ${counted(first.weight, 'permit')}`;
 }
 
-function consequences(semaphore: ShownSemaphore, permits: number): string[] {
+function consequences(semaphore: SemaphoreSnapshot, permits: number): string[] {
   const { record, stated, limit } = semaphore;
   const texts: string[] = [];
   const held = heldOf(semaphore);
@@ -145,26 +145,26 @@ function consequences(semaphore: ShownSemaphore, permits: number): string[] {
   return texts;
 }
 
-function done(
-  { name, stated }: ShownSemaphore,
+function resizedText(
+  { name, stated }: SemaphoreSnapshot,
   permits: number,
-  { deleted, confirmed }: Extract<Resized, { kind: 'resized' }>,
+  { deleted, confirmed }: Extract<ResizeResult, { kind: 'resized' }>,
 ): string {
-  const doubt = confirmed ? '' : ' (the response was lost, but the Lease confirms it)';
+  const unconfirmedNote = confirmed ? '' : ' (the response was lost, but the Lease confirms it)';
   const rest = deleted
     ? 'its programs state that, and nobody uses it, so its Lease was deleted'
     : permits === stated
       ? 'as its programs state'
       : `its programs state ${String(stated)}`;
-  return `Semaphore ${name.original} has ${counted(permits, 'permit')} now${doubt}; ${rest}.`;
+  return `Semaphore ${name.original} has ${counted(permits, 'permit')} now${unconfirmedNote}; ${rest}.`;
 }
 
-function already({ name, limit, stated }: ShownSemaphore): string {
+function unchangedText({ name, limit, stated }: SemaphoreSnapshot): string {
   const why = limit === stated ? 'as its programs state' : `its programs state ${String(stated)}`;
   return `Nothing was changed: semaphore ${name.original} has ${counted(limit, 'permit')} already, ${why}.`;
 }
 
-function changed(name: string, resized: Resizing | undefined): string {
+function conflictText(name: string, resized: Resizing | undefined): string {
   const now = resized
     ? `it was changed to ${counted(resized.limit, 'permit')} for programs that state ${String(resized.stated)}`
     : 'a change was cancelled';
@@ -172,12 +172,12 @@ function changed(name: string, resized: Resizing | undefined): string {
 }
 
 /** The permits in use by all holders, regardless of the total that each holder was configured with. */
-function heldOf({ record }: ShownSemaphore): number {
+function heldOf({ record }: SemaphoreSnapshot): number {
   return weightOf(record?.holders ?? []);
 }
 
-function numberOf(option: string, text: string, least: 0 | 1): number {
+function numberOf(option: string, text: string, min: 0 | 1): number {
   const value = /^[0-9]+$/.test(text) ? Number(text) : Number.NaN;
-  if (least === 0 ? isLimit(value) : isPermits(value)) return value;
-  throw invalid(`${option} must be a number from ${String(least)} to 1000000, not ${text}`);
+  if (min === 0 ? isLimit(value) : isPermits(value)) return value;
+  throw invalid(`${option} must be a number from ${String(min)} to 1000000, not ${text}`);
 }

@@ -2,7 +2,7 @@ import { textOf } from '../../util/errors.ts';
 import { NAME_ANNOTATION, ROLE_LABEL, type Lease } from '../../protocol/lease.ts';
 import { lockDelayOf } from '../../protocol/lock-delay.ts';
 import { isSilent } from '../repair/release-by-force.ts';
-import { bury, locksOf, revoke, settleLocks, type SettledLock } from '../repair/revoke.ts';
+import { deleteRevokedSession, locksOf, revoke, settleLocks, type SettledLock } from '../repair/revoke.ts';
 import {
   observationTime,
   observeSession,
@@ -13,14 +13,14 @@ import { EXIT } from '../../cli-runtime/exit-codes.ts';
 import { listed } from '../../cli-runtime/output/text.ts';
 import type { RepairFlags } from './options.ts';
 import { repair, type RepairRun } from './repair-run.ts';
-import { mayHoldFor, seconds, sessionResult, sessionText } from './session-text.ts';
+import { remainingValidityMs, seconds, sessionResult, sessionText } from './session-text.ts';
 
 export interface RevokeFlags extends RepairFlags {
   readonly now?: true;
 }
 
 /** The state of the session that is shown to the user before the confirmation. */
-interface Shown {
+interface InspectedSession {
   readonly session: PresentSession;
   readonly name: string;
   readonly uid: string;
@@ -33,37 +33,37 @@ interface Shown {
   readonly waitsFor: readonly string[];
 }
 
-const MOST_NAMES = 20;
+const MAX_NAMES = 20;
 
 export function runRevoke(name: string, flags: RevokeFlags): Promise<number> {
   return repair(flags, async (run) => {
-    const first = await readSession(run.workshop, name);
+    const first = await readSession(run.casContext, name);
     if (first.state === 'missing') {
       const why = `there is no session ${name} in namespace ${run.namespace}`;
       return run.notFound(why, 'session', ['revoke', name]);
     }
-    if (first.state === 'foreign') return foreign(run, name);
-    const found = await look(run, first, first.state === 'present' && !flags.now);
-    if (found) return decide(run, found);
-    run.complain(`session ${name} ended meanwhile; nothing was changed`);
+    if (first.state === 'foreign') return rejectNonSession(run, name);
+    const found = await inspectSession(run, first, first.state === 'present' && !flags.now);
+    if (found) return confirmAndRevoke(run, found);
+    run.printError(`session ${name} ended meanwhile; nothing was changed`);
     return EXIT.unchanged;
   });
 }
 
 /** Optionally waits to see whether the session renews, then finds the locks that it holds or waits for. */
-async function look(
+async function inspectSession(
   run: RepairRun,
   first: PresentSession,
   isObserved: boolean,
-): Promise<Shown | undefined> {
+): Promise<InspectedSession | undefined> {
   if (isObserved) {
-    const most = seconds(observationTime(first));
-    run.complain(
-      `checking for up to ${most} whether it renews. If its process has surely ended, add --now`,
+    const maxWait = seconds(observationTime(first));
+    run.printError(
+      `checking for up to ${maxWait} whether it renews. If its process has surely ended, add --now`,
     );
   }
   const { session, renewed } = isObserved
-    ? await observeSession(run.workshop, first)
+    ? await observeSession(run.casContext, first)
     : { session: first, renewed: false };
   if (!('lease' in session)) return undefined;
   const { name, uid = '' } = session.lease.metadata;
@@ -83,7 +83,7 @@ async function look(
   };
 }
 
-async function decide(run: RepairRun, shown: Shown): Promise<number> {
+async function confirmAndRevoke(run: RepairRun, shown: InspectedSession): Promise<number> {
   const { session, name, uid, renewed, isAlive, holds, waitsFor } = shown;
   show(run, shown);
   run.about('Revocation', {
@@ -96,7 +96,7 @@ async function decide(run: RepairRun, shown: Shown): Promise<number> {
     session.state === 'blank' ? 'Free its remaining locks?' : 'Revoke it?',
   );
   if (declined !== undefined) return declined;
-  const revoked = await revoke(run.workshop, session, isAlive);
+  const revoked = await revoke(run.casContext, session, isAlive);
   if (revoked.kind === 'gone' || revoked.kind === 'revived') {
     const why =
       revoked.kind === 'gone'
@@ -105,16 +105,16 @@ async function decide(run: RepairRun, shown: Shown): Promise<number> {
     return run.unchanged(`session ${name} ${why}`, { result: revoked.kind });
   }
   if (revoked.kind === 'revoked') run.line(`Session ${name} was revoked.`);
-  const settled = await settleLocks(run.workshop, run.list, { name, uid });
+  const settled = await settleLocks(run.casContext, run.list, { name, uid });
   for (const lock of settled) run.line(`  ${nameOf(lock.lease)}: ${settledText(name, lock)}`);
   // Waiters notice a revoked session immediately. Locks that they have already settled are missing from `settled`.
   const ours = new Set(settled.map(({ lease }) => nameOf(lease)));
   for (const lock of holds) if (!ours.has(lock)) run.line(`  ${lock}: passed on by a waiter`);
   const failed = settled.filter(({ error }) => error !== undefined);
-  const isLeft = settled.some((lock) => isHeldBy(name, lock));
-  const deleted = failed.length === 0 && !isLeft && (await buryIfOld(run, session, revoked.lease));
+  const stillHolds = settled.some((lock) => isHeldBy(name, lock));
+  const deleted = failed.length === 0 && !stillHolds && (await deleteIfOld(run, session, revoked.lease));
   const didSomething = revoked.kind === 'revoked' || settled.length > 0 || deleted;
-  const eventWritten = didSomething && (await note(run, session, settled));
+  const eventWritten = didSomething && (await writeEvents(run, session, settled));
   await run.report({
     result: revoked.kind,
     settled: settled.map((lock) => ({
@@ -130,31 +130,31 @@ async function decide(run: RepairRun, shown: Shown): Promise<number> {
   return failed.length === 0 ? 0 : EXIT.internal;
 }
 
-async function foreign(run: RepairRun, name: string): Promise<number> {
-  const read = await run.workshop.api.get(name);
+async function rejectNonSession(run: RepairRun, name: string): Promise<number> {
+  const read = await run.casContext.api.get(name);
   const role = read.kind === 'done' ? read.body.metadata.labels?.[ROLE_LABEL] : undefined;
   const hint =
     role === 'lock'
       ? `it is a lock: see 'leasehold release', or name the session that holds it`
       : `it has no label ${ROLE_LABEL}=session; for an election see 'leasehold resign'`;
-  run.complain(`Lease ${name} is not a session, so nothing was changed: ${hint}`);
+  run.printError(`Lease ${name} is not a session, so nothing was changed: ${hint}`);
   return EXIT.unusable;
 }
 
-function show(run: RepairRun, shown: Shown): void {
+function show(run: RepairRun, shown: InspectedSession): void {
   const { session, name, renewed, isAlive, holds, waitsFor } = shown;
   run.line(`Session ${name} in namespace ${run.namespace}`);
   run.facts([
     ['process', session.identity === '' ? '(revoked)' : session.identity],
     ['began', session.lease.metadata.creationTimestamp ?? ''],
     ['state', renewed ? 'renews: seen just now' : sessionText(session, !isAlive)],
-    ['holds', listed(holds, MOST_NAMES)],
-    ['waits for', listed(waitsFor, MOST_NAMES)],
+    ['holds', listed(holds, MAX_NAMES)],
+    ['waits for', listed(waitsFor, MAX_NAMES)],
   ]);
   run.paragraph(warning(shown));
 }
 
-function warning({ session, isAlive, isObserved }: Shown): string {
+function warning({ session, isAlive, isObserved }: InspectedSession): string {
   if (session.state === 'blank') {
     return 'It was revoked before. This frees its remaining locks.';
   }
@@ -164,7 +164,7 @@ function warning({ session, isAlive, isObserved }: Shown): string {
       : `its process renewed ${seconds(session.renewedAgo ?? 0)} ago, and may be alive. If so, it`;
     return `WARNING: ${lives} loses all of its locks at its next renewal, within ${seconds(session.ttl / 3)}, and until then runs concurrently with the next holders: only the fencing token protects the data that they write. If you can, stop the process instead: then it releases its locks.`;
   }
-  const left = mayHoldFor(session);
+  const left = remainingValidityMs(session);
   return left === 0
     ? 'Its process is dead, paused or partitioned, and its locks have expired by its own clock. They become free at once, or after their lock-delay.'
     : `It does not renew. If its process is paused or partitioned rather than dead, it may rely on its locks for another ${seconds(left)}. Until then only the fencing token protects the data that it and the next holders write.`;
@@ -183,14 +183,14 @@ function settledText(name: string, { held, holders, deleted, error }: SettledLoc
 }
 
 /** Deletes a session that was revoked more than a TTL ago, because no process needs its Lease any more. */
-async function buryIfOld(run: RepairRun, shown: PresentSession, lease: Lease): Promise<boolean> {
+async function deleteIfOld(run: RepairRun, shown: PresentSession, lease: Lease): Promise<boolean> {
   const isOld = shown.state === 'blank' && (shown.renewedAgo ?? 0) > shown.ttl;
-  const deleted = isOld && (await bury(run.workshop, lease));
+  const deleted = isOld && (await deleteRevokedSession(run.casContext, lease));
   if (deleted) run.line(`  The Lease of session ${lease.metadata.name} was deleted.`);
   return deleted;
 }
 
-async function note(
+async function writeEvents(
   run: RepairRun,
   session: PresentSession,
   settled: readonly SettledLock[],
@@ -201,7 +201,7 @@ async function note(
   );
   const freed = listed(
     locks.map(({ lease }) => nameOf(lease)),
-    MOST_NAMES,
+    MAX_NAMES,
   );
   const written = [
     await run.note(session.lease, {
@@ -210,7 +210,7 @@ async function note(
       message: `session of ${session.identity || 'a revoked process'} was revoked by leasehold revoke; freed: ${freed}`,
     }),
   ];
-  for (const { lease, holders } of written[0] ? locks.slice(0, MOST_NAMES) : []) {
+  for (const { lease, holders } of written[0] ? locks.slice(0, MAX_NAMES) : []) {
     const to = holders.map((entry) => entry.session).join(', ');
     const message = `its holder's session ${name} was revoked by leasehold revoke; ${to === '' ? 'nobody waited' : `now held by ${to}`}`;
     written.push(await run.note(lease, { type: 'Warning', reason: 'HolderRevoked', message }));

@@ -1,4 +1,4 @@
-import { untilOver } from '../../util/abort.ts';
+import { rejectOnAbort } from '../../util/abort.ts';
 import { withoutLease } from '../../inspect/served.ts';
 import { Failure } from '../../cli-runtime/exit-code-of.ts';
 import { EXIT, exitCodeOfSignal } from '../../cli-runtime/exit-codes.ts';
@@ -7,7 +7,7 @@ import { changeLine } from '../output/change-line.ts';
 import { jsonLine } from '../../cli-runtime/output/json.ts';
 import { print } from '../../cli-runtime/output/stdout.ts';
 import type { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
-import { say } from '../../cli-runtime/stderr.ts';
+import { printMessage } from '../../cli-runtime/stderr.ts';
 import { withLocks, type Viewer, type WatchFlags } from './with-locks.ts';
 
 export async function watch(flags: WatchFlags, signals: SignalHandling): Promise<number> {
@@ -17,7 +17,7 @@ export async function watch(flags: WatchFlags, signals: SignalHandling): Promise
       '--server needs the name of a lock: only one lock of a lock server can be watched at a time';
     throw new Failure(EXIT.usage, why);
   }
-  const cluster = await untilOver(openCluster(flags), signals.waiting);
+  const cluster = await rejectOnAbort(openCluster(flags), signals.waiting);
   let state: 'new' | 'connected' | 'interrupted' = 'new';
   const viewer: Viewer = {
     changed(change) {
@@ -27,14 +27,14 @@ export async function watch(flags: WatchFlags, signals: SignalHandling): Promise
           : changeLine(change, { namespaces: allNamespaces });
       void print(`${line}\n`);
     },
-    hears(what) {
+    onConnected(what) {
       const before = state;
       state = 'connected';
-      if (before !== 'connected') say(before === 'new' ? `watching ${what}` : 'watching again');
+      if (before !== 'connected') printMessage(before === 'new' ? `watching ${what}` : 'watching again');
       return before === 'new';
     },
-    fails(why) {
-      if (state === 'connected') say(`${why}; trying again`);
+    onInterrupted(why) {
+      if (state === 'connected') printMessage(`${why}; trying again`);
       state = 'interrupted';
     },
   };

@@ -17,33 +17,33 @@ import {
   keyOf,
   listServed,
   snapshotOfServed,
-  unreadSession,
+  placeholderSession,
 } from '../../inspect/served.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import { eventsOf } from '../../inspect/surroundings.ts';
 import { leaseApi } from '../../kube/lease/lease-api.ts';
 import type { LockServer } from '../../lock-server/client/lock-server.ts';
 import { PARTITIONS, partitionOf } from '../../lock-server/server/messages.ts';
-import type { ToldLock } from '../../lock-server/server/questions.ts';
+import type { LockSnapshot } from '../../lock-server/server/questions.ts';
 import { membersOf, serviceNames } from '../../lock-server/server/service-names.ts';
 import { readSession } from '../../session/session-state.ts';
 import { openForServers, type ClusterFlags } from '../../cli-runtime/connection-options.ts';
 import { EXIT } from '../../cli-runtime/exit-codes.ts';
-import { sayElsewhere } from './elsewhere.ts';
+import { suggestOtherLocations } from './elsewhere.ts';
 import { podOf } from '../../cli-runtime/pod-of.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
 import { counted } from '../../cli-runtime/output/mode-text.ts';
 import { serverPods } from '../output/server-pods.ts';
-import { serverTroubles } from '../output/server-problems.ts';
+import { describeUnreachable } from '../output/server-problems.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
-import { say } from '../../cli-runtime/stderr.ts';
-import type { Command, Locks, Loser } from './with-locks.ts';
+import { printMessage } from '../../cli-runtime/stderr.ts';
+import type { LockCommand, LockBackend, EvictableHolder } from './with-locks.ts';
 
 const DEADLINE_MS = 3_000;
-const SESSIONS = 'leasehold.dev/role=session';
-const WATCH_EVERY_MS = 1_000;
+const SESSION_SELECTOR = 'leasehold.dev/role=session';
+const POLL_INTERVAL_MS = 1_000;
 /** The maximum number of locks listed in a terminal. More would flood the screen. */
-const MOST_IN_TERMINAL = 500;
+const MAX_LOCKS_IN_TERMINAL = 500;
 
 /**
  * Runs `work` on the locks of a lock server. Connects like an application, with its own session. If the servers are
@@ -54,15 +54,15 @@ const MOST_IN_TERMINAL = 500;
 export async function withServer(
   cluster: Cluster,
   flags: ClusterFlags & { readonly server: string },
-  { name: command, lock, options = [] }: Command,
-  work: (locks: Locks) => Promise<number>,
+  { name: command, lock, options = [] }: LockCommand,
+  work: (locks: LockBackend) => Promise<number>,
 ): Promise<number> {
   const { server: name } = flags;
   const { transport, namespace } = cluster;
   const api = leaseApi(transport, namespace, DEADLINE_MS);
   const { service } = serviceNames(name);
   if (!foundBy(await api.get(service), `lock server ${name}`)) {
-    say(
+    printMessage(
       `no lock server ${printable(name)} in namespace ${namespace}; to list them: ${cmd`leasehold ls --kind server -n ${namespace}`}`,
     );
     return EXIT.noSuchName;
@@ -70,7 +70,7 @@ export async function withServer(
   const group = foundBy(await api.get(leaseName(membersOf(name)).lease), `lock server ${name}`);
   const members = group ? parseRecord(group.body).holders : [];
   if (members.length === 0) {
-    say(
+    printMessage(
       `no server of ${printable(name)} runs; see why its Pods do not: ${serverPods(name, namespace).show}`,
     );
     return EXIT.unreachable;
@@ -78,10 +78,10 @@ export async function withServer(
   await using leasehold = await openForServers(flags);
   const server = leasehold.server(name);
   const { servers, partitions } = await server.reach(lock);
-  const isThere =
+  const isReachable =
     lock === undefined ? partitions.length > 0 : partitions.includes(partitionOf(lock));
-  if (isThere) return await work(servedLocks(cluster, flags, server, partitions));
-  const troubles = servers.filter(({ trouble }) => trouble !== undefined);
+  if (isReachable) return await work(servedLocks(cluster, flags, server, partitions));
+  const failures = servers.filter(({ trouble }) => trouble !== undefined);
   const pod = await podOf(
     cluster,
     members.map(({ session }) => session),
@@ -89,19 +89,19 @@ export async function withServer(
   const words = [command, ...(lock === undefined ? [] : [lock]), '--server', name, ...options];
   const inPod = pod && cmd`kubectl exec ${pod} -n ${namespace} -- leasehold ${words}`;
   // Print this before closing the client, which takes a moment.
-  say(printable(unreachable(name, troubles, inPod)));
+  printMessage(printable(unreachableText(name, failures, inPod)));
   return EXIT.unreachable;
 }
 
-function unreachable(
+function unreachableText(
   name: string,
-  troubles: readonly { readonly address: string; readonly trouble: string | undefined }[],
+  failures: readonly { readonly address: string; readonly trouble: string | undefined }[],
   inPod: string | undefined,
 ): string {
-  if (troubles.length === 0) {
+  if (failures.length === 0) {
     return `the servers of ${name} are taking over from one that has ended: run this again in some seconds`;
   }
-  const why = serverTroubles(troubles).join('; ');
+  const why = describeUnreachable(failures).join('; ');
   const command = inPod ? `: ${inPod}` : '';
   return `${name} cannot be reached from here (${why}); its Pods are often unreachable from outside the cluster, so run this in a Pod${command}`;
 }
@@ -112,45 +112,45 @@ function servedLocks(
   flags: ClusterFlags,
   server: LockServer,
   partitions: readonly number[],
-): Locks {
+): LockBackend {
   const { transport, clock, namespace } = cluster;
   const printableName = printable(server.name);
-  const place = `server ${printableName}`;
+  const serverText = `server ${printableName}`;
   /**
    * The prefix of Event messages about one lock. It is needed because all these Events refer to the lock server's
    * Lease.
    */
-  const about = (name: string): string => `lock ${JSON.stringify(name)}: `;
+  const eventPrefix = (name: string): string => `lock ${JSON.stringify(name)}: `;
   const { service } = serviceNames(server.name);
   return {
     async list({ output }) {
-      const most = process.stdout.isTTY && output !== 'json' ? MOST_IN_TERMINAL : Infinity;
-      const { told, total, recovering } = await listServed(server, partitions, most);
-      const { snapshot, locks } = await snapshotOf(cluster, server, told);
+      const max = process.stdout.isTTY && output !== 'json' ? MAX_LOCKS_IN_TERMINAL : Infinity;
+      const { reported, total, recovering } = await listServed(server, partitions, max);
+      const { snapshot, locks } = await snapshotOf(cluster, server, reported);
       const missing = PARTITIONS - partitions.length;
-      const parts = (count: number): string =>
+      const partitionsText = (count: number): string =>
         `${counted(count, 'partition')} of ${String(PARTITIONS)} of ${printableName}`;
       return {
         snapshot,
         facts: locks,
-        async none() {
-          say(`nobody holds a lock of ${place} in namespace ${namespace}`);
-          await sayElsewhere(['ls'], cluster, flags);
+        async printEmpty() {
+          printMessage(`nobody holds a lock of ${serverText} in namespace ${namespace}`);
+          await suggestOtherLocations(['ls'], cluster, flags);
         },
         end() {
-          if (locks.length < total && most !== Infinity) {
-            say(
+          if (locks.length < total && max !== Infinity) {
+            printMessage(
               `these are the first ${String(locks.length)} of ${String(total)} locks; for all of them: ${cmd`leasehold ls --server ${server.name} -n ${namespace}`} | less`,
             );
           }
           if (recovering.length > 0) {
-            say(
-              `${parts(recovering.length)} changed servers a moment ago: locks may be missing above, run this again`,
+            printMessage(
+              `${partitionsText(recovering.length)} changed servers a moment ago: locks may be missing above, run this again`,
             );
           }
           if (missing === 0) return 0;
-          say(
-            `${parts(missing)} cannot be queried: no server has taken over yet, or it cannot be reached from here. Their locks are missing above`,
+          printMessage(
+            `${partitionsText(missing)} cannot be queried: no server has taken over yet, or it cannot be reached from here. Their locks are missing above`,
           );
           return EXIT.unreachable;
         },
@@ -158,22 +158,22 @@ function servedLocks(
     },
 
     async find(name) {
-      const told = await findServed(server, name);
-      if (!told) {
-        say(
-          `nobody holds lock ${printable(name)} of ${place} in namespace ${namespace}, or waits for it`,
+      const reported = await findServed(server, name);
+      if (!reported) {
+        printMessage(
+          `nobody holds lock ${printable(name)} of ${serverText} in namespace ${namespace}, or waits for it`,
         );
-        await sayElsewhere(['describe', name], cluster, flags);
+        await suggestOtherLocations(['describe', name], cluster, flags);
         return undefined;
       }
-      const { snapshot, locks } = await snapshotOf(cluster, server, [told]);
+      const { snapshot, locks } = await snapshotOf(cluster, server, [reported]);
       const [facts] = locks as [LockFacts];
       return {
         snapshot,
         facts,
         async events() {
           const events = await eventsOf(transport, namespace, service);
-          return events?.filter(({ message }) => message.startsWith(about(name)));
+          return events?.filter(({ message }) => message.startsWith(eventPrefix(name)));
         },
       };
     },
@@ -186,28 +186,28 @@ function servedLocks(
       let before: string | undefined;
       while (!signal.aborted) {
         try {
-          const told = await findServed(server, name);
-          const text = JSON.stringify(told ?? null);
+          const reported = await findServed(server, name);
+          const text = JSON.stringify(reported ?? null);
           if (text !== before) {
-            const { snapshot } = await snapshotOf(cluster, server, told ? [told] : []);
+            const { snapshot } = await snapshotOf(cluster, server, reported ? [reported] : []);
             tracker.listed(snapshot);
           }
           before = text;
-          const { holding = 0, waiting = 0 } = told ?? {};
-          viewer.hears(
-            `lock ${printable(name)} of ${place}: ${String(holding)} hold it, ${String(waiting)} wait`,
+          const { holding = 0, waiting = 0 } = reported ?? {};
+          viewer.onConnected(
+            `lock ${printable(name)} of ${serverText}: ${String(holding)} hold it, ${String(waiting)} wait`,
           );
         } catch (error) {
           if (before === undefined || !isLeaseholdError(error)) throw error;
-          viewer.fails(error.message);
+          viewer.onInterrupted(error.message);
         }
-        await pause(clock, WATCH_EVERY_MS, signal);
+        await pause(clock, POLL_INTERVAL_MS, signal);
       }
     },
 
     async held(run, name, { ask, attempt, force }) {
-      const told = await findServed(server, name);
-      const record = told && factsOfServed(told, { namespace, server: server.name }, new Map());
+      const reported = await findServed(server, name);
+      const record = reported && factsOfServed(reported, { namespace, server: server.name }, new Map());
       const [entry, ...others] = (record?.holders ?? []).filter(
         ({ id }) => attempt === undefined || id === attempt,
       );
@@ -216,12 +216,12 @@ function servedLocks(
         record,
         title: `${name} of server ${server.name}`,
         argument: [name, '--server', server.name],
-        hearing: 'The holder sees the request at once.',
+        deliveryNote: 'The holder sees the request at once.',
         async ask(reason, holders) {
           const asked: string[] = [];
           for (const holder of holders) {
-            const question = { what: 'ask', name, ...keyOf(holder), reason } as const;
-            if ((await server.query(question, name)).asked > 0) asked.push(holder.id);
+            const query = { what: 'ask', name, ...keyOf(holder), reason } as const;
+            if ((await server.query(query, name)).asked > 0) asked.push(holder.id);
           }
           return asked;
         },
@@ -232,20 +232,20 @@ function servedLocks(
             : {
                 id: entry.id,
                 entry,
-                session: await readSession(run.workshop, entry.session),
+                session: await readSession(run.casContext, entry.session),
                 warning:
                   'WARNING: this is a steal. The server notifies the holder immediately, but cannot stop it, and a paused or partitioned holder misses the notification. Until it notices, two processes may be working, and only the fencing token protects the data that they write.',
                 take: () => take(server, name, entry, record.holders),
               },
-        nobody: `nobody holds lock ${name} of server ${server.name}${by} in namespace ${namespace}`,
-        elsewhere() {
+        noHolderMessage: `nobody holds lock ${name} of server ${server.name}${by} in namespace ${namespace}`,
+        suggestLocations() {
           const how = ask ? ['--ask'] : force ? ['--force'] : [];
-          return sayElsewhere(['release', name, ...how], cluster, flags);
+          return suggestOtherLocations(['release', name, ...how], cluster, flags);
         },
         async note(notice) {
-          const found = foundBy(await run.workshop.api.get(service), `lock server ${server.name}`);
+          const found = foundBy(await run.casContext.api.get(service), `lock server ${server.name}`);
           if (!found) return false;
-          return run.note(found.body, { ...notice, message: about(name) + notice.message });
+          return run.note(found.body, { ...notice, message: eventPrefix(name) + notice.message });
         },
       };
     },
@@ -257,7 +257,7 @@ async function take(
   name: string,
   holder: Entry,
   before: readonly Entry[],
-): ReturnType<Loser['take']> {
+): ReturnType<EvictableHolder['take']> {
   const { id, session } = holder;
   const reason = 'somebody took it by leasehold release --force';
   const { taken, lock } = await server.query(
@@ -286,25 +286,25 @@ async function take(
 async function snapshotOf(
   { transport, clock, namespace }: Cluster,
   server: LockServer,
-  told: readonly ToldLock[],
+  reported: readonly LockSnapshot[],
 ): Promise<{ snapshot: Snapshot; locks: readonly LockFacts[] }> {
   const sessions = new Map<string, SessionFacts>();
   let at = clock.wall();
   try {
     // List the sessions after the locks, so that the list includes the session of every holder.
-    const scope = { namespace, selector: SESSIONS };
+    const scope = { namespace, selector: SESSION_SELECTOR };
     const listed = await listLeases(transport, clock, scope);
     ({ at } = listed);
     for (const one of listed.facts) if (one.kind === 'session') sessions.set(one.lease, one);
-    for (const session of await endedMeanwhile(server, told, sessions)) {
-      sessions.set(session, unreadSession(session, namespace, at));
+    for (const session of await endedMeanwhile(server, reported, sessions)) {
+      sessions.set(session, placeholderSession(session, namespace, at));
     }
   } catch (error) {
     // The Role of an application does not permit listing sessions.
     if (!isLeaseholdError(error, 'FORBIDDEN')) throw error;
-    for (const { session } of told.flatMap(entriesOf)) {
-      sessions.set(session, unreadSession(session, namespace, at));
+    for (const { session } of reported.flatMap(entriesOf)) {
+      sessions.set(session, placeholderSession(session, namespace, at));
     }
   }
-  return snapshotOfServed(told, { namespace, server: server.name }, sessions, at);
+  return snapshotOfServed(reported, { namespace, server: server.name }, sessions, at);
 }

@@ -52,7 +52,7 @@ export function partyText({ session, id }: Pick<Entry, 'session' | 'id'>): strin
 }
 
 /** How many more milliseconds a paused or partitioned process may still consider its locks valid. */
-export function mayHoldFor(session: SessionState): number {
+export function remainingValidityMs(session: SessionState): number {
   if (session.state !== 'present') return 0;
   const left = session.ttl * (1 - MARGIN) - (session.renewedAgo ?? 0) + RESOLUTION_MS;
   return session.renewedAgo !== undefined && left <= 0 ? 0 : Math.max(RESOLUTION_MS, left);

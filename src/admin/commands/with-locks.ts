@@ -12,10 +12,10 @@ import { leaseLocks } from './lease-locks.ts';
 import { withServer } from './served-locks.ts';
 
 /** The storage that CLI commands inspect and repair: either Leases or the memory of one lock server. */
-export interface Locks {
-  list(flags: ListFlags): Promise<Listed>;
+export interface LockBackend {
+  list(flags: ListFlags): Promise<LockListing>;
   /** Finds a lock, or in Leases any object with this name. If there is none, it prints where else to search. */
-  find(name: string): Promise<Found | undefined>;
+  find(name: string): Promise<FoundLock | undefined>;
   /** Reports all changes to the viewer until the signal aborts. */
   follow(flags: WatchFlags, viewer: Viewer, signal: AbortSignal): Promise<void>;
   /** Finds the holders of a lock, in order to request or force a release. */
@@ -48,16 +48,16 @@ export interface ReleaseFlags extends RepairFlags {
   readonly server?: string;
 }
 
-export interface Listed {
+export interface LockListing {
   readonly snapshot: Snapshot;
   readonly facts: readonly Facts[];
   /** Prints that the list is empty, and where else to search. */
-  none(): Promise<void>;
+  printEmpty(): Promise<void>;
   /** Prints a warning if the list is incomplete. Returns the exit code. */
   end(): number;
 }
 
-interface Found {
+interface FoundLock {
   readonly snapshot: Snapshot;
   readonly facts: Facts;
   /** The Events about the object, oldest first. Undefined if they cannot be read. */
@@ -72,9 +72,9 @@ export interface Viewer {
    * @param what - a description of the watched objects
    * @returns true on the first call
    */
-  hears(what: string): boolean;
+  onConnected(what: string): boolean;
   /** Called when the watch is interrupted. No changes arrive until {@link onConnected} is called. */
-  fails(why: string): void;
+  onInterrupted(why: string): void;
 }
 
 /** The lock that `leasehold release` acts on. */
@@ -87,22 +87,22 @@ export interface HeldLock {
   readonly record:
     Pick<LockFacts, 'holders' | 'queue' | 'unreadableHolders' | 'served'> | undefined;
   /** A sentence that explains to the user when a holder will see the release request. */
-  readonly hearing: string;
+  readonly deliveryNote: string;
   /** Sends a release request to these holders. Returns the ids of the attempts that it was sent to. */
   ask(reason: string, holders: readonly Entry[]): Promise<readonly string[]>;
   /** Reads the ids of the attempts that currently hold the lock. */
   attempts(): Promise<readonly string[]>;
   /** The holder that `--force` would evict. Undefined unless exactly one holder matches. */
-  readonly holder: Loser | undefined;
+  readonly holder: EvictableHolder | undefined;
   /** The error message to print if no holder matches. */
-  readonly nobody: string;
+  readonly noHolderMessage: string;
   /** Prints where else the lock may be. Used if it has no record. */
-  elsewhere(): Promise<void>;
+  suggestLocations(): Promise<void>;
   /** Writes an Event about the lock. Returns false if that fails. */
   note(notice: Notice): Promise<boolean>;
 }
 
-export interface Loser {
+export interface EvictableHolder {
   readonly id: string;
   /** Undefined if the holder's entry cannot be parsed. */
   readonly entry: Pick<Entry, 'session'> | undefined;
@@ -129,7 +129,7 @@ interface NotTaken {
   readonly why: string;
 }
 
-export interface Command {
+export interface LockCommand {
   readonly name: string;
   /** The name of the lock, if the command acts on a single one. */
   readonly lock?: string | undefined;
@@ -145,8 +145,8 @@ export interface Command {
 export function withLocks(
   cluster: Cluster,
   flags: ClusterFlags & { readonly server?: string },
-  command: Command,
-  work: (locks: Locks) => Promise<number>,
+  command: LockCommand,
+  work: (locks: LockBackend) => Promise<number>,
 ): Promise<number> {
   const { server } = flags;
   if (server === undefined) return work(leaseLocks(cluster, flags));

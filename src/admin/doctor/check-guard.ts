@@ -6,7 +6,7 @@ import type { Finding } from './finding.ts';
 const GROUP = '/apis/admissionregistration.k8s.io/v1';
 const LABEL = 'leasehold.dev/guard';
 /** The objects of `deploy/guard` that enforce the guard in a labelled namespace. */
-const PARTS = [
+const GUARD_OBJECTS = [
   'validatingadmissionpolicies/leasehold-guard',
   'validatingadmissionpolicies/leasehold-guard-locks',
   'validatingadmissionpolicies/leasehold-guard-settle',
@@ -15,11 +15,11 @@ const PARTS = [
   'validatingadmissionpolicybindings/leasehold-guard-settle',
 ];
 /** The objects that `deploy/guard-1.36` adds. Its binding selects Leases by a label that only these objects set. */
-const MARKING = [
+const MARKING_OBJECTS = [
   'mutatingadmissionpolicies/leasehold-guard-mark',
   'mutatingadmissionpolicybindings/leasehold-guard-mark',
 ];
-const MARK = 'leasehold.dev/settles';
+const MARK_LABEL = 'leasehold.dev/settles';
 /** Control plane namespaces, which the guard excludes. */
 const NEVER_GUARDED = ['kube-system', 'kube-node-lease', 'kube-public'];
 
@@ -27,7 +27,7 @@ function installRemedy(): string {
   return `install the chart with guard.enabled=true (docs/guard.md), or: ${cmd`kubectl apply -f deploy/guard`}`;
 }
 
-export interface GuardSeen {
+export interface GuardState {
   /** The guard's objects that are not installed. Undefined if the policies cannot be read. */
   readonly missing: readonly string[] | undefined;
   /** The value of the namespace's guard label: '' if it is not set, undefined if the namespace cannot be read. */
@@ -40,16 +40,16 @@ export async function checkGuard({ transport, namespace }: Cluster): Promise<Fin
     method: 'GET',
     path: `/api/v1/namespaces/${namespace}`,
   });
-  const find = (parts: readonly string[]): Promise<Outcome<unknown>[]> =>
+  const find = (objects: readonly string[]): Promise<Outcome<unknown>[]> =>
     Promise.all(
-      parts.map((part) => transport.request({ method: 'GET', path: `${GROUP}/${part}` })),
+      objects.map((object) => transport.request({ method: 'GET', path: `${GROUP}/${object}` })),
     );
-  const outcomes = await find(PARTS);
+  const outcomes = await find(GUARD_OBJECTS);
   const isMarking = outcomes.some((one) => one.kind === 'done' && selectsMark(one.body));
-  const parts = isMarking ? [...PARTS, ...MARKING] : PARTS;
-  if (isMarking) outcomes.push(...(await find(MARKING)));
+  const objects = isMarking ? [...GUARD_OBJECTS, ...MARKING_OBJECTS] : GUARD_OBJECTS;
+  if (isMarking) outcomes.push(...(await find(MARKING_OBJECTS)));
   const isKnown = outcomes.every((outcome) => outcome.kind === 'done' || isMissing(outcome));
-  const missing = parts.filter((_, index) => outcomes[index]?.kind !== 'done');
+  const missing = objects.filter((_, index) => outcomes[index]?.kind !== 'done');
   const read = await ofNamespace;
   return judgeGuard(
     {
@@ -65,10 +65,10 @@ function selectsMark(body: unknown): boolean {
     spec?: { matchResources?: { objectSelector?: { matchExpressions?: { key: string }[] } } };
   };
   const expressions = spec?.matchResources?.objectSelector?.matchExpressions ?? [];
-  return expressions.some(({ key }) => key === MARK);
+  return expressions.some(({ key }) => key === MARK_LABEL);
 }
 
-export function judgeGuard({ missing, label }: GuardSeen, namespace: string): Finding {
+export function judgeGuard({ missing, label }: GuardState, namespace: string): Finding {
   const enforced = label === undefined ? undefined : label === 'enforced';
   const installed = missing === undefined ? null : missing.length === 0;
   const base = { check: 'guard', data: { installed, enforced: enforced ?? null } };
@@ -78,7 +78,7 @@ export function judgeGuard({ missing, label }: GuardSeen, namespace: string): Fi
     const remedy = `ask an administrator: ${cmd`kubectl get validatingadmissionpolicies`}`;
     return { ...base, level: 'info', message, remedy };
   }
-  if (missing.length === PARTS.length) {
+  if (missing.length === GUARD_OBJECTS.length) {
     const [level, message] =
       enforced === true
         ? ([

@@ -7,11 +7,11 @@ import { isMissing, type Outcome } from '../../kube/outcome.ts';
 import { errorOf } from '../../kube/status-error.ts';
 import type { Finding } from './finding.ts';
 
-const MOST_READS = 40;
-const MOST_WRITES = 10;
+const MAX_READS = 40;
+const MAX_WRITES = 10;
 /** If the server is slow, measuring stops early, but not before this many samples. */
-const FEWEST = 5;
-const LONGEST_MS = 5_000;
+const MIN_SAMPLES = 5;
+const MAX_MEASURE_MS = 5_000;
 const DEADLINE_MS = 5_000;
 /** A typical outage when an API server restarts or etcd elects a leader. */
 const USUAL_OUTAGE_MS = 3_000;
@@ -31,7 +31,7 @@ export async function checkReads(
   const name = probeName();
   const times: number[] = [];
   // The first read also opens the connection, so it does not count.
-  for (let read = 0; read <= MOST_READS && !suffice(times); read += 1) {
+  for (let read = 0; read <= MAX_READS && !hasEnoughSamples(times); read += 1) {
     const from = performance.now();
     const outcome = await api.get(name);
     if (outcome.kind !== 'done' && !isMissing(outcome)) {
@@ -41,7 +41,7 @@ export async function checkReads(
   }
   const latency = latencyOf(times);
   return {
-    finding: rated('latency', `${String(times.length)} reads of a Lease`, latency, ttl),
+    finding: rateLatency('latency', `${String(times.length)} reads of a Lease`, latency, ttl),
     latency,
   };
 }
@@ -51,7 +51,7 @@ export async function checkWrites(cluster: Cluster, ttl: number): Promise<Findin
   const { transport, namespace, clock } = cluster;
   const api = leaseApi(transport, namespace, DEADLINE_MS);
   const times: number[] = [];
-  for (let write = 0; write < MOST_WRITES && !suffice(times); write += 1) {
+  for (let write = 0; write < MAX_WRITES && !hasEnoughSamples(times); write += 1) {
     const name = probeName();
     const from = performance.now();
     const created = await api.create(probe(name, namespace, microTime(clock.wall())));
@@ -66,7 +66,7 @@ export async function checkWrites(cluster: Cluster, ttl: number): Promise<Findin
     }
     times.push((performance.now() - from) / 2);
   }
-  return rated(
+  return rateLatency(
     'writes',
     `${String(times.length)} creates and deletes of a Lease`,
     latencyOf(times),
@@ -99,13 +99,13 @@ export function checkTtl(ttl: number, latency: Latency | undefined): Finding {
 /** @param times - milliseconds, in any order; at least one */
 export function latencyOf(times: readonly number[]): Latency {
   const sorted = times.toSorted((a, b) => a - b);
-  const at = (share: number): number =>
-    sorted[Math.min(sorted.length - 1, Math.ceil(share * sorted.length) - 1)] ?? 0;
+  const at = (quantile: number): number =>
+    sorted[Math.min(sorted.length - 1, Math.ceil(quantile * sorted.length) - 1)] ?? 0;
   return { median: at(0.5), p99: at(0.99) };
 }
 
 /** Rates the latency against the TTL. A renewal, including several retries, must fit into a third of the TTL. */
-export function rated(check: string, what: string, latency: Latency, ttl: number): Finding {
+export function rateLatency(check: string, what: string, latency: Latency, ttl: number): Finding {
   const { median, p99 } = latency;
   const message = `${what}: median ${milliseconds(median)}, p99 ${milliseconds(p99)}`;
   const data = { medianMilliseconds: median, p99Milliseconds: p99 };
@@ -115,9 +115,9 @@ export function rated(check: string, what: string, latency: Latency, ttl: number
   return { ...base, level: p99 < ttl / 6 ? 'warning' : 'bad', remedy };
 }
 
-function suffice(times: readonly number[]): boolean {
+function hasEnoughSamples(times: readonly number[]): boolean {
   const spent = times.reduce((sum, time) => sum + time, 0);
-  return times.length >= FEWEST && spent > LONGEST_MS;
+  return times.length >= MIN_SAMPLES && spent > MAX_MEASURE_MS;
 }
 
 function probeName(): string {

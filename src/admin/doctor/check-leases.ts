@@ -6,7 +6,7 @@ import { cmd } from '../../cli-runtime/output/command-line.ts';
 import { listed } from '../../cli-runtime/output/text.ts';
 import type { Finding } from './finding.ts';
 
-interface Leases {
+interface NamespaceLeases {
   readonly namespace: string;
   readonly locks: readonly LockFacts[];
   readonly sessions: readonly SessionFacts[];
@@ -15,20 +15,20 @@ interface Leases {
 
 /** Looks for problems in the Leases of a namespace. */
 export function checkLeases(namespace: string, snapshot: Snapshot): Finding[] {
-  const facts = snapshot.withoutParts(snapshot.facts);
+  const facts = snapshot.withoutInternalLocks(snapshot.facts);
   const locks = facts.filter((fact) => fact.kind === 'lock');
   const sessions = facts.filter((fact) => fact.kind === 'session');
-  const leases: Leases = { namespace, locks, sessions, snapshot };
+  const leases: NamespaceLeases = { namespace, locks, sessions, snapshot };
   return [
     silentSessions(leases),
-    blankSessions(leases),
+    revokedSessions(leases),
     orphanedLocks(leases),
-    unreadable(leases),
-    newer(leases),
+    unreadableEntries(leases),
+    newerEntries(leases),
   ].flatMap((found) => found ?? []);
 }
 
-function silentSessions({ namespace, locks, sessions, snapshot }: Leases): Finding {
+function silentSessions({ namespace, locks, sessions, snapshot }: NamespaceLeases): Finding {
   const processes = sessions.filter(({ process }) => process !== undefined);
   const silent = processes.filter((session) => isSilent(session, snapshot, 1));
   const holding = new Set(locks.flatMap(({ holders }) => holders.map(({ session }) => session)));
@@ -66,7 +66,7 @@ function isSilent(
 }
 
 /** Finds revoked sessions that were left behind. They are normally deleted after a TTL. */
-function blankSessions({ namespace, sessions, snapshot }: Leases): Finding | undefined {
+function revokedSessions({ namespace, sessions, snapshot }: NamespaceLeases): Finding | undefined {
   const blank = sessions.filter(
     (session) => session.process === undefined && isSilent(session, snapshot, 2),
   );
@@ -81,7 +81,7 @@ function blankSessions({ namespace, sessions, snapshot }: Leases): Finding | und
   };
 }
 
-function orphanedLocks({ namespace, locks, snapshot }: Leases): Finding | undefined {
+function orphanedLocks({ namespace, locks, snapshot }: NamespaceLeases): Finding | undefined {
   const orphaned = locks.filter((lock) =>
     lock.holders.some(
       (entry) => entry.version <= FORMAT_VERSION && !snapshot.sessionOf(lock.namespace, entry),
@@ -105,15 +105,15 @@ function orphanedLocks({ namespace, locks, snapshot }: Leases): Finding | undefi
   };
 }
 
-function unreadable({ namespace, locks, sessions, snapshot }: Leases): Finding[] {
+function unreadableEntries({ namespace, locks, sessions, snapshot }: NamespaceLeases): Finding[] {
   const blocked = locks.filter(({ unreadableHolders }) => unreadableHolders.length > 0);
   const ignored = locks.filter(({ unreadableQueue }) => unreadableQueue.length > 0);
   const findings = blocked.map(({ name, unreadableHolders }): Finding => {
     const [first = ''] = unreadableHolders;
     const holder = sessionOfAttempt(first, sessions);
     const { process, pod, lease } = holder ?? {};
-    const lives = holder !== undefined && process !== undefined && !isSilent(holder, snapshot, 1);
-    const who = lives ? `. ${pod ?? process} probably holds it, and is alive` : '';
+    const isAlive = holder !== undefined && process !== undefined && !isSilent(holder, snapshot, 1);
+    const who = isAlive ? `. ${pod ?? process} probably holds it, and is alive` : '';
     const end =
       pod === undefined
         ? `end ${process ?? lease ?? ''}`
@@ -122,7 +122,7 @@ function unreadable({ namespace, locks, sessions, snapshot }: Leases): Finding[]
       check: 'unreadable',
       level: 'bad',
       message: `lock ${name} is blocked: the annotation of its holder ${unreadableHolders.join(', ')} cannot be read${who}`,
-      remedy: `${lives ? `${end}; when it has ended` : 'find out who wrote it, and then'}: ${cmd`leasehold release ${name} --force --attempt ${first} -n ${namespace}`}`,
+      remedy: `${isAlive ? `${end}; when it has ended` : 'find out who wrote it, and then'}: ${cmd`leasehold release ${name} --force --attempt ${first} -n ${namespace}`}`,
       data: { lock: name, attempts: unreadableHolders },
     };
   });
@@ -139,7 +139,7 @@ function unreadable({ namespace, locks, sessions, snapshot }: Leases): Finding[]
   return findings;
 }
 
-function newer({ locks }: Leases): Finding | undefined {
+function newerEntries({ locks }: NamespaceLeases): Finding | undefined {
   const isNewer = ({ version }: Entry): boolean => version > FORMAT_VERSION;
   const named = locks
     .filter(({ holders, queue }) => holders.some(isNewer) || queue.some(isNewer))

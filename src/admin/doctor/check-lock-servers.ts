@@ -3,23 +3,23 @@ import type { Snapshot } from '../../inspect/snapshot.ts';
 import type { LockServerView } from '../../inspect/views.ts';
 import type { Leasehold } from '../../index.ts';
 import { PARTITIONS } from '../../lock-server/server/messages.ts';
-import type { ToldState } from '../../lock-server/server/questions.ts';
+import type { PartitionStats } from '../../lock-server/server/questions.ts';
 import { beganAt } from '../../lock-server/server/partition-term.ts';
 import { openForServers, type ClusterFlags } from '../../cli-runtime/connection-options.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
 import { counted } from '../../cli-runtime/output/mode-text.ts';
 import { serverPods } from '../output/server-pods.ts';
-import { serverTroubles } from '../output/server-problems.ts';
+import { describeUnreachable } from '../output/server-problems.ts';
 import { durationText, listed } from '../../cli-runtime/output/text.ts';
-import type { Finding, Trouble } from './finding.ts';
+import type { Finding, ProblemFinding } from './finding.ts';
 
 /**
  * A recovery that takes longer than this is suspicious: it normally ends within seconds, unless the servers have a long
  * TTL.
  */
-const LONG_MS = 60_000;
+const SLOW_RECOVERY_MS = 60_000;
 /** The doctor warns when usage reaches this fraction of a limit. */
-const NEAR = 0.8;
+const WARNING_FRACTION = 0.8;
 
 /**
  * Checks the lock servers of a namespace, first from their Leases and then by connecting to them like an application.
@@ -32,12 +32,12 @@ export async function checkLockServers(
   const views = snapshot.facts
     .filter(({ kind }) => kind === 'server')
     .map((one) => snapshot.view(one)) as LockServerView[];
-  const running = views.filter((view) => living(view).length > 0);
-  const findings = views.flatMap((view) => byLeases(view, namespace) ?? []);
+  const running = views.filter((view) => liveServers(view).length > 0);
+  const findings = views.flatMap((view) => checkAvailability(view, namespace) ?? []);
   if (running.length === 0) return findings;
   try {
     await using leasehold = await openForServers(flags);
-    for (const view of running) findings.push(await byAnswers(leasehold, view, snapshot.at));
+    for (const view of running) findings.push(await checkByQuery(leasehold, view, snapshot.at));
   } catch (error) {
     if (!isLeaseholdError(error)) throw error;
     findings.push({
@@ -46,22 +46,22 @@ export async function checkLockServers(
       message: `the lock servers were not queried: ${error.message}`,
     });
   }
-  return [...findings, ...running.flatMap((view) => alone(view, namespace) ?? [])];
+  return [...findings, ...running.flatMap((view) => checkRedundancy(view, namespace) ?? [])];
 }
 
 /** Checks a lock server from its Leases alone, without connecting to it. */
 export function checkServerLeases(view: LockServerView, namespace: string): Finding | undefined {
-  return byLeases(view, namespace) ?? alone(view, namespace);
+  return checkAvailability(view, namespace) ?? checkRedundancy(view, namespace);
 }
 
 /** The servers with a live session. A killed server stays listed until another server removes it. */
-function living({ servers }: LockServerView): LockServerView['servers'] {
+function liveServers({ servers }: LockServerView): LockServerView['servers'] {
   return servers.filter(({ sessionState }) => sessionState === 'live');
 }
 
-function byLeases(view: LockServerView, namespace: string): Finding | undefined {
+function checkAvailability(view: LockServerView, namespace: string): Finding | undefined {
   const { name, partsWithoutServer } = view;
-  const servers = living(view);
+  const servers = liveServers(view);
   const { show } = serverPods(name, namespace);
   const about = { check: 'lock-server', data: { server: name, servers: servers.length } };
   if (servers.length === 0) {
@@ -83,9 +83,9 @@ function byLeases(view: LockServerView, namespace: string): Finding | undefined 
 }
 
 /** Warns if only one server runs. This is a risk rather than a current failure, so it is reported last. */
-function alone(view: LockServerView, namespace: string): Finding | undefined {
+function checkRedundancy(view: LockServerView, namespace: string): Finding | undefined {
   const { name } = view;
-  const [server, ...others] = living(view);
+  const [server, ...others] = liveServers(view);
   if (!server || others.length > 0) return undefined;
   const { show, add } = serverPods(name, namespace);
   const where = server.pod ? `, in Pod ${server.pod}` : '';
@@ -98,7 +98,7 @@ function alone(view: LockServerView, namespace: string): Finding | undefined {
   };
 }
 
-async function byAnswers(
+async function checkByQuery(
   leasehold: Leasehold,
   { name, namespace, servers: known, partsWithoutServer }: LockServerView,
   at: number,
@@ -114,14 +114,14 @@ async function byAnswers(
     return {
       ...about,
       level: 'warning',
-      message: `${counted(unreachable.length, 'server')} of ${name} cannot be reached from here (${listed(serverTroubles(unreachable), 3)})`,
+      message: `${counted(unreachable.length, 'server')} of ${name} cannot be reached from here (${listed(describeUnreachable(unreachable), 3)})`,
       remedy: `nothing if it is unreachable only from outside the cluster. If applications report it too, read the log of that server${log}; then see docs/lock-server.md#networks-and-service-meshes`,
     };
   }
-  const told = await Promise.all(
+  const states = await Promise.all(
     partitions.map((partition) => server.query({ what: 'state', partition }, partition)),
   );
-  const recovery = recoveryOf(name, told, at);
+  const recovery = recoveryOf(name, states, at);
   if (recovery) return { ...about, ...recovery };
   const silent = PARTITIONS - partitions.length - partsWithoutServer.length;
   if (silent > 0) {
@@ -132,12 +132,12 @@ async function byAnswers(
       remedy: `nothing if a server has started or ended a moment ago; otherwise check their logs: ${serverPods(name, namespace).show}`,
     };
   }
-  const troubles = told.flatMap(troublesOf);
-  if (troubles.length > 0) {
+  const warnings = states.flatMap(limitWarnings);
+  if (warnings.length > 0) {
     return {
       ...about,
       level: 'warning',
-      message: `the servers of ${name}: ${listed([...new Set(troubles)], 3)}`,
+      message: `the servers of ${name}: ${listed([...new Set(warnings)], 3)}`,
       remedy:
         'a server rejects requests beyond its limits: hold fewer locks, or spread them over several lock servers',
     };
@@ -152,9 +152,9 @@ async function byAnswers(
  */
 export function recoveryOf(
   name: string,
-  states: readonly ToldState[],
+  states: readonly PartitionStats[],
   at: number,
-): Pick<Trouble, 'level' | 'message' | 'remedy'> | undefined {
+): Pick<ProblemFinding, 'level' | 'message' | 'remedy'> | undefined {
   const recovering = states.filter(({ isRecovering }) => isRecovering);
   if (recovering.length === 0) return undefined;
   const since = Math.min(...recovering.map(({ epoch }) => beganAt(epoch)));
@@ -163,17 +163,17 @@ export function recoveryOf(
     level: 'warning',
     message: `${String(recovering.length)} of ${String(PARTITIONS)} partitions of ${name} are recovering from a server crash, for ${durationText(lasted / 1_000)} so far: their locks are not granted meanwhile`,
     remedy:
-      lasted > LONG_MS
+      lasted > SLOW_RECOVERY_MS
         ? 'check the logs of the servers: a recovery takes 15s, or 3 times their --ttl'
         : 'nothing: it takes 15s, or 3 times the --ttl of the servers',
   };
 }
 
 /** Describes the limits that are almost reached, so that the user can act before the server rejects applications. */
-export function troublesOf(state: ToldState): string[] {
+export function limitWarnings(state: PartitionStats): string[] {
   const { limits, connections, ofBusiestClient, longestQueue, entries } = state;
-  const near = (is: number, limit: number, what: string): string[] =>
-    is < NEAR * limit ? [] : [`${String(is)} ${what}, of ${String(limit)} at most`];
+  const near = (used: number, limit: number, what: string): string[] =>
+    used < WARNING_FRACTION * limit ? [] : [`${String(used)} ${what}, of ${String(limit)} at most`];
   return [
     ...near(connections, limits.connections, 'connections to one server'),
     ...near(ofBusiestClient, limits.ofClient, 'locks of one client in a partition'),

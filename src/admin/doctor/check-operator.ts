@@ -13,7 +13,7 @@ const GROUP = `/apis/${LEASE_API_VERSION}`;
 const RESOLUTION_MS = 1_000;
 
 /** The operators' election Leases that the user can read. */
-export interface Elections {
+export interface OperatorElections {
   readonly leases: readonly Lease[];
   /** Namespaces that were searched; undefined for all. */
   readonly namespaces: readonly string[] | undefined;
@@ -27,13 +27,13 @@ export interface Elections {
  */
 export async function checkOperator(cluster: Cluster): Promise<Finding> {
   const found = await findElections(cluster);
-  return found === undefined ? unseen() : judgeOperator(found, cluster.namespace);
+  return found === undefined ? unknownFinding() : judgeOperator(found, cluster.namespace);
 }
 
-export function judgeOperator({ leases, namespaces, at }: Elections, namespace: string): Finding {
-  const running = leases.find((lease) => isLed(lease, at));
+export function judgeOperator({ leases, namespaces, at }: OperatorElections, namespace: string): Finding {
+  const running = leases.find((lease) => hasLiveLeader(lease, at));
   const found = running ?? leases[0];
-  if (!found && namespaces !== undefined) return unseen(namespaces);
+  if (!found && namespaces !== undefined) return unknownFinding(namespaces);
   const where = found?.metadata.namespace ?? null;
   const data = { installed: found !== undefined, running: running !== undefined, namespace: where };
   const base = { check: 'operator', data };
@@ -64,7 +64,7 @@ async function findElections({
   transport,
   clock,
   namespace,
-}: Cluster): Promise<Elections | undefined> {
+}: Cluster): Promise<OperatorElections | undefined> {
   const everywhere = await transport.request<{ items?: readonly Lease[] }>({
     method: 'GET',
     path: `${GROUP}/leases`,
@@ -88,12 +88,12 @@ async function findElections({
     return outcome !== undefined && (outcome.kind === 'done' || isMissing(outcome));
   });
   if (seen.length === 0) return undefined;
-  const answers = outcomes.filter((outcome) => outcome.kind === 'done');
-  const at = answers[0]?.serverTime ?? clock.wall();
-  return { leases: answers.map(({ body }) => body), namespaces: seen, at };
+  const responses = outcomes.filter((outcome) => outcome.kind === 'done');
+  const at = responses[0]?.serverTime ?? clock.wall();
+  return { leases: responses.map(({ body }) => body), namespaces: seen, at };
 }
 
-function isLed(lease: Lease, at: number): boolean {
+function hasLiveLeader(lease: Lease, at: number): boolean {
   const renewed = renewedAt(lease);
   const duration = (lease.spec?.leaseDurationSeconds ?? 0) * 1_000;
   return (
@@ -117,7 +117,7 @@ function renewedAt(lease: Lease): number | undefined {
 }
 
 /** @param namespaces - where no operator was found */
-function unseen(namespaces?: readonly string[]): Finding {
+function unknownFinding(namespaces?: readonly string[]): Finding {
   const without =
     namespaces === undefined ? '' : `: it is not in namespace ${namespaces.join(' or ')}`;
   return {

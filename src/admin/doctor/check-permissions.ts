@@ -4,7 +4,7 @@ import { core, leases, reviewAccess, ruleText, type Rule } from '../../kube/acce
 import type { Finding, Level } from './finding.ts';
 
 /** A way to use leasehold, with the permissions that it needs. */
-interface Use {
+interface UseCase {
   readonly name: string;
   readonly rules: readonly Rule[];
   /** The level of the finding if a permission is missing. */
@@ -14,7 +14,7 @@ interface Use {
 /** Whether a verb is allowed. Returns undefined if the access review failed. */
 type Allowed = (rule: Rule, verb: string) => boolean | undefined;
 
-const USES: readonly Use[] = [
+const USE_CASES: readonly UseCase[] = [
   {
     name: 'locks (exec)',
     rules: [leases('get', 'watch', 'create', 'update', 'patch', 'delete')],
@@ -46,14 +46,14 @@ const USES: readonly Use[] = [
 
 /** Checks the permissions of each use case. Sends one POST for each verb and resource. */
 export async function checkPermissions(cluster: Cluster): Promise<Finding[]> {
-  const rules = USES.flatMap((use) => use.rules);
-  const asked = new Set(rules.flatMap((rule) => rule.verbs.map((verb) => keyOf(rule, verb))));
-  const answers = new Map(
-    await Promise.all([...asked].map(async (key) => [key, await review(cluster, key)] as const)),
+  const rules = USE_CASES.flatMap((use) => use.rules);
+  const keys = new Set(rules.flatMap((rule) => rule.verbs.map((verb) => keyOf(rule, verb))));
+  const reviews = new Map(
+    await Promise.all([...keys].map(async (key) => [key, await review(cluster, key)] as const)),
   );
   const claims = podClaims(await cluster.access.authorization(false));
-  const allowed: Allowed = (rule, verb) => answers.get(keyOf(rule, verb));
-  return judge(allowed, cluster.namespace, claims?.pod !== undefined);
+  const allowed: Allowed = (rule, verb) => reviews.get(keyOf(rule, verb));
+  return judgePermissions(allowed, cluster.namespace, claims?.pod !== undefined);
 }
 
 /**
@@ -62,10 +62,10 @@ export async function checkPermissions(cluster: Cluster): Promise<Finding[]> {
  *
  * @param isPod - whether the credentials belong to a Pod, that is, to an application
  */
-export function judge(allowed: Allowed, namespace: string, isPod = true): Finding[] {
+export function judgePermissions(allowed: Allowed, namespace: string, isPod = true): Finding[] {
   const mayList = allowed(leases(), 'list') === true;
-  const isUsable = USES.some((use) => use.level === 'bad' && missingOf(use, allowed).length === 0);
-  return USES.map((use) => {
+  const isUsable = USE_CASES.some((use) => use.level === 'bad' && missingOf(use, allowed).length === 0);
+  return USE_CASES.map((use) => {
     const { level } = use;
     const isOptional = level === 'bad' ? !isPod && mayList : isPod;
     const missing = isOptional ? 'info' : level === 'bad' && isUsable ? 'warning' : level;
@@ -73,7 +73,7 @@ export function judge(allowed: Allowed, namespace: string, isPod = true): Findin
   });
 }
 
-function judgeUse(use: Use, allowed: Allowed, namespace: string): Finding {
+function judgeUse(use: UseCase, allowed: Allowed, namespace: string): Finding {
   const missing = missingOf(use, allowed);
   const base = { check: 'permission', data: { use: use.name, missing } };
   if (missing.length > 0) {
@@ -96,7 +96,7 @@ function judgeUse(use: Use, allowed: Allowed, namespace: string): Finding {
       };
 }
 
-function missingOf({ rules }: Use, allowed: Allowed): string[] {
+function missingOf({ rules }: UseCase, allowed: Allowed): string[] {
   return rules.flatMap((rule) =>
     rule.verbs
       .filter((verb) => allowed(rule, verb) === false)

@@ -1,5 +1,5 @@
 import { identityOf, podClaims } from '../../client/identity.ts';
-import { OLDEST_NODE, VERSION } from '../../client/version.ts';
+import { MIN_NODE_VERSION, VERSION } from '../../client/version.ts';
 import type { Cluster } from '../../kube/cluster.ts';
 import {
   isMissing,
@@ -30,23 +30,23 @@ const OLDEST_MINOR = 29;
 const DATE_RESOLUTION_MS = 1_000;
 
 /** The response to `GET /version`, with the local times at which the request was sent and the response was received. */
-export interface Reached {
-  readonly answer: Done<VersionInfo>;
-  readonly asked: number;
-  readonly answered: number;
+export interface VersionProbe {
+  readonly response: Done<VersionInfo>;
+  readonly sentAt: number;
+  readonly receivedAt: number;
 }
 
 /** Checks whether the API server responds. Sends one GET. */
-export async function reach({ transport, access }: Cluster): Promise<Reached | Finding> {
-  const asked = Date.now();
+export async function probeServer({ transport, access }: Cluster): Promise<VersionProbe | Finding> {
+  const sentAt = Date.now();
   const outcome = await transport.request<VersionInfo>({ method: 'GET', path: '/version' });
-  const answered = Date.now();
-  if (outcome.kind === 'done') return { answer: outcome, asked, answered };
+  const receivedAt = Date.now();
+  if (outcome.kind === 'done') return { response: outcome, sentAt, receivedAt };
   if (needsLogin(outcome)) return unauthenticated(outcome);
   if (outcome.kind === 'refused') {
     // The server is reachable, but denies access to its version.
-    const answer: Done<VersionInfo> = { kind: 'done', body: {}, serverTime: undefined };
-    return { answer, asked, answered };
+    const response: Done<VersionInfo> = { kind: 'done', body: {}, serverTime: undefined };
+    return { response, sentAt, receivedAt };
   }
   return {
     check: 'reachable',
@@ -56,8 +56,8 @@ export async function reach({ transport, access }: Cluster): Promise<Reached | F
   };
 }
 
-export function checkVersion({ answer }: Reached): Finding {
-  const { major, minor, gitVersion } = answer.body;
+export function checkVersion({ response }: VersionProbe): Finding {
+  const { major, minor, gitVersion } = response.body;
   const number = Number.parseInt(minor ?? '');
   const base = { check: 'version', data: { gitVersion: gitVersion ?? null } };
   const name = `Kubernetes ${gitVersion ?? `${major ?? '?'}.${minor ?? '?'}`}`;
@@ -91,16 +91,16 @@ export function checkVersion({ answer }: Reached): Finding {
   return { ...base, level: 'good', message: name };
 }
 
-export function checkClock({ answer, asked, answered }: Reached): Finding {
+export function checkClock({ response, sentAt, receivedAt }: VersionProbe): Finding {
   const base = { check: 'clock' };
-  const { serverTime } = answer;
+  const { serverTime } = response;
   if (serverTime === undefined) {
     return { ...base, level: 'info', message: 'the server does not show its time' };
   }
   // The server responded at some point within the second of its `Date` header, and between `sentAt` and `receivedAt` on
   // the local clock.
-  const ahead = asked - (serverTime + DATE_RESOLUTION_MS);
-  const behind = serverTime - answered;
+  const ahead = sentAt - (serverTime + DATE_RESOLUTION_MS);
+  const behind = serverTime - receivedAt;
   const offMs = Math.max(0, ahead, behind);
   const seconds = (offMs / 1_000).toFixed(1);
   const data = { offAtLeastSeconds: offMs / 1_000 };
@@ -155,23 +155,23 @@ function unauthenticated(outcome: Refused | Unknown): Finding {
 
 export function checkProgram(nodeVersion: string): Finding {
   const [major = 0, minor = 0] = nodeVersion.split('.').map(Number);
-  const [oldestMajor, oldestMinor] = OLDEST_NODE;
+  const [oldestMajor, oldestMinor] = MIN_NODE_VERSION;
   const isOld = major < oldestMajor || (major === oldestMajor && minor < oldestMinor);
-  const told = {
+  const base = {
     check: 'program',
     message: `leasehold ${VERSION} on Node ${nodeVersion}`,
     data: { version: VERSION, node: nodeVersion },
   };
-  if (!isOld) return { ...told, level: 'good' };
+  if (!isOld) return { ...base, level: 'good' };
   const remedy = `use Node ${String(oldestMajor)}.${String(oldestMinor)} or later`;
-  return { ...told, level: 'bad', remedy };
+  return { ...base, level: 'bad', remedy };
 }
 
-export function checkConfiguration({ access, namespace }: Cluster, isForAll: boolean): Finding {
+export function checkConfiguration({ access, namespace }: Cluster, isAllNamespaces: boolean): Finding {
   return {
     check: 'configuration',
     level: 'good',
-    message: `${access.source}: ${access.server}, ${isForAll ? 'all namespaces' : `namespace ${namespace}`}`,
+    message: `${access.source}: ${access.server}, ${isAllNamespaces ? 'all namespaces' : `namespace ${namespace}`}`,
     data: { source: access.source, server: access.server, namespace },
   };
 }

@@ -1,5 +1,5 @@
-import { comingTroubles } from '../../protocol/job-trouble.ts';
-import { longestStandstill } from '../../protocol/standstill.ts';
+import { upcomingProblems } from '../../protocol/job-trouble.ts';
+import { maxStallMs } from '../../protocol/standstill.ts';
 import { deadlocksIn } from '../../inspect/deadlocks.ts';
 import type { LockFacts, ScheduleFacts, SessionFacts } from '../../inspect/facts.ts';
 import { pauseView } from '../../inspect/schedule-view.ts';
@@ -14,9 +14,9 @@ import type {
 import { cmd } from '../../cli-runtime/output/command-line.ts';
 import { pauseText } from '../output/schedule-lines.ts';
 import { durationText, listed } from '../../cli-runtime/output/text.ts';
-import type { Finding, Trouble } from './finding.ts';
+import type { Finding, ProblemFinding } from './finding.ts';
 
-const FREE_MS = 30_000;
+const MAX_FREE_WAIT_MS = 30_000;
 
 /**
  * Finds the locks, elections and jobs of a namespace that make no progress.
@@ -33,7 +33,7 @@ export function checkStuck(
   ttls?: number,
 ): Finding[] {
   const { at } = snapshot;
-  const all = snapshot.withoutParts(snapshot.facts);
+  const all = snapshot.withoutInternalLocks(snapshot.facts);
   const findings = all.flatMap((facts): Finding | Finding[] => {
     switch (facts.kind) {
       case 'lock': {
@@ -44,9 +44,9 @@ export function checkStuck(
         return ended ?? stuckLock(facts, view, at, namespace, ttls) ?? [];
       }
       case 'election':
-        return deserted(snapshot.view(facts), namespace) ?? [];
+        return leaderlessElection(snapshot.view(facts), namespace) ?? [];
       case 'schedule':
-        return troubledJob(facts, at, namespace);
+        return jobFindings(facts, at, namespace);
       default:
         return [];
     }
@@ -105,7 +105,7 @@ function stuckLock(
   }
   const granted = [...facts.holders.map(({ since }) => since), facts.grantedAt];
   const moved = Math.max(first?.since ?? at, ...granted.map((time) => time ?? 0));
-  if (!first || waiting === 0 || at - moved <= longestWait(view, first.ttl, ttls)) return undefined;
+  if (!first || waiting === 0 || at - moved <= maxWaitMs(view, first.ttl, ttls)) return undefined;
   const processes = view.holders.map(({ process, session }) => process ?? session);
   // The state may not be `held`: a killed process remains the holder for a TTL.
   const state = view.state === 'held' ? `${listed(processes, 3)} holds it` : `it is ${view.state}`;
@@ -123,15 +123,15 @@ function isLeftBehind(facts: LockFacts, at: number): boolean {
   const { holders, queue, unreadableHolders, unreadableQueue, resized, grantedAt } = facts;
   const entries = [holders, queue, unreadableHolders, unreadableQueue];
   const isEmpty = entries.every(({ length }) => length === 0) && resized === undefined;
-  return isEmpty && grantedAt !== undefined && at - grantedAt > FREE_MS;
+  return isEmpty && grantedAt !== undefined && at - grantedAt > MAX_FREE_WAIT_MS;
 }
 
 /**
  * The longest wait that is not reported. It is short for a free lock, which the first waiter takes immediately unless
  * that waiter has a problem.
  */
-function longestWait({ state }: LockView, ttl: number, ttls: number | undefined): number {
-  return state === 'free' ? FREE_MS : longestStandstill(ttl, ttls);
+function maxWaitMs({ state }: LockView, ttl: number, ttls: number | undefined): number {
+  return state === 'free' ? MAX_FREE_WAIT_MS : maxStallMs(ttl, ttls);
 }
 
 /**
@@ -142,7 +142,7 @@ function hasProbablyEnded({ silentSeconds, sessionRemainingSeconds }: HolderView
   return silentSeconds !== null && (sessionRemainingSeconds ?? 0) > 30;
 }
 
-function deserted(view: ElectionView, namespace: string): Finding | undefined {
+function leaderlessElection(view: ElectionView, namespace: string): Finding | undefined {
   if (view.state !== 'overdue') return undefined;
   const silence = durationText(view.renewedAgoSeconds ?? 0);
   return {
@@ -154,12 +154,12 @@ function deserted(view: ElectionView, namespace: string): Finding | undefined {
   };
 }
 
-function troubledJob(facts: ScheduleFacts, at: number, namespace: string): Finding[] {
+function jobFindings(facts: ScheduleFacts, at: number, namespace: string): Finding[] {
   const { name, last } = facts;
   const job = [name, '-n', namespace];
   const pause = pauseText(pauseView(facts));
-  const troubles = comingTroubles(facts).filter(({ from }) => at > from);
-  return troubles.map(({ kind, since }) => {
+  const problems = upcomingProblems(facts).filter(({ from }) => at > from);
+  return problems.map(({ kind, since }) => {
     const seconds = (at - since) / 1_000;
     const text = {
       late: {
@@ -185,7 +185,7 @@ export function blockers(snapshot: Snapshot): SessionFacts[] {
   return snapshot.facts.flatMap((facts) => {
     if (facts.kind !== 'lock') return [];
     const since = facts.queue[0]?.since;
-    if (since === undefined || snapshot.at - since < FREE_MS) return [];
+    if (since === undefined || snapshot.at - since < MAX_FREE_WAIT_MS) return [];
     return facts.holders.flatMap((one) => snapshot.sessionOf(facts.namespace, one) ?? []);
   });
 }
@@ -194,27 +194,27 @@ export function blockers(snapshot: Snapshot): SessionFacts[] {
  * A possible deadlock is reported only after this many TTLs. A process that holds and awaits locks in separate tasks
  * usually continues sooner.
  */
-const LONG_TTLS = 2;
+const DEADLOCK_DELAY_TTLS = 2;
 /** Caps the delay above, so that a long TTL does not postpone the report. */
-const LONG_SECONDS = 30;
-const MOST_NAMED = 4;
+const MAX_DEADLOCK_DELAY_SECONDS = 30;
+const MAX_NAMED_WAITS = 4;
 
-export function checkDeadlocks(snapshot: Snapshot): Trouble[] {
-  return lastingDeadlocks(snapshot).map(deadlocked);
+export function checkDeadlocks(snapshot: Snapshot): ProblemFinding[] {
+  return lastingDeadlocks(snapshot).map(deadlockFinding);
 }
 
 /** The deadlocks worth reporting. Omits recent `possible` ones, which will probably resolve on their own. */
 export function lastingDeadlocks(snapshot: Snapshot): DeadlockView[] {
   const isLong = ({ session, waitsFor, waitedSeconds }: DeadlockMemberView): boolean => {
     const ttl = snapshot.sessionNamed(waitsFor.namespace, session)?.ttlSeconds ?? Infinity;
-    return (waitedSeconds ?? 0) > Math.min(LONG_SECONDS, LONG_TTLS * ttl);
+    return (waitedSeconds ?? 0) > Math.min(MAX_DEADLOCK_DELAY_SECONDS, DEADLOCK_DELAY_TTLS * ttl);
   };
   return deadlocksIn(snapshot).filter(
     ({ proof, members }) => proof !== 'possible' || members.every(isLong),
   );
 }
 
-export function deadlocked({ proof, members }: DeadlockView): Trouble {
+export function deadlockFinding({ proof, members }: DeadlockView): ProblemFinding {
   const waits = members.map(
     (member) =>
       `${processOf(member)} holds ${member.holds.name} and waits for ${member.waitsFor.name}`,
@@ -227,7 +227,7 @@ export function deadlocked({ proof, members }: DeadlockView): Trouble {
   return {
     check: 'deadlock',
     level: proof === 'possible' ? 'warning' : 'bad',
-    message: `deadlock (${proof}): ${listed(waits, MOST_NAMED)}`,
+    message: `deadlock (${proof}): ${listed(waits, MAX_NAMED_WAITS)}`,
     remedy: `restart just one of these processes, and the others can continue: ${end}`,
     data: { namespace, proof, locks: members.map(({ holds }) => holds.name) },
   };

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { Cluster } from '../../kube/cluster.ts';
-import { versionNow } from '../../kube/informer/collection.ts';
+import { currentVersion } from '../../kube/informer/collection.ts';
 import { readConnection } from '../../kube/transport/keep-connected.ts';
 import { LineSplitter } from '../../kube/transport/line-splitter.ts';
 import { WatchEvent } from '../../kube/informer/watch-event.ts';
@@ -16,7 +16,7 @@ const TIMEOUT_MS = 5_000;
 export async function checkTokens(cluster: Cluster): Promise<Finding> {
   const path = `/apis/${LEASE_API_VERSION}/namespaces/${cluster.namespace}/leases`;
   const { signal } = new AbortController();
-  const listed = await versionNow(cluster.transport, { path }, signal);
+  const listed = await currentVersion(cluster.transport, { path }, signal);
   return judgeTokens(listed ? parseVersion(listed) : await versionFromWatch(cluster, path, signal));
 }
 
@@ -62,7 +62,7 @@ async function versionFromWatch(
   if (opened.kind !== 'done') return 0n;
   const splitter = new LineSplitter();
   const reader = {
-    patience: () => TIMEOUT_MS,
+    idleTimeout: () => TIMEOUT_MS,
     read(bytes: Buffer): bigint | undefined {
       const [line] = splitter.push(bytes);
       return line && WatchEvent.of(line).version();

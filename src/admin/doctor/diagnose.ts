@@ -3,11 +3,11 @@ import { ttlSeconds } from '../../util/duration.ts';
 import { isLeaseholdError } from '../../util/errors.ts';
 import { listSnapshot } from '../../inspect/list.ts';
 import { Snapshot } from '../../inspect/snapshot.ts';
-import { restartedOf } from '../../inspect/surroundings.ts';
+import { restartedSessions } from '../../inspect/surroundings.ts';
 import { openCluster } from '../../cli-runtime/open-cluster.ts';
 import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
 import { EXIT } from '../../cli-runtime/exit-codes.ts';
-import { toType } from '../../cli-runtime/invocation.ts';
+import { withProgramName } from '../../cli-runtime/invocation.ts';
 import { jsonLines } from '../../cli-runtime/output/json.ts';
 import { counted } from '../../cli-runtime/output/mode-text.ts';
 import { paintStdout, type Colour } from '../../cli-runtime/output/paint.ts';
@@ -28,7 +28,7 @@ import {
   checkOwner,
   checkProgram,
   checkVersion,
-  reach,
+  probeServer,
 } from './check-server.ts';
 import { checkLeases } from './check-leases.ts';
 import { checkLockServers } from './check-lock-servers.ts';
@@ -51,7 +51,7 @@ const COLOURS: Record<Level, Colour> = {
 const COLUMNS = 79;
 const INDENT = '         ';
 /** The maximum number of Pods to read when checking whether holders have exited. */
-const MOST_PODS = 20;
+const MAX_PODS = 20;
 
 export async function runDoctor(flags: DoctorFlags): Promise<number> {
   const ttl = ttlSeconds(flags.ttl, '--ttl') * 1_000;
@@ -89,13 +89,13 @@ async function* diagnose(flags: DoctorFlags, ttl: number): AsyncGenerator<Findin
   }
   try {
     yield checkConfiguration(cluster, flags.allNamespaces ?? false);
-    const reached = await reach(cluster);
-    if ('check' in reached) {
-      yield reached;
+    const versionProbe = await probeServer(cluster);
+    if ('check' in versionProbe) {
+      yield versionProbe;
       return;
     }
-    yield checkVersion(reached);
-    yield checkClock(reached);
+    yield checkVersion(versionProbe);
+    yield checkClock(versionProbe);
     const identity = await checkIdentity(cluster);
     yield identity;
     if (identity.level === 'bad') return;
@@ -106,7 +106,7 @@ async function* diagnose(flags: DoctorFlags, ttl: number): AsyncGenerator<Findin
     }
     yield await checkOwner(cluster);
     yield* await checkPermissions(cluster);
-    yield* await checkWhatLeasesSay(cluster, flags);
+    yield* await checkAllLeases(cluster, flags);
     const { finding, latency } = await checkReads(cluster, ttl);
     yield finding;
     if (flags.write) yield await checkWrites(cluster, ttl);
@@ -120,31 +120,31 @@ async function* diagnose(flags: DoctorFlags, ttl: number): AsyncGenerator<Findin
 }
 
 /** Runs all checks that are based on the Leases of the namespace, or of all namespaces with `-A`. */
-async function checkWhatLeasesSay(
+async function checkAllLeases(
   { transport, clock, namespace }: Cluster,
   flags: DoctorFlags,
 ): Promise<Finding[]> {
-  const isForAll = flags.allNamespaces ?? false;
+  const isAllNamespaces = flags.allNamespaces ?? false;
   try {
-    const scope = { namespace: isForAll ? undefined : namespace };
+    const scope = { namespace: isAllNamespaces ? undefined : namespace };
     const { snapshot } = await listSnapshot(transport, clock, scope);
     const findings: Finding[] = checkDeadlocks(snapshot);
     const isDeadlocked = findings.length > 0;
-    const namespaces = isForAll
+    const namespaces = isAllNamespaces
       ? Map.groupBy(snapshot.facts, (one) => one.namespace)
       : [[namespace, snapshot.facts] as const];
     for (const [name, facts] of namespaces) {
-      if (isForAll && facts.every(({ kind }) => kind === 'other')) continue;
+      if (isAllNamespaces && facts.every(({ kind }) => kind === 'other')) continue;
       const one = new Snapshot(facts, snapshot.at);
       const leases = checkLeases(name, one);
-      const restarted = await restartedOf(transport, blockers(one).slice(0, MOST_PODS));
+      const restarted = await restartedSessions(transport, blockers(one).slice(0, MAX_PODS));
       const isBlocked = isDeadlocked || leases.some(({ level }) => level === 'bad');
       const found = [
         ...leases,
         ...checkStuck(name, one, isBlocked, restarted),
         ...(await checkLockServers({ ...flags, namespace: name }, name, one)),
       ];
-      for (const finding of found) findings.push(isForAll ? inNamespace(name, finding) : finding);
+      for (const finding of found) findings.push(isAllNamespaces ? inNamespace(name, finding) : finding);
     }
     return findings;
   } catch (error) {
@@ -186,7 +186,7 @@ function lines({ level, message, remedy }: Finding): string[] {
     ...rest.map((line) => INDENT + line),
     ...(remedy === undefined
       ? []
-      : wrapped(`-> ${printable(toType(remedy))}`, COLUMNS - INDENT.length).map(
+      : wrapped(`-> ${printable(withProgramName(remedy))}`, COLUMNS - INDENT.length).map(
           (line) => INDENT + line,
         )),
   ];

@@ -2,9 +2,9 @@
 export type Level = 'good' | 'info' | 'warning' | 'bad';
 
 /** The result of one check. Warnings and errors always have a remedy. */
-export type Finding = Untroubled | Trouble;
+export type Finding = OkFinding | ProblemFinding;
 
-interface Told {
+interface FindingBase {
   /** The stable, machine-readable name of the check. */
   readonly check: string;
   readonly message: string;
@@ -12,12 +12,12 @@ interface Told {
   readonly data?: Readonly<Record<string, unknown>>;
 }
 
-interface Untroubled extends Told {
+interface OkFinding extends FindingBase {
   readonly level: 'good' | 'info';
   readonly remedy?: string;
 }
 
-export interface Trouble extends Told {
+export interface ProblemFinding extends FindingBase {
   readonly level: 'warning' | 'bad';
   readonly remedy: string;
 }

@@ -1,6 +1,6 @@
 import type { EntryView, HolderView, LockServerView, LockView, View } from '../../inspect/views.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
-import type { Surroundings } from './description.ts';
+import type { DescribeContext } from './description.ts';
 import { serverPods } from './server-pods.ts';
 import { durationText, printable } from '../../cli-runtime/output/text.ts';
 
@@ -8,13 +8,13 @@ import { durationText, printable } from '../../cli-runtime/output/text.ts';
 const SHORT_WAIT_SECONDS = 10;
 
 /** Additional information that is not stored in the Leases. */
-type Known = Partial<Pick<Surroundings, 'restarted' | 'deadlock'>>;
+type AdviceContext = Partial<Pick<DescribeContext, 'restarted' | 'deadlock'>>;
 
 /** A sentence, or a command to copy. */
 export type Advice = string | { readonly command: string };
 
 /** The steps that an on-call engineer can take for this object. Empty if no action is needed. */
-export function advice(view: View, { restarted, deadlock }: Known = {}): Advice[] {
+export function advice(view: View, { restarted, deadlock }: AdviceContext = {}): Advice[] {
   switch (view.kind) {
     case 'Lock':
       if (deadlock) return [`${deadlock.message}.`, `Remedy: ${deadlock.remedy}`];
@@ -23,7 +23,7 @@ export function advice(view: View, { restarted, deadlock }: Known = {}): Advice[
       return view.state === 'overdue' && view.holds.length > 0
         ? [
             'If its process is gone, free its locks now instead of when the next waiter arrives:',
-            revocation(view.lease, view.namespace),
+            revokeAdvice(view.lease, view.namespace),
           ]
         : [];
     case 'Election':
@@ -87,12 +87,12 @@ function lockAdvice(view: LockView): Advice[] {
     const process = printable(holder.process ?? holder.session);
     return [
       `${process} is alive, and probably holds it. Stop it first, or the lock could have two holders:`,
-      ending(holder, namespace),
+      stopProcessAdvice(holder, namespace),
       'When it has ended, remove the annotation. The lock is blocked until then:',
       { command },
     ];
   }
-  const holder = worst(view);
+  const holder = worstHolder(view);
   if (!holder) return limitAdvice(view) ?? idleAdvice(view);
   if (holder.formatVersion > 1) {
     return view.state === 'held'
@@ -106,7 +106,7 @@ function lockAdvice(view: LockView): Advice[] {
         : [
             'Nothing if nobody needs it: the next process that wants the lock gets it about one ttl later.',
             'To free it now, if its process is gone:',
-            revocation(holder.session, namespace),
+            revokeAdvice(holder.session, namespace),
           ];
     case 'blank':
       return [
@@ -122,7 +122,7 @@ function lockAdvice(view: LockView): Advice[] {
         { command: cmd`leasehold release ${lease} --force -n ${namespace}` },
       ];
     default:
-      return limitAdvice(view) ?? patienceAdvice(view);
+      return limitAdvice(view) ?? slowHolderAdvice(view);
   }
 }
 
@@ -135,7 +135,7 @@ function endedAdvice(
   if (!ended) return undefined;
   return [
     `${printable(ended.process ?? ended.session)} acquired it before its container was restarted, so that process has ended. To free all its locks:`,
-    revocation(ended.session, namespace, true),
+    revokeAdvice(ended.session, namespace, true),
   ];
 }
 
@@ -158,12 +158,12 @@ function idleAdvice({ queue, permits, namespace }: LockView): Advice[] {
 /** A lock server removes dead holders automatically, so only a live holder needs advice. */
 function servedAdvice(view: LockView): Advice[] {
   return view.state === 'held' || view.state === 'free'
-    ? patienceAdvice(view)
+    ? slowHolderAdvice(view)
     : ['Nothing: the server frees it after a few seconds without a heartbeat from that process.'];
 }
 
 /** The holder that determines the state of the lock. */
-function worst({ holders, state }: LockView): HolderView | undefined {
+function worstHolder({ holders, state }: LockView): HolderView | undefined {
   return (
     holders.find((holder) => (holder.void ? 'void' : holder.sessionState) === state) ?? holders[0]
   );
@@ -183,7 +183,7 @@ function limitAdvice({ permits, queue, lease, namespace }: LockView): Advice[] |
 }
 
 /** Advice for a live holder that keeps waiters waiting. */
-function patienceAdvice(view: LockView): Advice[] {
+function slowHolderAdvice(view: LockView): Advice[] {
   const { holders, queue, namespace } = view;
   const [slowest] = holders.toSorted((a, b) => (b.heldSeconds ?? 0) - (a.heldSeconds ?? 0));
   if (!slowest || (queue[0]?.waitedSeconds ?? 0) < SHORT_WAIT_SECONDS) return [];
@@ -193,10 +193,10 @@ function patienceAdvice(view: LockView): Advice[] {
     return [
       `${printable(process ?? session)} has not renewed for ${durationText(silentSeconds)}, and has probably ended. A waiter takes the lock in ${left}.`,
       'To free all its locks now, if its process is gone:',
-      revocation(session, namespace, true),
+      revokeAdvice(session, namespace, true),
     ];
   }
-  const lock = [...words(view), '-n', namespace];
+  const lock = [...lockArguments(view), '-n', namespace];
   return [
     `${printable(process ?? session)} holds it. If it should have released it by now:`,
     releaseRequested === null
@@ -204,13 +204,13 @@ function patienceAdvice(view: LockView): Advice[] {
       : 'A release was already requested, and is up to the holder. To request it again:',
     { command: cmd`leasehold release ${lock} --ask` },
     'Or replace its process. All its locks are free when it has ended:',
-    ending(slowest, namespace),
+    stopProcessAdvice(slowest, namespace),
     'Or take this lock from it. If it is alive, two hold it until it notices:',
     { command: cmd`leasehold release ${lock} --force` },
   ];
 }
 
-function ending(
+function stopProcessAdvice(
   { process, session, pod }: Pick<EntryView, 'process' | 'session' | 'pod'>,
   namespace: string,
 ): Advice {
@@ -220,12 +220,12 @@ function ending(
 }
 
 /** The command-line arguments that select this lock. */
-function words({ name, lease, server }: LockView): string[] {
+function lockArguments({ name, lease, server }: LockView): string[] {
   return server === undefined ? [lease] : [name, '--server', server];
 }
 
 /** @param isSilent - whether the session is already known to have stopped renewing */
-function revocation(session: string, namespace: string, isSilent = false): Advice {
+function revokeAdvice(session: string, namespace: string, isSilent = false): Advice {
   const now = isSilent ? ['--now'] : [];
   return { command: cmd`leasehold revoke ${session} ${now} -n ${namespace}` };
 }

@@ -20,7 +20,7 @@ const COLOURS: Partial<Record<ChangeType, Colour>> = {
 const TYPE_WIDTH = 16;
 const NAME_WIDTH = 20;
 /** Names are not shortened below this width. */
-const NARROWEST = 8;
+const MIN_NAME_WIDTH = 8;
 const GAP = '  ';
 
 interface Style {
@@ -35,12 +35,12 @@ interface Style {
 export function changeLine(change: Change, style: Style, width = terminalWidth()): string {
   const colour = COLOURS[change.type];
   const type = change.type.padEnd(TYPE_WIDTH);
-  const time = clock(change.time);
-  const room = width === undefined ? undefined : width - (time + GAP + type + GAP).length;
+  const time = formatTime(change.time);
+  const availableWidth = width === undefined ? undefined : width - (time + GAP + type + GAP).length;
   return [
     time,
     colour === undefined ? type : paintStdout(colour, type),
-    fitted(change, style, room),
+    fitted(change, style, availableWidth),
   ]
     .join(GAP)
     .trimEnd();
@@ -49,25 +49,25 @@ export function changeLine(change: Change, style: Style, width = terminalWidth()
 /**
  * Fits the text into the terminal: first omits words that the change type implies, then truncates the longest names.
  */
-function fitted(change: Change, style: Style, room: number | undefined): string {
-  const whole = whatAndWho(change, style, { longest: Infinity, brief: false });
-  if (room === undefined || widthOf(whole) <= room) return whole;
-  for (let longest = room; longest > NARROWEST; longest -= 1) {
-    const text = whatAndWho(change, style, { longest, brief: true });
-    if (widthOf(text) <= room) return text;
+function fitted(change: Change, style: Style, availableWidth: number | undefined): string {
+  const whole = nameAndDetails(change, style, { maxNameWidth: Infinity, brief: false });
+  if (availableWidth === undefined || widthOf(whole) <= availableWidth) return whole;
+  for (let maxNameWidth = availableWidth; maxNameWidth > MIN_NAME_WIDTH; maxNameWidth -= 1) {
+    const text = nameAndDetails(change, style, { maxNameWidth, brief: true });
+    if (widthOf(text) <= availableWidth) return text;
   }
-  return whatAndWho(change, style, { longest: NARROWEST, brief: true });
+  return nameAndDetails(change, style, { maxNameWidth: MIN_NAME_WIDTH, brief: true });
 }
 
-interface Measure {
+interface Truncation {
   /** The maximum width of a name. */
-  readonly longest: number;
+  readonly maxNameWidth: number;
   /** Whether to omit words that the change type already implies. */
   readonly brief: boolean;
 }
 
-function whatAndWho(change: Change, { namespaces }: Style, { longest, brief }: Measure): string {
-  const short = (name: string): string => shortened(printable(name), longest);
+function nameAndDetails(change: Change, { namespaces }: Style, { maxNameWidth, brief }: Truncation): string {
+  const short = (name: string): string => shortened(printable(name), maxNameWidth);
   const orNull = (name: string | null): string | null => (name === null ? null : short(name));
   const { type, reason } = change;
   const name = short(namespaces ? `${change.namespace}/${change.name}` : change.name);
@@ -81,13 +81,13 @@ function whatAndWho(change: Change, { namespaces }: Style, { longest, brief }: M
       type === 'resign-requested' ? (reason?.split(' ').map(short).join(' ') ?? null) : reason,
   };
   const metadata = brief ? undefined : metadataText(change);
-  const said = metadata === undefined ? '' : `  ${metadata}`;
-  const details = printable(detailsOf(named, brief)) + said;
-  return `${name.padEnd(Math.min(NAME_WIDTH, longest))}${GAP}${details}`.trimEnd();
+  const suffix = metadata === undefined ? '' : `  ${metadata}`;
+  const details = printable(detailsOf(named, brief)) + suffix;
+  return `${name.padEnd(Math.min(NAME_WIDTH, maxNameWidth))}${GAP}${details}`.trimEnd();
 }
 
 /** Formats the local time with milliseconds, because a lock handover takes only about 2 ms. */
-function clock(time: string): string {
+function formatTime(time: string): string {
   const date = new Date(time);
   const two = (value: number): string => String(value).padStart(2, '0');
   const hours = [date.getHours(), date.getMinutes(), date.getSeconds()].map(two).join(':');
@@ -96,7 +96,7 @@ function clock(time: string): string {
 
 function detailsOf(change: Change, brief: boolean): string {
   const { session, process, from, position, reason } = change;
-  const who = `${session ?? process ?? '?'}${asWhat(change)}`;
+  const who = `${session ?? process ?? '?'}${modeSuffix(change)}`;
   const held = spanText(change.heldSeconds);
   const waited = spanText(change.waitedSeconds);
   const unlessBrief = (words: string): string => (brief ? '' : ` ${words}`);
@@ -106,7 +106,7 @@ function detailsOf(change: Change, brief: boolean): string {
     case 'waiting':
       return `${who}, place ${String(position)}`;
     case 'granted':
-      return `${before(change)}${who}${after(waited)}`;
+      return `${previousHolder(change)}${who}${after(waited)}`;
     case 'released':
       return `${who}${lasting(held)}`;
     case 'lost':
@@ -143,13 +143,13 @@ function detailsOf(change: Change, brief: boolean): string {
 }
 
 /** The suffix that shows the mode of a reader or a semaphore holder. Empty for an exclusive lock. */
-function asWhat({ mode, permits }: Change): string {
+function modeSuffix({ mode, permits }: Change): string {
   if (permits !== null) return ` (${counted(permits, 'permit')})`;
   return mode === 'shared' ? ' (reader)' : '';
 }
 
 /** The prefix that shows the previous holder. Empty for a reader or semaphore holder that joined existing holders. */
-function before({ from, mode }: Change): string {
+function previousHolder({ from, mode }: Change): string {
   if (from !== null) return `${from} -> `;
   return mode === null || mode === 'exclusive' ? 'nobody -> ' : '';
 }

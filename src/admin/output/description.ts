@@ -12,7 +12,7 @@ import type {
   StateView,
   View,
 } from '../../inspect/views.ts';
-import type { Trouble } from '../doctor/finding.ts';
+import type { ProblemFinding } from '../doctor/finding.ts';
 import { advice } from './advice.ts';
 import { hangingLines } from '../../cli-runtime/output/wrapped.ts';
 import { scheduleState, stateCell } from './listing.ts';
@@ -20,15 +20,15 @@ import { counted, isGroup, metadataText, modeText } from '../../cli-runtime/outp
 import { paintStdout, terminalWidth } from '../../cli-runtime/output/paint.ts';
 import { leftText, notesOf, queueLines } from './queue-lines.ts';
 import { earlierLines, lastFields, momentText, planFields, runFields } from './schedule-lines.ts';
-import { durationText, given, printable } from '../../cli-runtime/output/text.ts';
+import { durationText, formatIfSet, printable } from '../../cli-runtime/output/text.ts';
 
 /** Additional information that is not stored in the Leases. */
-export interface Surroundings {
+export interface DescribeContext {
   readonly nodes: ReadonlyMap<string, string>;
   /** Sessions whose container has restarted, which proves that their process has exited. */
   readonly restarted?: ReadonlySet<string>;
   /** The deadlock that the lock is involved in, if any. */
-  readonly deadlock?: Pick<Trouble, 'message' | 'remedy'> | undefined;
+  readonly deadlock?: Pick<ProblemFinding, 'message' | 'remedy'> | undefined;
   /** Undefined if the Events cannot be read. */
   readonly events: readonly EventView[] | undefined;
   /** The server's clock: milliseconds since the epoch. */
@@ -45,19 +45,19 @@ type Field = readonly [name: string, text: string | undefined];
  */
 export function* description(
   view: View,
-  surroundings: Surroundings,
+  context: DescribeContext,
   width = terminalWidth(),
 ): Generator<string> {
   switch (view.kind) {
     case 'Lock':
-      yield* lockLines(view, surroundings, width);
+      yield* lockLines(view, context, width);
       break;
     case 'Election':
       yield* fieldLines(electionFields(view));
       yield* candidateLines(view);
       break;
     case 'Session':
-      yield* fieldLines(sessionFields(view, surroundings));
+      yield* fieldLines(sessionFields(view, context));
       yield* nameLines('Holds', view.holds);
       yield* nameLines('Waits for', view.waitsFor);
       break;
@@ -79,8 +79,8 @@ export function* description(
       yield* fieldLines(otherFields(view));
       break;
   }
-  yield* eventLines(surroundings, width);
-  const todo = advice(view, surroundings);
+  yield* eventLines(context, width);
+  const todo = advice(view, context);
   if (todo.length === 0) return;
   yield '';
   yield paintStdout('bold', 'What to do');
@@ -92,7 +92,7 @@ export function* description(
 
 function* lockLines(
   view: LockView,
-  surroundings: Surroundings,
+  context: DescribeContext,
   width: number | undefined,
 ): Generator<string> {
   yield* fieldLines([
@@ -107,7 +107,7 @@ function* lockLines(
     yield '';
     yield* fieldLines([
       ['Holder', printable(holder.session)],
-      ['  Process', processText(holder, surroundings)],
+      ['  Process', processText(holder, context)],
       ['  Held', sinceText(holder.heldSeconds, holder.since)],
       ['  Session', sessionText(holder)],
       ['  Attempt', attemptText(holder)],
@@ -126,7 +126,7 @@ function* lockLines(
       ...view.probableHolders
         .filter(({ attempt }) => attempt === id)
         .flatMap((probable): Field[] => [
-          ['  Probably', processText(probable, surroundings)],
+          ['  Probably', processText(probable, context)],
           ['  Session', `${probable.session}: ${coloured(probable.sessionState)}`],
         ]),
     ]);
@@ -165,7 +165,7 @@ function attemptText(entry: EntryView): string {
 }
 
 function waiting({ queue, longestWaitSeconds, waiting: all = queue.length }: LockView): string {
-  const longest = given(longestWaitSeconds, (wait) => `, the longest for ${durationText(wait)}`);
+  const longest = formatIfSet(longestWaitSeconds, (wait) => `, the longest for ${durationText(wait)}`);
   return `${String(all)} waiting${longest ?? ''}; they go in this order`;
 }
 
@@ -174,7 +174,7 @@ function* scheduleLines(view: ScheduleView): Generator<string> {
     ['Schedule', printable(view.name)],
     ...whereFields(view),
     ['State', coloured(scheduleState(view))],
-    ['Unreadable', given(view.unreadable, printable)],
+    ['Unreadable', formatIfSet(view.unreadable, printable)],
     ...planFields(view),
   ]);
   if (view.run) {
@@ -210,26 +210,26 @@ function* serverLines(view: LockServerView): Generator<string> {
 
 function electionFields(view: ElectionView): Field[] {
   const { leader, last } = view;
-  const renewed = given(view.renewedAgoSeconds, (ago) => `${durationText(ago)} ago`) ?? 'never';
+  const renewed = formatIfSet(view.renewedAgoSeconds, (ago) => `${durationText(ago)} ago`) ?? 'never';
   const overdue = `overdue after ${durationText(view.leaseDurationSeconds)}`;
-  const whom = given(view.resignTo, (name) => `, for ${printable(name)}`) ?? '';
+  const whom = formatIfSet(view.resignTo, (name) => `, for ${printable(name)}`) ?? '';
   return [
     ['Election', printable(view.name)],
     ...whereFields(view),
     ['State', coloured(view.state)],
-    ['Leader', given(leader, printable) ?? 'nobody'],
-    ['Leads', given(leader, () => sinceText(view.ledSeconds, view.since))],
-    ['Renewed', given(leader, () => `${renewed}; ${overdue}`)],
-    ['Released', last ? undefined : given(view.released, (at) => `at ${momentText(at)}`)],
-    ['Before', given(last, ({ leader: who }) => printable(who))],
-    ['  Ended', given(last, lastTermText)],
+    ['Leader', formatIfSet(leader, printable) ?? 'nobody'],
+    ['Leads', formatIfSet(leader, () => sinceText(view.ledSeconds, view.since))],
+    ['Renewed', formatIfSet(leader, () => `${renewed}; ${overdue}`)],
+    ['Released', last ? undefined : formatIfSet(view.released, (at) => `at ${momentText(at)}`)],
+    ['Before', formatIfSet(last, ({ leader: who }) => printable(who))],
+    ['  Ended', formatIfSet(last, lastTermText)],
     ['Changes', `${String(view.transitions)} of leader so far`],
-    ['Transfer', given(view.transferTo, (to) => `the last leader asks for ${printable(to)}`)],
+    ['Transfer', formatIfSet(view.transferTo, (to) => `the last leader asks for ${printable(to)}`)],
     ['Resign', view.resignRequested ? `the leader was asked to${whom}` : undefined],
-    ['Strategy', given(view.strategy, (by) => `${printable(by)}: the API server picks the leader`)],
-    ['Preferred', given(view.preferredHolder, printable)],
-    ['Value', given(view.value, printable)],
-    ['Priority', given(view.priority, String)],
+    ['Strategy', formatIfSet(view.strategy, (by) => `${printable(by)}: the API server picks the leader`)],
+    ['Preferred', formatIfSet(view.preferredHolder, printable)],
+    ['Value', formatIfSet(view.value, printable)],
+    ['Priority', formatIfSet(view.priority, String)],
   ];
 }
 
@@ -260,23 +260,23 @@ function* candidateLines({ candidates, leader }: ElectionView): Generator<string
   }
 }
 
-function sessionFields(view: SessionView, surroundings: Surroundings): Field[] {
+function sessionFields(view: SessionView, context: DescribeContext): Field[] {
   const { voidAttempts } = view;
-  const left = given(view.remainingSeconds, (seconds) =>
+  const left = formatIfSet(view.remainingSeconds, (seconds) =>
     seconds < 0 ? `, overdue for ${durationText(-seconds)}` : `, ${durationText(seconds)} left`,
   );
   return [
     ['Session', view.lease],
     ['Namespace', view.namespace],
     ['State', coloured(view.state)],
-    ['Process', view.process === null ? 'none: revoked' : processText(view, surroundings)],
+    ['Process', view.process === null ? 'none: revoked' : processText(view, context)],
     ['Began', agoText(view.ageSeconds, view.started)],
     ['Renewed', agoText(view.renewedAgoSeconds, view.renewed)],
     ['Ttl', durationText(view.ttlSeconds) + (left ?? '')],
     ['Void', voidAttempts.map(printable).join(' ') || undefined],
     [
       'Challenge',
-      given(view.challenge, (id) => `a waiter asks it to confirm attempt ${printable(id)}`),
+      formatIfSet(view.challenge, (id) => `a waiter asks it to confirm attempt ${printable(id)}`),
     ],
   ];
 }
@@ -301,7 +301,7 @@ function otherFields(view: OtherView): Field[] {
     ['Lease', view.lease],
     ['Namespace', view.namespace],
     ['What', `${view.description}: no lock, election or session`],
-    ['Holder', given(view.holder, printable) ?? 'none'],
+    ['Holder', formatIfSet(view.holder, printable) ?? 'none'],
     ['Renewed', agoText(view.renewedAgoSeconds, view.renewed)],
   ];
 }
@@ -324,7 +324,7 @@ function whereFields(
 
 function processText(
   { process, pod }: { readonly process: string | null; readonly pod: string | null },
-  { nodes }: Surroundings,
+  { nodes }: DescribeContext,
 ): string {
   if (process === null) return 'unknown';
   const node = pod === null ? undefined : nodes.get(pod);
@@ -337,7 +337,7 @@ function processText(
 
 function sessionText(entry: EntryView): string {
   const { sessionState } = entry;
-  const old = given(entry.sessionAgeSeconds, (age) => `, ${durationText(age)} old`) ?? '';
+  const old = formatIfSet(entry.sessionAgeSeconds, (age) => `, ${durationText(age)} old`) ?? '';
   switch (sessionState) {
     case 'live':
       return `live: ${leftText(entry)} of its ttl left${old}${entry.silentSeconds === null ? '' : ', has missed a renewal'}`;
@@ -365,7 +365,7 @@ function agoText(seconds: number | null, moment: string | null): string {
   return `${durationText(seconds)} ago, at ${momentText(moment)}`;
 }
 
-function* eventLines({ events, at }: Surroundings, width: number | undefined): Generator<string> {
+function* eventLines({ events, at }: DescribeContext, width: number | undefined): Generator<string> {
   const known = events?.length === 0 ? 'none' : 'the latest last';
   const forbidden = 'cannot be read; that needs the verb list on events';
   yield '';

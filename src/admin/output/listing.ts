@@ -79,11 +79,11 @@ const lockColumns: readonly Column<LockView>[] = [
   { title: 'LOCK', cell: ({ name }) => name, shrinks: true },
   { title: 'HOLDER', cell: holdersText, shrinks: true },
   { title: 'STATE', cell: ({ state }) => stateCell(state) },
-  { title: 'HELD', cell: ({ holders }) => duration(longest(holders)) },
+  { title: 'HELD', cell: ({ holders }) => duration(longestHold(holders)) },
   { title: 'WAITERS', cell: ({ queue, waiting }) => String(waiting ?? queue.length) },
   { title: 'LONGEST', cell: (lock) => duration(lock.longestWaitSeconds), expendable: 1 },
   { title: 'PROCESS', cell: processesText, wide: true },
-  { title: 'TTL LEFT', cell: ({ holders }) => duration(leastLeft(holders)), wide: true },
+  { title: 'TTL LEFT', cell: ({ holders }) => duration(minRemainingTtl(holders)), wide: true },
   { title: 'MODE', cell: ({ mode }) => mode ?? '-', wide: true },
   { title: 'FENCE', cell: ({ holders }) => latestFence(holders) ?? '-', wide: true },
   { title: 'LEASE', cell: ({ lease }) => lease || '-', wide: true },
@@ -176,8 +176,8 @@ export function scheduleState({ state, paused }: ScheduleView): string {
 }
 
 function outcomeCell({ last }: ScheduleView): Cell {
-  const isWell = !last || last.outcome === 'done' || last.outcome === 'stopped';
-  return { text: last?.outcome ?? '-', colour: isWell ? undefined : 'red' };
+  const isOk = !last || last.outcome === 'done' || last.outcome === 'stopped';
+  return { text: last?.outcome ?? '-', colour: isOk ? undefined : 'red' };
 }
 
 function processesText({ holders }: LockView): string {
@@ -186,13 +186,13 @@ function processesText({ holders }: LockView): string {
   return others.length === 0 ? first : `${first} +${String(others.length)}`;
 }
 
-function longest(holders: LockView['holders']): number | undefined {
+function longestHold(holders: LockView['holders']): number | undefined {
   const spans = holders.flatMap(({ heldSeconds }) => heldSeconds ?? []);
   return spans.length === 0 ? undefined : Math.max(...spans);
 }
 
 /** The remaining TTL, in seconds, of the holder that expires first. */
-function leastLeft(holders: LockView['holders']): number | undefined {
+function minRemainingTtl(holders: LockView['holders']): number | undefined {
   const spans = holders.flatMap(({ sessionRemainingSeconds: left }) => left ?? []);
   return spans.length === 0 ? undefined : Math.min(...spans);
 }
@@ -200,7 +200,7 @@ function leastLeft(holders: LockView['holders']): number | undefined {
 function latestFence(holders: LockView['holders']): string | undefined {
   const fences = holders.flatMap(({ fence }) => fence ?? []);
   return fences.reduce<string | undefined>(
-    (most, fence) => (most !== undefined && BigInt(most) >= BigInt(fence) ? most : fence),
+    (highest, fence) => (highest !== undefined && BigInt(highest) >= BigInt(fence) ? highest : fence),
     undefined,
   );
 }

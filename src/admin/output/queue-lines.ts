@@ -4,7 +4,7 @@ import { stateCell } from './listing.ts';
 import { metadataText, modeText } from '../../cli-runtime/output/mode-text.ts';
 import { paintStdout } from '../../cli-runtime/output/paint.ts';
 import { tableLines, type Column } from '../../cli-runtime/output/table.ts';
-import { durationText, given } from '../../cli-runtime/output/text.ts';
+import { durationText, formatIfSet } from '../../cli-runtime/output/text.ts';
 
 const INDENT = '  ';
 /** Indents notes below the session column. */
@@ -15,7 +15,7 @@ const modeColumn: Column<EntryView> = { title: 'MODE', cell: modeText };
 const queueColumns: readonly Column<WaiterView & { readonly turn: number }>[] = [
   { title: '#', cell: ({ turn }) => String(turn) },
   { title: 'SESSION', cell: ({ session }) => session || '?', shrinks: true },
-  { title: 'WAITED', cell: (waiter) => given(waiter.waitedSeconds, durationText) ?? '?' },
+  { title: 'WAITED', cell: (waiter) => formatIfSet(waiter.waitedSeconds, durationText) ?? '?' },
   modeColumn,
   { title: 'STATE', cell: ({ sessionState }) => stateCell(sessionState) },
   { title: 'TTL LEFT', cell: (waiter) => leftText(waiter) },

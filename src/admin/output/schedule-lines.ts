@@ -1,5 +1,5 @@
 import type { LastRunView, RunView, ScheduleView } from '../../inspect/views.ts';
-import { durationText, given, printable, shortened } from '../../cli-runtime/output/text.ts';
+import { durationText, formatIfSet, printable, shortened } from '../../cli-runtime/output/text.ts';
 
 /** The errors of earlier runs are shortened to this width. */
 const EARLIER_COLUMNS = 60;
@@ -13,10 +13,10 @@ export function whenText({ everySeconds, cron, timeZone }: ScheduleView): string
 export function pauseText(
   view: Pick<ScheduleView, 'pausedSince' | 'pausedBy' | 'pausedReason'>,
 ): string {
-  const since = given(view.pausedSince, (at) => `since ${momentText(at)}`);
-  const by = given(view.pausedBy, (name) => `by ${printable(name)}`);
+  const since = formatIfSet(view.pausedSince, (at) => `since ${momentText(at)}`);
+  const by = formatIfSet(view.pausedBy, (name) => `by ${printable(name)}`);
   const known = [since, by].filter((part) => part !== undefined).join(', ');
-  return [known, given(view.pausedReason, printable)].filter(Boolean).join(': ');
+  return [known, formatIfSet(view.pausedReason, printable)].filter(Boolean).join(': ');
 }
 
 type Fields = readonly (readonly [name: string, text: string | undefined])[];
@@ -25,7 +25,7 @@ export function planFields(view: ScheduleView): Fields {
   const { atMostSeconds, atLeastSeconds, catchUp, next, nextSeconds } = view;
   const { retries, backoffSeconds, paused } = view;
   const limits = [
-    given(atMostSeconds, (most) => `a run may take ${durationText(most)}`) ?? [],
+    formatIfSet(atMostSeconds, (most) => `a run may take ${durationText(most)}`) ?? [],
     atLeastSeconds ? `the next begins ${durationText(atLeastSeconds)} later at the earliest` : [],
   ].flat();
   const missed = catchUp === 'last' ? 'the last of them is run late' : 'left out';
@@ -55,9 +55,9 @@ export function runFields(run: RunView, sessionText: string): Fields {
 
 export function lastFields(last: LastRunView | null): Fields {
   if (!last) return [['Last run', 'none yet']];
-  const took = given(last.tookSeconds, (seconds) => `, after ${spanText(seconds)}`) ?? '';
-  const ended = given(last.ended, (at) => `at ${momentText(at)}${took}`);
-  const message = given(last.message, (text) => `: ${printable(text)}`) ?? '';
+  const took = formatIfSet(last.tookSeconds, (seconds) => `, after ${spanText(seconds)}`) ?? '';
+  const ended = formatIfSet(last.ended, (at) => `at ${momentText(at)}${took}`);
+  const message = formatIfSet(last.message, (text) => `: ${printable(text)}`) ?? '';
   return [
     ['Last run', `${last.outcome}${message}`],
     ['  Tick', tickText(last)],
@@ -70,9 +70,9 @@ export function lastFields(last: LastRunView | null): Fields {
 /** Formats the runs before the last one, one per line. */
 export function earlierLines({ lastRuns }: ScheduleView): string[] {
   return lastRuns.slice(1).map((run) => {
-    const took = given(run.tookSeconds, (seconds) => ` after ${spanText(seconds)}`) ?? '';
+    const took = formatIfSet(run.tookSeconds, (seconds) => ` after ${spanText(seconds)}`) ?? '';
     const message =
-      given(run.message, (text) => `: ${shortened(printable(text), EARLIER_COLUMNS)}`) ?? '';
+      formatIfSet(run.message, (text) => `: ${shortened(printable(text), EARLIER_COLUMNS)}`) ?? '';
     const how = `${run.outcome}${took} in ${printable(run.process)}${notesOf(run)}`;
     return `  ${momentText(run.tick)}  ${how}${message}`;
   });

@@ -1,6 +1,6 @@
 import type { Entry } from '../../protocol/entry.ts';
 import { CHALLENGE_ANNOTATION } from '../../protocol/lease.ts';
-import { guardSaysAlive } from '../../kube/principal.ts';
+import { guardReportsAlive } from '../../kube/principal.ts';
 import { HOLDER_PREFIX, parseRecord, type LockRecord, recordIn } from '../../protocol/record.ts';
 import {
   holderIdentityOf,
@@ -8,11 +8,11 @@ import {
   type RecordChange,
   type Settlement,
 } from '../../protocol/settle.ts';
-import { ASKER, REVOKER } from '../../kube/lease/lease-api.ts';
+import { REQUEST_FIELD_MANAGER, REVOKER } from '../../kube/lease/lease-api.ts';
 import { writeRecord } from '../../kube/lease/write-record.ts';
 import { errorOf, foundBy } from '../../kube/status-error.ts';
 import { heartbeat } from '../../protocol/session-lease.ts';
-import { compareAndSwap, type Workshop } from '../../kube/lease/compare-and-swap.ts';
+import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-swap.ts';
 import {
   isKnownDead,
   readSession,
@@ -30,7 +30,7 @@ export interface Holder {
   readonly session: SessionState | undefined;
 }
 
-export type Released =
+export type ForcedRelease =
   | {
       readonly kind: 'released';
       readonly granted: readonly Entry[];
@@ -54,11 +54,11 @@ export type Released =
  * @throws LeaseholdError `FOREIGN_LEASE`, or if the Lease cannot be read
  */
 export async function findHolder(
-  workshop: Workshop,
+  casContext: CasContext,
   lock: string,
   attempt?: string,
 ): Promise<{ record: LockRecord | undefined; holder: Holder | undefined }> {
-  const read = foundBy(await workshop.api.get(lock), `lock ${lock}`);
+  const read = foundBy(await casContext.api.get(lock), `lock ${lock}`);
   if (!read) return { record: undefined, holder: undefined };
   const record = parseRecord(read.body);
   const ids = holderIds(record);
@@ -68,7 +68,7 @@ export async function findHolder(
   const entry = record.holders.find((holder) => holder.id === id);
   const session =
     entry && entry.session !== ''
-      ? await readSession(workshop, entry.session, entry.sessionUid)
+      ? await readSession(casContext, entry.session, entry.sessionUid)
       : undefined;
   return { record, holder: { record, id, entry, session } };
 }
@@ -87,35 +87,35 @@ export function holderIds(record: LockRecord): string[] {
  *
  * @throws LeaseholdError if the write fails, or its result is unknown
  */
-export async function releaseHolder(workshop: Workshop, holder: Holder): Promise<Released> {
-  if (await hasRevived(workshop, holder)) return { kind: 'revived' };
+export async function releaseHolder(casContext: CasContext, holder: Holder): Promise<ForcedRelease> {
+  if (await hasRevived(casContext, holder)) return { kind: 'revived' };
   const { session } = holder;
-  const lives = session?.state === 'present' && !isKnownDead(session, holder.id);
+  const isAlive = session?.state === 'present' && !isKnownDead(session, holder.id);
   const lock = holder.record.lease.metadata.name;
-  const dead = await deadWaiters(workshop, holder.record);
+  const dead = await deadWaiters(casContext, holder.record);
   const isDead = (entry: Entry): boolean => dead.has(entry.id);
   let sent: Settlement | undefined;
-  let isOut = false;
-  return compareAndSwap<Released>(workshop, lock, holder.record, (lease, inDoubt) => {
+  let isRemoved = false;
+  return compareAndSwap<ForcedRelease>(casContext, lock, holder.record, (lease, inDoubt) => {
     // If the Lease is no longer a lock, it has no holders.
     const record = recordIn(lease);
     if (!lease || !record || !holderIds(record).includes(holder.id)) {
-      return { result: afterwards(record, inDoubt || isOut ? sent : undefined) };
+      return { result: resultIfRemoved(record, inDoubt || isRemoved ? sent : undefined) };
     }
     const settlement = without(record, holder.id, isDead);
     sent = settlement;
     return {
       write: async () => {
         const { outcome, lease: left } = await writeRecord(
-          workshop,
+          casContext,
           record,
           settlement,
           REVOKER.repair,
         );
         // The guard required two writes, and the first one has already removed the holder.
-        if (left) isOut = true;
+        if (left) isRemoved = true;
         // The guard rejects this write as long as the session is alive, so do not retry.
-        if (lives && outcome.kind === 'refused' && guardSaysAlive(outcome.message)) {
+        if (isAlive && outcome.kind === 'refused' && guardReportsAlive(outcome.message)) {
           throw errorOf(outcome, `release lock ${lock}`);
         }
         return outcome;
@@ -131,19 +131,19 @@ export async function releaseHolder(workshop: Workshop, holder: Holder): Promise
  *
  * @returns whether the challenge was written
  */
-export async function tellHolder({ api }: Workshop, holder: Holder): Promise<boolean> {
+export async function notifyHolder({ api }: CasContext, holder: Holder): Promise<boolean> {
   const { entry, session } = holder;
   if (!entry || session?.state !== 'present') return false;
   const { name, uid = '' } = session.lease.metadata;
   const annotations = { [CHALLENGE_ANNOTATION]: holder.id };
-  const limits = { fieldManager: ASKER };
+  const limits = { fieldManager: REQUEST_FIELD_MANAGER };
   return (await api.patch(name, { metadata: { uid, annotations } }, limits)).kind === 'done';
 }
 
 /** Whether the session had stopped renewing when the user confirmed, but has renewed since. */
-async function hasRevived(workshop: Workshop, { entry, session }: Holder): Promise<boolean> {
+async function hasRevived(casContext: CasContext, { entry, session }: Holder): Promise<boolean> {
   if (!entry || session?.state !== 'present' || !isSilent(session)) return false;
-  const now = await readSession(workshop, entry.session, entry.sessionUid);
+  const now = await readSession(casContext, entry.session, entry.sessionUid);
   if (now.state !== 'present') return false;
   return heartbeat(now.lease, entry.sessionUid) !== heartbeat(session.lease, entry.sessionUid);
 }
@@ -158,13 +158,13 @@ export function isSilent(session: PresentSession): boolean {
  * TTL.
  */
 async function deadWaiters(
-  workshop: Pick<Workshop, 'api'>,
+  casContext: Pick<CasContext, 'api'>,
   record: LockRecord,
 ): Promise<ReadonlySet<string>> {
   const dead = new Set<string>();
   for (const entry of record.queue) {
     if (entry.session === '') break;
-    const session = await readSession(workshop, entry.session, entry.sessionUid);
+    const session = await readSession(casContext, entry.session, entry.sessionUid);
     if (!isKnownDead(session, entry.id)) break;
     dead.add(entry.id);
   }
@@ -184,16 +184,16 @@ function without(record: LockRecord, id: string, isDead: (entry: Entry) => boole
   return { action: 'write', annotations, holderIdentity, granted: [], dropped: [] };
 }
 
-function outcomeOf(settlement: Settlement): Released {
+function outcomeOf(settlement: Settlement): ForcedRelease {
   const granted = settlement.action === 'write' ? settlement.granted : [];
   return { kind: 'released', granted, deleted: settlement.action === 'delete', confirmed: true };
 }
 
 /** The result when the attempt is no longer in the record, whether this call or another client removed it. */
-function afterwards(record: LockRecord | undefined, sent: Settlement | undefined): Released {
+function resultIfRemoved(record: LockRecord | undefined, sent: Settlement | undefined): ForcedRelease {
   const holders = record?.holders ?? [];
   if (!sent) return { kind: 'gone', holders };
-  const meant = new Set(sent.action === 'write' ? sent.granted.map(({ id }) => id) : []);
-  const granted = holders.filter(({ id }) => meant.has(id));
+  const intended = new Set(sent.action === 'write' ? sent.granted.map(({ id }) => id) : []);
+  const granted = holders.filter(({ id }) => intended.has(id));
   return { kind: 'released', granted, deleted: record === undefined, confirmed: false };
 }

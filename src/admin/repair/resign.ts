@@ -10,10 +10,10 @@ import {
 } from '../../protocol/election-lease.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import { microTime, ROLE_LABEL, type Lease } from '../../protocol/lease.ts';
-import { ASKER } from '../../kube/lease/lease-api.ts';
+import { REQUEST_FIELD_MANAGER } from '../../kube/lease/lease-api.ts';
 import { isMissing } from '../../kube/outcome.ts';
 import { errorOf, foundBy, isTemporary } from '../../kube/status-error.ts';
-import { compareAndSwap, type Workshop } from '../../kube/lease/compare-and-swap.ts';
+import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-swap.ts';
 
 /** A leader's term, as it was shown to the user. */
 export interface ShownTerm {
@@ -22,13 +22,13 @@ export interface ShownTerm {
   readonly serverTime: number | undefined;
 }
 
-export type Asked =
+export type ResignWriteResult =
   /** The write succeeded. `lease` has the resignation request, or is released. */
   | { readonly kind: 'written'; readonly lease: Lease }
   /** The term has already ended. With `inDoubt`, a write of this call whose response was lost may have ended it. */
   | { readonly kind: 'over'; readonly lease: Lease | undefined; readonly inDoubt: boolean };
 
-export type Awaited =
+export type ResignationResult =
   | {
       readonly kind: 'resigned';
       /** The Lease with the next leader. Undefined if no successor appeared in time. */
@@ -40,7 +40,7 @@ export type Awaited =
       readonly renewed: boolean;
     };
 
-const LOOK_EVERY_MS = 200;
+const POLL_INTERVAL_MS = 200;
 
 /**
  * Reads the current term, or the last one if there is no leader. Sends one GET.
@@ -49,8 +49,8 @@ const LOOK_EVERY_MS = 200;
  * @throws LeaseholdError `FOREIGN_LEASE` if the Lease is a lock, a session, or a coordinated election, which the API
  *   server decides; or if it cannot be read
  */
-export async function findLeader(workshop: Workshop, name: string): Promise<ShownTerm | undefined> {
-  const read = foundBy(await workshop.api.get(name), `election ${name}`);
+export async function findLeader(casContext: CasContext, name: string): Promise<ShownTerm | undefined> {
+  const read = foundBy(await casContext.api.get(name), `election ${name}`);
   if (!read) return undefined;
   const lease = read.body;
   const role = lease.metadata.labels?.[ROLE_LABEL];
@@ -75,16 +75,16 @@ export async function findLeader(workshop: Workshop, name: string): Promise<Show
  *
  * @throws LeaseholdError if the write fails, or its result is unknown
  */
-export function askToResign(
-  workshop: Workshop,
+export function requestResignation(
+  casContext: CasContext,
   term: ShownTerm,
   to: string | undefined,
-): Promise<Asked> {
-  return rewrite(workshop, term, (lease) => {
+): Promise<ResignWriteResult> {
+  return rewrite(casContext, term, (lease) => {
     const wanted = withResignRequest(lease, to);
     // Skip the write if an earlier try or another client has already made the same request.
-    const asked = resignRequest(lease);
-    return asked && asked.transferTo === to ? undefined : wanted;
+    const requested = resignRequest(lease);
+    return requested && requested.transferTo === to ? undefined : wanted;
   });
 }
 
@@ -95,12 +95,12 @@ export function askToResign(
  * @throws LeaseholdError if the write fails, or its result is unknown
  */
 export function forceResign(
-  workshop: Workshop,
+  casContext: CasContext,
   term: ShownTerm,
   to: string | undefined,
-): Promise<Asked> {
-  return rewrite(workshop, term, (lease) =>
-    released(lease, microTime(workshop.clock.wall()), 'forced', to),
+): Promise<ResignWriteResult> {
+  return rewrite(casContext, term, (lease) =>
+    released(lease, microTime(casContext.clock.wall()), 'forced', to),
   );
 }
 
@@ -112,19 +112,19 @@ export function forceResign(
  * @throws LeaseholdError if the Lease cannot be read. Temporary errors are thrown only after the timeout
  */
 export async function awaitResignation(
-  { api, clock }: Workshop,
+  { api, clock }: CasContext,
   shown: ShownTerm,
-  asked: Lease,
+  requested: Lease,
   times: { timeout: number; settle: number },
-): Promise<Awaited> {
+): Promise<ResignationResult> {
   const until = clock.now() + times.timeout;
   let successorUntil: number | undefined;
   let renewed = false;
   for (;;) {
-    const read = await api.get(asked.metadata.name);
+    const read = await api.get(requested.metadata.name);
     const now = clock.now();
     if (read.kind === 'done' && isSameTerm(read.body, shown.lease)) {
-      renewed = read.body.spec?.renewTime !== asked.spec?.renewTime;
+      renewed = read.body.spec?.renewTime !== requested.spec?.renewTime;
     } else if (read.kind === 'done' || isMissing(read)) {
       const lease = read.kind === 'done' ? read.body : undefined;
       successorUntil ??= Math.min(until, now + times.settle);
@@ -133,28 +133,28 @@ export async function awaitResignation(
         return { kind: 'resigned', lease: leads ? lease : undefined };
       }
     } else if (!isTemporary(read) || now >= until) {
-      throw errorOf(read, `see who leads election ${asked.metadata.name} now`);
+      throw errorOf(read, `see who leads election ${requested.metadata.name} now`);
     }
     if (now >= until) return { kind: 'still-leads', renewed };
-    await pause(clock, Math.min(LOOK_EVERY_MS, Math.max(1, until - now)));
+    await pause(clock, Math.min(POLL_INTERVAL_MS, Math.max(1, until - now)));
   }
 }
 
 function rewrite(
-  workshop: Workshop,
+  casContext: CasContext,
   { lease: shown }: ShownTerm,
   next: (lease: Lease) => Lease | undefined,
-): Promise<Asked> {
+): Promise<ResignWriteResult> {
   const { name } = shown.metadata;
-  return compareAndSwap<Asked>(workshop, name, { lease: shown }, (lease, inDoubt) => {
+  return compareAndSwap<ResignWriteResult>(casContext, name, { lease: shown }, (lease, inDoubt) => {
     if (!lease || !isSameTerm(lease, shown)) {
       return { result: { kind: 'over', lease, inDoubt } };
     }
     const wanted = next(lease);
     if (!wanted) return { result: { kind: 'written', lease } };
     return {
-      write: () => workshop.api.replace(wanted, { fieldManager: ASKER }),
-      done: (answer) => ({ kind: 'written', lease: answer as Lease }),
+      write: () => casContext.api.replace(wanted, { fieldManager: REQUEST_FIELD_MANAGER }),
+      done: (response) => ({ kind: 'written', lease: response as Lease }),
     };
   });
 }

@@ -2,13 +2,13 @@ import type { Entry } from '../../protocol/entry.ts';
 import { microTime, type Lease } from '../../protocol/lease.ts';
 import { lockDelayOf } from '../../protocol/lock-delay.ts';
 import { parseRecord, type LockRecord, recordIn } from '../../protocol/record.ts';
-import { blanked, heartbeat } from '../../protocol/session-lease.ts';
+import { asRevoked, heartbeat } from '../../protocol/session-lease.ts';
 import { settle } from '../../protocol/settle.ts';
 import { REVOKER } from '../../kube/lease/lease-api.ts';
 import { writeRecord } from '../../kube/lease/write-record.ts';
-import { compareAndSwap, type Workshop } from '../../kube/lease/compare-and-swap.ts';
+import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-swap.ts';
 import {
-  isDisowned,
+  isAbandoned,
   isKnownDead,
   sessionState,
   type PresentSession,
@@ -23,7 +23,7 @@ export interface Involvement {
   readonly waits: readonly Entry[];
 }
 
-export type Revoked =
+export type RevokeResult =
   | { readonly kind: 'revoked'; readonly lease: Lease }
   | { readonly kind: 'already'; readonly lease: Lease }
   /** The session had stopped renewing but has resumed, so nothing was changed. */
@@ -54,7 +54,7 @@ export async function locksOf(
   list: ListLeases,
   session: { name: string; uid: string },
 ): Promise<Involvement[]> {
-  const { locks } = await survey(list, undefined);
+  const { locks } = await listLocks(list, undefined);
   return locks
     .map((record) => involvement(record, session))
     .filter(({ holds, waits }) => holds.length + waits.length > 0);
@@ -68,14 +68,14 @@ export async function locksOf(
  * @throws LeaseholdError if the write fails, or its result is unknown
  */
 export async function revoke(
-  workshop: Workshop,
+  casContext: CasContext,
   session: PresentSession,
   alive: boolean,
-): Promise<Revoked> {
+): Promise<RevokeResult> {
   const { uid = '' } = session.lease.metadata;
   const shown = heartbeat(session.lease, uid);
   const mayRevoke = (lease: Lease): boolean => alive || heartbeat(lease, uid) === shown;
-  const revoked = await revokeIf(workshop, session.lease, mayRevoke);
+  const revoked = await revokeIf(casContext, session.lease, mayRevoke);
   return revoked.kind === 'foreign' ? { kind: 'gone' } : revoked;
 }
 
@@ -85,23 +85,23 @@ export async function revoke(
  * @throws LeaseholdError if the write fails, or its result is unknown
  */
 export function revokeIf(
-  workshop: Workshop,
+  casContext: CasContext,
   read: Lease,
   mayRevoke: (lease: Lease) => boolean,
-): Promise<Revoked | Foreign> {
-  const { api, clock } = workshop;
+): Promise<RevokeResult | Foreign> {
+  const { api, clock } = casContext;
   const { name, uid = '' } = read.metadata;
-  return compareAndSwap<Revoked | Foreign>(workshop, name, { lease: read }, (lease, inDoubt) => {
+  return compareAndSwap<RevokeResult | Foreign>(casContext, name, { lease: read }, (lease, inDoubt) => {
     const state = lease ? sessionState(lease, undefined, uid).state : 'missing';
     if (!lease || state === 'missing') return { result: { kind: 'gone' } };
     if (state === 'foreign') return { result: { kind: 'foreign' } };
     // Revocation is permanent, so it does not matter which client wrote it.
     if (state === 'blank') return { result: { kind: inDoubt ? 'revoked' : 'already', lease } };
     if (!mayRevoke(lease)) return { result: { kind: 'revived' } };
-    const next = blanked(lease, microTime(clock.wall()));
+    const next = asRevoked(lease, microTime(clock.wall()));
     return {
       write: () => api.replace(next, { fieldManager: REVOKER.repair }),
-      done: (answer) => ({ kind: 'revoked', lease: answer as Lease }),
+      done: (response) => ({ kind: 'revoked', lease: response as Lease }),
     };
   });
 }
@@ -112,11 +112,11 @@ export function revokeIf(
  * the session acquired. Holds with a lock-delay are left to the waiters.
  */
 export async function settleLocks(
-  workshop: Workshop,
+  casContext: CasContext,
   list: ListLeases,
   session: { name: string; uid: string },
 ): Promise<SettledLock[]> {
-  const { locks, isDead } = await survey(list, session);
+  const { locks, isDead } = await listLocks(list, session);
   const settled: SettledLock[] = [];
   for (const record of locks) {
     const { holds, waits } = involvement(record, session);
@@ -124,7 +124,7 @@ export async function settleLocks(
     const { lease } = record;
     const held = holds.length > 0;
     try {
-      settled.push({ ...(await settleLock(workshop, record, isDead)), lease, held });
+      settled.push({ ...(await settleLock(casContext, record, isDead)), lease, held });
     } catch (error) {
       settled.push({ lease, held, holders: record.holders, deleted: false, error });
     }
@@ -133,12 +133,12 @@ export async function settleLocks(
 }
 
 /** Deletes a revoked session, unless it has changed since it was read. */
-export async function bury({ api }: Pick<Workshop, 'api'>, lease: Lease): Promise<boolean> {
+export async function deleteRevokedSession({ api }: Pick<CasContext, 'api'>, lease: Lease): Promise<boolean> {
   return (await api.remove(lease)).kind === 'done';
 }
 
 /** @param revoked - a session that counts as dead, even if the LIST does not show its revocation yet */
-async function survey(
+async function listLocks(
   list: ListLeases,
   revoked: { name: string; uid: string } | undefined,
 ): Promise<{ locks: LockRecord[]; isDead: (entry: Entry) => boolean }> {
@@ -157,20 +157,20 @@ async function survey(
     const lease = sessions.get(entry.session);
     const state = lease && sessionState(lease, undefined, entry.sessionUid);
     // Leave entries with a lock-delay to the waiters, which time the delay.
-    if (lockDelayOf(entry) > 0) return state !== undefined && isDisowned(state, entry.id);
-    if (revoked && isOf(revoked)(entry)) return true;
+    if (lockDelayOf(entry) > 0) return state !== undefined && isAbandoned(state, entry.id);
+    if (revoked && belongsTo(revoked)(entry)) return true;
     return state !== undefined && isKnownDead(state, entry.id);
   };
   return { locks, isDead };
 }
 
 function involvement(record: LockRecord, session: { name: string; uid: string }): Involvement {
-  const isIts = isOf(session);
-  return { record, holds: record.holders.filter(isIts), waits: record.queue.filter(isIts) };
+  const isOwnEntry = belongsTo(session);
+  return { record, holds: record.holders.filter(isOwnEntry), waits: record.queue.filter(isOwnEntry) };
 }
 
 /** Whether an entry belongs to the session. */
-export function isOf({
+export function belongsTo({
   name,
   uid,
 }: {
@@ -180,7 +180,7 @@ export function isOf({
   return ({ session, sessionUid }) => session === name && sessionUid === uid;
 }
 
-type State = Pick<SettledLock, 'holders' | 'deleted' | 'error'>;
+type SettleResult = Pick<SettledLock, 'holders' | 'deleted' | 'error'>;
 
 /**
  * Removes dead entries from one lock and grants it to the next waiter. Sends one write if anything changes. If no entry
@@ -191,22 +191,22 @@ type State = Pick<SettledLock, 'holders' | 'deleted' | 'error'>;
  * @throws LeaseholdError if the write fails
  */
 export function settleLock(
-  workshop: Workshop,
+  casContext: CasContext,
   first: LockRecord,
   isDead: (entry: Entry) => boolean,
   fieldManager?: string,
-): Promise<State> {
-  const gone: State = { holders: [], deleted: true, error: undefined };
-  const keptBy = ({ holders }: LockRecord): State => ({ ...gone, holders, deleted: false });
-  return compareAndSwap<State>(workshop, first.lease.metadata.name, first, (lease) => {
+): Promise<SettleResult> {
+  const gone: SettleResult = { holders: [], deleted: true, error: undefined };
+  const keptBy = ({ holders }: LockRecord): SettleResult => ({ ...gone, holders, deleted: false });
+  return compareAndSwap<SettleResult>(casContext, first.lease.metadata.name, first, (lease) => {
     if (!lease) return { result: gone };
     const record = parseRecord(lease);
     const settlement = settle(record, isDead);
     if (settlement.action === 'none') return { result: keptBy(record) };
     return {
-      write: async () => (await writeRecord(workshop, record, settlement, fieldManager)).outcome,
-      done: (answer) =>
-        settlement.action === 'delete' ? gone : keptBy(parseRecord(answer as Lease)),
+      write: async () => (await writeRecord(casContext, record, settlement, fieldManager)).outcome,
+      done: (response) =>
+        settlement.action === 'delete' ? gone : keptBy(parseRecord(response as Lease)),
     };
   });
 }

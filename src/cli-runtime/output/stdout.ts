@@ -1,12 +1,12 @@
 import { EXIT, exitCodeOfSignal } from '../exit-codes.ts';
-import { say } from '../stderr.ts';
+import { printMessage } from '../stderr.ts';
 
 /** The most recent write to stdout. Writes complete in order, so it completes last. */
-let last: Promise<void> = Promise.resolve();
+let lastWrite: Promise<void> = Promise.resolve();
 
 /** Resolves when stdout is flushed. A pipe buffers only 64 KiB, and exiting earlier would drop the rest. */
-export function printed(): Promise<void> {
-  return last;
+export function flushStdout(): Promise<void> {
+  return lastWrite;
 }
 
 /**
@@ -14,31 +14,31 @@ export function printed(): Promise<void> {
  * the pipe, as with `| head`, the program exits as if killed by SIGPIPE.
  */
 export function print(text: string): Promise<void> {
-  if (process.stdout.listenerCount('error') === 0) process.stdout.on('error', endWithReader);
-  last = new Promise((resolve) => {
+  if (process.stdout.listenerCount('error') === 0) process.stdout.on('error', exitOnWriteError);
+  lastWrite = new Promise((resolve) => {
     process.stdout.write(text, (error) => {
-      if (error) endWithReader(error);
+      if (error) exitOnWriteError(error);
       resolve();
     });
   });
-  return last;
+  return lastWrite;
 }
 
-const LINES_AT_ONCE = 500;
+const BATCH_LINES = 500;
 
 /** Prints lines in batches as they are generated, because there may be ten thousand. */
 export async function printLines(lines: Iterable<string>): Promise<void> {
   let batch: string[] = [];
   for (const line of lines) {
-    if (batch.push(line) < LINES_AT_ONCE) continue;
+    if (batch.push(line) < BATCH_LINES) continue;
     await print(`${batch.join('\n')}\n`);
     batch = [];
   }
   if (batch.length > 0) await print(`${batch.join('\n')}\n`);
 }
 
-function endWithReader(error: NodeJS.ErrnoException): never {
+function exitOnWriteError(error: NodeJS.ErrnoException): never {
   if (error.code === 'EPIPE') process.exit(exitCodeOfSignal('SIGPIPE'));
-  say(`cannot write the output: ${error.message}`);
+  printMessage(`cannot write the output: ${error.message}`);
   process.exit(EXIT.internal);
 }

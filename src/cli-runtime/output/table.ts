@@ -17,15 +17,15 @@ export interface Column<Row> {
   readonly wide?: true;
 }
 
-interface Laid<Row> extends Column<Row> {
+interface SizedColumn<Row> extends Column<Row> {
   readonly natural: number;
   width: number;
 }
 
 const GAP = '  ';
 /** Names are truncated to this width first. Then columns are omitted, and only then are names truncated further. */
-const COMFORTABLE = 20;
-const NARROWEST = 8;
+const PREFERRED_NAME_WIDTH = 20;
+const MIN_NAME_WIDTH = 8;
 
 /**
  * Generates the lines of a table. Iterates over the rows twice instead of storing them, because there may be ten
@@ -47,19 +47,19 @@ export function* tableLines<Row>(
       natural[index] = Math.max(natural[index] ?? 0, widthOf(cellOf(column, row).text));
     });
   }
-  const laid = columns.map((column, index): Laid<Row> => ({
+  const sized = columns.map((column, index): SizedColumn<Row> => ({
     ...column,
     natural: natural[index] ?? 0,
     width: natural[index] ?? 0,
   }));
-  const shown = width === undefined ? laid : fitted(laid, width);
+  const shown = width === undefined ? sized : fitted(sized, width);
   if (titles) yield line(shown, ({ title }) => ({ text: title, colour: 'dim' }), paint);
   for (const row of rows) yield line(shown, (column) => cellOf(column, row), paint);
 }
 
 function line<Row>(
-  columns: readonly Laid<Row>[],
-  cellOfColumn: (column: Laid<Row>) => Cell,
+  columns: readonly SizedColumn<Row>[],
+  cellOfColumn: (column: SizedColumn<Row>) => Cell,
   paint: Paint,
 ): string {
   const cells = columns.map((column, index) => {
@@ -79,30 +79,30 @@ function cellOf<Row>(column: Column<Row>, row: Row): Cell {
     : { text: printable(cell.text), colour: cell.colour };
 }
 
-function fitted<Row>(all: readonly Laid<Row>[], width: number): readonly Laid<Row>[] {
+function fitted<Row>(all: readonly SizedColumn<Row>[], width: number): readonly SizedColumn<Row>[] {
   let shown = all;
   const excess = (): number =>
     shown.reduce((sum, column) => sum + column.width, GAP.length * (shown.length - 1)) - width;
-  shrink(shown, excess, COMFORTABLE);
+  shrink(shown, excess, PREFERRED_NAME_WIDTH);
   while (excess() > 0) {
-    const most = Math.max(...shown.map(({ expendable = 0 }) => expendable));
-    if (most === 0) break;
-    shown = shown.filter(({ expendable }) => expendable !== most);
+    const highest = Math.max(...shown.map(({ expendable = 0 }) => expendable));
+    if (highest === 0) break;
+    shown = shown.filter(({ expendable }) => expendable !== highest);
   }
   for (const column of shown) column.width = column.natural;
-  shrink(shown, excess, NARROWEST);
+  shrink(shown, excess, MIN_NAME_WIDTH);
   return shown;
 }
 
 /** Narrows the widest name column step by step. */
-function shrink<Row>(columns: readonly Laid<Row>[], excess: () => number, least: number): void {
+function shrink<Row>(columns: readonly SizedColumn<Row>[], excess: () => number, minWidth: number): void {
   const names = columns.filter((column) => column.shrinks);
   while (excess() > 0) {
-    const widest = names.reduce<Laid<Row> | undefined>(
-      (most, column) => (most && most.width >= column.width ? most : column),
+    const widest = names.reduce<SizedColumn<Row> | undefined>(
+      (highest, column) => (highest && highest.width >= column.width ? highest : column),
       undefined,
     );
-    if (!widest || widest.width <= least) return;
+    if (!widest || widest.width <= minWidth) return;
     widest.width -= 1;
   }
 }

@@ -17,13 +17,13 @@ export function shortened(text: string, width: number): string {
   if (PLAIN.test(text))
     return `${text.slice(0, width - 1 - atEnd)}…${text.slice(text.length - atEnd)}`;
   const characters = [...new Intl.Segmenter().segment(text)].map(({ segment }) => segment);
-  const end = taken(characters.toReversed(), atEnd).reverse().join('');
-  const start = taken(characters, width - 1 - widthOf(end)).join('');
+  const end = takeWidth(characters.toReversed(), atEnd).reverse().join('');
+  const start = takeWidth(characters, width - 1 - widthOf(end)).join('');
   return `${start}…${end}`;
 }
 
 /** The first characters that fit into the width. */
-function taken(characters: readonly string[], width: number): string[] {
+function takeWidth(characters: readonly string[], width: number): string[] {
   let used = 0;
   const fitting: string[] = [];
   for (const character of characters) {
@@ -57,13 +57,13 @@ function units(large = 0, largeUnit: string, small: number, smallUnit: string): 
 }
 
 /** Formats a value with `describe`, or returns undefined if the value is null. */
-export function given<T>(value: T | null, describe: (value: T) => string): string | undefined {
+export function formatIfSet<T>(value: T | null, describe: (value: T) => string): string | undefined {
   return value === null ? undefined : describe(value);
 }
 
 /** Joins up to `max` names with commas, followed by "and N more" if there are more. */
-export function listed(names: readonly string[], most: number): string {
+export function listed(names: readonly string[], max: number): string {
   if (names.length === 0) return 'nothing';
-  const more = names.length - most;
-  return `${names.slice(0, most).join(', ')}${more > 0 ? ` and ${String(more)} more` : ''}`;
+  const more = names.length - max;
+  return `${names.slice(0, max).join(', ')}${more > 0 ? ` and ${String(more)} more` : ''}`;
 }

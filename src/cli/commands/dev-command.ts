@@ -6,11 +6,11 @@ import { textOf } from '../../util/errors.ts';
 import { parseInitialVersion } from '../../testing/api-server/initial-version.ts';
 import { Failure } from '../../cli-runtime/exit-code-of.ts';
 import { EXIT } from '../../cli-runtime/exit-codes.ts';
-import { toType } from '../../cli-runtime/invocation.ts';
+import { withProgramName } from '../../cli-runtime/invocation.ts';
 import { setInvocation } from '../../cli-runtime/output/command-line.ts';
 import { print } from '../../cli-runtime/output/stdout.ts';
 import { portOf } from '../../cli-runtime/port-of.ts';
-import { say } from '../../cli-runtime/stderr.ts';
+import { printMessage } from '../../cli-runtime/stderr.ts';
 
 interface DevFlags {
   readonly port?: string;
@@ -114,7 +114,7 @@ async function run(flags: DevFlags): Promise<void> {
     initialResourceVersion,
     lockServers: true,
     ...(verbose
-      ? { onServed: ({ method, url, status }) => say(`${method} ${url} ${String(status)}`) }
+      ? { onServed: ({ method, url, status }) => printMessage(`${method} ${url} ${String(status)}`) }
       : {}),
   }).catch((error: unknown) => {
     throw portFailure(port, error);
@@ -186,7 +186,7 @@ function announce(kubeconfig: string, url: string, dashboard: string | undefined
   void print(
     `export KUBECONFIG=${quoted(kubeconfig)}\n` +
       `# ${url} is ready; Ctrl-C ends it. In another terminal, after the line above:\n` +
-      toType(`#   leasehold exec demo -- sh -c 'kubectl get leases; sleep 30'\n`) +
+      withProgramName(`#   leasehold exec demo -- sh -c 'kubectl get leases; sleep 30'\n`) +
       (dashboard === undefined ? '' : `# In the browser: ${dashboard}\n`),
   );
 }

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { untilOver } from '../../util/abort.ts';
+import { rejectOnAbort } from '../../util/abort.ts';
 import { milliseconds, ttlSeconds } from '../../util/duration.ts';
 import { isLeaseholdError, invalid } from '../../util/errors.ts';
 import type { Leadership, Leasehold } from '../../index.ts';
@@ -9,10 +9,10 @@ import {
   type ConnectionFlags,
 } from '../../cli-runtime/connection-options.ts';
 import { exitCodeOfSignal, exitCodesHelp } from '../../cli-runtime/exit-codes.ts';
-import { Guard } from '../../supervisor/watchdog/command-guard.ts';
+import { CommandGuard } from '../../supervisor/watchdog/command-guard.ts';
 import type { ElectionTimes, LeaderServer } from '../../sidecar/leader-server.ts';
 import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
-import { say } from '../../cli-runtime/stderr.ts';
+import { printMessage } from '../../cli-runtime/stderr.ts';
 
 interface ElectFlags extends ConnectionFlags {
   readonly leaseDuration: string;
@@ -130,7 +130,7 @@ async function elect(name: string, command: readonly string[], flags: ElectFlags
     }
     const scope = `election ${name} of namespace ${flags.namespace ?? '(not given)'}`;
     const server = http === undefined ? undefined : await startServer(http, times, scope);
-    const leasehold = await untilOver(openForElection(flags), signals.waiting);
+    const leasehold = await rejectOnAbort(openForElection(flags), signals.waiting);
     try {
       const election = leasehold.election(name, {
         leaseDuration,
@@ -148,7 +148,7 @@ async function elect(name: string, command: readonly string[], flags: ElectFlags
       }
       for (;;) {
         const acquire = (): Promise<Leadership> => election.acquire(options);
-        const code = await runTerm(acquire, command, new Guard(marginMs), signals, server);
+        const code = await runTerm(acquire, command, new CommandGuard(marginMs), signals, server);
         if (code !== undefined) return code;
         if (signals.isTerminating) return exitCodeOfSignal('SIGTERM');
       }
@@ -175,10 +175,10 @@ async function startServer(
   const server = new LeaderServer(times);
   const gate = new PodGate(process.env, scope);
   const port = await gate.reportingConflict(address, server.listen(address, gate));
-  say(`tells who leads at port ${String(port)}`);
+  printMessage(`tells who leads at port ${String(port)}`);
   const margin = clockMargin(times);
   if (margin > 0 && margin < times.leaseDuration * MIN_CLOCK_MARGIN) {
-    say(
+    printMessage(
       `warning: these durations leave only ${String(margin)} ms for different clock rates, so two Pods may be told that they lead: give a longer --renew-deadline`,
     );
   }
@@ -208,7 +208,7 @@ async function openForElection(flags: ElectFlags): Promise<Leasehold> {
 async function runTerm(
   acquire: () => Promise<Leadership>,
   command: readonly string[],
-  guard: Guard,
+  guard: CommandGuard,
   signals: SignalHandling,
   server: LeaderServer | undefined,
 ): Promise<number | undefined> {

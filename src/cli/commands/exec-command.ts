@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import { isatty } from 'node:tty';
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import { untilOver } from '../../util/abort.ts';
+import { rejectOnAbort } from '../../util/abort.ts';
 import { milliseconds, ttlSeconds } from '../../util/duration.ts';
 import { lockDelaySeconds } from '../../protocol/lock-delay.ts';
 import { formatMetadata } from '../../protocol/metadata.ts';
@@ -10,14 +10,14 @@ import type { Held, Leasehold, LeaseholdEvent, Metadata } from '../../index.ts';
 import {
   addConnectionOptions,
   open,
-  warnings,
+  warningPrinter,
   type ConnectionFlags,
 } from '../../cli-runtime/connection-options.ts';
 import { EXIT, exitCodesHelp } from '../../cli-runtime/exit-codes.ts';
-import { Guard } from '../../supervisor/watchdog/command-guard.ts';
+import { CommandGuard } from '../../supervisor/watchdog/command-guard.ts';
 import { reasonOf } from '../../cli-runtime/exit-code-of.ts';
 import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
-import { say } from '../../cli-runtime/stderr.ts';
+import { printMessage } from '../../cli-runtime/stderr.ts';
 
 interface ExecFlags extends ConnectionFlags {
   readonly timeout?: string;
@@ -119,25 +119,25 @@ async function execute(
   if (flags.timeout !== undefined) milliseconds(flags.timeout, '--timeout');
   formatMetadata(flags.metadata);
   lockDelaySeconds(flags.lockDelay, '--lock-delay');
-  const warn = warnings();
+  const warn = warningPrinter();
   const onEvent = (event: LeaseholdEvent): void => {
     warn(event);
-    if (event.type === 'waiting') say(`lock ${name} is taken: waiting for it`);
+    if (event.type === 'waiting') printMessage(`lock ${name} is taken: waiting for it`);
   };
   const signals = new SignalHandling();
-  const guard = new Guard(marginMs);
+  const guard = new CommandGuard(marginMs);
   try {
     const options = { ttl: flags.ttl, ...(isatty(2) && !flags.verbose ? { onEvent } : {}) };
-    const leasehold = await untilOver(open(flags, options), signals.waiting);
+    const leasehold = await rejectOnAbort(open(flags, options), signals.waiting);
     try {
       if (name.includes('.server.')) {
-        const { refusePartIn } = await import('../../admin/commands/reject-partition.ts');
-        await refusePartIn(flags, name);
+        const { rejectInternalLockIn } = await import('../../admin/commands/reject-partition.ts');
+        await rejectInternalLockIn(flags, name);
       }
       const metadata = withProgram(command, flags.metadata);
       const held = await acquire(leasehold, name, { ...flags, metadata }, signals.waiting);
       if (held) return await runHolding(held, command, guard, signals);
-      say(`lock ${name} is taken`);
+      printMessage(`lock ${name} is taken`);
       return EXIT.taken;
     } finally {
       await leasehold.close();
@@ -175,12 +175,12 @@ function acquire(
 async function runHolding(
   held: Held,
   command: readonly string[],
-  guard: Guard,
+  guard: CommandGuard,
   signals: SignalHandling,
 ): Promise<number> {
   const variables = { LEASEHOLD_LOCK: held.name, LEASEHOLD_FENCE: String(held.fence) };
   held.releaseRequested.addEventListener('abort', () => {
-    say(`${reasonOf(held.releaseRequested)}; the command goes on`);
+    printMessage(`${reasonOf(held.releaseRequested)}; the command goes on`);
   });
   const code = await guard.run(command, variables, held, signals);
   if (code === undefined) {

@@ -5,12 +5,12 @@ import type { LeaseholdEvent } from '../../util/events.ts';
 import {
   addConnectionOptions,
   open,
-  warnings,
+  warningPrinter,
   type ConnectionFlags,
 } from '../../cli-runtime/connection-options.ts';
 import { parseAddress } from '../../lock-server/server/address.ts';
 import { MAX_CONNECTIONS, MemoryBudget } from '../../lock-server/server/memory-budget.ts';
-import type { Host } from '../../lock-server/server/partition-host.ts';
+import type { LockServerHost } from '../../lock-server/server/partition-host.ts';
 import { membersOf } from '../../lock-server/server/service-names.ts';
 import type { Endpoint } from '../../lock-server/server/network.ts';
 import { SUPERVISED_SERVER, becomeSupervisor } from '../../supervisor/become-supervisor.ts';
@@ -18,7 +18,7 @@ import { exitCodeOfSignal, plainExitCodesHelp } from '../../cli-runtime/exit-cod
 import { memoryLimitOf } from '../lock-server/memory-limit.ts';
 import { portOf } from '../../cli-runtime/port-of.ts';
 import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
-import { say } from '../../cli-runtime/stderr.ts';
+import { printMessage } from '../../cli-runtime/stderr.ts';
 
 interface ServerFlags extends ConnectionFlags {
   readonly port: string;
@@ -128,7 +128,7 @@ async function runServer(
     import('../../operator/metrics/probe-server.ts'),
   ]);
   const metrics = new ServerMetrics(name);
-  const warn = warnings();
+  const warn = warningPrinter();
   const onEvent = (event: LeaseholdEvent): void => {
     metrics.observe(event);
     if (!flags.verbose) warn(event);
@@ -138,7 +138,7 @@ async function runServer(
   try {
     if (advertise?.port === probes.port) {
       // Only a warning: the address may be a load balancer that maps this port to the right one.
-      say(
+      printMessage(
         `--advertise names port ${String(probes.port)}, which is the metrics port here: it must be routed to --port`,
       );
     }
@@ -147,9 +147,9 @@ async function runServer(
       memory.maxConnections < MAX_CONNECTIONS
         ? `; its memory limit allows ${String(memory.maxConnections)} connections`
         : '';
-    const onReady = (host: Host, { address }: Endpoint): void => {
+    const onReady = (host: LockServerHost, { address }: Endpoint): void => {
       metrics.host = host;
-      say(`serves ${name} at ${address}${capacity}; metrics at port ${String(probes.port)}`);
+      printMessage(`serves ${name} at ${address}${capacity}; metrics at port ${String(probes.port)}`);
     };
     const serve = (signal: AbortSignal): Promise<void> =>
       leasehold.serve(name, { signal, memory, onReady }, network);
@@ -157,14 +157,14 @@ async function runServer(
     else {
       const { serveIfReachable } = await import('../lock-server/cut-off.ts');
       const group = leasehold.group(membersOf(name));
-      const place = {
+      const deps = {
         name,
         namespace: leasehold.namespace,
         clock: systemClock(),
         network,
         servers: async (signal: AbortSignal) => (await group.status({ signal })).holders,
       };
-      await serveIfReachable(place, signals.waiting, serve);
+      await serveIfReachable(deps, signals.waiting, serve);
     }
   } finally {
     await leasehold.close();

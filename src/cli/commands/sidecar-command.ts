@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { firstAbort, untilOver } from '../../util/abort.ts';
+import { firstAbort, rejectOnAbort } from '../../util/abort.ts';
 import { ttlSeconds } from '../../util/duration.ts';
 import {
   addConnectionOptions,
@@ -9,7 +9,7 @@ import {
 import { plainExitCodesHelp } from '../../cli-runtime/exit-codes.ts';
 import { sidecarPort } from '../../cli-runtime/port-of.ts';
 import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
-import { say } from '../../cli-runtime/stderr.ts';
+import { printMessage } from '../../cli-runtime/stderr.ts';
 
 interface SidecarFlags extends ConnectionFlags {
   readonly port?: string;
@@ -84,13 +84,13 @@ async function runSidecar(flags: SidecarFlags): Promise<number> {
     import('../../sidecar/pod-gate.ts'),
   ]);
   const opening = open(flags, { ttl: flags.ttl }, { isForOthers: true });
-  const leasehold = await untilOver(opening, signals.waiting);
+  const leasehold = await rejectOnAbort(opening, signals.waiting);
   try {
     const sidecar = new Sidecar(leasehold);
     const gate = new PodGate(process.env, `namespace ${leasehold.namespace}`);
-    const server = new HttpServer((...asked) => sidecar.handle(...asked), gate, leasehold.clock);
+    const server = new HttpServer((...args) => sidecar.handle(...args), gate, leasehold.clock);
     const chosen = await gate.reportingConflict({ port }, server.listen(port));
-    say(`serves this machine at http://127.0.0.1:${String(chosen)}`);
+    printMessage(`serves this machine at http://127.0.0.1:${String(chosen)}`);
     await firstAbort(signals.waiting);
     await sidecar.close();
     await leasehold.close();

@@ -4,10 +4,10 @@ import type { StatusEntry } from '../../index.ts';
 import type { Network } from '../../lock-server/server/network.ts';
 import { serverPods } from '../../admin/output/server-pods.ts';
 
-const LOOK_EVERY_MS = 5_000;
-const LOOK_AGAIN_MS = 500;
+const CHECK_INTERVAL_MS = 5_000;
+const RETRY_INTERVAL_MS = 500;
 
-interface Place {
+interface ReachabilityDeps {
   readonly name: string;
   readonly namespace: string;
   readonly clock: Clock;
@@ -25,11 +25,11 @@ interface Place {
  * @throws LeaseholdError `SERVER_UNREACHABLE` if the server must not run here; any error of `serve`
  */
 export async function serveIfReachable(
-  place: Place,
+  deps: ReachabilityDeps,
   signal: AbortSignal,
   serve: (signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
-  let why = await cutOff(place, signal);
+  let why = await unreachableReason(deps, signal);
   if (why === undefined) {
     const over = new AbortController();
     const end = AbortSignal.any([signal, over.signal]);
@@ -37,15 +37,15 @@ export async function serveIfReachable(
     // Prevents an unhandled rejection. The error is thrown by the `await` below.
     serving.catch(() => undefined);
     while (!end.aborted && why === undefined) {
-      await pause(place.clock, LOOK_EVERY_MS, end);
+      await pause(deps.clock, CHECK_INTERVAL_MS, end);
       // If the API server does not respond, reachability is unknown, so keep serving.
-      why = await cutOff(place, end).catch(() => undefined);
+      why = await unreachableReason(deps, end).catch(() => undefined);
     }
     over.abort();
     await serving;
   }
   if (why === undefined || signal.aborted) return;
-  const { name, namespace } = place;
+  const { name, namespace } = deps;
   throw new LeaseholdError(
     'SERVER_UNREACHABLE',
     `applications in the cluster cannot reach a server of ${name} here, as the Pods of ${name} cannot be reached from here (${why}). To have more servers there: ${serverPods(name, namespace).add}; if applications do reach this machine, name its address by --advertise`,
@@ -56,32 +56,32 @@ export async function serveIfReachable(
  * Returns the connection error if no server in a Pod is reachable. Returns undefined if one is reachable, or if none
  * runs in a Pod.
  */
-async function cutOff(
-  { clock, network, servers }: Place,
+async function unreachableReason(
+  { clock, network, servers }: ReachabilityDeps,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   let until: number | undefined;
   while (!signal.aborted) {
     const now = clock.now();
-    const living = (await servers(signal)).filter(({ pod, remainingSeconds }) => {
+    const liveServers = (await servers(signal)).filter(({ pod, remainingSeconds }) => {
       return pod !== null && (remainingSeconds ?? -1) >= 0;
     });
-    if (living.length === 0) return undefined;
-    const troubles = await Promise.all(living.map((server) => troubleOf(server, network)));
-    const known = troubles.filter((trouble) => trouble !== undefined);
-    if (known.length < troubles.length) return undefined;
+    if (liveServers.length === 0) return undefined;
+    const errors = await Promise.all(liveServers.map((server) => dialError(server, network)));
+    const known = errors.filter((error) => error !== undefined);
+    if (known.length < errors.length) return undefined;
     // Retry until the sessions would have expired, so that a server that has just crashed does not count as
     // unreachable.
-    const left = Math.max(...living.map(({ remainingSeconds }) => remainingSeconds ?? 0));
+    const left = Math.max(...liveServers.map(({ remainingSeconds }) => remainingSeconds ?? 0));
     until ??= now + (left + 1) * 1_000;
     if (now > until) return known[0];
-    await pause(clock, LOOK_AGAIN_MS, signal);
+    await pause(clock, RETRY_INTERVAL_MS, signal);
   }
   return undefined;
 }
 
 /** Connects to a server like an application. Resolves with the error message, or undefined on success. */
-function troubleOf(
+function dialError(
   { metadata }: StatusEntry,
   network: Pick<Network, 'dial'>,
 ): Promise<string | undefined> {

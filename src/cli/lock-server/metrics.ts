@@ -1,11 +1,11 @@
 import { Counter, Gauge, Registry, collectDefaultMetrics } from 'prom-client';
 import type { LeaseholdEvent } from '../../util/events.ts';
-import type { Host, HostFigures } from '../../lock-server/server/partition-host.ts';
+import type { LockServerHost, HostStats } from '../../lock-server/server/partition-host.ts';
 
 /** How often the event loop's delay is measured. */
 const TICK_MS = 250;
 
-const GAUGES: readonly (readonly [name: string, of: keyof HostFigures, help: string])[] = [
+const GAUGES: readonly (readonly [name: string, of: keyof HostStats, help: string])[] = [
   ['connections', 'connections', 'Connections of applications.'],
   ['clients', 'clients', 'Processes that the server knows.'],
   ['partitions', 'partitions', 'Partitions that this server owns, out of 16.'],
@@ -18,7 +18,7 @@ const GAUGES: readonly (readonly [name: string, of: keyof HostFigures, help: str
   ['entries', 'entries', 'Holders and waiters.'],
 ];
 
-const COUNTERS: readonly (readonly [name: string, of: keyof HostFigures, help: string])[] = [
+const COUNTERS: readonly (readonly [name: string, of: keyof HostStats, help: string])[] = [
   ['grants', 'granted', 'Locks that were granted.'],
   [
     'forgotten_clients',
@@ -34,14 +34,14 @@ export class ServerMetrics {
   readonly registry = new Registry();
   /** The number of partitions assigned to this server. Undefined until the first assignment. */
   #assigned: number | undefined;
-  host: Host | undefined;
+  host: LockServerHost | undefined;
 
   /** @param busySeconds - returns how long the event loop has been busy since the process started */
   constructor(name: string, busySeconds = busyUntilNow) {
     const registers = [this.registry];
     this.registry.setDefaultLabels({ server: name });
     collectDefaultMetrics({ register: this.registry, eventLoopMonitoringPrecision: TICK_MS });
-    const figureOf = (of: keyof HostFigures): number => this.host?.figures[of] ?? 0;
+    const figureOf = (of: keyof HostStats): number => this.host?.stats[of] ?? 0;
     for (const [metric, of, help] of GAUGES) {
       new Gauge({
         name: `leasehold_server_${metric}`,
@@ -77,7 +77,7 @@ export class ServerMetrics {
    */
   readonly isReady = (): boolean => {
     if (!this.host || this.#assigned === undefined) return false;
-    const { partitions, recovering } = this.host.figures;
+    const { partitions, recovering } = this.host.stats;
     return partitions >= this.#assigned && recovering === 0;
   };
 }

@@ -10,7 +10,7 @@ import type {
   LockView,
   View,
 } from '../../inspect/views.ts';
-import type { Action, ActionChoice, Choice, Repair } from '../shared/messages.ts';
+import type { Action, CheckedAction, DeadlockChoice, Repair } from '../shared/messages.ts';
 
 interface RepairKind {
   readonly label: string;
@@ -37,29 +37,29 @@ const REPAIRS: Readonly<Record<Repair, RepairKind>> = {
   'delete-pod': { label: 'Delete the Pod', rules: [core('pods', 'get', 'delete')], role: 'edit' },
 };
 
-type More = Partial<Omit<Action, 'repair' | 'namespace' | 'target'>>;
+type ActionOverrides = Partial<Omit<Action, 'repair' | 'namespace' | 'target'>>;
 
 /** Builds an action that targets the object stored in this Lease. */
 export function actionOn(
   repair: Repair,
   { namespace, lease }: Pick<LeaseNames, 'namespace' | 'lease'>,
-  more: More = {},
+  overrides: ActionOverrides = {},
 ): Action {
-  return { repair, label: REPAIRS[repair].label, namespace, target: lease, ...more };
+  return { repair, label: REPAIRS[repair].label, namespace, target: lease, ...overrides };
 }
 
 export function removeEntry(lock: LockView, attempt: string): Action {
   return actionOn('take', lock, { label: 'Remove the entry', attempt });
 }
 
-export function deletePod(namespace: string, pod: string, more?: More): Action {
-  return actionOn('delete-pod', { namespace, lease: pod }, more);
+export function deletePod(namespace: string, pod: string, overrides?: ActionOverrides): Action {
+  return actionOn('delete-pod', { namespace, lease: pod }, overrides);
 }
 
 /** Builds the action that deletes one of the deadlocked Pods. Undefined if none of the processes runs in a Pod. */
-export function endDeadlock({ members }: DeadlockView, snapshot: Snapshot): Action | undefined {
+export function breakDeadlock({ members }: DeadlockView, snapshot: Snapshot): Action | undefined {
   const all = members
-    .flatMap((member): Choice[] => {
+    .flatMap((member): DeadlockChoice[] => {
       const { pod, holds, waitsFor } = member;
       const since = waitsSince(member, snapshot);
       return pod === null
@@ -104,25 +104,25 @@ export function actionsOf(view: View): Action[] {
 
 function lockActions(view: LockView): Action[] {
   const { namespace, name, holders, unreadableHolders, probableHolders, permits } = view;
-  const living = probableHolders.filter(({ sessionState }) => sessionState === 'live');
+  const liveHolders = probableHolders.filter(({ sessionState }) => sessionState === 'live');
   const podsOf = (all: readonly Pick<EntryView, 'pod'>[]): string[] => [
     ...new Set(all.flatMap(({ pod }) => pod ?? [])),
   ];
-  const isAlone = holders.length === 1;
+  const isSoleHolder = holders.length === 1;
   return [
     ...(holders.length > 0 ? [actionOn('ask', view)] : []),
     ...podsOf(holders).map((pod) =>
       deletePod(namespace, pod, {
         lock: name,
-        ...(isAlone ? {} : { label: `Delete Pod ${pod}` }),
+        ...(isSoleHolder ? {} : { label: `Delete Pod ${pod}` }),
       }),
     ),
-    ...podsOf(living).map((pod) => deletePod(namespace, pod)),
+    ...podsOf(liveHolders).map((pod) => deletePod(namespace, pod)),
     ...unreadableHolders.map((attempt) => removeEntry(view, attempt)),
     ...(permits ? [actionOn('resize', view)] : []),
     ...holders.map(({ attempt, process, session }) => {
-      const label = isAlone ? 'Take by force' : `Take from ${process ?? session}`;
-      return actionOn('take', view, { attempt, label, isLast: true });
+      const label = isSoleHolder ? 'Take by force' : `Take from ${process ?? session}`;
+      return actionOn('take', view, { attempt, label, isInMoreMenu: true });
     }),
   ];
 }
@@ -140,12 +140,12 @@ function electionActions(view: ElectionView): Action[] {
 }
 
 /** How long a permission check is cached. The user may be granted a role while the page is open. */
-const REMEMBER_MS = 60_000;
+const PERMISSION_CACHE_MS = 60_000;
 
 /** Checks and caches the user's permissions in each namespace, using access reviews. */
 export class Permissions {
   readonly #requests: Requests;
-  readonly #answers = new Map<
+  readonly #cache = new Map<
     string,
     { readonly isAllowed: Promise<boolean>; readonly until: number }
   >();
@@ -155,7 +155,7 @@ export class Permissions {
   }
 
   /** Returns the action, with `forbidden` set if the user lacks a permission for it. */
-  async judge(action: Action): Promise<ActionChoice> {
+  async check(action: Action): Promise<CheckedAction> {
     const { role = 'leasehold-repair', rules } = REPAIRS[action.repair];
     const needed = rules.flatMap(({ group, resource, verbs }) =>
       verbs.map((verb) => ({ namespace: action.namespace, group, resource, verb })),
@@ -171,12 +171,12 @@ export class Permissions {
   /** If the access review itself fails, the action counts as allowed. */
   async #isAllowed(access: Parameters<typeof reviewAccess>[1]): Promise<boolean> {
     const key = Object.values(access).join('/');
-    const known = this.#answers.get(key);
+    const known = this.#cache.get(key);
     if (known && known.until > Date.now()) return known.isAllowed;
     const isAllowed = reviewAccess(this.#requests, access).then(
       (outcome) => outcome.kind !== 'done' || outcome.body !== false,
     );
-    this.#answers.set(key, { isAllowed, until: Date.now() + REMEMBER_MS });
+    this.#cache.set(key, { isAllowed, until: Date.now() + PERMISSION_CACHE_MS });
     return isAllowed;
   }
 }

@@ -8,14 +8,14 @@ import { invocation } from '../../cli-runtime/output/command-line.ts';
 import { Permissions } from './actions.ts';
 import { Dialogs } from './dialogs.ts';
 import { Feed } from './feed.ts';
-import { LockServers } from './inside-servers.ts';
-import type { Action, Message, Page, Setting, Surroundings, Trouble } from '../shared/messages.ts';
+import { LockServerQueries } from './inside-servers.ts';
+import type { Action, Message, Page, DashboardConfig, SubjectDetails, Problem } from '../shared/messages.ts';
 import { factsOf, pageOf } from './page.ts';
-import { subjectIn } from './subjects.ts';
-import { surroundingsOf } from './look-around.ts';
-import type { Call, Handlers } from './web-server.ts';
+import { parseSubject } from './subjects.ts';
+import { readSubjectDetails } from './look-around.ts';
+import type { ApiRequest, Handlers } from './web-server.ts';
 
-export interface Choice {
+export interface ViewOptions {
   /** The namespace to show. If undefined, all namespaces that the user may read. */
   readonly namespace?: string | undefined;
   readonly isReadOnly?: boolean;
@@ -27,19 +27,19 @@ export class Dashboard implements Handlers {
   readonly #isReadOnly: boolean;
   readonly #permissions: Permissions;
   readonly #dialogs: Dialogs;
-  readonly #servers: LockServers;
+  readonly #servers: LockServerQueries;
   #feed: Feed;
   #namespace: string | undefined;
   #user: string | undefined;
   #isNamespaceMissing = false;
 
-  private constructor(cluster: Cluster, { namespace, isReadOnly = false }: Choice) {
+  private constructor(cluster: Cluster, { namespace, isReadOnly = false }: ViewOptions) {
     this.#cluster = cluster;
     this.#isReadOnly = isReadOnly;
     this.#namespace = namespace;
     this.#permissions = new Permissions(cluster.transport);
     this.#dialogs = new Dialogs(cluster, this.#permissions, () => this.#feed);
-    this.#servers = new LockServers(cluster, () => this.#feed.snapshot());
+    this.#servers = new LockServerQueries(cluster, () => this.#feed.snapshot());
     this.#feed = new Feed(cluster, this.#namespace);
   }
 
@@ -51,11 +51,11 @@ export class Dashboard implements Handlers {
    */
   static async open(
     cluster: Cluster,
-    choice: Choice,
-    ending: AbortSignal,
+    choice: ViewOptions,
+    shutdownSignal: AbortSignal,
   ): Promise<{ dashboard: Dashboard; running: Promise<void> }> {
     const dashboard = new Dashboard(cluster, choice);
-    const { running } = await dashboard.#follow(ending);
+    const { running } = await dashboard.#startFeed(shutdownSignal);
     return { dashboard, running };
   }
 
@@ -65,40 +65,40 @@ export class Dashboard implements Handlers {
   }
 
   /** Falls back to the namespace of the context if the user may not read all of them. */
-  async #follow(ending: AbortSignal): Promise<{ readonly running: Promise<void> }> {
-    const running = this.#feed.run(ending);
+  async #startFeed(shutdownSignal: AbortSignal): Promise<{ readonly running: Promise<void> }> {
+    const running = this.#feed.run(shutdownSignal);
     try {
       await Promise.race([this.#feed.listed, running]);
       return { running };
     } catch (error) {
       const isForAll = this.#namespace === undefined && isLeaseholdError(error, 'FORBIDDEN');
-      if (!isForAll || isAborted(ending)) throw error;
+      if (!isForAll || isAborted(shutdownSignal)) throw error;
       this.#namespace = this.#cluster.namespace;
       this.#feed = new Feed(this.#cluster, this.#namespace);
-      return this.#follow(ending);
+      return this.#startFeed(shutdownSignal);
     }
   }
 
   stream(send: (message: Message) => void): () => void {
-    let latest: Message['troubles'];
+    let latest: Message['problems'];
     let isOpen = true;
-    let worked = false;
-    const sendSetting = (): void => {
-      if (isOpen) send({ setting: this.#setting() });
+    let wasConnected = false;
+    const sendConfig = (): void => {
+      if (isOpen) send({ setting: this.#config() });
     };
-    sendSetting();
+    sendConfig();
     const unsubscribe = this.#feed.subscribe((message) => {
       send(message);
-      const works = message.news?.link.works ?? worked;
+      const isConnected = message.update?.apiStatus.isConnected ?? wasConnected;
       // After an outage, the user may have logged in with another identity.
-      if (works && !worked) void this.#identify().then(sendSetting);
-      worked = works;
-      const { troubles } = message;
-      if (!troubles || this.#isReadOnly) return;
-      latest = troubles;
-      void this.#judge(troubles).then((judged) => {
-        const isNew = judged.some(({ action }) => action?.forbidden !== undefined);
-        if (isNew && latest === troubles) send({ troubles: judged });
+      if (isConnected && !wasConnected) void this.#identify().then(sendConfig);
+      wasConnected = isConnected;
+      const { problems } = message;
+      if (!problems || this.#isReadOnly) return;
+      latest = problems;
+      void this.#checkPermissions(problems).then((checked) => {
+        const isNew = checked.some(({ action }) => action?.forbidden !== undefined);
+        if (isNew && latest === problems) send({ problems: checked });
       });
     });
     return () => {
@@ -122,32 +122,32 @@ export class Dashboard implements Handlers {
    * Adds permission checks to the problems' actions. They take extra requests, so the result follows in a later
    * message.
    */
-  #judge(troubles: readonly Trouble[]): Promise<Trouble[]> {
+  #checkPermissions(problems: readonly Problem[]): Promise<Problem[]> {
     return Promise.all(
-      troubles.map(async (trouble) => {
-        const { action } = trouble;
-        return action ? { ...trouble, action: await this.#permissions.judge(action) } : trouble;
+      problems.map(async (problem) => {
+        const { action } = problem;
+        return action ? { ...problem, action: await this.#permissions.check(action) } : problem;
       }),
     );
   }
 
-  async answer({ method, path, body }: Call): Promise<unknown> {
+  async handle({ method, path, body }: ApiRequest): Promise<unknown> {
     const [, first = '', ...rest] = path.split('/').map(decodeURIComponent);
     if (method === 'GET') {
       if (first === 'pages') return this.#page(rest);
-      if (first === 'surroundings') return this.#surroundings(rest);
+      if (first === 'surroundings') return this.#details(rest);
       if (first === 'found') return this.#servers.find(rest);
-      if (first === 'inside') return this.#servers.inside(subjectIn(rest));
+      if (first === 'inside') return this.#servers.listLocks(parseSubject(rest));
       return undefined;
     }
     if (method !== 'POST' || first !== 'repairs' || this.#isReadOnly) return undefined;
-    const { action, values = {}, isYes = false } = body as Posted;
+    const { action, values = {}, isYes = false } = body as RepairRequestBody;
     const [id] = rest;
     if (id !== undefined) return this.#dialogs.answer(id, isYes, values);
     return action && this.#dialogs.begin(action, values);
   }
 
-  #setting(): Setting {
+  #config(): DashboardConfig {
     const { access, choice } = this.#cluster;
     return {
       cluster: access.source,
@@ -161,8 +161,8 @@ export class Dashboard implements Handlers {
     };
   }
 
-  async #page(words: readonly string[]): Promise<Page> {
-    const subject = subjectIn(words);
+  async #page(segments: readonly string[]): Promise<Page> {
+    const subject = parseSubject(segments);
     const page = pageOf(this.#feed.snapshot(), subject, this.#feed.history.of(subject));
     if (subject.kind === 'served') {
       const { view, served } = await this.#servers.page(subject);
@@ -170,20 +170,20 @@ export class Dashboard implements Handlers {
     }
     const actions = this.#isReadOnly
       ? []
-      : await Promise.all(page.actions.map((action) => this.#permissions.judge(action)));
+      : await Promise.all(page.actions.map((action) => this.#permissions.check(action)));
     return { ...page, actions, pods: this.#feed.podsOf(subject) };
   }
 
-  async #surroundings(words: readonly string[]): Promise<Surroundings> {
-    const subject = subjectIn(words);
+  async #details(segments: readonly string[]): Promise<SubjectDetails> {
+    const subject = parseSubject(segments);
     if (subject.kind === 'served') return { events: [], nodes: {}, damage: [] };
     const snapshot = this.#feed.snapshot();
     const facts = factsOf(snapshot, subject);
-    return surroundingsOf(this.#cluster.transport, subject, facts && snapshot.view(facts));
+    return readSubjectDetails(this.#cluster.transport, subject, facts && snapshot.view(facts));
   }
 }
 
-interface Posted {
+interface RepairRequestBody {
   readonly action?: Action;
   readonly values?: Readonly<Record<string, string>>;
   readonly isYes?: boolean;

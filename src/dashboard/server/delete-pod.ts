@@ -11,7 +11,7 @@ import type { RepairRun } from '../../admin/commands/repair-run.ts';
 import type { Action } from '../shared/messages.ts';
 
 const DNS_NAME = /^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/;
-const MOST_NAMES = 10;
+const MAX_NAMES = 10;
 
 type Pod = Wire<V1Pod & Required<Pick<V1Pod, 'metadata'>>>;
 
@@ -30,7 +30,7 @@ export async function deletePod(
   const path = `/api/v1/namespaces/${namespace}/pods/${name}`;
   const read = foundBy(await transport.request<Pod>({ method: 'GET', path }), `Pod ${name}`);
   if (!read) {
-    run.complain(`there is no Pod ${name} in namespace ${namespace} any more`);
+    run.printError(`there is no Pod ${name} in namespace ${namespace} any more`);
     return EXIT.noSuchName;
   }
   const { metadata, spec, status } = read.body;
@@ -39,8 +39,8 @@ export async function deletePod(
   run.facts([
     ['Pod', `${name}, ${status?.phase ?? 'in an unknown phase'}`],
     ['node', spec?.nodeName ?? 'unknown'],
-    ['holds', listed(holds, MOST_NAMES)],
-    ...(waits.length === 0 ? [] : [['waits for', listed(waits, MOST_NAMES)] as const]),
+    ['holds', listed(holds, MAX_NAMES)],
+    ...(waits.length === 0 ? [] : [['waits for', listed(waits, MAX_NAMES)] as const]),
   ]);
   run.paragraph('The Pod is terminated gracefully. Its locks are free once it has exited.');
   run.paragraph(

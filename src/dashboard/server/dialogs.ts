@@ -21,27 +21,27 @@ import type { Feed } from './feed.ts';
 import {
   nameOfProcess,
   type Action,
-  type Outcome,
-  type Question,
+  type RepairOutcome,
+  type RepairPrompt,
   type Risk,
-  type Watch,
+  type PendingRelease,
 } from '../shared/messages.ts';
-import { lockNamed, outlookOf } from './outlook.ts';
+import { lockNamed, previewAction } from './outlook.ts';
 
 /** An unconfirmed dialog is discarded after this time, because its content is stale by then. */
-const FORGOTTEN_MS = 600_000;
+const DIALOG_TIMEOUT_MS = 600_000;
 
 /** Facts from the CLI command that the dialog keeps when the preview replaces the others. */
 const KEPT_FACTS: ReadonlySet<string> = new Set(['beside', 'next']);
 
 type Values = Readonly<Record<string, string>>;
 
-interface Asking {
+interface PendingDialog {
   readonly action: Action;
   readonly risk: Risk | undefined;
   readonly run: DialogRun;
-  readonly ended: Promise<Outcome>;
-  readonly forget: () => void;
+  readonly ended: Promise<RepairOutcome>;
+  readonly cancelTimeout: () => void;
 }
 
 /**
@@ -52,7 +52,7 @@ export class Dialogs {
   readonly #cluster: Cluster;
   readonly #permissions: Permissions;
   readonly #feed: () => Feed;
-  readonly #asking = new Map<string, Asking>();
+  readonly #pending = new Map<string, PendingDialog>();
 
   constructor(cluster: Cluster, permissions: Permissions, feed: () => Feed) {
     this.#cluster = cluster;
@@ -61,23 +61,23 @@ export class Dialogs {
   }
 
   /** @throws LeaseholdError if the API server rejects reading the target of the repair */
-  async begin(action: Action, values: Values): Promise<Question> {
+  async begin(action: Action, values: Values): Promise<RepairPrompt> {
     checkNamespace(action.namespace);
     const run = new DialogRun({ ...this.#cluster, namespace: action.namespace });
     const code = perform(action, values, run);
     const ended = code.then(
-      (result): Outcome => ({ isDone: result === 0, said: run.said }),
-      (error: unknown): Outcome => ({
+      (result): RepairOutcome => ({ isDone: result === 0, said: run.said }),
+      (error: unknown): RepairOutcome => ({
         isDone: false,
         said: [...run.said, withConnectionFlags(textOf(error))],
       }),
     );
-    const shown = await Promise.race([run.asked.promise, ended]);
+    const shown = await Promise.race([run.prompt.promise, ended]);
     if ('isDone' in shown) return { facts: [], said: shown.said };
     const id = randomUUID();
-    const stop = this.#cluster.clock.schedule(FORGOTTEN_MS, () => void this.answer(id, false));
-    const { facts, said, risk, first } = await this.#outlook(action);
-    this.#asking.set(id, { action, risk, run, ended, forget: stop });
+    const stop = this.#cluster.clock.schedule(DIALOG_TIMEOUT_MS, () => void this.answer(id, false));
+    const { facts, said, risk, first } = await this.#preview(action);
+    this.#pending.set(id, { action, risk, run, ended, cancelTimeout: stop });
     return {
       id,
       facts: facts
@@ -85,14 +85,14 @@ export class Dialogs {
         : shown.facts,
       said: said ?? shown.said,
       risk,
-      first: first && (await this.#permissions.judge(first)),
+      first: first && (await this.#permissions.check(first)),
     };
   }
 
-  async #outlook(action: Action): ReturnType<typeof outlookOf> {
+  async #preview(action: Action): ReturnType<typeof previewAction> {
     const isForced = action.repair === 'revoke' || action.repair === 'take';
     const snapshot = isForced ? await this.#read(action.namespace) : this.#feed().snapshot();
-    return outlookOf(action, snapshot, this.#cluster.transport);
+    return previewAction(action, snapshot, this.#cluster.transport);
   }
 
   /**
@@ -108,17 +108,17 @@ export class Dialogs {
   }
 
   /** Confirms or declines a dialog. Returns undefined if the dialog is unknown or already closed. */
-  async answer(id: string, isYes: boolean, values: Values = {}): Promise<Outcome | undefined> {
-    const asking = this.#asking.get(id);
-    if (!asking) return undefined;
-    this.#asking.delete(id);
-    asking.forget();
-    const { action, risk, run, ended } = asking;
+  async answer(id: string, isYes: boolean, values: Values = {}): Promise<RepairOutcome | undefined> {
+    const pending = this.#pending.get(id);
+    if (!pending) return undefined;
+    this.#pending.delete(id);
+    pending.cancelTimeout();
+    const { action, risk, run, ended } = pending;
     if (
       isYes &&
       risk &&
       risk.tone !== 'bad' &&
-      (await this.#outlook(action)).risk?.tone === 'bad'
+      (await this.#preview(action)).risk?.tone === 'bad'
     ) {
       run.answer(false);
       return { isDone: false, said: ['Nothing was changed: the holder may be alive after all.'] };
@@ -142,7 +142,7 @@ export class Dialogs {
     { repair, target }: Action,
     view: LockView,
     kept: readonly string[],
-  ): Promise<Watch | undefined> {
+  ): Promise<PendingRelease | undefined> {
     const holders = view.holders.filter(({ attempt, pod }) =>
       repair === 'ask' ? kept.includes(attempt) : pod === target,
     );
@@ -166,12 +166,12 @@ export class Dialogs {
     return {
       ...watch,
       text: `Release requested, but ${names} still ${holds} the lock.`,
-      next: await Promise.all(next.map((one) => this.#permissions.judge(one))),
+      next: await Promise.all(next.map((one) => this.#permissions.check(one))),
     };
   }
 
   close(): void {
-    for (const id of this.#asking.keys()) void this.answer(id, false);
+    for (const id of this.#pending.keys()) void this.answer(id, false);
   }
 }
 
@@ -201,7 +201,7 @@ async function perform(action: Action, values: Values, run: DialogRun): Promise<
 }
 
 /** Fields in the result of `leasehold release --ask`. */
-interface Reported {
+interface ReleaseResult {
   readonly asked?: readonly string[];
   /** Null if unknown. */
   readonly kept?: readonly string[] | null;
@@ -209,10 +209,10 @@ interface Reported {
 
 /** A CLI repair that prompts in the browser instead of the terminal. */
 class DialogRun extends RepairRun {
-  readonly asked = Promise.withResolvers<Question>();
+  readonly prompt = Promise.withResolvers<RepairPrompt>();
   readonly #answer = Promise.withResolvers<boolean>();
-  #facts: Question['facts'] = [];
-  #said: string[] = [];
+  #facts: RepairPrompt['facts'] = [];
+  #output: string[] = [];
   #reason: string | undefined;
   #kept: readonly string[] = [];
 
@@ -222,7 +222,7 @@ class DialogRun extends RepairRun {
 
   /** The output since the confirmation, or since the start if there was none yet. */
   get said(): readonly string[] {
-    return this.#said;
+    return this.#output;
   }
 
   /** Attempts that received a release request and are not known to have released the lock. */
@@ -243,16 +243,16 @@ class DialogRun extends RepairRun {
 
   override line(text = ''): void {
     const trimmed = text.trim();
-    if (trimmed !== '') this.#said.push(trimmed);
+    if (trimmed !== '') this.#output.push(trimmed);
   }
 
-  override complain(text: string): void {
+  override printError(text: string): void {
     this.line(`${text.charAt(0).toUpperCase()}${text.slice(1)}`);
   }
 
-  override facts(facts: Question['facts']): void {
+  override facts(facts: RepairPrompt['facts']): void {
     // Drop the heading that precedes the facts: the dialog's title already names the target.
-    this.#said = [];
+    this.#output = [];
     // The dialog has a field for the reason.
     this.#facts = facts.filter(([name]) => name !== 'reason');
   }
@@ -262,14 +262,14 @@ class DialogRun extends RepairRun {
   }
 
   override async confirm(): Promise<number | undefined> {
-    this.asked.resolve({ facts: this.#facts, said: this.#said });
+    this.prompt.resolve({ facts: this.#facts, said: this.#output });
     const isYes = await this.#answer.promise;
-    this.#said = [];
+    this.#output = [];
     return isYes ? undefined : EXIT.declined;
   }
 
-  override report({ asked = [], kept }: Reported): Promise<void> {
-    this.#kept = kept ?? asked;
+  override report({ asked: prompt = [], kept }: ReleaseResult): Promise<void> {
+    this.#kept = kept ?? prompt;
     return Promise.resolve();
   }
 }

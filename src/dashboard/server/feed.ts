@@ -5,22 +5,22 @@ import type { Snapshot } from '../../inspect/snapshot.ts';
 import { listError } from '../../kube/lease/lease-list.ts';
 import {
   keyOf,
-  type Link,
+  type ApiStatus,
   type Message,
-  type News,
+  type LeaseUpdate,
   type ServicePods,
   type SubjectId,
 } from '../shared/messages.ts';
-import { Picture } from './picture.ts';
-import { lookAround, NOTHING_KNOWN } from './look-around.ts';
+import { ViewModel } from './picture.ts';
+import { readPodContext, EMPTY_POD_CONTEXT } from './look-around.ts';
 import { History } from './timeline.ts';
 
-const SOONEST_MS = 200;
+const MIN_UPDATE_INTERVAL_MS = 200;
 /** The maximum fraction of time spent on updating the view model. */
-const SHARE = 1 / 5;
+const MAX_DUTY_CYCLE = 1 / 5;
 /** A view model younger than this is sent to a new page without updating it first. */
 const FRESH_MS = 3_000;
-const LOOK_AROUND_EVERY_MS = 15_000;
+const POD_CONTEXT_INTERVAL_MS = 15_000;
 
 type Listener = (message: Message) => void;
 
@@ -29,17 +29,17 @@ export class Feed {
   readonly history = new History();
   readonly #cluster: Cluster;
   readonly #view: LiveView;
-  readonly #picture = new Picture();
+  readonly #model = new ViewModel();
   readonly #listeners = new Set<Listener>();
   readonly #touched = new Set<string>();
   readonly #listed = Promise.withResolvers<undefined>();
-  #known = NOTHING_KNOWN;
-  #link: Link = { works: true, since: null, why: '' };
-  #drawNotBefore = 0;
+  #podContext = EMPTY_POD_CONTEXT;
+  #apiStatus: ApiStatus = { isConnected: true, since: null, why: '' };
+  #updateNotBefore = 0;
   #checkNotBefore = 0;
-  #drawnAt = -Infinity;
-  #isDrawPlanned = false;
-  #lookedAroundAt = -Infinity;
+  #updatedAt = -Infinity;
+  #isUpdateScheduled = false;
+  #podContextReadAt = -Infinity;
 
   constructor(cluster: Cluster, namespace: string | undefined) {
     const { transport: requests, clock } = cluster;
@@ -47,24 +47,24 @@ export class Feed {
     const listener: LiveViewListener = {
       changed: (change) => this.history.add(change),
       listed: () => {
-        this.#restore();
+        this.#markConnected();
         // Prepare the view model before the browser first requests it.
-        if (this.#drawnAt === -Infinity) this.#draw();
+        if (this.#updatedAt === -Infinity) this.#update();
         this.#listed.resolve(undefined);
-        this.#planDraw();
+        this.#scheduleUpdate();
       },
       touched: ({ kind, lease, namespace: own }) => {
         this.#touched.add(`${own}/${lease}`);
         // Heartbeats are too frequent to update for. The tick each second detects missed heartbeats.
-        if (kind !== 'session' && kind !== 'other') this.#planDraw();
+        if (kind !== 'session' && kind !== 'other') this.#scheduleUpdate();
       },
       stale: (failure) => {
         const since = this.#view.staleSince ?? null;
         const why = listError(failure, { namespace }, ['list', 'watch']).message;
-        this.#link = { works: false, since, why, needsLogin: needsLogin(failure) };
-        this.#tell({});
+        this.#apiStatus = { isConnected: false, since, why, needsLogin: needsLogin(failure) };
+        this.#broadcast({});
       },
-      resumed: () => this.#restore(),
+      resumed: () => this.#markConnected(),
       tick: () => this.#tick(),
     };
     this.#view = new LiveView({ requests, clock, random: Math.random }, { namespace }, listener);
@@ -89,71 +89,71 @@ export class Feed {
 
   /** Sends the listener the full state, and then each change. Returns a function that unsubscribes. */
   subscribe(listener: Listener): () => void {
-    const isFresh = this.#cluster.clock.now() - this.#drawnAt < FRESH_MS;
-    if (this.#listeners.size === 0 && !isFresh) this.#draw();
-    const { rows, troubles } = this.#picture;
-    listener({ news: this.#news({ isAll: true, rows }), troubles });
+    const isFresh = this.#cluster.clock.now() - this.#updatedAt < FRESH_MS;
+    if (this.#listeners.size === 0 && !isFresh) this.#update();
+    const { rows, problems } = this.#model;
+    listener({ update: this.#buildUpdate({ isFullState: true, rows }), problems });
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  #restore(): void {
-    this.#link = { works: true, since: null, why: '' };
-    this.#tell({});
+  #markConnected(): void {
+    this.#apiStatus = { isConnected: true, since: null, why: '' };
+    this.#broadcast({});
   }
 
   /** States also change as time passes, without any change of a Lease. */
   #tick(): void {
-    if (this.#link.works) this.#planDraw();
-    else this.#tell({});
+    if (this.#apiStatus.isConnected) this.#scheduleUpdate();
+    else this.#broadcast({});
   }
 
-  #planDraw(): void {
-    if (this.#isDrawPlanned || this.#listeners.size === 0 || !this.#link.works) return;
-    this.#isDrawPlanned = true;
+  #scheduleUpdate(): void {
+    if (this.#isUpdateScheduled || this.#listeners.size === 0 || !this.#apiStatus.isConnected) return;
+    this.#isUpdateScheduled = true;
     const { clock } = this.#cluster;
-    clock.schedule(Math.max(0, this.#drawNotBefore - clock.now()), () => {
-      this.#isDrawPlanned = false;
-      if (this.#listeners.size > 0 && this.#link.works) this.#draw();
+    clock.schedule(Math.max(0, this.#updateNotBefore - clock.now()), () => {
+      this.#isUpdateScheduled = false;
+      if (this.#listeners.size > 0 && this.#apiStatus.isConnected) this.#update();
     });
   }
 
-  #draw(): void {
+  #update(): void {
     const { clock } = this.#cluster;
     const began = clock.now();
     const snapshot = this.snapshot();
-    const { rows, gone } = this.#picture.draw(snapshot, this.#known.pods);
-    const drawn = clock.now();
-    this.#drawNotBefore = drawn + Math.max(SOONEST_MS, (drawn - began) / SHARE);
-    const troubles = this.#check(snapshot, drawn);
+    const { rows, gone } = this.#model.updateRows(snapshot, this.#podContext.pods);
+    const updated = clock.now();
+    this.#updateNotBefore = updated + Math.max(MIN_UPDATE_INTERVAL_MS, (updated - began) / MAX_DUTY_CYCLE);
+    const problems = this.#checkProblems(snapshot, updated);
     const touched = [...this.#touched];
     this.#touched.clear();
-    this.#tell({ rows, gone, touched }, troubles);
-    this.#drawnAt = drawn;
-    if (began - this.#lookedAroundAt < LOOK_AROUND_EVERY_MS) return;
-    this.#lookedAroundAt = began;
-    void lookAround(this.#cluster.transport, snapshot).then((known) => (this.#known = known));
+    this.#broadcast({ rows, gone, touched }, problems);
+    this.#updatedAt = updated;
+    if (began - this.#podContextReadAt < POD_CONTEXT_INTERVAL_MS) return;
+    this.#podContextReadAt = began;
+    void readPodContext(this.#cluster.transport, snapshot).then((podContext) => (this.#podContext = podContext));
   }
 
   /** Detects problems. Throttled separately from the rows, because it is slower. */
-  #check(snapshot: Snapshot, at: number): Message['troubles'] {
+  #checkProblems(snapshot: Snapshot, at: number): Message['problems'] {
     if (at < this.#checkNotBefore) return undefined;
-    const troubles = this.#picture.check(snapshot, this.#known);
+    const problems = this.#model.updateProblems(snapshot, this.#podContext);
     const ended = this.#cluster.clock.now();
-    this.#checkNotBefore = ended + Math.max(SOONEST_MS, (ended - at) / SHARE);
-    return troubles;
+    this.#checkNotBefore = ended + Math.max(MIN_UPDATE_INTERVAL_MS, (ended - at) / MAX_DUTY_CYCLE);
+    return problems;
   }
 
-  #tell(changes: Partial<News>, troubles?: Message['troubles']): void {
-    const message: Message = { news: this.#news(changes), troubles };
+  #broadcast(changes: Partial<LeaseUpdate>, problems?: Message['problems']): void {
+    const message: Message = { update: this.#buildUpdate(changes), problems };
     for (const listener of this.#listeners) listener(message);
   }
 
-  #news(changes: Partial<News>): News {
+  #buildUpdate(changes: Partial<LeaseUpdate>): LeaseUpdate {
     return {
       at: this.#view.serverTime,
-      link: this.#link,
-      isAll: false,
+      apiStatus: this.#apiStatus,
+      isFullState: false,
       rows: [],
       gone: [],
       touched: [],
@@ -162,6 +162,6 @@ export class Feed {
   }
 
   podsOf(subject: SubjectId): ServicePods | undefined {
-    return this.#known.pods.get(keyOf(subject));
+    return this.#podContext.pods.get(keyOf(subject));
   }
 }

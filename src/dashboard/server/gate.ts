@@ -8,7 +8,7 @@ const LOOPBACK = /^(?:127\.0\.0\.1|localhost|\[::1\])(?::(\d{1,5}))?$/;
  * Admits only requests that carry the secret, which only the user who started the dashboard knows. Other local users
  * can connect, and other sites can make the browser send requests, but neither gets any data.
  */
-export class Gate {
+export class AuthGate {
   readonly #secret = randomBytes(32).toString('base64url');
   readonly #port: number;
 
@@ -25,11 +25,11 @@ export class Gate {
   }
 
   /** Whether Host and Origin name this server. Protects against DNS rebinding. */
-  isOurs({ host = '', origin }: IncomingHttpHeaders): boolean {
+  isOwnOrigin({ host = '', origin }: IncomingHttpHeaders): boolean {
     return LOOPBACK.test(host) && (origin === undefined || origin === `http://${host}`);
   }
 
-  knows(key: string | null): boolean {
+  isValidKey(key: string | null): boolean {
     return key !== null && isEqual(key, this.#secret);
   }
 
@@ -37,7 +37,7 @@ export class Gate {
   admits(headers: IncomingHttpHeaders): boolean {
     const prefix = `${cookieName(headers)}=`;
     const own = headers.cookie?.split('; ').find((one) => one.startsWith(prefix));
-    return this.knows(own?.slice(prefix.length) ?? null) && !isFromOtherSite(headers);
+    return this.isValidKey(own?.slice(prefix.length) ?? null) && !isFromOtherSite(headers);
   }
 }
 

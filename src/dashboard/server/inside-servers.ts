@@ -10,43 +10,43 @@ import {
   findServed,
   listServed,
   snapshotOfServed,
-  unreadSession,
+  placeholderSession,
 } from '../../inspect/served.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import type { LockView } from '../../inspect/views.ts';
 import { leaseApi } from '../../kube/lease/lease-api.ts';
-import type { ToldLock } from '../../lock-server/server/questions.ts';
+import type { LockSnapshot } from '../../lock-server/server/questions.ts';
 import { recoveredBy } from '../../lock-server/server/partition-term.ts';
 import { serviceNames } from '../../lock-server/server/service-names.ts';
-import { warnings } from '../../cli-runtime/connection-options.ts';
+import { warningPrinter } from '../../cli-runtime/connection-options.ts';
 import { forwardingNetwork } from '../../cli-runtime/port-forwarding.ts';
-import type { Found, Inside, Row, Served, SubjectId } from '../shared/messages.ts';
-import { livingServers, lockRow } from './rows.ts';
+import type { ServerSearchResult, ServerLockList, Row, ServedLockStatus, SubjectId } from '../shared/messages.ts';
+import { countLiveServers, lockRow } from './rows.ts';
 import { servedNames, servedSubject } from './subjects.ts';
 
 /** How long a query result is cached and shared between pages. */
-const FRESH_MS = 1_000;
+const CACHE_TTL_MS = 1_000;
 /** Lists are cached for longer, because they put more load on the servers and the network. */
-const FRESH_LIST_MS = 5_000;
+const LIST_CACHE_TTL_MS = 5_000;
 /** Connections are closed after this long without a query. */
 const IDLE_MS = 60_000;
 const DEADLINE_MS = 3_000;
 /** How long a search waits for each server. */
-const PATIENCE_MS = 1_500;
-const MOST_SERVERS = 10;
-const MOST_NAMES = 10;
-const MOST_LOCKS = 100;
+const SEARCH_TIMEOUT_MS = 1_500;
+const MAX_SERVERS = 10;
+const MAX_NAMES = 10;
+const MAX_LOCKS = 100;
 
 type Client = Pick<Leasehold, 'server' | 'close'>;
 
 /** Queries the locks that lock servers keep in memory. Connects on demand, and disconnects when idle. */
-export class LockServers {
+export class LockServerQueries {
   readonly #cluster: Cluster;
   readonly #connect: (namespace: string) => Promise<Client>;
   readonly #snapshot: () => Snapshot;
   readonly #connected = new Map<string, { readonly client: Promise<Client>; forget: () => void }>();
   /** Recent results, keyed by query. */
-  readonly #answers = new Map<string, Promise<unknown>>();
+  readonly #cache = new Map<string, Promise<unknown>>();
 
   /** @param snapshot - returns the current Leases */
   constructor(
@@ -59,7 +59,7 @@ export class LockServers {
     this.#connect = connect;
   }
 
-  async page({ namespace, lease }: SubjectId): Promise<{ view?: LockView; served: Served }> {
+  async page({ namespace, lease }: SubjectId): Promise<{ view?: LockView; served: ServedLockStatus }> {
     const names = servedNames(lease);
     const service = this.#running(namespace).find(({ name }) => name === names?.server);
     if (!names || !service) {
@@ -74,31 +74,31 @@ export class LockServers {
   }
 
   /** Finds locks by exact name. A server that does not respond in time is omitted from this result. */
-  async find(names: readonly string[]): Promise<Found> {
-    const wanted = names.slice(0, MOST_NAMES);
-    const asked = await Promise.allSettled(
+  async find(names: readonly string[]): Promise<ServerSearchResult> {
+    const wanted = names.slice(0, MAX_NAMES);
+    const results = await Promise.allSettled(
       this.#running()
-        .slice(0, MOST_SERVERS)
+        .slice(0, MAX_SERVERS)
         .map((service) =>
           Promise.race([
             Promise.all(wanted.map((name) => this.#lock(service, name))),
-            pause(this.#cluster.clock, PATIENCE_MS),
+            pause(this.#cluster.clock, SEARCH_TIMEOUT_MS),
           ]),
         ),
     );
-    const views = asked.flatMap((one) => (one.status === 'fulfilled' ? (one.value ?? []) : []));
+    const views = results.flatMap((one) => (one.status === 'fulfilled' ? (one.value ?? []) : []));
     return {
       rows: views.flatMap((view) => (view ? [rowOf(view)] : [])),
-      problems: asked.flatMap((one) => (one.status === 'rejected' ? [textOf(one.reason)] : [])),
+      problems: results.flatMap((one) => (one.status === 'rejected' ? [textOf(one.reason)] : [])),
     };
   }
 
-  async inside({ namespace, lease }: SubjectId): Promise<Inside> {
+  async listLocks({ namespace, lease }: SubjectId): Promise<ServerLockList> {
     const nothing = { rows: [], total: 0, recovering: null };
     const service = this.#running(namespace).find((one) => one.lease === lease);
     if (!service) return nothing;
     try {
-      return await this.#once(`list ${namespace}/${lease}`, FRESH_LIST_MS, () =>
+      return await this.#cached(`list ${namespace}/${lease}`, LIST_CACHE_TTL_MS, () =>
         this.#list(service),
       );
     } catch (error) {
@@ -107,7 +107,7 @@ export class LockServers {
   }
 
   async close(): Promise<void> {
-    await Promise.all([...this.#connected.keys()].map((namespace) => this.#end(namespace)));
+    await Promise.all([...this.#connected.keys()].map((namespace) => this.#disconnect(namespace)));
   }
 
   #running(namespace?: string): ServerFacts[] {
@@ -115,23 +115,23 @@ export class LockServers {
     return snapshot.facts
       .filter((one) => one.kind === 'server')
       .filter((one) => namespace === undefined || one.namespace === namespace)
-      .filter((one) => livingServers(snapshot.view(one)) > 0);
+      .filter((one) => countLiveServers(snapshot.view(one)) > 0);
   }
 
   async #lock({ namespace, name }: ServerFacts, lock: string): Promise<LockView | undefined> {
-    const question = `lock ${JSON.stringify([namespace, name, lock])}`;
-    const told = await this.#once(question, FRESH_MS, async () => {
+    const key = `lock ${JSON.stringify([namespace, name, lock])}`;
+    const locksInfo = await this.#cached(key, CACHE_TTL_MS, async () => {
       const server = (await this.#client(namespace)).server(name);
       await server.reach(lock);
       return findServed(server, lock);
     });
-    return told ? this.#views(namespace, name, [told])[0] : undefined;
+    return locksInfo ? this.#views(namespace, name, [locksInfo])[0] : undefined;
   }
 
-  async #list({ namespace, name }: ServerFacts): Promise<Inside> {
+  async #list({ namespace, name }: ServerFacts): Promise<ServerLockList> {
     const server = (await this.#client(namespace)).server(name);
     const { partitions } = await server.reach();
-    const { told, total, recovering } = await listServed(server, partitions, MOST_LOCKS);
+    const { reported: locksInfo, total, recovering } = await listServed(server, partitions, MAX_LOCKS);
     const api = leaseApi(this.#cluster.transport, namespace, DEADLINE_MS);
     const ends = await Promise.all(
       recovering.map(async (partition) => {
@@ -142,13 +142,13 @@ export class LockServers {
     const known = ends.flat();
     const until = known.length === 0 ? null : Math.max(...known);
     return {
-      rows: this.#views(namespace, name, told).map(rowOf),
+      rows: this.#views(namespace, name, locksInfo).map(rowOf),
       total,
       recovering: recovering.length === 0 ? null : { parts: recovering.length, until },
     };
   }
 
-  #views(namespace: string, server: string, told: readonly ToldLock[]): LockView[] {
+  #views(namespace: string, server: string, locksInfo: readonly LockSnapshot[]): LockView[] {
     const { facts, at } = this.#snapshot();
     const sessions = new Map(
       facts
@@ -157,28 +157,28 @@ export class LockServers {
         .map((one) => [one.lease, one]),
     );
     // Locks and sessions were read at different times, so a missing session may have just started or ended normally.
-    for (const { session } of told.flatMap(entriesOf)) {
-      if (!sessions.has(session)) sessions.set(session, unreadSession(session, namespace, at));
+    for (const { session } of locksInfo.flatMap(entriesOf)) {
+      if (!sessions.has(session)) sessions.set(session, placeholderSession(session, namespace, at));
     }
-    const { snapshot, locks } = snapshotOfServed(told, { namespace, server }, sessions, at);
+    const { snapshot, locks } = snapshotOfServed(locksInfo, { namespace, server }, sessions, at);
     return locks.map((one) => snapshot.view(one));
   }
 
   /** Runs the query, or returns its cached result. The result is cached for `ttlMs` after it arrives. */
-  #once<Answer>(question: string, fresh: number, query: () => Promise<Answer>): Promise<Answer> {
-    const known = this.#answers.get(question);
-    if (known) return known as Promise<Answer>;
-    const answer = query();
-    this.#answers.set(question, answer);
+  #cached<Result>(key: string, ttlMs: number, query: () => Promise<Result>): Promise<Result> {
+    const known = this.#cache.get(key);
+    if (known) return known as Promise<Result>;
+    const result = query();
+    this.#cache.set(key, result);
     const forget = (): void => {
-      this.#cluster.clock.schedule(fresh, () => this.#answers.delete(question));
+      this.#cluster.clock.schedule(ttlMs, () => this.#cache.delete(key));
     };
-    answer.then(forget, forget);
-    return answer;
+    result.then(forget, forget);
+    return result;
   }
 
   #client(namespace: string): Promise<Client> {
-    const end = (): void => void this.#end(namespace);
+    const end = (): void => void this.#disconnect(namespace);
     let connected = this.#connected.get(namespace);
     if (!connected) {
       connected = { client: this.#connect(namespace), forget: () => undefined };
@@ -192,7 +192,7 @@ export class LockServers {
   }
 
   /** Never rejects. */
-  async #end(namespace: string): Promise<void> {
+  async #disconnect(namespace: string): Promise<void> {
     const connected = this.#connected.get(namespace);
     this.#connected.delete(namespace);
     connected?.forget();
@@ -210,7 +210,7 @@ function connectIn(cluster: Cluster, namespace: string): Promise<Client> {
   // The client needs its own transport, because it closes it.
   const own = { ...cluster, namespace, transport: new Transport(cluster.access, cluster.clock) };
   const purpose = { networkOf: forwardingNetwork };
-  return connectTo(() => Promise.resolve(own), { onEvent: warnings() }, purpose);
+  return connectTo(() => Promise.resolve(own), { onEvent: warningPrinter() }, purpose);
 }
 
 function rowOf(view: LockView): Row {

@@ -9,72 +9,72 @@ import type { Transport } from '../../kube/transport/transport.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import { HOLDER_PREFIX, parseRecord } from '../../protocol/record.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
-import { eventsOf, podsNow, restartedOf } from '../../inspect/surroundings.ts';
+import { eventsOf, readPods, restartedSessions } from '../../inspect/surroundings.ts';
 import type { View } from '../../inspect/views.ts';
 import { collectionPath } from '../../kube/lease/lease-list.ts';
 import { blockers } from '../../admin/doctor/check-stuck.ts';
 import {
   keyOf,
-  momentOf,
-  type Damage,
+  parseTimestamp,
+  type UnreadableEntry,
   type ServicePods,
   type SubjectId,
-  type Surroundings,
+  type SubjectDetails,
 } from '../shared/messages.ts';
 
 /** The timeout of each request for Pods, Deployments and field managers. Data that cannot be read is omitted. */
 
 const DEADLINE_MS = 3_000;
-const MOST_SERVICES = 20;
-const MOST_PODS = 20;
-const MOST_PODS_OF_SERVICE = 100;
+const MAX_SERVICES = 20;
+const MAX_PODS = 20;
+const MAX_PODS_PER_SERVICE = 100;
 
 /** Information that complements the Leases, mostly from Pods. */
-export interface Known {
+export interface PodContext {
   /** Sessions whose container has restarted, which proves that their process has exited. */
   readonly restarted: ReadonlySet<string>;
   /** Unreadable holder entries, by lock key. */
-  readonly damage: ReadonlyMap<string, readonly Damage[]>;
+  readonly damage: ReadonlyMap<string, readonly UnreadableEntry[]>;
   /** The Pods of each lock server, by server key. */
   readonly pods: ReadonlyMap<string, ServicePods>;
 }
 
-export const NOTHING_KNOWN: Known = {
+export const EMPTY_POD_CONTEXT: PodContext = {
   restarted: new Set(),
   damage: new Map(),
   pods: new Map(),
 };
 
 /** Finds out which holders and servers have exited, and who wrote unreadable lock entries. Never rejects. */
-export async function lookAround(transport: Transport, snapshot: Snapshot): Promise<Known> {
+export async function readPodContext(transport: Transport, snapshot: Snapshot): Promise<PodContext> {
   const [pods, restarted] = await Promise.all([
     servicePods(transport, snapshot),
-    restartedOf(transport, blockers(snapshot).slice(0, MOST_PODS)),
+    restartedSessions(transport, blockers(snapshot).slice(0, MAX_PODS)),
   ]);
   const damaged = snapshot.facts
     .filter((one) => one.kind === 'lock')
     .filter(({ unreadableHolders }) => unreadableHolders.length > 0)
-    .slice(0, MOST_PODS);
-  const damage = new Map<string, readonly Damage[]>();
+    .slice(0, MAX_PODS);
+  const damage = new Map<string, readonly UnreadableEntry[]>();
   for (const { kind, namespace, lease } of damaged) {
     const subject = { kind, namespace, lease };
-    damage.set(keyOf(subject), await damageOf(transport, subject));
+    damage.set(keyOf(subject), await readUnreadableEntries(transport, subject));
   }
   return { pods, restarted, damage };
 }
 
 /** Reads the Events, nodes and unreadable entries that the page of one subject shows in addition to its Lease. */
-export async function surroundingsOf(
+export async function readSubjectDetails(
   transport: Transport,
   subject: SubjectId,
   view: View | undefined,
-): Promise<Surroundings> {
+): Promise<SubjectDetails> {
   const { namespace, lease } = subject;
   const isDamaged = view?.kind === 'Lock' && view.unreadableHolders.length > 0;
   const [events, pods, damage] = await Promise.all([
     eventsOf(transport, namespace, lease),
-    podsNow(transport, namespace, view ? podsOf(view).slice(0, MOST_PODS) : []),
-    isDamaged ? damageOf(transport, subject) : [],
+    readPods(transport, namespace, view ? podsOf(view).slice(0, MAX_PODS) : []),
+    isDamaged ? readUnreadableEntries(transport, subject) : [],
   ]);
   const nodes = [...pods].flatMap(([pod, { node }]) => (node ? [[pod, node]] : []));
   return {
@@ -105,16 +105,16 @@ function partiesOf(view: View): readonly { readonly pod: string | null }[] {
 }
 
 /** Returns the unreadable holder entries and their last writers. Empty if the request for the Lease fails. */
-async function damageOf(
+async function readUnreadableEntries(
   transport: Transport,
   { namespace, lease }: Pick<SubjectId, 'namespace' | 'lease'>,
-): Promise<Damage[]> {
+): Promise<UnreadableEntry[]> {
   const path = `${collectionPath(namespace)}/${lease}`;
   const read = await transport.request<Lease>({ method: 'GET', path, deadline: DEADLINE_MS });
-  return read.kind === 'done' ? damageIn(read.body) : [];
+  return read.kind === 'done' ? unreadableEntriesIn(read.body) : [];
 }
 
-export function damageIn(lease: Lease): Damage[] {
+export function unreadableEntriesIn(lease: Lease): UnreadableEntry[] {
   const { annotations = {}, managedFields = [] } = lease.metadata;
   return parseRecord(lease).unreadableHolders.map((attempt) => {
     const key = HOLDER_PREFIX + attempt;
@@ -125,7 +125,7 @@ export function damageIn(lease: Lease): Damage[] {
       attempt,
       text: annotations[key] ?? '',
       by: writer?.manager ?? null,
-      at: momentOf(writer?.time),
+      at: parseTimestamp(writer?.time),
     };
   });
 }
@@ -148,16 +148,16 @@ async function servicePods(
   transport: Transport,
   snapshot: Snapshot,
 ): Promise<ReadonlyMap<string, ServicePods>> {
-  const services = snapshot.facts.filter(({ kind }) => kind === 'server').slice(0, MOST_SERVICES);
+  const services = snapshot.facts.filter(({ kind }) => kind === 'server').slice(0, MAX_SERVICES);
   const all = await Promise.all(
     services.map(async ({ namespace, name, lease }): Promise<[string, ServicePods]> => {
-      const read = async <One>(folder: string): Promise<readonly One[]> => {
+      const read = async <One>(apiPrefix: string): Promise<readonly One[]> => {
         const outcome = await transport.request<{ readonly items?: readonly One[] }>({
           method: 'GET',
-          path: `${folder}/namespaces/${namespace}/${folder === '/api/v1' ? 'pods' : 'deployments'}`,
+          path: `${apiPrefix}/namespaces/${namespace}/${apiPrefix === '/api/v1' ? 'pods' : 'deployments'}`,
           query: {
             labelSelector: `leasehold.dev/server=${name}`,
-            limit: String(MOST_PODS_OF_SERVICE),
+            limit: String(MAX_PODS_PER_SERVICE),
           },
           deadline: DEADLINE_MS,
         });
@@ -175,7 +175,7 @@ async function servicePods(
 
 export function podsIn(deployments: readonly Deployment[], pods: readonly Pod[]): ServicePods {
   const wanted = deployments.map(({ spec }) => spec?.replicas ?? 1);
-  const ends = pods.flatMap(endOf).sort((a, b) => (b.at ?? 0) - (a.at ?? 0));
+  const ends = pods.flatMap(terminationsOf).sort((a, b) => (b.at ?? 0) - (a.at ?? 0));
   return {
     expected: wanted.length === 0 ? null : wanted.reduce((sum, one) => sum + one, 0),
     ended: ends[0] ?? null,
@@ -183,29 +183,29 @@ export function podsIn(deployments: readonly Deployment[], pods: readonly Pod[])
   };
 }
 
-type Told = NonNullable<ServicePods['ended']>;
+type Termination = NonNullable<ServicePods['ended']>;
 
 /** Returns when and why the Pod's containers terminated, or the Pod was evicted. */
-function endOf({ metadata, status }: Pod): Told[] {
+function terminationsOf({ metadata, status }: Pod): Termination[] {
   const { reason, message, containerStatuses = [] } = status ?? {};
   const ends = containerStatuses.flatMap(({ state, lastState }) =>
     [state?.terminated, lastState?.terminated].flatMap((one) => one ?? []),
   );
   const pod = metadata.name;
-  const told = ends.map(({ reason: why = 'ended', exitCode, finishedAt }): Told => {
-    return { pod, why: `${why}, exit code ${String(exitCode)}`, at: momentOf(finishedAt) };
+  const terminations = ends.map(({ reason = 'ended', exitCode, finishedAt }): Termination => {
+    return { pod, why: `${reason}, exit code ${String(exitCode)}`, at: parseTimestamp(finishedAt) };
   });
-  if (reason === undefined) return told;
-  const at = told.reduce((latest, one) => Math.max(latest, one.at ?? 0), 0);
+  if (reason === undefined) return terminations;
+  const at = terminations.reduce((latest, one) => Math.max(latest, one.at ?? 0), 0);
   return [{ pod, why: [reason, message].filter(Boolean).join(': '), at: at || null }];
 }
 
-function stuck({ metadata, status }: Pod): Pick<Told, 'pod' | 'why'> | undefined {
+function stuck({ metadata, status }: Pod): Pick<Termination, 'pod' | 'why'> | undefined {
   const { conditions = [], containerStatuses = [] } = status ?? {};
-  const placing = conditions.find(({ type }) => type === 'PodScheduled');
+  const scheduled = conditions.find(({ type }) => type === 'PodScheduled');
   const waiting = containerStatuses.flatMap(({ state }) => state?.waiting?.reason ?? []);
-  const why = placing?.status === 'False' ? placing.message : waiting[0];
+  const reason = scheduled?.status === 'False' ? scheduled.message : waiting[0];
   // Every new Pod is briefly in `ContainerCreating`.
-  if (why === undefined || why === 'ContainerCreating') return undefined;
-  return { pod: metadata.name, why: why.replace(/\.$/, '') };
+  if (reason === undefined || reason === 'ContainerCreating') return undefined;
+  return { pod: metadata.name, why: reason.replace(/\.$/, '') };
 }

@@ -2,30 +2,30 @@ import { isMissing } from '../../kube/outcome.ts';
 import type { Transport } from '../../kube/transport/transport.ts';
 import type { SessionFacts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
-import { restartedOf } from '../../inspect/surroundings.ts';
+import { restartedSessions } from '../../inspect/surroundings.ts';
 import type { EntryView, LockView } from '../../inspect/views.ts';
 import { durationText, listed } from '../../cli-runtime/output/text.ts';
 import { deletePod } from './actions.ts';
-import { nameOfProcess, type Action, type Question, type Risk } from '../shared/messages.ts';
+import { nameOfProcess, type Action, type RepairPrompt, type Risk } from '../shared/messages.ts';
 
 const DEADLINE_MS = 3_000;
-const MOST_NAMES = 5;
+const MAX_NAMES = 5;
 
 const SAFE: Risk = { tone: 'good', text: 'Two processes cannot hold the lock at once.' };
-const STEAL: Risk = { tone: 'bad', text: 'Two processes may work at once.' };
+const UNSAFE: Risk = { tone: 'bad', text: 'Two processes may work at once.' };
 
 /** A preview of a repair's effect on the holders. Its facts and texts replace those of the CLI command. */
-interface Outlook extends Pick<Question, 'risk'> {
-  readonly facts?: Question['facts'];
+interface ActionPreview extends Pick<RepairPrompt, 'risk'> {
+  readonly facts?: RepairPrompt['facts'];
   readonly said?: readonly string[];
   readonly first?: Action | undefined;
 }
 
-export async function outlookOf(
+export async function previewAction(
   action: Action,
   snapshot: Snapshot,
   transport: Transport,
-): Promise<Outlook> {
+): Promise<ActionPreview> {
   const { repair, namespace, target } = action;
   switch (repair) {
     case 'ask': {
@@ -35,35 +35,35 @@ export async function outlookOf(
       const said = [
         'The holder decides whether to release. A program that hangs, or ignores requests, keeps the lock.',
       ];
-      return { facts: [['holder', listed(names, MOST_NAMES)]], said, risk: SAFE };
+      return { facts: [['holder', listed(names, MAX_NAMES)]], said, risk: SAFE };
     }
     case 'resign':
     case 'delete-pod':
       return { risk: SAFE };
     case 'revoke': {
       const session = snapshot.sessionNamed(namespace, target);
-      const why = session && (await whyHarmless(session, snapshot, transport));
-      return { risk: why === undefined ? STEAL : { tone: 'quiet', text: why } };
+      const why = session && (await whyProbablyDead(session, snapshot, transport));
+      return { risk: why === undefined ? UNSAFE : { tone: 'quiet', text: why } };
     }
     case 'take':
-      return taking(action, snapshot, transport);
+      return previewForcedRelease(action, snapshot, transport);
     default:
       return {};
   }
 }
 
-async function taking(
+async function previewForcedRelease(
   { namespace, target, attempt }: Action,
   snapshot: Snapshot,
   transport: Transport,
-): Promise<Outlook> {
+): Promise<ActionPreview> {
   const view = lockNamed(snapshot, namespace, target);
-  if (!view || attempt === undefined) return { risk: STEAL };
+  if (!view || attempt === undefined) return { risk: UNSAFE };
   const isReadable = !view.unreadableHolders.includes(attempt);
   const holder = [...view.holders, ...view.probableHolders].find((one) => one.attempt === attempt);
-  if (!holder && isReadable) return { risk: STEAL };
+  if (!holder && isReadable) return { risk: UNSAFE };
   const session = holder && snapshot.sessionNamed(namespace, holder.session);
-  const why = await whyHarmless(session, snapshot, transport);
+  const why = await whyProbablyDead(session, snapshot, transport);
   const { renewed = null } = session ? snapshot.view(session) : {};
   return {
     facts: [
@@ -71,7 +71,7 @@ async function taking(
       ...(renewed === null ? [] : [['renewed', renewed] as const]),
     ],
     said: why === undefined ? warnings(holder, session, isReadable) : [],
-    risk: why === undefined ? STEAL : { tone: 'quiet', text: why },
+    risk: why === undefined ? UNSAFE : { tone: 'quiet', text: why },
     first:
       why === undefined && !isReadable && holder?.pod
         ? deletePod(namespace, holder.pod)
@@ -101,7 +101,7 @@ export function lockNamed(
 }
 
 /** Explains why the session's process has probably exited. Undefined if it is alive. */
-async function whyHarmless(
+async function whyProbablyDead(
   session: SessionFacts | undefined,
   snapshot: Snapshot,
   transport: Transport,
@@ -121,7 +121,7 @@ async function whyHarmless(
   const path = `/api/v1/namespaces/${namespace}/pods/${pod}`;
   const read = await transport.request({ method: 'GET', path, deadline: DEADLINE_MS });
   if (isMissing(read)) return `Pod ${pod} is gone.`;
-  const restarted = await restartedOf(transport, [session]);
+  const restarted = await restartedSessions(transport, [session]);
   return restarted.has(session.lease)
     ? `The process has exited: the container in Pod ${pod} was restarted.`
     : undefined;

@@ -5,7 +5,7 @@ import type { Snapshot } from '../../inspect/snapshot.ts';
 import type { Change, DeadlockView, LockView } from '../../inspect/views.ts';
 import { lastingDeadlocks } from '../../admin/doctor/check-stuck.ts';
 import { advice } from '../../admin/output/advice.ts';
-import { actionsOf, endDeadlock } from './actions.ts';
+import { actionsOf, breakDeadlock } from './actions.ts';
 import type { Page, Subject, SubjectId } from '../shared/messages.ts';
 import { shardOwners, subjectOf } from './rows.ts';
 import { isTerraform, terraformPage } from './terraform.ts';
@@ -18,9 +18,9 @@ export function pageOf(snapshot: Snapshot, subject: Subject, changes: readonly C
   const facts = factsOf(snapshot, subject);
   const view = facts && facts.kind !== 'other' ? snapshot.view(facts) : undefined;
   const deadlock = view?.kind === 'Lock' ? deadlockOf(snapshot, view) : undefined;
-  const way = deadlock && endDeadlock(deadlock, snapshot);
+  const deadlockAction = deadlock && breakDeadlock(deadlock, snapshot);
   const others = view
-    ? actionsOf(view).filter(({ repair }) => !way || repair !== 'delete-pod')
+    ? actionsOf(view).filter(({ repair }) => !deadlockAction || repair !== 'delete-pod')
     : [];
   return {
     subject: view ? subjectOf(view) : subject,
@@ -30,7 +30,7 @@ export function pageOf(snapshot: Snapshot, subject: Subject, changes: readonly C
     deadlock,
     ticks: facts?.kind === 'schedule' ? nextTicks(facts, snapshot.at) : [],
     shards: subject.kind === 'shards' ? shardOwners(snapshot, subject) : [],
-    actions: [...(way ? [way] : []), ...others],
+    actions: [...(deadlockAction ? [deadlockAction] : []), ...others],
     ...(facts && isTerraform(facts) ? terraformPage(facts) : {}),
   };
 }

@@ -1,35 +1,35 @@
 import type { Facts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
-import { keyOf, type Row, type Trouble } from '../shared/messages.ts';
+import { keyOf, type Row, type Problem } from '../shared/messages.ts';
 import { rowsOf } from './rows.ts';
-import type { Known } from './look-around.ts';
-import { troublesIn } from './troubles.ts';
+import type { PodContext } from './look-around.ts';
+import { findProblems } from './troubles.ts';
 
 /** How long a resolved problem stays visible. */
-const MENDED_MS = 60_000;
+const SHOW_RESOLVED_MS = 60_000;
 /** Released locks stay in the list for this long, so that its rows do not jump. */
-const PAST_MS = 60_000;
+const SHOW_RELEASED_MS = 60_000;
 /** How many recently released locks are kept for the search. */
-const MOST_FREE = 1_000;
+const MAX_RELEASED_LOCKS = 1_000;
 
 /** The rows and problems that all pages show. Each update returns the difference from the previous one. */
-export class Picture {
+export class ViewModel {
   readonly #rows = new Map<string, Row>();
-  readonly #known = new WeakMap<Facts, Row>();
-  #troubles: readonly Trouble[] = [];
+  readonly #rowCache = new WeakMap<Facts, Row>();
+  #problems: readonly Problem[] = [];
 
   get rows(): Row[] {
     return [...this.#rows.values()];
   }
 
-  get troubles(): readonly Trouble[] {
-    return this.#troubles;
+  get problems(): readonly Problem[] {
+    return this.#problems;
   }
 
   /** Updates the rows. Returns the changed rows and the keys of the removed ones. */
-  draw(
+  updateRows(
     snapshot: Snapshot,
-    pods?: Known['pods'],
+    pods?: PodContext['pods'],
   ): { readonly rows: Row[]; readonly gone: string[] } {
     const rows: Row[] = [];
     const left = new Map(this.#rows);
@@ -41,7 +41,7 @@ export class Picture {
       this.#rows.set(key, row);
       rows.push(row);
     };
-    for (const row of rowsOf(snapshot, pods, this.#known)) put(row);
+    for (const row of rowsOf(snapshot, pods, this.#rowCache)) put(row);
     for (const row of freeLocks(left.values(), snapshot.at)) put(row);
     const gone = [...left.keys()];
     for (const key of gone) this.#rows.delete(key);
@@ -49,35 +49,35 @@ export class Picture {
   }
 
   /** Updates the problems, which is slower than updating the rows. Returns undefined if they have not changed. */
-  check(snapshot: Snapshot, known: Known): readonly Trouble[] | undefined {
+  updateProblems(snapshot: Snapshot, podContext: PodContext): readonly Problem[] | undefined {
     const { at } = snapshot;
-    const found = troublesIn(snapshot, known);
+    const found = findProblems(snapshot, podContext);
     const ids = new Set(found.map(({ id }) => id));
-    const mended = this.#troubles
+    const resolved = this.#problems
       .filter(({ id }) => !ids.has(id))
-      .map((trouble) => this.#mend(trouble, trouble.tone === 'good' ? trouble.since : at))
-      .filter(({ since }) => at - (since ?? 0) <= MENDED_MS)
+      .map((problem) => this.#markResolved(problem, problem.tone === 'good' ? problem.since : at))
+      .filter(({ since }) => at - (since ?? 0) <= SHOW_RESOLVED_MS)
       .sort((a, b) => (a.since ?? 0) - (b.since ?? 0));
-    const troubles = [...found, ...mended];
-    if (JSON.stringify(troubles) === JSON.stringify(this.#troubles)) return undefined;
-    this.#troubles = troubles;
-    return troubles;
+    const problems = [...found, ...resolved];
+    if (JSON.stringify(problems) === JSON.stringify(this.#problems)) return undefined;
+    this.#problems = problems;
+    return problems;
   }
 
   /** Marks a problem as resolved. Called on every update, because the lock's holder may change again. */
-  #mend(trouble: Trouble, at: number | null): Trouble {
-    const { action: _, command: _command, ...rest } = trouble;
-    const row = this.#rows.get(keyOf(trouble));
+  #markResolved(problem: Problem, at: number | null): Problem {
+    const { action: _, command: _command, ...rest } = problem;
+    const row = this.#rows.get(keyOf(problem));
     const sentence =
       row?.kind === 'lock' && row.who !== '' ? `${row.who} holds it.` : 'It works again.';
-    const isFree = trouble.kind === 'terraform' || (row?.kind === 'lock' && row.who === '');
+    const isFree = problem.kind === 'terraform' || (row?.kind === 'lock' && row.who === '');
     const one = isFree ? 'It is free.' : sentence;
     return {
       ...rest,
       tone: 'good',
       state: 'resolved',
       since: at,
-      sentence: trouble.locks ? 'The deadlock is over.' : one,
+      sentence: problem.locks ? 'The deadlock is over.' : one,
       affected: '',
       remedy: '',
     };
@@ -90,14 +90,14 @@ function isSame(a: Row, b: Row): boolean {
 
 /** Returns rows for the most recently released locks. */
 function freeLocks(rows: Iterable<Row>, at: number): Row[] {
-  const nobody = { who: '', waiting: 0, waitsSince: undefined };
-  const free = { state: 'released', tone: 'quiet', since: at, ...nobody } as const;
+  const noHolder = { who: '', waiting: 0, waitsSince: undefined };
+  const free = { state: 'released', tone: 'quiet', since: at, ...noHolder } as const;
   return [...rows]
     .filter(({ kind }) => kind === 'lock')
     .map((row): Row => {
       if (row.state !== free.state) return { ...row, ...free };
-      return at - (row.since ?? at) < PAST_MS ? row : { ...row, isPast: true };
+      return at - (row.since ?? at) < SHOW_RELEASED_MS ? row : { ...row, isPast: true };
     })
     .sort((a, b) => (a.since ?? 0) - (b.since ?? 0))
-    .slice(-MOST_FREE);
+    .slice(-MAX_RELEASED_LOCKS);
 }

@@ -17,7 +17,7 @@ import { scheduleState } from '../../admin/output/listing.ts';
 import { counted, isGroup } from '../../cli-runtime/output/mode-text.ts';
 import {
   keyOf,
-  momentOf,
+  parseTimestamp,
   nameOfProcess,
   type Kind,
   type Row,
@@ -29,7 +29,7 @@ import {
 import { isTerraform, terraformRow } from './terraform.ts';
 
 /** How many waiters of each lock are searchable. */
-const MOST_WORDS = 50;
+const MAX_SEARCHABLE_WAITERS = 50;
 
 const TONES: Readonly<Record<string, Tone>> = {
   held: 'good',
@@ -55,7 +55,7 @@ const TONES: Readonly<Record<string, Tone>> = {
 export function rowsOf(
   snapshot: Snapshot,
   pods: ReadonlyMap<string, ServicePods> = new Map(),
-  known = new WeakMap<Facts, Row>(),
+  cache = new WeakMap<Facts, Row>(),
 ): Row[] {
   const rows: Row[] = [];
   const shards: LockFacts[] = [];
@@ -64,9 +64,9 @@ export function rowsOf(
     else if (facts.kind !== 'lock') rows.push(rowOf(snapshot.view(facts), pods));
     else if (shardOf(facts.name)) shards.push(facts);
     else {
-      const isCalm = areAllLive(facts, snapshot);
-      const row = (isCalm && known.get(facts)) || rowOf(snapshot.view(facts), pods);
-      if (isCalm) known.set(facts, row);
+      const isCacheable = areAllLive(facts, snapshot);
+      const row = (isCacheable && cache.get(facts)) || rowOf(snapshot.view(facts), pods);
+      if (isCacheable) cache.set(facts, row);
       rows.push(row);
     }
   }
@@ -82,7 +82,7 @@ function areAllLive({ namespace, holders, queue }: LockFacts, snapshot: Snapshot
     const session = snapshot.sessionOf(namespace, entry);
     return session !== undefined && session.voided.size === 0 && snapshot.isLive(session);
   };
-  return holders.every(isLive) && queue.slice(0, MOST_WORDS).every(isLive);
+  return holders.every(isLive) && queue.slice(0, MAX_SEARCHABLE_WAITERS).every(isLive);
 }
 
 function shownFacts(snapshot: Snapshot): readonly Facts[] {
@@ -92,7 +92,7 @@ function shownFacts(snapshot: Snapshot): readonly Facts[] {
       .map(({ namespace, lease }) => `${namespace}/${leaseName(candidatesOf(lease)).lease}`),
   );
   return snapshot
-    .withoutParts(snapshot.facts)
+    .withoutInternalLocks(snapshot.facts)
     .filter((one) => one.kind !== 'other' || isTerraform(one))
     .filter(({ namespace, lease }) => !lists.has(`${namespace}/${lease}`));
 }
@@ -117,7 +117,7 @@ type Cells = Pick<Row, 'state'> & Partial<Row>;
 function rowWith(subject: Subject, cells: Cells): Row {
   // Other states are only warnings: most resolve on their own, or when a process next requests the lock.
   const tone = TONES[cells.state] ?? 'warn';
-  return { ...subject, tone, who: '', since: null, waiting: 0, words: '', ...cells };
+  return { ...subject, tone, who: '', since: null, waiting: 0, searchTerms: '', ...cells };
 }
 
 function rowOf(view: View, pods: ReadonlyMap<string, ServicePods>): Row {
@@ -152,20 +152,20 @@ function cellsOf(view: View, expected: number | null): Cells {
 function lockCells(view: LockView): Cells {
   const { holders, queue, state, waiting = queue.length } = view;
   const waits = queue.flatMap(({ sessionState, since }) =>
-    sessionState === 'live' ? (momentOf(since) ?? []) : [],
+    sessionState === 'live' ? (parseTimestamp(since) ?? []) : [],
   );
   return {
     state: state === 'unreadable' ? 'blocked' : state,
-    who: whoHolds(view),
-    since: holders.length === 1 ? momentOf(holders[0]?.since) : null,
+    who: holderSummary(view),
+    since: holders.length === 1 ? parseTimestamp(holders[0]?.since) : null,
     waiting,
     waitsSince: waits.length === 0 ? undefined : Math.min(...waits),
-    words: wordsOf([...holders, ...queue.slice(0, MOST_WORDS)]),
+    searchTerms: searchTermsOf([...holders, ...queue.slice(0, MAX_SEARCHABLE_WAITERS)]),
   };
 }
 
 /** Returns the name of the only holder, or a summary of several holders. */
-function whoHolds(view: LockView): string {
+function holderSummary(view: LockView): string {
   const { permits, holders, mode } = view;
   if (permits) return `${String(permits.held)} of ${counted(permits.limit, 'permit')}`;
   const [first, ...others] = holders;
@@ -180,9 +180,9 @@ function electionCells(view: ElectionView): Cells {
   return {
     state: state === 'overdue' ? 'no leader' : state === 'led' ? 'has a leader' : state,
     who: leader ?? '',
-    since: momentOf(view.since),
+    since: parseTimestamp(view.since),
     waiting: Math.max(0, candidates.length - (leader === null ? 0 : 1)),
-    words: [...candidates.flatMap((one) => [one.identity, one.pod]), last?.leader].join(' '),
+    searchTerms: [...candidates.flatMap((one) => [one.identity, one.pod]), last?.leader].join(' '),
   };
 }
 
@@ -193,25 +193,25 @@ function jobCells(view: ScheduleView): Cells {
   return {
     state: state === 'idle' && hasFailed ? 'failed' : state,
     who: (run ?? last)?.process ?? '',
-    since: momentOf(state === 'paused' ? pausedSince : (run ?? last)?.began),
-    words: [run?.session, run?.pod, last?.session].join(' '),
+    since: parseTimestamp(state === 'paused' ? pausedSince : (run ?? last)?.began),
+    searchTerms: [run?.session, run?.pod, last?.session].join(' '),
   };
 }
 
 /** Counts the live servers. A killed server stays listed until another server removes it. */
-export function livingServers({ servers }: LockServerView): number {
+export function countLiveServers({ servers }: LockServerView): number {
   return servers.filter(({ sessionState }) => sessionState === 'live').length;
 }
 
 function serverCells(view: LockServerView, expected: number | null): Cells {
-  const living = livingServers(view);
+  const liveCount = countLiveServers(view);
   return {
-    state: view.state === 'serving' && living === 1 ? 'one server' : view.state,
+    state: view.state === 'serving' && liveCount === 1 ? 'one server' : view.state,
     who:
       expected === null
-        ? counted(living, 'server')
-        : `${String(living)} of ${counted(expected, 'server')}`,
-    words: view.servers.map(({ session, pod, address }) => [session, pod, address]).join(' '),
+        ? counted(liveCount, 'server')
+        : `${String(liveCount)} of ${counted(expected, 'server')}`,
+    searchTerms: view.servers.map(({ session, pod, address }) => [session, pod, address]).join(' '),
   };
 }
 
@@ -220,8 +220,8 @@ function processCells({ state, process, pod, holds, waitsFor, started }: Session
   return {
     state: state === 'blank' ? 'revoked' : state,
     who: waitsFor.length === 0 ? locks : `${locks}, waits for ${String(waitsFor.length)}`,
-    since: momentOf(started),
-    words: [process, pod].join(' '),
+    since: parseTimestamp(started),
+    searchTerms: [process, pod].join(' '),
   };
 }
 
@@ -230,9 +230,9 @@ function stateCells({ what, says, changed, queue }: StateView): Cells {
     state: says,
     tone: says === 'broken' || says === 'unreadable' ? 'bad' : 'quiet',
     who: what ?? '',
-    since: momentOf(changed),
+    since: parseTimestamp(changed),
     waiting: queue.length,
-    words: wordsOf(queue.slice(0, MOST_WORDS)),
+    searchTerms: searchTermsOf(queue.slice(0, MAX_SEARCHABLE_WAITERS)),
   };
 }
 
@@ -255,7 +255,7 @@ function shardsRow(snapshot: Snapshot, shards: readonly LockFacts[]): Row {
     {
       state: views.every(({ state }) => state === 'held') ? 'held' : 'moving',
       who: `${counted(views.length, 'shard')}, ${processes}`,
-      words: [...owners, ...new Set(holders.map(({ session }) => session))].join(' '),
+      searchTerms: [...owners, ...new Set(holders.map(({ session }) => session))].join(' '),
     },
   );
 }
@@ -274,7 +274,7 @@ export function shardOwners(snapshot: Snapshot, { namespace, lease: group }: Sub
     .sort((a, b) => Number(a.name) - Number(b.name));
 }
 
-function wordsOf(entries: readonly EntryView[]): string {
+function searchTermsOf(entries: readonly EntryView[]): string {
   const words = entries.flatMap((one) => [one.session, one.process, one.pod, one.attempt]);
   return [...new Set(words)].filter(Boolean).join(' ');
 }

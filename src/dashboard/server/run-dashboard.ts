@@ -3,15 +3,15 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { untilOver } from '../../util/abort.ts';
+import { rejectOnAbort } from '../../util/abort.ts';
 import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
-import { sayIfMissing } from '../../admin/commands/elsewhere.ts';
+import { warnIfNamespaceMissing } from '../../admin/commands/elsewhere.ts';
 import { exitCodeOfSignal } from '../../cli-runtime/exit-codes.ts';
 import { openCluster } from '../../cli-runtime/open-cluster.ts';
 import { print } from '../../cli-runtime/output/stdout.ts';
 import { portOf } from '../../cli-runtime/port-of.ts';
 import type { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
-import { say } from '../../cli-runtime/stderr.ts';
+import { printMessage } from '../../cli-runtime/stderr.ts';
 import { serveDashboard } from './serve-dashboard.ts';
 
 export interface DashboardFlags extends ClusterFlags {
@@ -26,19 +26,19 @@ export async function runDashboard(
   signals: SignalHandling,
 ): Promise<number> {
   const port = flags.port === undefined ? 0 : portOf('--port', flags.port, 1);
-  const cluster = await untilOver(openCluster(flags), signals.waiting);
+  const cluster = await rejectOnAbort(openCluster(flags), signals.waiting);
   const { namespace, readOnly: isReadOnly = false } = flags;
   await using dashboard = await serveDashboard(cluster, { port, namespace, isReadOnly });
-  const { running } = await untilOver(dashboard.open(), signals.waiting);
+  const { running } = await rejectOnAbort(dashboard.open(), signals.waiting);
   await print(`${dashboard.address}\n`);
-  void sayIfMissing(cluster, namespace);
-  const forget = flags.open ? await openBrowser(dashboard.address) : undefined;
+  void warnIfNamespaceMissing(cluster, namespace);
+  const cleanUp = flags.open ? await openBrowser(dashboard.address) : undefined;
   try {
-    await untilOver(running, signals.waiting);
+    await rejectOnAbort(running, signals.waiting);
   } catch (error) {
     if (!signals.received) throw error;
   } finally {
-    await forget?.();
+    await cleanUp?.();
   }
   return exitCodeOfSignal(signals.received ?? 'SIGINT');
 }
@@ -59,16 +59,16 @@ async function openBrowser(address: string): Promise<() => Promise<void>> {
   const file = join(folder, 'open.html');
   const text = `<!doctype html><title>leasehold</title><meta http-equiv="refresh" content="0;url=${address}">\n`;
   await writeFile(file, text, { mode: 0o600 });
-  const [command, ...words] = OPENERS[process.platform] ?? ['xdg-open'];
-  const opener = spawn(command, [...words, pathToFileURL(file).href], {
+  const [command, ...args] = OPENERS[process.platform] ?? ['xdg-open'];
+  const opener = spawn(command, [...args, pathToFileURL(file).href], {
     stdio: 'ignore',
     detached: true,
   });
-  opener.once('error', () => say('no browser was found: open the address yourself'));
+  opener.once('error', () => printMessage('no browser was found: open the address yourself'));
   opener.once('exit', (code, signal) => {
     if (code === 0) return;
     const ending = signal ?? `exit code ${String(code)}`;
-    say(`the browser did not open (${command} ended with ${ending}): open the address yourself`);
+    printMessage(`the browser did not open (${command} ended with ${ending}): open the address yourself`);
   });
   opener.unref();
   return () => rm(folder, { recursive: true, force: true });

@@ -2,11 +2,11 @@ import { isAborted } from '../../util/abort.ts';
 import { pause } from '../../util/clock.ts';
 import type { Cluster } from '../../kube/cluster.ts';
 import { PAGE } from '../../cli-runtime/programs.ts';
-import type { Choice, Dashboard } from './dashboard.ts';
+import type { ViewOptions, Dashboard } from './dashboard.ts';
 import type { Message, Panel } from '../shared/messages.ts';
 import { startWebServer } from './web-server.ts';
 
-const TRY_AGAIN_MS = 1_000;
+const RETRY_MS = 1_000;
 
 /** Supplies a custom panel for the start page. */
 export interface PanelSource {
@@ -16,7 +16,7 @@ export interface PanelSource {
   press(act: string): object | undefined;
 }
 
-interface DashboardOptions extends Choice {
+interface DashboardOptions extends ViewOptions {
   /** Any free port by default. */
   readonly port?: number;
   readonly panel?: PanelSource;
@@ -46,12 +46,12 @@ export async function serveDashboard(
   cluster: Cluster,
   { port = 0, panel, folder = PAGE, ...choice }: DashboardOptions = {},
 ): Promise<ServedDashboard> {
-  const ending = new AbortController();
+  const shutdown = new AbortController();
   let opened: ReturnType<typeof Dashboard.open> | undefined;
   const open = (): ReturnType<typeof Dashboard.open> => {
     if (opened) return opened;
     const opening = import('./dashboard.ts').then(({ Dashboard }) =>
-      Dashboard.open(cluster, choice, ending.signal),
+      Dashboard.open(cluster, choice, shutdown.signal),
     );
     opened = opening;
     // After a failure, the next request retries.
@@ -67,16 +67,16 @@ export async function serveDashboard(
     while (!isAborted(closed)) {
       const now = await open().catch(() => undefined);
       if (now) return isAborted(closed) ? undefined : now.dashboard.stream(send);
-      await pause(cluster.clock, TRY_AGAIN_MS, closed);
+      await pause(cluster.clock, RETRY_MS, closed);
     }
     return undefined;
   };
 
   const server = await startWebServer(port, folder, {
-    async answer(call) {
+    async handle(call) {
       if (call.method === 'POST' && call.path === '/panel') return panel?.press(String(call.body));
       const { dashboard } = await open();
-      return dashboard.answer(call);
+      return dashboard.handle(call);
     },
     stream(send) {
       const over = new AbortController();
@@ -90,7 +90,7 @@ export async function serveDashboard(
   });
   const close = async (): Promise<void> => {
     await server.close();
-    ending.abort();
+    shutdown.abort();
     const last = await opened?.catch(() => undefined);
     await last?.dashboard.close();
     await last?.running.catch(() => undefined);

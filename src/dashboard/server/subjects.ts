@@ -20,7 +20,7 @@ export function servedNames(lease: string): { server: string; lock: string } | u
  *
  * @throws LeaseholdError `INVALID_ARGUMENT`
  */
-export function subjectIn([word, namespace = '', lease = '']: readonly string[]): Subject {
+export function parseSubject([word, namespace = '', lease = '']: readonly string[]): Subject {
   const kind = kindNamed(word);
   checkNamespace(namespace);
   const served = kind === 'served' ? servedNames(lease) : undefined;

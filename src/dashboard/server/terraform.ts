@@ -1,10 +1,10 @@
 import { stateNameOf, type TerraformLock } from '../../protocol/terraform-lock.ts';
 import type { Facts, OtherFacts } from '../../inspect/facts.ts';
 import { shellWord } from '../../cli-runtime/output/text.ts';
-import { keyOf, type Page, type Row, type Subject, type Trouble } from '../shared/messages.ts';
+import { keyOf, type Page, type Row, type Subject, type Problem } from '../shared/messages.ts';
 
 /** Terraform runs take minutes, so a run that has locked a state for longer than this has probably died. */
-const LONG_MS = 3_600_000;
+const STALE_LOCK_MS = 3_600_000;
 
 type Locked = OtherFacts & { readonly terraform: TerraformLock };
 
@@ -34,7 +34,7 @@ export function terraformRow(facts: Locked): Row {
     since,
     waiting: 0,
     command,
-    words: [id, terraform.workspace].join(' '),
+    searchTerms: [id, terraform.workspace].join(' '),
   };
 }
 
@@ -43,9 +43,9 @@ export function terraformPage(facts: Locked): Pick<Page, 'subject' | 'terraform'
   return { subject: subjectOf(facts), terraform: { ...terraform, command: commandOf(terraform) } };
 }
 
-export function terraformTrouble(facts: Locked, at: number): Trouble | undefined {
+export function terraformProblem(facts: Locked, at: number): Problem | undefined {
   const { who = 'Somebody', operation, since } = facts.terraform;
-  if (since === undefined || at - since < LONG_MS) return undefined;
+  if (since === undefined || at - since < STALE_LOCK_MS) return undefined;
   const subject = subjectOf(facts);
   const run = operation === undefined ? '' : ` for ${operation}`;
   const command = commandOf(facts.terraform);

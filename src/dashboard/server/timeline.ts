@@ -1,19 +1,19 @@
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import type { Change, ElectionView, LockView, View } from '../../inspect/views.ts';
-import { momentOf, nameOfProcess, type Action, type Span } from '../shared/messages.ts';
+import { parseTimestamp, nameOfProcess, type Action, type Span } from '../shared/messages.ts';
 
 /** How many changes are kept per lock or election. */
-const MOST_CHANGES = 100;
+const MAX_CHANGES = 100;
 /** For how many locks and elections changes are kept. */
-const MOST_SUBJECTS = 2_000;
+const MAX_SUBJECTS = 2_000;
 
 /** A span with its attempt ID, which matches the change that ends the span. */
-interface Open extends Span {
+interface TrackedSpan extends Span {
   readonly attempt: string | null;
 }
 
-const BEGINNINGS = new Set<Change['type']>(['acquired', 'granted', 'leading']);
-const ENDINGS = new Set<Change['type']>(['released', 'lost', 'resigned']);
+const START_TYPES = new Set<Change['type']>(['acquired', 'granted', 'leading']);
+const END_TYPES = new Set<Change['type']>(['released', 'lost', 'resigned']);
 
 /** Records who acquired and lost each lock and election. The history outlives the Lease. */
 export class History {
@@ -22,15 +22,15 @@ export class History {
   readonly #deleted = new Map<string, number>();
 
   add(change: Change): void {
-    if (!BEGINNINGS.has(change.type) && !ENDINGS.has(change.type)) return;
+    if (!START_TYPES.has(change.type) && !END_TYPES.has(change.type)) return;
     const key = keyOf(change);
     const changes = this.#changes.get(key) ?? [];
     changes.push(change);
-    if (changes.length > MOST_CHANGES) changes.shift();
+    if (changes.length > MAX_CHANGES) changes.shift();
     // The map is ordered by the last change.
     this.#changes.delete(key);
     this.#changes.set(key, changes);
-    if (this.#changes.size <= MOST_SUBJECTS) return;
+    if (this.#changes.size <= MAX_SUBJECTS) return;
     const [oldest = ''] = this.#changes.keys();
     this.#changes.delete(oldest);
   }
@@ -41,7 +41,7 @@ export class History {
     return changes.map((change) => {
       const { namespace, session, time, type } = change;
       const at = this.#deleted.get(`${namespace}/${session ?? ''}`) ?? Infinity;
-      const isAfter = ENDINGS.has(type) && Date.parse(time) >= at;
+      const isAfter = END_TYPES.has(type) && Date.parse(time) >= at;
       return isAfter
         ? { ...change, type: 'released', reason: 'its Pod was deleted from this dashboard' }
         : change;
@@ -51,8 +51,8 @@ export class History {
   /** Records a Pod deletion, so that the timeline attributes later releases by its sessions to it. */
   podDeleted({ namespace, target }: Action, snapshot: Snapshot, at: number): void {
     for (const one of snapshot.facts) {
-      const isIts = one.kind === 'session' && one.pod === target && one.namespace === namespace;
-      if (isIts) this.#deleted.set(`${namespace}/${one.lease}`, at);
+      const isInPod = one.kind === 'session' && one.pod === target && one.namespace === namespace;
+      if (isInPod) this.#deleted.set(`${namespace}/${one.lease}`, at);
     }
   }
 }
@@ -61,7 +61,7 @@ function keyOf({ namespace, lease }: Pick<Change, 'namespace' | 'lease'>): strin
   return `${namespace}/${lease}`;
 }
 
-const GOING_ON = {
+const ONGOING = {
   attempt: null,
   until: null,
   ending: '',
@@ -71,38 +71,38 @@ const GOING_ON = {
 
 /** Builds the holder timeline, newest first, from the observed changes and the current Lease. */
 export function spansOf(changes: readonly Change[], view: View | undefined): Span[] {
-  const spans: Open[] = [];
+  const spans: TrackedSpan[] = [];
   for (const change of changes) {
     const { type, attempt, process, session, from, time, waitedSeconds } = change;
     const who = process ?? session ?? 'unknown';
     // A new leader has taken over, which ends the previous leader's span.
     if (type === 'leading' && from !== null && from !== process) {
-      end(spans, change, from, `followed by ${process ?? 'another one'}`);
+      endSpan(spans, change, from, `followed by ${process ?? 'another one'}`);
     }
-    if (BEGINNINGS.has(type)) {
-      spans.push({ ...GOING_ON, attempt, who, since: momentOf(time), waitedSeconds });
-    } else if (ENDINGS.has(type)) end(spans, change, who, endingOf(change));
+    if (START_TYPES.has(type)) {
+      spans.push({ ...ONGOING, attempt, who, since: parseTimestamp(time), waitedSeconds });
+    } else if (END_TYPES.has(type)) endSpan(spans, change, who, endingOf(change));
   }
-  const known = view?.kind === 'Lock' ? holding(view) : view?.kind === 'Election' ? led(view) : [];
+  const known = view?.kind === 'Lock' ? holderSpans(view) : view?.kind === 'Election' ? leaderSpans(view) : [];
   const missing = known.filter((one) => !spans.some((span) => isSame(span, one)));
   return [...missing, ...spans]
     .sort((a, b) => (b.since ?? 0) - (a.since ?? 0))
     .map(({ attempt: _, ...span }) => span);
 }
 
-function isSame(span: Open, known: Open): boolean {
+function isSame(span: TrackedSpan, known: TrackedSpan): boolean {
   if (known.attempt !== null) return span.attempt === known.attempt;
   return span.who === known.who && (span.until === null) === (known.until === null);
 }
 
 /** Ends the matching span, or adds a finished span if its start was not observed. */
-function end(spans: Open[], change: Change, who: string, ending: string): void {
+function endSpan(spans: TrackedSpan[], change: Change, who: string, ending: string): void {
   const { attempt, time, heldSeconds, type } = change;
-  const until = momentOf(time);
+  const until = parseTimestamp(time);
   const since = until === null || heldSeconds === null ? null : until - heldSeconds * 1_000;
   const at = spans.findLastIndex((span) => span.until === null && span.attempt === attempt);
-  const span = spans[at] ?? { ...GOING_ON, attempt, who, since };
-  const ended: Open = { ...span, until, ending, tone: type === 'lost' ? 'bad' : 'quiet' };
+  const span = spans[at] ?? { ...ONGOING, attempt, who, since };
+  const ended: TrackedSpan = { ...span, until, ending, tone: type === 'lost' ? 'bad' : 'quiet' };
   if (at === -1) spans.push(ended);
   else spans[at] = ended;
 }
@@ -113,23 +113,23 @@ function endingOf({ type, reason }: Change): string {
   return reason === null ? 'resigned' : `resigned: ${reason}`;
 }
 
-function holding({ holders }: LockView): Open[] {
+function holderSpans({ holders }: LockView): TrackedSpan[] {
   return holders.map((holder) => {
     const { attempt, since } = holder;
-    return { ...GOING_ON, attempt, who: nameOfProcess(holder), since: momentOf(since) };
+    return { ...ONGOING, attempt, who: nameOfProcess(holder), since: parseTimestamp(since) };
   });
 }
 
 /** Returns spans for the current and the previous term, which are both recorded in the Lease. */
-function led({ leader, since, last }: ElectionView): Open[] {
-  const now = leader === null ? [] : [{ ...GOING_ON, who: leader, since: momentOf(since) }];
+function leaderSpans({ leader, since, last }: ElectionView): TrackedSpan[] {
+  const now = leader === null ? [] : [{ ...ONGOING, who: leader, since: parseTimestamp(since) }];
   if (!last) return now;
   const isSilent = last.reason === 'silent';
-  const earlier: Open = {
-    ...GOING_ON,
+  const earlier: TrackedSpan = {
+    ...ONGOING,
     who: last.leader,
-    since: momentOf(last.since),
-    until: momentOf(last.ended),
+    since: parseTimestamp(last.since),
+    until: parseTimestamp(last.ended),
     ending: isSilent ? 'stopped renewing' : last.reason,
     tone: isSilent ? 'bad' : 'quiet',
   };

@@ -1,4 +1,4 @@
-import { comingTroubles } from '../../protocol/job-trouble.ts';
+import { upcomingProblems } from '../../protocol/job-trouble.ts';
 import { ticksOf } from '../../protocol/ticks.ts';
 import type { Facts, ScheduleFacts } from '../../inspect/facts.ts';
 import { Snapshot } from '../../inspect/snapshot.ts';
@@ -13,63 +13,63 @@ import type {
 } from '../../inspect/views.ts';
 import { checkLeases } from '../../admin/doctor/check-leases.ts';
 import { checkServerLeases } from '../../admin/doctor/check-lock-servers.ts';
-import { checkStuck, deadlocked, lastingDeadlocks } from '../../admin/doctor/check-stuck.ts';
+import { checkStuck, deadlockFinding, lastingDeadlocks } from '../../admin/doctor/check-stuck.ts';
 import type { Finding } from '../../admin/doctor/finding.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
 import { counted } from '../../cli-runtime/output/mode-text.ts';
 import { listed } from '../../cli-runtime/output/text.ts';
-import { actionOn, deletePod, endDeadlock, removeEntry, waitsSince } from './actions.ts';
+import { actionOn, deletePod, breakDeadlock, removeEntry, waitsSince } from './actions.ts';
 import {
   keyOf,
-  momentOf,
+  parseTimestamp,
   nameOfProcess,
-  type Damage,
+  type UnreadableEntry,
   type ServicePods,
   type Subject,
-  type Trouble,
+  type Problem,
 } from '../shared/messages.ts';
-import { livingServers, subjectOf } from './rows.ts';
-import type { Known } from './look-around.ts';
-import { isTerraform, terraformTrouble } from './terraform.ts';
+import { countLiveServers, subjectOf } from './rows.ts';
+import type { PodContext } from './look-around.ts';
+import { isTerraform, terraformProblem } from './terraform.ts';
 
 /** A queue is reported after making no progress for this many TTLs: a minute with the default TTL of 15 s. */
-const PATIENCE_TTLS = 4;
+const STUCK_AFTER_TTLS = 4;
 /** A live holder that blocks others for this long counts as hung. */
-const LONG_SECONDS = 300;
+const HUNG_AFTER_SECONDS = 300;
 /** How long to report that a leader was replaced because it stopped renewing. */
-const TOLD_SECONDS = 600;
-const MOST_SKIPPED = 1_000;
+const SHOW_TAKEOVER_SECONDS = 600;
+const MAX_SKIPPED = 1_000;
 
 /** Finds the problems in all Leases, sorted by severity and then newest first. */
-export function troublesIn(snapshot: Snapshot, known: Known): Trouble[] {
+export function findProblems(snapshot: Snapshot, podContext: PodContext): Problem[] {
   const deadlocks = lastingDeadlocks(snapshot);
   const blocked = new Set(deadlocks.flatMap(locksIn));
   const others = [...Map.groupBy(snapshot.facts, ({ namespace }) => namespace).values()]
     .filter((facts) => facts.some(({ kind }) => kind !== 'other'))
     .flatMap((facts) => {
       const isAll = facts.length === snapshot.facts.length;
-      return troublesInNamespace(isAll ? snapshot : new Snapshot(facts, snapshot.at), known);
+      return problemsInNamespace(isAll ? snapshot : new Snapshot(facts, snapshot.at), podContext);
     })
-    .filter((trouble) => !blocked.has(keyOf(trouble)));
+    .filter((problem) => !blocked.has(keyOf(problem)));
   const terraform = snapshot.facts
     .filter(isTerraform)
-    .flatMap((facts) => terraformTrouble(facts, snapshot.at) ?? []);
+    .flatMap((facts) => terraformProblem(facts, snapshot.at) ?? []);
   return [...deadlocks.map((one) => deadlock(one, snapshot)), ...others, ...terraform].sort(
-    (a, b) => weight(b) - weight(a) || (b.since ?? 0) - (a.since ?? 0),
+    (a, b) => severity(b) - severity(a) || (b.since ?? 0) - (a.since ?? 0),
   );
 }
 
-function weight({ tone }: Trouble): number {
+function severity({ tone }: Problem): number {
   return tone === 'bad' ? 1 : 0;
 }
 
 /** Runs the checks of `leasehold doctor` on one namespace. */
-function troublesInNamespace(snapshot: Snapshot, known: Known): Trouble[] {
+function problemsInNamespace(snapshot: Snapshot, podContext: PodContext): Problem[] {
   const { facts } = snapshot;
   const namespace = facts[0]?.namespace ?? '';
   const findings = [
     ...checkLeases(namespace, snapshot),
-    ...checkStuck(namespace, snapshot, false, known.restarted, PATIENCE_TTLS),
+    ...checkStuck(namespace, snapshot, false, podContext.restarted, STUCK_AFTER_TTLS),
   ].filter(({ level }) => level === 'bad' || level === 'warning');
   const named = new Map(
     findings.length === 0 ? [] : facts.map((one) => [`${one.kind} ${one.name}`, one]),
@@ -78,24 +78,24 @@ function troublesInNamespace(snapshot: Snapshot, known: Known): Trouble[] {
     const found = typeof name === 'string' ? named.get(`${kind} ${name}`) : undefined;
     return found ? [snapshot.view(found)] : [];
   };
-  const troubles = [
-    ...findings.flatMap((finding) => ofFinding(finding, viewOf, known)),
-    ...facts.flatMap((one) => ofFacts(one, snapshot, findings, known)),
+  const problems = [
+    ...findings.flatMap((finding) => problemsOfFinding(finding, viewOf, podContext)),
+    ...facts.flatMap((one) => problemsOfFacts(one, snapshot, findings, podContext)),
   ];
   // Keep one problem per subject: the first check is the most informative.
-  return [...Map.groupBy(troubles, keyOf).values()].flatMap(([first]) => first ?? []);
+  return [...Map.groupBy(problems, keyOf).values()].flatMap(([first]) => first ?? []);
 }
 
-function ofFinding(
+function problemsOfFinding(
   finding: Finding,
   viewOf: (kind: Facts['kind'], name: unknown) => View[],
-  known: Known,
-): Trouble[] {
+  podContext: PodContext,
+): Problem[] {
   const { check, data = {}, remedy = '' } = finding;
   if (check === 'sessions') {
     return (data.silent as string[])
       .flatMap((name) => viewOf('session', name))
-      .flatMap((view) => (view.kind === 'Session' ? silentProcess(view) : []));
+      .flatMap((view) => (view.kind === 'Session' ? overdueSession(view) : []));
   }
   return [
     ...[data.lock, data.orphaned, data.locks].flat().flatMap((name) => viewOf('lock', name)),
@@ -103,31 +103,31 @@ function ofFinding(
   ].flatMap((view) => {
     if (view.kind === 'Election') return withoutLeader(view, remedy);
     if (view.kind !== 'Lock') return [];
-    if (check === 'unreadable') return unreadable(view, remedy, known.damage.get(keyOfView(view)));
+    if (check === 'unreadable') return unreadable(view, remedy, podContext.damage.get(keyOfView(view)));
     return check === 'locks' ? deserted(view, remedy) : stuckLock(view, finding, remedy);
   });
 }
 
 /** Finds the problems that `leasehold doctor` words differently or does not report. */
-function ofFacts(
+function problemsOfFacts(
   facts: Facts,
   snapshot: Snapshot,
   findings: readonly Finding[],
-  known: Known,
-): Trouble[] {
-  if (facts.kind === 'schedule') return jobTroubles(facts, snapshot, findings);
+  podContext: PodContext,
+): Problem[] {
+  if (facts.kind === 'schedule') return jobProblems(facts, snapshot, findings);
   if (facts.kind === 'election') return replacedLeader(snapshot.view(facts));
   if (facts.kind !== 'server') return [];
   const view = snapshot.view(facts);
   const finding = checkServerLeases(view, facts.namespace);
-  return finding ? [serverTrouble(view, finding, known.pods.get(keyOfView(view)))] : [];
+  return finding ? [serverProblem(view, finding, podContext.pods.get(keyOfView(view)))] : [];
 }
 
 function keyOfView(view: View): string {
   return keyOf(subjectOf(view));
 }
 
-function about(view: View): Subject & Pick<Trouble, 'id' | 'affected' | 'since'> {
+function baseProblem(view: View): Subject & Pick<Problem, 'id' | 'affected' | 'since'> {
   return { ...subjectOf(view), id: keyOfView(view), affected: waiters(view), since: null };
 }
 
@@ -142,12 +142,12 @@ function locksIn({ members }: DeadlockView): string[] {
   return members.map(({ holds }) => keyOf({ kind: 'lock', ...holds }));
 }
 
-function deadlock(view: DeadlockView, snapshot: Snapshot): Trouble {
+function deadlock(view: DeadlockView, snapshot: Snapshot): Problem {
   const { members } = view;
   const names = members.map(nameOfProcess);
   const all = [names.slice(0, -1).join(', '), names.at(-1)].join(' and ');
-  const { remedy } = deadlocked(view);
-  const action = endDeadlock(view, snapshot);
+  const { remedy } = deadlockFinding(view);
+  const action = breakDeadlock(view, snapshot);
   const every = members.map(({ holds }): Subject => ({ kind: 'lock', ...holds }));
   // Remove duplicates: several processes may hold the same lock.
   const locks = [...new Map(every.map((lock) => [keyOf(lock), lock])).values()];
@@ -169,9 +169,9 @@ function deadlock(view: DeadlockView, snapshot: Snapshot): Trouble {
   };
 }
 
-function unreadable(view: LockView, remedy: string, [damage]: readonly Damage[] = []): Trouble {
+function unreadable(view: LockView, remedy: string, [damage]: readonly UnreadableEntry[] = []): Problem {
   const [attempt] = view.unreadableHolders;
-  const base = { ...about(view), remedy, since: damage?.at ?? null };
+  const base = { ...baseProblem(view), remedy, since: damage?.at ?? null };
   if (attempt === undefined) {
     const sentence = 'An entry in its queue cannot be read and is ignored.';
     return { ...base, tone: 'warn', state: 'damaged', sentence };
@@ -188,10 +188,10 @@ function unreadable(view: LockView, remedy: string, [damage]: readonly Damage[] 
   };
 }
 
-function stuckLock(view: LockView, { message, data }: Finding, remedy: string): Trouble {
+function stuckLock(view: LockView, { message, data }: Finding, remedy: string): Problem {
   const { namespace, name, holders, queue, state } = view;
   const [holder] = holders;
-  const base = { ...about(view), remedy, since: momentOf(holder?.since), tone: 'warn' as const };
+  const base = { ...baseProblem(view), remedy, since: parseTimestamp(holder?.since), tone: 'warn' as const };
   const ended = holders.find(({ session }) => session === data?.session);
   if (ended) {
     const sentence = `${nameOfProcess(ended)} holds it, but has ended or stopped renewing.`;
@@ -203,31 +203,31 @@ function stuckLock(view: LockView, { message, data }: Finding, remedy: string): 
   const who = pod ? `Pod ${pod}` : nameOfProcess(holder);
   return {
     ...base,
-    tone: Number(data?.seconds) >= LONG_SECONDS ? 'bad' : 'warn',
+    tone: Number(data?.seconds) >= HUNG_AFTER_SECONDS ? 'bad' : 'warn',
     state: 'held long',
     sentence: `Held by ${who}, which is alive. ${String(queue.length)} waiting.`,
     action: pod ? deletePod(namespace, pod, { lock: name }) : actionOn('ask', view),
   };
 }
 
-function deserted(view: LockView, remedy: string): Trouble {
+function deserted(view: LockView, remedy: string): Problem {
   const next =
     view.queue.length === 0
       ? 'The next process that wants the lock gets it after one TTL.'
       : 'The first waiter gets the lock after one TTL.';
   const sentence = `The session of its holder was deleted. ${next}`;
-  const since = momentOf(view.holders[0]?.since);
-  return { ...about(view), since, tone: 'warn', state: 'deserted', sentence, remedy };
+  const since = parseTimestamp(view.holders[0]?.since);
+  return { ...baseProblem(view), since, tone: 'warn', state: 'deserted', sentence, remedy };
 }
 
 /** Reports an overdue session, but only if it holds a lock and so can block others. */
-function silentProcess(view: SessionView): Trouble[] {
+function overdueSession(view: SessionView): Problem[] {
   const { holds, lease, namespace, renewed } = view;
   if (holds.length === 0) return [];
   return [
     {
-      ...about(view),
-      since: momentOf(renewed),
+      ...baseProblem(view),
+      since: parseTimestamp(renewed),
       tone: 'warn',
       state: 'overdue',
       sentence: 'It stopped renewing: its process has died or is cut off.',
@@ -238,10 +238,10 @@ function silentProcess(view: SessionView): Trouble[] {
   ];
 }
 
-function withoutLeader(view: ElectionView, remedy: string): Trouble {
+function withoutLeader(view: ElectionView, remedy: string): Problem {
   return {
-    ...about(view),
-    since: momentOf(view.renewed),
+    ...baseProblem(view),
+    since: parseTimestamp(view.renewed),
     tone: 'bad',
     state: 'no leader',
     sentence: `${view.leader ?? 'The leader'} stopped renewing, and no candidate takes over.`,
@@ -249,14 +249,14 @@ function withoutLeader(view: ElectionView, remedy: string): Trouble {
   };
 }
 
-function replacedLeader(view: ElectionView): Trouble[] {
+function replacedLeader(view: ElectionView): Problem[] {
   const { state, last, leader, since } = view;
-  const isRecent = (last?.endedAgoSeconds ?? Infinity) <= TOLD_SECONDS;
+  const isRecent = (last?.endedAgoSeconds ?? Infinity) <= SHOW_TAKEOVER_SECONDS;
   if (state !== 'led' || last?.reason !== 'silent' || !isRecent) return [];
   return [
     {
-      ...about(view),
-      since: momentOf(since),
+      ...baseProblem(view),
+      since: parseTimestamp(since),
       tone: 'warn',
       state: 'taken over',
       sentence: `${leader ?? 'Another one'} leads. ${last.leader} stopped renewing.`,
@@ -265,30 +265,30 @@ function replacedLeader(view: ElectionView): Trouble[] {
   ];
 }
 
-function jobTroubles(
+function jobProblems(
   facts: ScheduleFacts,
   snapshot: Snapshot,
   findings: readonly Finding[],
-): Trouble[] {
+): Problem[] {
   const view = snapshot.view(facts);
   if (view.unreadable !== null) {
     const remedy = cmd`leasehold describe ${view.name} -n ${view.namespace}`;
     const sentence = sentenceOf(view.unreadable);
-    return [{ ...about(view), tone: 'bad', state: 'blocked', sentence, remedy }];
+    return [{ ...baseProblem(view), tone: 'bad', state: 'blocked', sentence, remedy }];
   }
   const remedies = findings.filter(({ data }) => data?.schedule === facts.name);
-  return comingTroubles(facts)
+  return upcomingProblems(facts)
     .filter(({ from }) => snapshot.at > from)
     .map(({ kind, since }, index) => {
-      const base = { ...about(view), since, remedy: remedies[index]?.remedy ?? '' };
+      const base = { ...baseProblem(view), since, remedy: remedies[index]?.remedy ?? '' };
       if (kind === 'paused') return { ...base, ...paused(view, facts, snapshot.at) };
       return { ...base, ...(kind === 'late' ? late(view) : failing(view)) };
     });
 }
 
-type Words = Pick<Trouble, 'tone' | 'state' | 'sentence' | 'action'> & { affected?: string };
+type ProblemDescription = Pick<Problem, 'tone' | 'state' | 'sentence' | 'action'> & { affected?: string };
 
-function paused(view: ScheduleView, facts: ScheduleFacts, at: number): Words {
+function paused(view: ScheduleView, facts: ScheduleFacts, at: number): ProblemDescription {
   const by = view.pausedBy === null ? '' : ` by ${view.pausedBy}`;
   const reason = view.pausedReason === null ? '' : `: ‘${view.pausedReason}’`;
   const skipped = skippedTicks(facts, at);
@@ -296,7 +296,7 @@ function paused(view: ScheduleView, facts: ScheduleFacts, at: number): Words {
     tone: 'warn',
     state: 'paused',
     sentence: `Paused${by}${reason}.`,
-    affected: `${skipped === MOST_SKIPPED ? 'over ' : ''}${counted(skipped, 'run')} skipped`,
+    affected: `${skipped === MAX_SKIPPED ? 'over ' : ''}${counted(skipped, 'run')} skipped`,
     action: actionOn('resume', view),
   };
 }
@@ -305,50 +305,50 @@ function skippedTicks({ plan, pausing }: ScheduleFacts, at: number): number {
   if (!plan || pausing?.since === undefined) return 0;
   if (plan.every !== undefined) {
     const skipped = Math.floor(at / plan.every) - Math.floor(pausing.since / plan.every);
-    return Math.min(MOST_SKIPPED, skipped);
+    return Math.min(MAX_SKIPPED, skipped);
   }
   const ticks = ticksOf(plan);
   let count = 0;
   let tick = ticks.next(pausing.since);
-  while (tick !== undefined && tick <= at && count < MOST_SKIPPED) {
+  while (tick !== undefined && tick <= at && count < MAX_SKIPPED) {
     count += 1;
     tick = ticks.next(tick);
   }
   return count;
 }
 
-function late({ last }: ScheduleView): Words {
+function late({ last }: ScheduleView): ProblemDescription {
   const by = last ? ` ${last.process} ran it last.` : '';
   return { tone: 'bad', state: 'late', sentence: `It is due, but no process starts it.${by}` };
 }
 
-function failing(view: ScheduleView): Words {
+function failing(view: ScheduleView): ProblemDescription {
   const message = view.last?.message ? `: ${view.last.message}` : '';
   const sentence = `Its last run failed${message}. It is not retried.`;
   return { tone: 'bad', state: 'failed', sentence, action: actionOn('trigger', view) };
 }
 
-function serverTrouble(
+function serverProblem(
   view: LockServerView,
   { message, level, remedy = '' }: Finding,
   { expected = null, ended = null, stuck = null }: Partial<ServicePods> = {},
-): Trouble {
-  const living = livingServers(view);
-  const base = { ...about(view), tone: level === 'bad' ? 'bad' : 'warn', remedy } as const;
+): Problem {
+  const liveCount = countLiveServers(view);
+  const base = { ...baseProblem(view), tone: level === 'bad' ? 'bad' : 'warn', remedy } as const;
   const why = stuck
     ? ` Pod ${stuck.pod} does not start: ${stuck.why}.`
     : ended
       ? ` Last termination, in Pod ${ended.pod}: ${ended.why}.`
       : '';
-  if (living === 0) {
+  if (liveCount === 0) {
     const affected = 'all clients of this lock server';
     return { ...base, state: 'down', sentence: sentenceOf(message) + why, affected };
   }
-  const all = Math.max(living, expected ?? view.servers.length);
+  const all = Math.max(liveCount, expected ?? view.servers.length);
   const run =
     all === 1
       ? 'Only one server is running'
-      : `${String(living)} of ${String(all)} servers ${living === 1 ? 'is' : 'are'} running`;
+      : `${String(liveCount)} of ${String(all)} servers ${liveCount === 1 ? 'is' : 'are'} running`;
   const missing = view.partsWithoutServer.length;
   if (missing > 0) {
     const sentence = `${run}. Locks in ${String(missing)} of ${String(view.parts)} partitions are unavailable for a few seconds, until other servers take over.`;

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { builtins } from '../../util/builtins.ts';
 import { textOf } from '../../util/errors.ts';
 import { bodyOf, listen } from '../../cli-runtime/http.ts';
-import { Gate, isLinkFromOtherSite } from './gate.ts';
+import { AuthGate, isLinkFromOtherSite } from './gate.ts';
 import type { Message } from '../shared/messages.ts';
 
 /** A page that falls this far behind is disconnected. It gets the full state when it reconnects. */
-const MOST_UNREAD_BYTES = 50_000_000;
+const MAX_UNREAD_BYTES = 50_000_000;
 
 const HTML = 'text/html; charset=utf-8';
 
@@ -22,11 +22,11 @@ const FILES: Readonly<Record<string, readonly [file: string, type: string]>> = {
 };
 
 /** The query forces a new request: if only the fragment changed, the browser would not reload. */
-const ENTER = "location.replace('/?enter' + location.hash)";
+const REDIRECT_SCRIPT = "location.replace('/?enter' + location.hash)";
 
 /** Contains no secret. It makes the browser request the page again from our own origin, which includes the cookie. */
-const ENTRANCE = `<!doctype html><title>leasehold</title><link rel="icon" href="data:,"><script>${ENTER}</script><noscript>This page needs JavaScript.</noscript>\n`;
-const ENTRANCE_POLICY = `default-src 'none'; img-src data:; script-src 'sha256-${createHash('sha256').update(ENTER).digest('base64')}'; frame-ancestors 'none'`;
+const REDIRECT_PAGE = `<!doctype html><title>leasehold</title><link rel="icon" href="data:,"><script>${REDIRECT_SCRIPT}</script><noscript>This page needs JavaScript.</noscript>\n`;
+const REDIRECT_PAGE_POLICY = `default-src 'none'; img-src data:; script-src 'sha256-${createHash('sha256').update(REDIRECT_SCRIPT).digest('base64')}'; frame-ancestors 'none'`;
 
 const NEEDS_KEY = forbiddenPage(
   'This browser has not opened the dashboard since it was started. Open the whole address that the dashboard printed in its terminal, including <code>?key=…</code>. Through a tunnel, change only the port. After that, links to its pages work.',
@@ -40,7 +40,7 @@ function forbiddenPage(html: string): string {
   return `<!doctype html><html lang="en"><meta name="color-scheme" content="light dark"><title>403 Forbidden</title><h1>403 Forbidden</h1><p>${html}</p>\n`;
 }
 
-export interface Call {
+export interface ApiRequest {
   readonly method: string;
   readonly path: string;
   readonly body: unknown;
@@ -48,7 +48,7 @@ export interface Call {
 
 export interface Handlers {
   /** Returns the JSON response body, or undefined for an unknown path. */
-  answer(call: Call): Promise<unknown>;
+  handle(call: ApiRequest): Promise<unknown>;
   /** Sends messages until the returned function is called. */
   stream(send: (message: Message) => void): () => void;
 }
@@ -64,23 +64,23 @@ export async function startWebServer(
   handlers: Handlers,
 ): Promise<{ readonly address: string; readonly close: () => Promise<void> }> {
   const server = builtins.http.createServer();
-  const gate = new Gate(await listen(server, port, '127.0.0.1'));
+  const gate = new AuthGate(await listen(server, port, '127.0.0.1'));
   server.on('request', (request, response) => {
     const { url = '/', method, headers } = request;
-    response.setHeaders(SAFE_HEADERS);
+    response.setHeaders(SECURITY_HEADERS);
     const { pathname = '', searchParams } = URL.parse(url, 'http://localhost') ?? {};
-    const isOurs = searchParams !== undefined && gate.isOurs(headers);
+    const isOurs = searchParams !== undefined && gate.isOwnOrigin(headers);
     const isStart = isOurs && pathname === '/';
-    if (isStart && gate.knows(searchParams.get('key'))) {
+    if (isStart && gate.isValidKey(searchParams.get('key'))) {
       response.setHeader('set-cookie', gate.cookie(headers));
-      sendEntrance(response);
+      sendRedirectPage(response);
     } else if (isOurs && gate.admits(headers)) {
       respond(request, response, pathname, folder, handlers).catch((error: unknown) => {
         if (response.headersSent) response.destroy();
         else sendJson(response, 400, { error: textOf(error) });
       });
     } else if (isStart && method === 'GET' && isLinkFromOtherSite(headers)) {
-      sendEntrance(response);
+      sendRedirectPage(response);
     } else if (headers.accept?.includes('text/html')) {
       send(response, 403, HTML, isOurs ? NEEDS_KEY : NEEDS_LOOPBACK);
     } else {
@@ -112,25 +112,25 @@ async function respond(
     response.writeHead(200, { 'content-type': 'text/event-stream' });
     const stop = handlers.stream((message) => {
       response.write(`data: ${JSON.stringify(message)}\n\n`);
-      if (response.writableLength > MOST_UNREAD_BYTES) response.destroy();
+      if (response.writableLength > MAX_UNREAD_BYTES) response.destroy();
     });
     response.once('close', stop);
     return;
   }
   const text = method === 'POST' ? await bodyOf(request) : 'null';
   if (text === undefined) throw new Error('the request is too long');
-  const answer = await handlers.answer({ method, path, body: JSON.parse(text) as unknown });
-  if (answer === undefined) sendJson(response, 404, { error: 'there is no such page' });
-  else sendJson(response, 200, answer);
+  const result = await handlers.handle({ method, path, body: JSON.parse(text) as unknown });
+  if (result === undefined) sendJson(response, 404, { error: 'there is no such page' });
+  else sendJson(response, 200, result);
 }
 
-function sendEntrance(response: ServerResponse): void {
-  response.setHeader('content-security-policy', ENTRANCE_POLICY);
-  send(response, 200, HTML, ENTRANCE);
+function sendRedirectPage(response: ServerResponse): void {
+  response.setHeader('content-security-policy', REDIRECT_PAGE_POLICY);
+  send(response, 200, HTML, REDIRECT_PAGE);
 }
 
-function sendJson(response: ServerResponse, status: number, answer: unknown): void {
-  send(response, status, 'application/json', JSON.stringify(answer));
+function sendJson(response: ServerResponse, status: number, body: unknown): void {
+  send(response, status, 'application/json', JSON.stringify(body));
 }
 
 function send(response: ServerResponse, status: number, type: string, body: string | Buffer): void {
@@ -152,7 +152,7 @@ const CONTENT_POLICY = [
   "require-trusted-types-for 'script'",
 ].join('; ');
 
-const SAFE_HEADERS = new Map([
+const SECURITY_HEADERS = new Map([
   ['content-security-policy', CONTENT_POLICY],
   ['cross-origin-opener-policy', 'same-origin'],
   ['cross-origin-resource-policy', 'same-origin'],

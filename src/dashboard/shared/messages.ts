@@ -51,7 +51,7 @@ export interface Row extends Subject {
   /** Locks only: when the oldest waiter started to wait. */
   readonly waitsSince?: number | undefined;
   /** Additional search terms: sessions, Pods and attempts. */
-  readonly words: string;
+  readonly searchTerms: string;
   /** The shell command that unlocks the subject. */
   readonly command?: string;
   /** Set for a lock that has been unused for a while. It appears only in search results. */
@@ -59,7 +59,7 @@ export interface Row extends Subject {
 }
 
 /** One entry in the "Needs attention" list. */
-export interface Trouble extends Subject {
+export interface Problem extends Subject {
   /** Stable for as long as the problem lasts. */
   readonly id: string;
   readonly tone: Tone;
@@ -71,7 +71,7 @@ export interface Trouble extends Subject {
   /** How to fix the problem from a terminal. */
   readonly remedy: string;
   readonly affected: string;
-  readonly action?: ActionChoice;
+  readonly action?: CheckedAction;
   /** Set if the remedy is just one command. */
   readonly command?: string;
 }
@@ -92,20 +92,20 @@ export interface Action {
   /** In a deadlock: the lock that the Pod waits for. The Pod is not deleted if it no longer waits for this lock. */
   readonly waitsFor?: string;
   /** In a deadlock: all Pods that could be deleted, starting with `target`. */
-  readonly choices?: readonly Choice[];
+  readonly choices?: readonly DeadlockChoice[];
   /** Whether the button is hidden in the "More" menu. */
-  readonly isLast?: true;
+  readonly isInMoreMenu?: true;
 }
 
 /** A Pod that could be deleted to break a deadlock. */
-export interface Choice extends Required<Pick<Action, 'target' | 'lock' | 'waitsFor'>> {
+export interface DeadlockChoice extends Required<Pick<Action, 'target' | 'lock' | 'waitsFor'>> {
   /** When the Pod started to wait. */
   readonly since: number;
 }
 
 /** The state of the connection to the API server. */
-export interface Link {
-  readonly works: boolean;
+export interface ApiStatus {
+  readonly isConnected: boolean;
   /** When the connection failed. */
   readonly since: number | null;
   readonly why: string;
@@ -114,11 +114,11 @@ export interface Link {
 }
 
 /** An update on the Leases. The first one has the full state, and later ones only the changes. */
-export interface News {
+export interface LeaseUpdate {
   /** The current time by the API server's clock. */
   readonly at: number;
-  readonly link: Link;
-  readonly isAll: boolean;
+  readonly apiStatus: ApiStatus;
+  readonly isFullState: boolean;
   readonly rows: readonly Row[];
   /** Keys of the removed rows. */
   readonly gone: readonly string[];
@@ -138,7 +138,7 @@ export interface Span {
   readonly waitedSeconds: number | null;
 }
 
-export interface ActionChoice extends Action {
+export interface CheckedAction extends Action {
   /** Describes the missing permission, if the user may not run this action. */
   readonly forbidden?: string;
 }
@@ -153,7 +153,7 @@ export interface Page {
   /** Only for a lock server. */
   readonly pods?: ServicePods | undefined;
   /** Only for a lock on a lock server. */
-  readonly served?: Served;
+  readonly served?: ServedLockStatus;
   readonly spans: readonly Span[];
   readonly advice: readonly Advice[];
   readonly deadlock?: DeadlockView | undefined;
@@ -161,11 +161,11 @@ export interface Page {
   readonly ticks: readonly number[];
   /** One row per shard, with its number and its owner. */
   readonly shards: readonly Row[];
-  readonly actions: readonly ActionChoice[];
+  readonly actions: readonly CheckedAction[];
 }
 
 /** A lock on a lock server. It has no Lease, so {@link Subject.lease} is `SERVER/LOCK`, with both names URL-encoded. */
-export interface Served {
+export interface ServedLockStatus {
   /** Undefined if the lock is unused, or the query to its server failed. */
   readonly row?: Row;
   /** Why the query to the server failed. */
@@ -173,14 +173,14 @@ export interface Served {
 }
 
 /** The result of searching the lock servers for locks. */
-export interface Found {
+export interface ServerSearchResult {
   readonly rows: readonly Row[];
   /** The errors of the servers that could not be queried. */
   readonly problems: readonly string[];
 }
 
 /** The locks of one lock server. */
-export interface Inside {
+export interface ServerLockList {
   /** The first locks, sorted by name. */
   readonly rows: readonly Row[];
   readonly total: number;
@@ -200,15 +200,15 @@ export interface ServicePods {
 }
 
 /** Details of a subject that need extra requests, and so are not read on every update. */
-export interface Surroundings {
+export interface SubjectDetails {
   /** Null if the Events cannot be read. */
   readonly events: readonly EventView[] | null;
   readonly nodes: Readonly<Record<string, string>>;
   /** The unreadable holder annotations, and who wrote them. */
-  readonly damage: readonly Damage[];
+  readonly damage: readonly UnreadableEntry[];
 }
 
-export interface Damage {
+export interface UnreadableEntry {
   readonly attempt: string;
   readonly text: string;
   readonly by: string | null;
@@ -216,7 +216,7 @@ export interface Damage {
 }
 
 /** What a dialog shows before a repair. */
-export interface Question {
+export interface RepairPrompt {
   /** Undefined if the repair ended without needing confirmation. */
   readonly id?: string;
   readonly facts: readonly (readonly [name: string, text: string])[];
@@ -224,7 +224,7 @@ export interface Question {
   /** Whether two processes may work at once. Undefined if the repair affects no lock. */
   readonly risk?: Risk | undefined;
   /** An action that the user should take before this one. */
-  readonly first?: ActionChoice | undefined;
+  readonly first?: CheckedAction | undefined;
 }
 
 export interface Risk {
@@ -233,23 +233,23 @@ export interface Risk {
   readonly text: string;
 }
 
-export interface Outcome {
+export interface RepairOutcome {
   readonly isDone: boolean;
   readonly said: readonly string[];
-  readonly watch?: Watch | undefined;
+  readonly watch?: PendingRelease | undefined;
 }
 
 /** Holders that still had the lock after the repair. The page polls until they have released it. */
-export interface Watch {
+export interface PendingRelease {
   readonly lock: SubjectId;
   readonly attempts: readonly string[];
   /** The status to show until they have released it. */
   readonly text: string;
-  readonly next: readonly ActionChoice[];
+  readonly next: readonly CheckedAction[];
 }
 
 /** The dashboard's configuration, sent when a page connects. */
-export interface Setting {
+export interface DashboardConfig {
   /** The source of the cluster configuration, such as a kubeconfig. */
   readonly cluster: string;
   /** Host and port of the API server. */
@@ -266,9 +266,9 @@ export interface Setting {
 
 /** One message of the event stream to the page. The first messages have the full state, and later ones the changes. */
 export interface Message {
-  readonly setting?: Setting;
-  readonly news?: News;
-  readonly troubles?: readonly Trouble[] | undefined;
+  readonly setting?: DashboardConfig;
+  readonly update?: LeaseUpdate;
+  readonly problems?: readonly Problem[] | undefined;
   readonly panel?: Panel;
 }
 
@@ -283,7 +283,7 @@ export interface Panel {
   readonly hint: string;
   readonly groups: readonly Group[];
   /** Newest first. */
-  readonly happened: readonly Happening[];
+  readonly events: readonly PanelEvent[];
 }
 
 export interface Group {
@@ -309,7 +309,7 @@ export interface PanelButton {
   readonly isDisabled: boolean;
 }
 
-export interface Happening {
+export interface PanelEvent {
   /** Milliseconds since the epoch. */
   readonly at: number;
   readonly tone: Tone;
@@ -330,7 +330,7 @@ export function nameOfProcess({
 }
 
 /** Parses a timestamp into milliseconds since the epoch. Null if it is missing or invalid. */
-export function momentOf(text: string | null | undefined): number | null {
+export function parseTimestamp(text: string | null | undefined): number | null {
   const moment = Date.parse(text ?? '');
   return Number.isNaN(moment) ? null : moment;
 }

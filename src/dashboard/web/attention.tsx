@@ -1,42 +1,42 @@
 import { signal } from '@preact/signals';
 import { useRef } from 'preact/hooks';
-import { KINDS, keyOf, type Row, type Subject, type Trouble } from '../shared/messages.ts';
+import { KINDS, keyOf, type Row, type Subject, type Problem } from '../shared/messages.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
 import { ActionButton } from './dialog.tsx';
 import { Age, Command, State } from './parts.tsx';
 import { hashOf } from './route.ts';
-import { inPlace, matcherOf, slowest } from './shown-rows.ts';
-import { isPointing, useOver } from './hooks.ts';
-import { clock, connection, now, query, rows, setting, troubles } from './store.ts';
+import { mergeInPlace, matcherOf, slowest } from './shown-rows.ts';
+import { isListHovered, useHover } from './hooks.ts';
+import { clock, connection, now, query, rows, config, problems } from './store.ts';
 import { clockText, numberText, spanText } from './times.ts';
 
-const MOST_AT_FIRST = 20;
-const MOST_SLOW = 2;
+const MAX_INITIAL_PROBLEMS = 20;
+const MAX_SLOW_LOCKS = 2;
 const showsAll = signal(false);
 
 /** The "Needs attention" list, most severe problem first. */
 export function Attention() {
-  const held = useRef<{ readonly choice: string; readonly lines: readonly Trouble[] }>(null);
-  const { isOver, over } = useOver();
-  const choice = query.value;
-  const matches = matcherOf(choice);
-  const found = troubles.value.filter((trouble) => rowsOf(trouble).some(matches));
-  const isHeld = (isOver || isPointing.value) && held.current?.choice === choice;
-  const all = isHeld ? inPlace(held.current?.lines ?? [], found) : found;
-  held.current = { choice, lines: all };
+  const frozen = useRef<{ readonly search: string; readonly lines: readonly Problem[] }>(null);
+  const { isOver, over } = useHover();
+  const search = query.value;
+  const matches = matcherOf(search);
+  const found = problems.value.filter((problem) => rowsOf(problem).some(matches));
+  const isFrozen = (isOver || isListHovered.value) && frozen.current?.search === search;
+  const all = isFrozen ? mergeInPlace(frozen.current?.lines ?? [], found) : found;
+  frozen.current = { search, lines: all };
   const open = all.filter(({ tone }) => tone !== 'good').length;
-  const isSearch = choice.trim() !== '';
-  const shown = showsAll.value ? all : all.slice(0, MOST_AT_FIRST);
+  const isSearch = search.trim() !== '';
+  const shown = showsAll.value ? all : all.slice(0, MAX_INITIAL_PROBLEMS);
   // Always render this element: if it were removed under the pointer, it would get no `pointerleave` event.
   return (
     <div class="steady" {...over}>
       {(all.length > 0 || !isSearch) && (
         <section aria-labelledby="attention">
           <h1 id="attention">Needs attention {open > 0 && <span class="count">{open}</span>}</h1>
-          {open === 0 && !isSearch && <Calm />}
+          {open === 0 && !isSearch && <NoProblems />}
           <ul class="troubles">
-            {shown.map((trouble) => (
-              <Line key={trouble.id} trouble={trouble} />
+            {shown.map((problem) => (
+              <ProblemLine key={problem.id} problem={problem} />
             ))}
           </ul>
           {shown.length < all.length && (
@@ -50,23 +50,23 @@ export function Attention() {
   );
 }
 
-function subjectsOf(trouble: Trouble): readonly Subject[] {
-  return trouble.locks ?? [trouble];
+function subjectsOf(problem: Problem): readonly Subject[] {
+  return problem.locks ?? [problem];
 }
 
 /** Converts a problem to rows for the search, which then also matches its description. */
-function rowsOf(trouble: Trouble): Row[] {
-  const { sentence: who, affected: words } = trouble;
-  return subjectsOf(trouble).map((one): Row => ({ ...trouble, ...one, who, waiting: 0, words }));
+function rowsOf(problem: Problem): Row[] {
+  const { sentence: who, affected: searchTerms } = problem;
+  return subjectsOf(problem).map((one): Row => ({ ...problem, ...one, who, waiting: 0, searchTerms }));
 }
 
-function Calm() {
+function NoProblems() {
   const { state, since } = connection.value;
   if (state === 'waiting') return <p class="calm">Reading the Leases …</p>;
   if (state !== 'live') {
     return <p class="calm">Unknown since {clockText(since, clock.value)}.</p>;
   }
-  const { namespace, isNamespaceMissing } = setting.value ?? {};
+  const { namespace, isNamespaceMissing } = config.value ?? {};
   // If a Lease has appeared, the namespace has been created in the meantime.
   if (isNamespaceMissing && rows.value.size === 0) {
     return (
@@ -81,14 +81,14 @@ function Calm() {
   return (
     <p class="calm">
       {slow.length === 0 ? <State tone="good">Nothing is stuck.</State> : 'Nothing is stuck.'}{' '}
-      {slow.slice(0, MOST_SLOW).map((row) => (
+      {slow.slice(0, MAX_SLOW_LOCKS).map((row) => (
         <span key={keyOf(row)}>
           <a href={hashOf(row)}>{printable(row.name)}</a>: {waitText(row.waiting)}{' '}
           {spanText(row.waitsSince ?? now.value, now.value)}.{' '}
         </span>
       ))}
-      {slow.length > MOST_SLOW &&
-        `${numberText(slow.length - MOST_SLOW)} more locks have a queue. `}
+      {slow.length > MAX_SLOW_LOCKS &&
+        `${numberText(slow.length - MAX_SLOW_LOCKS)} more locks have a queue. `}
       Checked {seconds} s ago.
     </p>
   );
@@ -98,9 +98,9 @@ function waitText(waiting: number): string {
   return waiting === 1 ? '1 waiting for' : `${numberText(waiting)} waiting for up to`;
 }
 
-function Line({ trouble }: { trouble: Trouble }) {
-  const { tone, state, kind, namespace, since, sentence, affected, action, command } = trouble;
-  const subjects = subjectsOf(trouble);
+function ProblemLine({ problem }: { problem: Problem }) {
+  const { tone, state, kind, namespace, since, sentence, affected, action, command } = problem;
+  const subjects = subjectsOf(problem);
   return (
     <li>
       <State tone={tone}>{state}</State>
@@ -124,10 +124,10 @@ function Line({ trouble }: { trouble: Trouble }) {
         <Age since={since} />
       </span>
       <span class="do">
-        {action && setting.value?.isReadOnly === false ? (
+        {action && config.value?.isReadOnly === false ? (
           <ActionButton action={action} />
         ) : (
-          <a class="button" href={hashOf(trouble)}>
+          <a class="button" href={hashOf(problem)}>
             Details
           </a>
         )}

@@ -5,26 +5,26 @@ import { textOf } from '../../util/errors.ts';
 import { commandOf } from '../shared/command.ts';
 import {
   keyOf,
-  momentOf,
+  parseTimestamp,
   nameOfProcess,
   type Action,
-  type ActionChoice,
-  type Choice,
-  type Outcome,
+  type CheckedAction,
+  type DeadlockChoice,
+  type RepairOutcome,
   type Page,
-  type Question,
+  type RepairPrompt,
   type Repair,
-  type Watch,
+  type PendingRelease,
 } from '../shared/messages.ts';
 import { listed, printable } from '../../cli-runtime/output/text.ts';
-import { useAnswer } from './hooks.ts';
-import { Age, Command, Facts, Moment, State } from './parts.tsx';
-import { request, requestAbout } from './requests.ts';
+import { usePolling } from './hooks.ts';
+import { Age, Command, Facts, Timestamp, State } from './parts.tsx';
+import { request, requestForSubject } from './requests.ts';
 import { isLive, now, target } from './store.ts';
 import { withClockTimes } from './times.ts';
 
 /** The action whose dialog is open, if any. */
-const asked = signal<Action | undefined>(undefined);
+const openAction = signal<Action | undefined>(undefined);
 
 /**
  * Opens the action's dialog. Disabled while the page is out of date, or if the user lacks a role, which it then names.
@@ -33,7 +33,7 @@ export function ActionButton({
   action,
   isMain = false,
 }: {
-  action: ActionChoice;
+  action: CheckedAction;
   isMain?: boolean;
 }) {
   const { label, forbidden } = action;
@@ -43,7 +43,7 @@ export function ActionButton({
         type="button"
         class={isMain ? 'main' : ''}
         disabled={forbidden !== undefined || !isLive.value}
-        onClick={() => (asked.value = action)}
+        onClick={() => (openAction.value = action)}
       >
         {printable(label)}
       </button>
@@ -56,43 +56,43 @@ interface Field {
   readonly name: 'reason' | 'permits';
   readonly label: string;
   /** Whether the value must be entered before the preview is loaded, because the preview depends on it. */
-  readonly isFirst?: true;
+  readonly isNeededForPreview?: true;
 }
 
 /** The input field of each repair that has one. */
 const FIELDS: Partial<Record<Repair, Field>> = {
   ask: { name: 'reason', label: 'Reason, for the holder (optional)' },
   pause: { name: 'reason', label: 'Reason, for others on call (optional)' },
-  resize: { name: 'permits', label: 'Permits from now on', isFirst: true },
+  resize: { name: 'permits', label: 'Permits from now on', isNeededForPreview: true },
 };
 
 /** Facts whose values are API server timestamps. */
-const MOMENTS: ReadonlySet<string> = new Set(['began', 'since', 'renewed']);
+const TIMESTAMP_FACTS: ReadonlySet<string> = new Set(['began', 'since', 'renewed']);
 
 type Values = Readonly<Record<string, string>>;
 
 export function Dialog() {
-  const action = asked.value;
-  return action ? <Asking key={JSON.stringify(action)} first={action} /> : null;
+  const action = openAction.value;
+  return action ? <RepairDialog key={JSON.stringify(action)} first={action} /> : null;
 }
 
-function Asking({ first }: { first: Action }) {
+function RepairDialog({ first }: { first: Action }) {
   const box = useRef<HTMLDialogElement>(null);
   const [action, setAction] = useState(first);
   const [values, setValues] = useState<Values>({});
   const { question, outcome, isBusy, look, confirm } = useRepair(action);
   const field = FIELDS[action.repair];
-  const isBefore = field?.isFirst === true && !question;
+  const needsInput = field?.isNeededForPreview === true && !question;
   useEffect(() => box.current?.showModal(), []);
   useEffect(() => {
-    if (!field?.isFirst) look({});
+    if (!field?.isNeededForPreview) look({});
   }, [action]);
 
   const id = question?.id;
   const isRisky = question?.risk?.tone === 'bad';
   const label = action.choices ? 'Delete this Pod' : action.label;
   return (
-    <dialog ref={box} aria-labelledby="asking" onClose={() => (asked.value = undefined)}>
+    <dialog ref={box} aria-labelledby="asking" onClose={() => (openAction.value = undefined)}>
       <h2 id="asking">
         {first.label} <small>{printable(action.target)}</small>
       </h2>
@@ -104,7 +104,7 @@ function Asking({ first }: { first: Action }) {
         onSubmit={(event) => {
           event.preventDefault();
           if (isBusy || outcome) return;
-          if (isBefore) look(values);
+          if (needsInput) look(values);
           else if (id !== undefined) confirm(id, values);
         }}
       >
@@ -128,16 +128,16 @@ function Asking({ first }: { first: Action }) {
                 ? { inputMode: 'numeric', pattern: '[0-9]+', required: true }
                 : { maxLength: 256 })}
               disabled={isBusy && question !== undefined}
-              readOnly={!isBefore && field.isFirst}
+              readOnly={!needsInput && field.isNeededForPreview}
               autocomplete="off"
               autofocus
             />
           </label>
         )}
         {outcome ? (
-          <Ended outcome={outcome} />
+          <Result outcome={outcome} />
         ) : (
-          question && <Shown question={question} command={commandOf(action, values)} />
+          question && <Preview question={question} command={commandOf(action, values)} />
         )}
       </form>
       {isBusy && (
@@ -154,14 +154,14 @@ function Asking({ first }: { first: Action }) {
           {outcome ? 'Close' : 'Cancel'}
         </button>
         {question?.first && !outcome && <ActionButton action={question.first} isMain />}
-        {!outcome && (isBefore || id !== undefined) && (
+        {!outcome && (needsInput || id !== undefined) && (
           <button
             type="submit"
             form="asked"
             class={question?.first ? '' : isRisky ? 'main risky' : 'main'}
             disabled={isBusy}
           >
-            {isBefore ? 'Continue' : label}
+            {needsInput ? 'Continue' : label}
           </button>
         )}
       </footer>
@@ -171,17 +171,17 @@ function Asking({ first }: { first: Action }) {
 
 /** Loads a repair's preview and confirms it. Declines the repair if the dialog closes without confirmation. */
 function useRepair(action: Action) {
-  const [question, setQuestion] = useState<Question>();
-  const [outcome, setOutcome] = useState<Outcome>();
+  const [question, setQuestion] = useState<RepairPrompt>();
+  const [outcome, setOutcome] = useState<RepairOutcome>();
   const [isBusy, setBusy] = useState(false);
   const open = useRef<string>(undefined);
-  const turn = useRef(0);
+  const generation = useRef(0);
   const decline = (id: string | undefined): void => {
     if (id !== undefined) void request(['repairs', id], { isYes: false }).catch(() => undefined);
   };
-  const during = async (work: (isCurrent: () => boolean) => Promise<void>): Promise<void> => {
-    const mine = turn.current;
-    const isCurrent = (): boolean => turn.current === mine;
+  const whileBusy = async (work: (isCurrent: () => boolean) => Promise<void>): Promise<void> => {
+    const mine = generation.current;
+    const isCurrent = (): boolean => generation.current === mine;
     setBusy(true);
     await work(isCurrent).catch((error: unknown) => {
       if (isCurrent()) setOutcome({ isDone: false, said: [textOf(error)] });
@@ -190,7 +190,7 @@ function useRepair(action: Action) {
   };
   useEffect(
     () => () => {
-      turn.current += 1;
+      generation.current += 1;
       decline(open.current);
       open.current = undefined;
       setQuestion(undefined);
@@ -202,8 +202,8 @@ function useRepair(action: Action) {
     outcome,
     isBusy,
     look: (values: Values): void =>
-      void during(async (isCurrent) => {
-        const next = await request<Question>(['repairs'], { action, values });
+      void whileBusy(async (isCurrent) => {
+        const next = await request<RepairPrompt>(['repairs'], { action, values });
         if (!isCurrent()) {
           decline(next.id);
           return;
@@ -213,9 +213,9 @@ function useRepair(action: Action) {
         setQuestion(next);
       }),
     confirm: (id: string, values: Values): void =>
-      void during(async (isCurrent) => {
+      void whileBusy(async (isCurrent) => {
         open.current = undefined;
-        const next = await request<Outcome>(['repairs', id], { isYes: true, values });
+        const next = await request<RepairOutcome>(['repairs', id], { isYes: true, values });
         if (isCurrent()) setOutcome(next);
       }),
   };
@@ -228,10 +228,10 @@ function Choices({
   isBusy,
   choose,
 }: {
-  all: readonly Choice[];
+  all: readonly DeadlockChoice[];
   chosen: string;
   isBusy: boolean;
-  choose: (choice: Choice) => void;
+  choose: (choice: DeadlockChoice) => void;
 }) {
   const [first, second] = all;
   const isShortest =
@@ -261,13 +261,13 @@ function Choices({
 }
 
 /** Renders a fact, with timestamps in the viewer's time zone. */
-function readable(name: string, text: string): ComponentChildren {
+function renderFact(name: string, text: string): ComponentChildren {
   if (name === 'state') return withClockTimes(text, now.value);
-  const at = MOMENTS.has(name) ? momentOf(text) : null;
-  return at === null ? text : <Moment at={at} />;
+  const at = TIMESTAMP_FACTS.has(name) ? parseTimestamp(text) : null;
+  return at === null ? text : <Timestamp at={at} />;
 }
 
-function Shown({ question, command }: { question: Question; command: string }) {
+function Preview({ question, command }: { question: RepairPrompt; command: string }) {
   const { id, facts, said, risk } = question;
   return (
     <>
@@ -276,8 +276,8 @@ function Shown({ question, command }: { question: Question; command: string }) {
           <State tone={risk.tone}>{risk.text}</State>
         </p>
       )}
-      <Facts facts={facts.map(([name, text]) => [name, readable(name, text)])} />
-      <Said texts={said} />
+      <Facts facts={facts.map(([name, text]) => [name, renderFact(name, text)])} />
+      <Paragraphs texts={said} />
       {id !== undefined && (
         <details class="same">
           <summary>Equivalent command</summary>
@@ -288,25 +288,25 @@ function Shown({ question, command }: { question: Question; command: string }) {
   );
 }
 
-function Ended({ outcome: { isDone, said, watch } }: { outcome: Outcome }) {
-  if (watch) return <Watched watch={watch} />;
+function Result({ outcome: { isDone, said, watch } }: { outcome: RepairOutcome }) {
+  if (watch) return <ReleaseProgress watch={watch} />;
   return (
     <div role="status">
       <p>
         <State tone={isDone ? 'good' : 'warn'}>{isDone ? 'Done' : 'Not done'}</State>
       </p>
-      <Said texts={said} />
+      <Paragraphs texts={said} />
     </div>
   );
 }
 
-const LOOK_EVERY_MS = 1_000;
-const MOST_NAMES = 5;
+const POLL_INTERVAL_MS = 1_000;
+const MAX_NAMES = 5;
 
 /** Polls the lock until these holders have released it. */
-function Watched({ watch: { lock, attempts, text, next } }: { watch: Watch }) {
-  const read = (): Promise<Page> => requestAbout<Page>('pages', lock);
-  const page = useAnswer(keyOf(lock), read, LOOK_EVERY_MS);
+function ReleaseProgress({ watch: { lock, attempts, text, next } }: { watch: PendingRelease }) {
+  const read = (): Promise<Page> => requestForSubject<Page>('pages', lock);
+  const page = usePolling(keyOf(lock), read, POLL_INTERVAL_MS);
   const view = page?.view?.kind === 'Lock' ? page.view : undefined;
   const holders = view?.holders ?? [];
   const isKept =
@@ -325,7 +325,7 @@ function Watched({ watch: { lock, attempts, text, next } }: { watch: Watch }) {
           <State tone="good">
             {names.length === 0
               ? `${name} was released.`
-              : `${listed(names, MOST_NAMES)} ${holds} ${name} now.`}
+              : `${listed(names, MAX_NAMES)} ${holds} ${name} now.`}
           </State>
         )}
       </p>
@@ -341,6 +341,6 @@ function Watched({ watch: { lock, attempts, text, next } }: { watch: Watch }) {
   );
 }
 
-function Said({ texts }: { texts: readonly string[] }) {
+function Paragraphs({ texts }: { texts: readonly string[] }) {
   return texts.map((text) => <p key={text}>{printable(text)}</p>);
 }

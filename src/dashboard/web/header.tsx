@@ -1,6 +1,6 @@
 import { useEffect, useRef } from 'preact/hooks';
 import { printable } from '../../cli-runtime/output/text.ts';
-import { clock, connection, link, query, route, setting, target } from './store.ts';
+import { clock, connection, apiStatus, query, route, config, target } from './store.ts';
 import { clockText } from './times.ts';
 
 const AFTER_LOGIN =
@@ -18,7 +18,7 @@ export function Header() {
     addEventListener('keydown', press);
     return () => removeEventListener('keydown', press);
   }, []);
-  const { cluster = '', server = '', namespace = null } = setting.value ?? {};
+  const { cluster = '', server = '', namespace = null } = config.value ?? {};
   const { context, user } = target.value;
   return (
     <header>
@@ -26,7 +26,7 @@ export function Header() {
         <img src="/icon.svg" alt="" width="20" height="20" />
         leasehold
       </a>
-      {setting.value && (
+      {config.value && (
         <span class="scope" title={`${cluster}: ${server}`}>
           <b>{context}</b> as {user} ·{' '}
           {namespace === null ? 'all namespaces' : `namespace ${namespace}`}
@@ -61,7 +61,7 @@ function Connection() {
   const [tone, word, more] = {
     waiting: ['quiet', 'Connecting', ''],
     live: ['good', 'Live', ''],
-    blind: link.value.needsLogin
+    blind: apiStatus.value.needsLogin
       ? ['warn', 'Log in again', `${reason} ${AFTER_LOGIN}`]
       : ['warn', `Unknown since ${time}`, reason],
     lost: [

@@ -7,52 +7,52 @@ import { useEffect, useRef, useState } from 'preact/hooks';
  * @param about - identifies the query. Polling restarts when it changes, and stops when it is empty
  * @param delay - milliseconds before the first request, to debounce typing
  */
-export function useAnswer<Answer>(
+export function usePolling<Result>(
   about: string,
-  load: () => Promise<Answer>,
-  every: number,
+  load: () => Promise<Result>,
+  intervalMs: number,
   delay = 0,
-): Answer | undefined {
-  const [answer, setAnswer] = useState<{ about: string; text: string; value: Answer }>();
+): Result | undefined {
+  const [result, setResult] = useState<{ about: string; text: string; value: Result }>();
   useEffect(() => {
     if (about === '') return undefined;
     let timer = 0;
     let isOver = false;
-    const plan = (after: number): void => {
+    const schedule = (after: number): void => {
       if (!isOver) timer = window.setTimeout(run, after);
     };
     const run = (): void => {
       if (document.hidden) {
-        plan(every);
+        schedule(intervalMs);
         return;
       }
       load().then(
         (value) => {
           const text = JSON.stringify(value);
           // Keep the old state if the response is unchanged, to avoid a render.
-          const take = (last: typeof answer) =>
+          const take = (last: typeof result) =>
             last?.about === about && last.text === text ? last : { about, text, value };
-          if (!isOver) setAnswer(take);
-          plan(every);
+          if (!isOver) setResult(take);
+          schedule(intervalMs);
         },
         // Just retry: the header already reports that the server is unreachable.
-        () => plan(every),
+        () => schedule(intervalMs),
       );
     };
-    plan(delay);
+    schedule(delay);
     return () => {
       isOver = true;
       clearTimeout(timer);
     };
   }, [about]);
-  return answer?.about === about ? answer.value : undefined;
+  return result?.about === about ? result.value : undefined;
 }
 
 /** Grace period after the pointer leaves an element, which it may do briefly on its way to a button. */
-const LEFT_MS = 300;
+const HOVER_GRACE_MS = 300;
 
 /** Returns whether the mouse is over an element, and the event handlers to attach to that element. */
-export function useOver() {
+export function useHover() {
   const [isOver, setOver] = useState(false);
   const leaving = useRef(0);
   const onPointerEnter = ({ pointerType }: PointerEvent): void => {
@@ -61,41 +61,41 @@ export function useOver() {
   };
   const onPointerLeave = (): void => {
     clearTimeout(leaving.current);
-    leaving.current = window.setTimeout(() => setOver(false), LEFT_MS);
+    leaving.current = window.setTimeout(() => setOver(false), HOVER_GRACE_MS);
   };
   return { isOver, over: { onPointerEnter, onPointerLeave } };
 }
 
 /** Whether the pointer is over the list, which then must not move. */
-export const isPointing = signal(false);
+export const isListHovered = signal(false);
 
 /** Keeps an element in place while the pointer is over it, by scrolling when the content above it grows. */
-export function useSteadyPlace(isOver: boolean, element: () => HTMLElement | null): void {
+export function useScrollAnchor(isOver: boolean, element: () => HTMLElement | null): void {
   const { style } = document.documentElement;
   useEffect(() => () => void (style.minHeight = ''), []);
   useEffect(() => {
     if (!isOver) return undefined;
-    isPointing.value = true;
+    isListHovered.value = true;
     // Disable the browser's own scroll anchoring: it is unreliable, and together with ours it would scroll too far.
     style.overflowAnchor = 'none';
-    const place = (): number => (element()?.getBoundingClientRect().top ?? 0) + scrollY;
-    let last = place();
+    const position = (): number => (element()?.getBoundingClientRect().top ?? 0) + scrollY;
+    let last = position();
     const observer = new ResizeObserver(() => {
-      const now = place();
+      const now = position();
       const before = scrollY;
       // Make the page tall enough to scroll, even if its content fits in the window.
       style.minHeight = `calc(100vh + ${String(Math.ceil(before + now - last))}px)`;
       scrollBy(0, now - last);
-      const rest = now - last - (scrollY - before);
+      const remainder = now - last - (scrollY - before);
       // Browsers scroll by whole pixels, so carry over a fraction. A larger remainder means that the page could not
       // scroll.
-      last = Math.abs(rest) < 1 ? now - rest : now;
+      last = Math.abs(remainder) < 1 ? now - remainder : now;
     });
     observer.observe(document.body);
     return () => {
       observer.disconnect();
       style.overflowAnchor = '';
-      isPointing.value = false;
+      isListHovered.value = false;
     };
   }, [isOver]);
 }

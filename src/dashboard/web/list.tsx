@@ -1,30 +1,30 @@
 import { computed, signal } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { keyOf, KINDS, type Found, type Kind, type Row } from '../shared/messages.ts';
+import { keyOf, KINDS, type ServerSearchResult, type Kind, type Row } from '../shared/messages.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
-import { useAnswer, useOver, useSteadyPlace } from './hooks.ts';
+import { usePolling, useHover, useScrollAnchor } from './hooks.ts';
 import { Age, Copy, State } from './parts.tsx';
 import { request } from './requests.ts';
 import { hashOf } from './route.ts';
 import {
   countsOf,
   matcherOf,
-  steady,
-  visible,
+  refreshInPlace,
+  visibleRange,
   withRows,
   wordsIn,
   type Rows,
 } from './shown-rows.ts';
-import { query, rows, setting, troubleOf } from './store.ts';
+import { query, rows, config, problemByKey } from './store.ts';
 import { numberText } from './times.ts';
 
 const SEARCH_SERVERS_EVERY_MS = 2_000;
-const TYPING_MS = 250;
-const MOST_NAMES = 10;
-const NOTHING: Found = { rows: [], problems: [] };
+const DEBOUNCE_MS = 250;
+const MAX_NAMES = 10;
+const NO_RESULTS: ServerSearchResult = { rows: [], problems: [] };
 
 /** Search results from the lock servers. */
-const served = signal(NOTHING);
+const served = signal(NO_RESULTS);
 const hasServers = computed(() => [...rows.value.values()].some(({ kind }) => kind === 'server'));
 /** The rows from Leases, plus the search results from lock servers. */
 const all = computed((): Rows => {
@@ -33,19 +33,19 @@ const all = computed((): Rows => {
 });
 
 /** Polls the lock servers for the current search while the list is shown. */
-function useServed(): void {
+function useServerSearch(): void {
   const wanted = hasServers.value ? query.value.trim() : '';
-  const find = (): Promise<Found> => {
+  const find = (): Promise<ServerSearchResult> => {
     const names = new Set([wanted, ...wordsIn(wanted)].filter(Boolean));
-    return request<Found>(['found', ...[...names].slice(0, MOST_NAMES)]);
+    return request<ServerSearchResult>(['found', ...[...names].slice(0, MAX_NAMES)]);
   };
-  const found = useAnswer(wanted, find, SEARCH_SERVERS_EVERY_MS, TYPING_MS) ?? NOTHING;
+  const found = usePolling(wanted, find, SEARCH_SERVERS_EVERY_MS, DEBOUNCE_MS) ?? NO_RESULTS;
   useEffect(() => {
     served.value = found;
   }, [found]);
 }
 
-const chosen = signal<Kind | undefined>(undefined);
+const selectedKind = signal<Kind | undefined>(undefined);
 const isSearch = computed(() => query.value.trim() !== '');
 const matching = computed(() => {
   const matches = matcherOf(query.value);
@@ -57,7 +57,7 @@ const kinds = computed(() => countsOf([...rows.value.values()].filter(({ isPast 
 /** The rows to list. Processes appear only in search results, or if their kind is selected. */
 const found = computed(() => {
   const isWanted = ({ kind }: Row): boolean =>
-    chosen.value === undefined ? isSearch.value || kind !== 'process' : kind === chosen.value;
+    selectedKind.value === undefined ? isSearch.value || kind !== 'process' : kind === selectedKind.value;
   return matching.value.filter(isWanted);
 });
 
@@ -66,18 +66,18 @@ const NARROW = matchMedia('(max-width: 700px)');
 const heightOf = (): number => (NARROW.matches ? 60 : 40);
 
 export function List() {
-  useServed();
-  const { isOver, over } = useOver();
+  useServerSearch();
+  const { isOver, over } = useHover();
   const count = Object.values(counts.value).reduce((sum, one) => sum + one, 0);
   const processes = isSearch.value ? 0 : (counts.value.process ?? 0);
   const isShown = (kind: Kind): boolean =>
-    kind in kinds.value || kind in counts.value || kind === chosen.value;
+    kind in kinds.value || kind in counts.value || kind === selectedKind.value;
   return (
     <section aria-label="Everything" class="steady" {...over}>
       <nav class="kinds" aria-label="Kinds">
-        <Choice kind={undefined} title="All" count={count - processes} />
+        <KindButton kind={undefined} title="All" count={count - processes} />
         {(Object.keys(KINDS) as Kind[]).filter(isShown).map((kind) => (
-          <Choice key={kind} kind={kind} title={KINDS[kind][1]} count={counts.value[kind] ?? 0} />
+          <KindButton key={kind} kind={kind} title={KINDS[kind][1]} count={counts.value[kind] ?? 0} />
         ))}
       </nav>
       <Table isNear={isOver} />
@@ -85,13 +85,13 @@ export function List() {
   );
 }
 
-function Choice({ kind, title, count }: { kind: Kind | undefined; title: string; count: number }) {
+function KindButton({ kind, title, count }: { kind: Kind | undefined; title: string; count: number }) {
   return (
     <button
       type="button"
       class="plain"
-      aria-pressed={chosen.value === kind}
-      onClick={() => (chosen.value = kind)}
+      aria-pressed={selectedKind.value === kind}
+      onClick={() => (selectedKind.value = kind)}
     >
       {title} <span class="count">{numberText(count)}</span>
     </button>
@@ -101,8 +101,8 @@ function Choice({ kind, title, count }: { kind: Kind | undefined; title: string;
 /** Renders only the visible rows. Rows keep their positions while the pointer is over them. */
 function Table({ isNear }: { isNear: boolean }) {
   const list = useRef<HTMLDivElement>(null);
-  const held = useRef<{ readonly choice: string; readonly rows: readonly Row[] }>(null);
-  const { isOver, over } = useOver();
+  const frozen = useRef<{ readonly choice: string; readonly rows: readonly Row[] }>(null);
+  const { isOver, over } = useHover();
   const [, redraw] = useState(0);
   useEffect(() => {
     let planned = 0;
@@ -119,21 +119,21 @@ function Table({ isNear }: { isNear: boolean }) {
     };
   }, []);
 
-  const choice = `${chosen.value ?? ''} ${query.value}`;
-  const last = held.current?.choice === choice ? held.current.rows : [];
-  const isHeld = isOver && last.length > 0;
-  const order = isHeld ? last : found.value;
-  held.current = { choice, rows: order };
-  useSteadyPlace(isNear && order.length > 0, () => list.current);
+  const choice = `${selectedKind.value ?? ''} ${query.value}`;
+  const last = frozen.current?.choice === choice ? frozen.current.rows : [];
+  const isFrozen = isOver && last.length > 0;
+  const order = isFrozen ? last : found.value;
+  frozen.current = { choice, rows: order };
+  useScrollAnchor(isNear && order.length > 0, () => list.current);
   const height = heightOf();
   const above = -(list.current?.getBoundingClientRect().top ?? 0);
-  const { from, to } = visible(order.length, height, above, innerHeight);
+  const { from, to } = visibleRange(order.length, height, above, innerHeight);
   const seen = order.slice(from, to);
-  const shown = isHeld ? steady(seen, all.value) : seen;
+  const shown = isFrozen ? refreshInPlace(seen, all.value) : seen;
   return (
     <div {...over}>
       {order.length === 0 ? (
-        <Nothing />
+        <EmptyList />
       ) : (
         <div role="table" aria-label="All" aria-rowcount={order.length + 1}>
           <div role="row" aria-rowindex={1} class="head">
@@ -148,7 +148,7 @@ function Table({ isNear }: { isNear: boolean }) {
             role="rowgroup"
             class="rows"
             style={{ height: `${String(order.length * height)}px` }}
-            onKeyDown={move}
+            onKeyDown={moveFocus}
           >
             {shown.map((row, index) => (
               <Line key={keyOf(row)} row={row} index={from + index} top={(from + index) * height} />
@@ -160,11 +160,11 @@ function Table({ isNear }: { isNear: boolean }) {
   );
 }
 
-function Nothing() {
-  const kind = chosen.value && KINDS[chosen.value][1];
+function EmptyList() {
+  const kind = selectedKind.value && KINDS[selectedKind.value][1];
   if (!isSearch.value) {
     if (kind) return <p class="calm">{kind}: none.</p>;
-    const { namespace, isNamespaceMissing } = setting.value ?? {};
+    const { namespace, isNamespaceMissing } = config.value ?? {};
     return (
       <p class="calm">
         No lock, election or job is in use.
@@ -178,7 +178,7 @@ function Nothing() {
   if (kind && matching.value.length > 0) return <p class="calm">{kind}: no match.</p>;
   return (
     <p class="calm">
-      No match{setting.value?.namespace ? ` in namespace ${setting.value.namespace}` : ''}. If this
+      No match{config.value?.namespace ? ` in namespace ${config.value.namespace}` : ''}. If this
       is a Pod, it has ended or uses no lock. The search finds what is in use, and locks that were
       used since the dashboard started.
       {hasServers.value && ' The search finds locks of lock servers by their whole names.'}
@@ -190,7 +190,7 @@ function Nothing() {
 }
 
 /** Moves the focus between rows with the arrow keys. */
-function move(event: KeyboardEvent): void {
+function moveFocus(event: KeyboardEvent): void {
   const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
   const row = (event.target as HTMLElement).closest<HTMLElement>('[aria-rowindex]');
   if (step === undefined || !row) return;
@@ -204,7 +204,7 @@ function move(event: KeyboardEvent): void {
 
 function Line({ row, index, top }: { row: Row; index: number; top: number }) {
   const { name, kind, namespace, who, since, waiting, command } = row;
-  const { state, tone } = troubleOf.value.get(keyOf(row)) ?? row;
+  const { state, tone } = problemByKey.value.get(keyOf(row)) ?? row;
   return (
     <div role="row" aria-rowindex={index + 2} style={{ top: `${String(top)}px` }}>
       <span role="cell" class="is">

@@ -1,15 +1,15 @@
-import { momentOf, nameOfProcess } from '../shared/messages.ts';
+import { parseTimestamp, nameOfProcess } from '../shared/messages.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
 import { counted, metadataText } from '../../cli-runtime/output/mode-text.ts';
 import { durationText, printable } from '../../cli-runtime/output/text.ts';
 import type { EntryView, HolderView, LockView, WaiterView } from '../../inspect/views.ts';
-import { Age, Command, Facts, Moment, nodeOf, Section, State } from './parts.tsx';
+import { Age, Command, Facts, Timestamp, nodeOf, Section, State } from './parts.tsx';
 import { hashOf } from './route.ts';
 
-const MOST_HOLDERS = 20;
-const MOST_WAITERS = 100;
+const MAX_HOLDERS = 20;
+const MAX_WAITERS = 100;
 
-export function LockPart({ view }: { view: LockView }) {
+export function LockSection({ view }: { view: LockView }) {
   const { holders, queue, permits, probableHolders } = view;
   // A lock server returns only the first holders and waiters, together with the totals.
   const { holding = holders.length, waiting = queue.length } = view;
@@ -22,10 +22,10 @@ export function LockPart({ view }: { view: LockView }) {
             {permits.resized && `; its clients are configured with ${String(permits.stated)}`}.
           </p>
         )}
-        {holders.slice(0, MOST_HOLDERS).map((holder) => (
+        {holders.slice(0, MAX_HOLDERS).map((holder) => (
           <Holder key={holder.attempt} holder={holder} lock={view} />
         ))}
-        {holding > MOST_HOLDERS && <p>And {holding - MOST_HOLDERS} more.</p>}
+        {holding > MAX_HOLDERS && <p>And {holding - MAX_HOLDERS} more.</p>}
         {probableHolders.map((holder) => (
           <Facts
             key={holder.attempt}
@@ -46,12 +46,12 @@ export function LockPart({ view }: { view: LockView }) {
           <p class="calm">No waiters.</p>
         ) : (
           <ol class="log queue">
-            {queue.slice(0, MOST_WAITERS).map((waiter) => (
+            {queue.slice(0, MAX_WAITERS).map((waiter) => (
               <Waiter key={waiter.attempt} waiter={waiter} lock={view} />
             ))}
           </ol>
         )}
-        {waiting > MOST_WAITERS && <p>And {waiting - MOST_WAITERS} more.</p>}
+        {waiting > MAX_WAITERS && <p>And {waiting - MAX_WAITERS} more.</p>}
       </Section>
     </>
   );
@@ -67,7 +67,7 @@ function Holder({ holder, lock }: { holder: HolderView; lock: LockView }) {
         [pod === null ? 'process' : 'Pod', <Process entry={holder} lock={lock} />],
         ['node', nodeOf(pod)],
         ['log', pod && <Command text={cmd`kubectl logs ${pod} -n ${lock.namespace}`} />],
-        ['since', <Moment at={momentOf(since)} />],
+        ['since', <Timestamp at={parseTimestamp(since)} />],
         [
           'until',
           holder.sessionState === 'live'
@@ -102,7 +102,7 @@ function Waiter({ waiter, lock }: { waiter: WaiterView; lock: LockView }) {
   const { permits, mode, since } = waiter;
   return (
     <li>
-      <Age since={momentOf(since)} />
+      <Age since={parseTimestamp(since)} />
       <span>
         <Process entry={waiter} lock={lock} />
         <small>

@@ -5,13 +5,13 @@ import { Attention } from './attention.tsx';
 import { Dialog } from './dialog.tsx';
 import { Header } from './header.tsx';
 import { List } from './list.tsx';
-import { PanelPart } from './panel-part.tsx';
-import { isLive, isRead, listen, route, shownName, target } from './store.ts';
+import { PanelSection } from './panel-part.tsx';
+import { isLive, isLoaded, listen, route, shownName, target } from './store.ts';
 import { SubjectPage } from './subject-page.tsx';
 
 function App() {
   const shown = route.value;
-  const isOld = isRead.value && !isLive.value;
+  const isOld = isLoaded.value && !isLive.value;
   return (
     <>
       <Header />
@@ -20,8 +20,8 @@ function App() {
           <SubjectPage key={keyOf(shown)} shown={shown} />
         ) : (
           <>
-            <PanelPart />
-            {isRead.value ? (
+            <PanelSection />
+            {isLoaded.value ? (
               <>
                 <Attention />
                 <List />

@@ -25,9 +25,9 @@ export function subscribe(listener: Listener, signal: AbortSignal): void {
       return;
     }
     const message = JSON.parse(broadcast.data) as Message;
-    isSynced ||= message.news?.isAll === true;
+    isSynced ||= message.update?.isFullState === true;
     // Ignore incremental updates until the full state has arrived.
-    if (isSynced || !message.news) listener.received(message);
+    if (isSynced || !message.update) listener.received(message);
   };
   const publish = (broadcast: Exclude<Broadcast, 'joined'>): void => {
     channel.postMessage(broadcast);

@@ -1,12 +1,12 @@
-import type { Card, Group, Happening } from '../shared/messages.ts';
+import type { Card, Group, PanelEvent } from '../shared/messages.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
 import { Age, State } from './parts.tsx';
 import { request } from './requests.ts';
 import { connection, panel } from './store.ts';
 
-export function PanelPart() {
+export function PanelSection() {
   if (!panel.value) return null;
-  const { title, text, hint, groups, happened } = panel.value;
+  const { title, text, hint, groups, events } = panel.value;
   return (
     <section class="panel" aria-labelledby="panel">
       <div class="intro">
@@ -19,7 +19,7 @@ export function PanelPart() {
       {groups.map((group) => (
         <Cards key={group.title} group={group} />
       ))}
-      <Latest happened={happened} />
+      <RecentEvents events={events} />
     </section>
   );
 }
@@ -30,9 +30,9 @@ function Cards({ group: { title, text, cards } }: { group: Group }) {
       <h2>{title}</h2>
       {text !== '' && <small>{text}</small>}
       <ul class="cards">
-        {cards.map((card, place) => (
+        {cards.map((card, position) => (
           // Keyed by position, so that a replacement card reuses the same element.
-          <OneCard key={place} card={card} />
+          <OneCard key={position} card={card} />
         ))}
       </ul>
     </div>
@@ -49,9 +49,9 @@ function OneCard({ card: { name, tone, state, figure, text, buttons } }: { card:
       <small>{text}</small>
       {buttons.length > 0 && (
         <span class="buttons">
-          {buttons.map(({ label, act, isDisabled }, place) => (
+          {buttons.map(({ label, act, isDisabled }, position) => (
             <button
-              key={place}
+              key={position}
               type="button"
               aria-label={`${label} ${name}`}
               disabled={isDisabled || !isLive}
@@ -67,13 +67,13 @@ function OneCard({ card: { name, tone, state, figure, text, buttons } }: { card:
   );
 }
 
-function Latest({ happened }: { happened: readonly Happening[] }) {
+function RecentEvents({ events }: { events: readonly PanelEvent[] }) {
   return (
     <div class="group latest">
       <h2>Just now</h2>
-      {happened.length === 0 && <p class="calm">Nothing yet.</p>}
+      {events.length === 0 && <p class="calm">Nothing yet.</p>}
       <ol>
-        {happened.map(({ at, tone, text }) => (
+        {events.map(({ at, tone, text }) => (
           <li key={`${String(at)} ${text}`}>
             <Age since={at} />
             <span class={`state ${tone}`}>

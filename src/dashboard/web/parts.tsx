@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Tone } from '../shared/messages.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
-import { around, now } from './store.ts';
+import { subjectDetails, now } from './store.ts';
 import { clockText, spanText } from './times.ts';
 
 /** Shows a state as a colour and a text, never as a colour alone. */
@@ -14,10 +14,10 @@ export function State({ tone, children }: { tone: Tone; children: string }) {
 export function Age({ since }: { since: number | null }) {
   if (since === null) return null;
   // Format the tooltip lazily: there may be many ages, and few are hovered.
-  const tell = ({ currentTarget }: { currentTarget: HTMLElement }): void => {
+  const setTooltip = ({ currentTarget }: { currentTarget: HTMLElement }): void => {
     currentTarget.title = clockText(since, now.value);
   };
-  return <time onPointerEnter={tell}>{spanText(since, now.value)}</time>;
+  return <time onPointerEnter={setTooltip}>{spanText(since, now.value)}</time>;
 }
 
 /**
@@ -25,10 +25,10 @@ export function Age({ since }: { since: number | null }) {
  *
  * @param mayBeFuture - if false, a future timestamp is attributed to clock skew and shown as "just now"
  */
-export function Moment({ at, isComing = false }: { at: number | null; isComing?: boolean }) {
+export function Timestamp({ at, mayBeFuture = false }: { at: number | null; mayBeFuture?: boolean }) {
   if (at === null) return <>unknown</>;
   const span = spanText(at, now.value);
-  const isPast = at <= now.value || !isComing;
+  const isPast = at <= now.value || !mayBeFuture;
   const isNow = isPast && at > now.value - 1_000;
   return (
     <time>
@@ -39,7 +39,7 @@ export function Moment({ at, isComing = false }: { at: number | null; isComing?:
 }
 
 export function nodeOf(pod: string | null | undefined): string | undefined {
-  return around.value?.nodes[pod ?? ''];
+  return subjectDetails.value?.nodes[pod ?? ''];
 }
 
 export function Copy({ text, label = 'Copy' }: { text: string; label?: string }) {

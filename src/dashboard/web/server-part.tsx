@@ -1,15 +1,15 @@
-import { nameOfProcess, type Inside, type ServicePods } from '../shared/messages.ts';
+import { nameOfProcess, type ServerLockList, type ServicePods } from '../shared/messages.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
 import type { LockServerView } from '../../inspect/views.ts';
-import { useAnswer } from './hooks.ts';
-import { Age, Facts, Moment, nodeOf, Section, State, Table } from './parts.tsx';
-import { requestAbout } from './requests.ts';
+import { usePolling } from './hooks.ts';
+import { Age, Facts, Timestamp, nodeOf, Section, State, Table } from './parts.tsx';
+import { requestForSubject } from './requests.ts';
 import { hashOf } from './route.ts';
 import { numberText } from './times.ts';
 
-const EVERY_MS = 5_000;
+const POLL_INTERVAL_MS = 5_000;
 
-export function ServerPart({
+export function ServerSection({
   view,
   pods,
 }: {
@@ -18,20 +18,20 @@ export function ServerPart({
 }) {
   const { servers, parts, partsWithoutServer } = view;
   const { expected = null, ended = null, stuck = null } = pods ?? {};
-  const living = servers.filter(({ sessionState }) => sessionState === 'live').length;
+  const liveCount = servers.filter(({ sessionState }) => sessionState === 'live').length;
   const served = parts - partsWithoutServer.length;
   return (
     <>
       <Section title="Servers">
         <Facts
           facts={[
-            ['running', expected === null ? null : `${String(living)} of ${String(expected)}`],
+            ['running', expected === null ? null : `${String(liveCount)} of ${String(expected)}`],
             ['does not start', stuck && `${stuck.pod}: ${stuck.why}`],
             [
               'last termination',
               ended && (
                 <>
-                  {printable(`${ended.pod}: ${ended.why}`)}, <Moment at={ended.at} />
+                  {printable(`${ended.pod}: ${ended.why}`)}, <Timestamp at={ended.at} />
                 </>
               ),
             ],
@@ -54,7 +54,7 @@ export function ServerPart({
           }))}
         />
       </Section>
-      {living > 0 && <Locks view={view} />}
+      {liveCount > 0 && <Locks view={view} />}
     </>
   );
 }
@@ -62,9 +62,9 @@ export function ServerPart({
 /** Lists a lock server's first locks, and polls for them while the list is shown. */
 function Locks({ view: { namespace, lease, name, parts } }: { view: LockServerView }) {
   const server = { kind: 'server', namespace, lease } as const;
-  const inside = useAnswer(hashOf(server), () => requestAbout<Inside>('inside', server), EVERY_MS);
-  if (!inside) return <p class="calm">Querying the servers for their locks …</p>;
-  const { rows, total, recovering, problem } = inside;
+  const lockList = usePolling(hashOf(server), () => requestForSubject<ServerLockList>('inside', server), POLL_INTERVAL_MS);
+  if (!lockList) return <p class="calm">Querying the servers for their locks …</p>;
+  const { rows, total, recovering, problem } = lockList;
   return (
     <Section title={`Locks: ${numberText(total)}`}>
       {problem !== undefined && (
@@ -77,7 +77,7 @@ function Locks({ view: { namespace, lease, name, parts } }: { view: LockServerVi
           {recovering.until !== null && (
             <>
               {' '}
-              until <Moment at={recovering.until} isComing /> at the latest
+              until <Timestamp at={recovering.until} mayBeFuture /> at the latest
             </>
           )}
           .

@@ -1,12 +1,12 @@
-import { keyOf, type Kind, type News, type Row } from '../shared/messages.ts';
+import { keyOf, type Kind, type LeaseUpdate, type Row } from '../shared/messages.ts';
 
 /** Rows by key, sorted by name so that a state change does not move a row. */
 export type Rows = ReadonlyMap<string, Row>;
 
 /** Applies an update to the rows. Returns the same object if nothing has changed. */
-export function changed(rows: Rows, { isAll, rows: written, gone }: News): Rows {
-  if (!isAll && written.length === 0 && gone.length === 0) return rows;
-  const next = withRows(isAll ? new Map() : rows, written);
+export function applyUpdate(rows: Rows, { isFullState, rows: written, gone }: LeaseUpdate): Rows {
+  if (!isFullState && written.length === 0 && gone.length === 0) return rows;
+  const next = withRows(isFullState ? new Map() : rows, written);
   for (const key of gone) next.delete(key);
   return next;
 }
@@ -16,25 +16,25 @@ export function withRows(rows: Rows, written: readonly Row[]): Map<string, Row> 
   const next = new Map(rows);
   for (const row of written) next.set(keyOf(row), row);
   if (next.size === rows.size) return next;
-  return new Map([...next].sort(([, a], [, b]) => order(a, b)));
+  return new Map([...next].sort(([, a], [, b]) => compareRows(a, b)));
 }
 
-function order(a: Row, b: Row): number {
-  return compared(a.name, b.name) || compared(a.namespace, b.namespace) || compared(a.kind, b.kind);
+function compareRows(a: Row, b: Row): number {
+  return compareStrings(a.name, b.name) || compareStrings(a.namespace, b.namespace) || compareStrings(a.kind, b.kind);
 }
 
-function compared(a: string, b: string): number {
+function compareStrings(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
 /** Refreshes the rows without moving them, for use while the pointer is over the list. New rows are not added. */
-export function steady(shown: readonly Row[], rows: Rows): Row[] {
+export function refreshInPlace(shown: readonly Row[], rows: Rows): Row[] {
   const gone = { state: 'gone', tone: 'quiet', who: '', since: null, waiting: 0 } as const;
   return shown.map((row) => rows.get(keyOf(row)) ?? { ...row, ...gone });
 }
 
 /** Refreshes the lines without moving them, for use while the pointer is over them. New lines are appended. */
-export function inPlace<Line extends { readonly id: string }>(
+export function mergeInPlace<Line extends { readonly id: string }>(
   shown: readonly Line[],
   latest: readonly Line[],
 ): Line[] {
@@ -49,37 +49,37 @@ export function countsOf(rows: Iterable<Row>): Readonly<Partial<Record<Kind, num
 }
 
 /** Shorter waits are normal and are not reported. */
-const SHORT_MS = 5_000;
+const SLOW_WAIT_MS = 5_000;
 
 /** Returns the locks that have a slow waiter, longest wait first. */
 export function slowest(rows: Rows, now: number): Row[] {
   return [...rows.values()]
-    .filter(({ waitsSince = now }) => now - waitsSince > SHORT_MS)
+    .filter(({ waitsSince = now }) => now - waitsSince > SLOW_WAIT_MS)
     .sort((a, b) => (a.waitsSince ?? now) - (b.waitsSince ?? now));
 }
 
 /** Extra rows rendered beyond each edge of the window, so that fast scrolling shows no gap. */
-const BEYOND = 12;
+const OVERSCAN_ROWS = 12;
 
 /**
  * Returns the range of rows to render.
  *
  * @param above - pixels of the list above the window; negative if the list begins below the window's top edge
  */
-export function visible(
+export function visibleRange(
   count: number,
   height: number,
   above: number,
   window: number,
 ): { readonly from: number; readonly to: number } {
-  const first = Math.floor(above / height) - BEYOND;
-  const last = Math.ceil((above + window) / height) + BEYOND;
+  const first = Math.floor(above / height) - OVERSCAN_ROWS;
+  const last = Math.ceil((above + window) / height) + OVERSCAN_ROWS;
   const from = Math.min(count, Math.max(0, first));
   return { from, to: Math.max(from, Math.min(count, last)) };
 }
 
 /** Shorter names occur in too many log lines by chance. */
-const LEAST_IN_LINE = 3;
+const MIN_NAME_LENGTH_IN_LINE = 3;
 
 /**
  * Returns a filter that matches any substring of a lock, Lease, process, Pod, session or attempt name. A pasted log
@@ -94,7 +94,7 @@ export function matcherOf(query: string): (row: Row) => boolean {
     if (textOf(row).includes(wanted)) return true;
     if (!isLine) return false;
     const names = [row.name, row.lease].map((name) => name.toLowerCase());
-    return names.some((name) => name.length >= LEAST_IN_LINE && inLine.has(name));
+    return names.some((name) => name.length >= MIN_NAME_LENGTH_IN_LINE && inLine.has(name));
   };
 }
 
@@ -108,8 +108,8 @@ const texts = new WeakMap<Row, string>();
 function textOf(row: Row): string {
   let text = texts.get(row);
   if (text === undefined) {
-    const { name, lease, namespace, who, words } = row;
-    text = [name, lease, namespace, who, words].join('\n').toLowerCase();
+    const { name, lease, namespace, who, searchTerms } = row;
+    text = [name, lease, namespace, who, searchTerms].join('\n').toLowerCase();
     texts.set(row, text);
   }
   return text;

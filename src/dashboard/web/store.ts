@@ -1,32 +1,32 @@
 import { batch, computed, signal } from '@preact/signals';
 import {
   keyOf,
-  type Link,
+  type ApiStatus,
   type Message,
-  type News,
+  type LeaseUpdate,
   type Panel,
-  type Setting,
-  type Surroundings,
-  type Trouble,
+  type DashboardConfig,
+  type SubjectDetails,
+  type Problem,
 } from '../shared/messages.ts';
 import { setInvocation } from '../../cli-runtime/output/command-line.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
 import { subscribe } from './news-stream.ts';
-import { changed, type Rows } from './shown-rows.ts';
+import { applyUpdate, type Rows } from './shown-rows.ts';
 import { routeOf } from './route.ts';
 
 /** The connection counts as lost after this long without a message. The server sends one every second. */
-const SILENCE_MS = 6_000;
+const STREAM_TIMEOUT_MS = 6_000;
 
 export const rows = signal<Rows>(new Map());
-export const troubles = signal<readonly Trouble[]>([]);
+export const problems = signal<readonly Problem[]>([]);
 /** Undefined unless the server supplies a panel. */
 export const panel = signal<Panel | undefined>(undefined);
-export const setting = signal<Setting | undefined>(undefined);
+export const config = signal<DashboardConfig | undefined>(undefined);
 export const route = signal(routeOf(location.hash));
 export const query = signal('');
 /** The details of the displayed subject, once they have loaded. */
-export const around = signal<Surroundings | undefined>(undefined);
+export const subjectDetails = signal<SubjectDetails | undefined>(undefined);
 /** Incremented whenever the displayed subject changes on the server. */
 export const revision = signal(0);
 /** The API server's time in milliseconds since the epoch, updated every second. */
@@ -34,16 +34,16 @@ export const clock = signal(Date.now());
 /** The name of the displayed subject, for the window title. */
 export const shownName = signal<string | undefined>(undefined);
 
-export const link = signal<Link>({ works: true, since: null, why: '' });
+export const apiStatus = signal<ApiStatus>({ isConnected: true, since: null, why: '' });
 /** Whether the first list of Leases has arrived. */
-export const isRead = signal(false);
+export const isLoaded = signal(false);
 /** The unresolved problems, by the key of each affected subject. */
-export const troubleOf = computed(() => {
-  const open = troubles.value.filter(({ tone }) => tone !== 'good');
+export const problemByKey = computed(() => {
+  const open = problems.value.filter(({ tone }) => tone !== 'good');
   return new Map(open.flatMap((one) => (one.locks ?? [one]).map((about) => [keyOf(about), one])));
 });
 
-const heardAt = signal<number | undefined>(undefined);
+const lastMessageAt = signal<number | undefined>(undefined);
 const isOpen = signal(false);
 /** The clock of the API server minus ours. */
 let offset = 0;
@@ -51,15 +51,15 @@ let offset = 0;
 /** `waiting`: no message yet. `lost`: the dashboard's server is unreachable. `blind`: the API server is unreachable. */
 export const connection = computed(
   (): { state: 'waiting' | 'live' | 'blind' | 'lost'; since: number; why: string } => {
-    const { works, since, why } = link.value;
-    const heard = heardAt.value;
-    if (heard === undefined)
+    const { isConnected, since, why } = apiStatus.value;
+    const receivedAt = lastMessageAt.value;
+    if (receivedAt === undefined)
       return { state: isOpen.value ? 'waiting' : 'lost', since: clock.value, why: '' };
-    if (!isOpen.value || clock.value - heard > SILENCE_MS)
-      return { state: 'lost', since: heard, why: '' };
-    return works
-      ? { state: 'live', since: heard, why }
-      : { state: 'blind', since: since ?? heard, why };
+    if (!isOpen.value || clock.value - receivedAt > STREAM_TIMEOUT_MS)
+      return { state: 'lost', since: receivedAt, why: '' };
+    return isConnected
+      ? { state: 'live', since: receivedAt, why }
+      : { state: 'blind', since: since ?? receivedAt, why };
   },
 );
 
@@ -72,8 +72,8 @@ export const now = computed(() => (isLive.value ? clock.value : connection.value
 
 /** The context and user that the page acts as. Empty until the configuration has arrived. */
 export const target = computed((): { readonly context: string; readonly user: string } => {
-  if (!setting.value) return { context: '', user: '' };
-  const { invocation, server, user } = setting.value;
+  if (!config.value) return { context: '', user: '' };
+  const { invocation, server, user } = config.value;
   const { context = server, cluster } = invocation.connection;
   return {
     context: printable(cluster === undefined ? context : `${context}, cluster ${cluster}`),
@@ -81,33 +81,33 @@ export const target = computed((): { readonly context: string; readonly user: st
   };
 });
 
-function take(message: Message): void {
+function onMessage(message: Message): void {
   isOpen.value = true;
   if (message.setting) {
     setInvocation(message.setting.invocation);
-    setting.value = message.setting;
+    config.value = message.setting;
   }
   if (message.panel) panel.value = message.panel;
-  if (message.troubles) troubles.value = message.troubles;
-  if (message.news) hear(message.news);
+  if (message.problems) problems.value = message.problems;
+  if (message.update) onUpdate(message.update);
 }
 
-function hear(news: News): void {
-  offset = news.at - Date.now();
+function onUpdate(leaseUpdate: LeaseUpdate): void {
+  offset = leaseUpdate.at - Date.now();
   batch(() => {
-    clock.value = news.at;
-    heardAt.value = news.at;
-    link.value = news.link;
+    clock.value = leaseUpdate.at;
+    lastMessageAt.value = leaseUpdate.at;
+    apiStatus.value = leaseUpdate.apiStatus;
   });
-  rows.value = changed(rows.value, news);
-  isRead.value = true;
+  rows.value = applyUpdate(rows.value, leaseUpdate);
+  isLoaded.value = true;
   const shown = route.value;
   if (!shown) return;
   const isTouched =
-    news.isAll ||
-    news.touched.includes(`${shown.namespace}/${shown.lease}`) ||
-    news.rows.some((row) => keyOf(row) === keyOf(shown)) ||
-    (shown.kind === 'shards' && news.touched.length > 0);
+    leaseUpdate.isFullState ||
+    leaseUpdate.touched.includes(`${shown.namespace}/${shown.lease}`) ||
+    leaseUpdate.rows.some((row) => keyOf(row) === keyOf(shown)) ||
+    (shown.kind === 'shards' && leaseUpdate.touched.length > 0);
   if (isTouched) revision.value += 1;
 }
 
@@ -121,13 +121,13 @@ export function listen(): void {
     if (document.hidden) {
       subscription?.abort();
       subscription = undefined;
-      heardAt.value = undefined;
+      lastMessageAt.value = undefined;
       return;
     }
     if (subscription) return;
     subscription = new AbortController();
     isOpen.value = true;
-    subscribe({ received: take, failed: () => (isOpen.value = false) }, subscription.signal);
+    subscribe({ received: onMessage, failed: () => (isOpen.value = false) }, subscription.signal);
   };
   document.addEventListener('visibilitychange', update);
   addEventListener('hashchange', () => {

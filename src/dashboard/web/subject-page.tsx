@@ -2,44 +2,44 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import {
   KINDS,
   keyOf,
-  momentOf,
+  parseTimestamp,
   nameOfProcess,
-  type ActionChoice,
-  type Damage,
+  type CheckedAction,
+  type UnreadableEntry,
   type Page,
   type Repair,
   type SubjectId,
-  type Surroundings,
-  type Trouble,
+  type SubjectDetails,
+  type Problem,
 } from '../shared/messages.ts';
 import { listed, printable } from '../../cli-runtime/output/text.ts';
 import type { DeadlockView, EventView, HolderView } from '../../inspect/views.ts';
 import { ActionButton } from './dialog.tsx';
-import { useAnswer } from './hooks.ts';
-import { Command, Facts, Moment, Section, State } from './parts.tsx';
-import { requestAbout } from './requests.ts';
-import { around, now, revision, rows, setting, shownName, troubles } from './store.ts';
+import { usePolling } from './hooks.ts';
+import { Command, Facts, Timestamp, Section, State } from './parts.tsx';
+import { requestForSubject } from './requests.ts';
+import { subjectDetails, now, revision, rows, config, shownName, problems } from './store.ts';
 import { Timeline } from './timeline.tsx';
 import { clockText } from './times.ts';
 import { ViewOf } from './views.tsx';
 
-const ASK_SERVER_MS = 2_000;
-const MOST_NAMES = 5;
+const SERVER_POLL_INTERVAL_MS = 2_000;
+const MAX_NAMES = 5;
 
 export function SubjectPage({ shown }: { shown: SubjectId }) {
   const [read, setPage] = useState<Page>();
-  const readPage = (): Promise<Page> => requestAbout<Page>('pages', shown);
-  const told = troubles.value.find((one) => keyOf(one) === keyOf(shown));
+  const readPage = (): Promise<Page> => requestForSubject<Page>('pages', shown);
+  const reported = problems.value.find((one) => keyOf(one) === keyOf(shown));
   // Also reload when the problem's description changes: a holder can exit without any change to the lock's Lease.
-  useOne(readPage, setPage, `${String(revision.value)} ${told?.sentence ?? ''}`);
+  useRequest(readPage, setPage, `${String(revision.value)} ${reported?.sentence ?? ''}`);
   // Lock servers do not push changes, so poll them.
-  const served = useAnswer(shown.kind === 'served' ? keyOf(shown) : '', readPage, ASK_SERVER_MS);
+  const served = usePolling(shown.kind === 'served' ? keyOf(shown) : '', readPage, SERVER_POLL_INTERVAL_MS);
   const page = served ?? read;
   const holders = page?.spans.filter(({ until }) => until === null).map(({ who }) => who) ?? [];
   const unreadable = page?.view?.kind === 'Lock' ? page.view.unreadableHolders : [];
-  const look = (): Promise<Surroundings> => requestAbout<Surroundings>('surroundings', shown);
-  useOne(look, (next) => (around.value = next), [...holders, ...unreadable].join());
-  useEffect(() => () => (around.value = undefined), []);
+  const readDetails = (): Promise<SubjectDetails> => requestForSubject<SubjectDetails>('surroundings', shown);
+  useRequest(readDetails, (next) => (subjectDetails.value = next), [...holders, ...unreadable].join());
+  useEffect(() => () => (subjectDetails.value = undefined), []);
   const row = rows.value.get(keyOf(shown));
   const name = row?.name ?? page?.subject.name ?? shown.lease;
   const heading = useRef<HTMLHeadingElement>(null);
@@ -55,11 +55,11 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
   }, [isRead, name]);
   if (!page) return <p class="calm">Reading …</p>;
 
-  const trouble = told && !isOver(told, page) ? told : undefined;
+  const problem = reported && !isOutdated(reported, page) ? reported : undefined;
   const deadlocked = page.deadlock && ({ state: 'deadlock', tone: 'bad' } as const);
-  const { state = 'free', tone = 'quiet' } = trouble ?? deadlocked ?? row ?? page.served?.row ?? {};
+  const { state = 'free', tone = 'quiet' } = problem ?? deadlocked ?? row ?? page.served?.row ?? {};
   const { kind, namespace, lease } = page.subject;
-  const { events = [], damage = [] } = around.value ?? {};
+  const { events = [], damage = [] } = subjectDetails.value ?? {};
   return (
     <article>
       <a href="#/">← All</a>
@@ -75,10 +75,10 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
           ? `, lock server ${decodeURIComponent(lease.split('/')[0] ?? '')}`
           : lease !== name && kind !== 'shards' && `, Lease ${lease}`}
       </p>
-      <Situation trouble={trouble} next={next} />
-      <Actions page={page} trouble={trouble} />
+      <Situation problem={problem} next={next} />
+      <Actions page={page} problem={problem} />
       {page.deadlock && <Deadlock deadlock={page.deadlock} />}
-      {damage.length > 0 && <Damages damage={damage} />}
+      {damage.length > 0 && <UnreadableEntries damage={damage} />}
       <ViewOf page={page} />
       {(kind === 'lock' || kind === 'election') && <Timeline spans={page.spans} />}
       {page.advice.length > 0 && (
@@ -100,15 +100,15 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
 }
 
 /** Sends a request whenever `about` changes, and ignores responses to superseded requests. */
-function useOne<Answer>(
-  question: () => Promise<Answer>,
-  take: (answer: Answer) => void,
+function useRequest<Result>(
+  load: () => Promise<Result>,
+  onResult: (result: Result) => void,
   about: unknown,
 ): void {
   useEffect(() => {
     let isCurrent = true;
-    question().then(
-      (answer) => isCurrent && take(answer),
+    load().then(
+      (result) => isCurrent && onResult(result),
       // Ignore errors: the header already reports that the server is unreachable.
       () => undefined,
     );
@@ -120,23 +120,23 @@ function useOne<Answer>(
 
 /** Shows the current problem, or the new holder if it has changed since the page was opened. */
 function Situation({
-  trouble,
+  problem,
   next,
 }: {
-  trouble: Trouble | undefined;
+  problem: Problem | undefined;
   next: readonly HolderView[];
 }) {
-  if (next.length > 0 && (!trouble || trouble.tone === 'good')) {
+  if (next.length > 0 && (!problem || problem.tone === 'good')) {
     const names = [...new Set(next.map(nameOfProcess))];
     return (
       <p class="trouble" role="status">
-        <b>The holder has changed.</b> {printable(listed(names, MOST_NAMES))}{' '}
+        <b>The holder has changed.</b> {printable(listed(names, MAX_NAMES))}{' '}
         {names.length === 1 ? 'holds' : 'hold'} it now.
       </p>
     );
   }
-  if (!trouble) return null;
-  const { sentence, action, command, remedy } = trouble;
+  if (!problem) return null;
+  const { sentence, action, command, remedy } = problem;
   return (
     <p class="trouble">
       {printable(sentence)}
@@ -158,25 +158,25 @@ function useNextHolders(page: Page | undefined): readonly HolderView[] {
 }
 
 /** Whether the problem is outdated: a lock's page learns of a new holder before the problem list does. */
-function isOver({ kind, tone, action }: Trouble, { view, actions }: Page): boolean {
+function isOutdated({ kind, tone, action }: Problem, { view, actions }: Page): boolean {
   if (kind !== 'lock' || tone === 'good') return false;
   const isGone = action?.repair === 'delete-pod' && actions.length > 0;
   return !view || (isGone && !actions.some(({ target }) => target === action.target));
 }
 
 /** Disruptive repairs, which are hidden in the "More" menu unless there is a problem. */
-const HARSH: readonly Repair[] = ['delete-pod', 'take', 'revoke'];
+const DISRUPTIVE_REPAIRS: readonly Repair[] = ['delete-pod', 'take', 'revoke'];
 
-function Actions({ page, trouble }: { page: Page; trouble: Trouble | undefined }) {
-  if (page.actions.length === 0 || setting.value?.isReadOnly !== false) return null;
-  const main = trouble?.action ?? page.actions.find(({ choices }) => choices);
-  const isWell = !main && (!trouble || trouble.tone === 'good');
+function Actions({ page, problem }: { page: Page; problem: Problem | undefined }) {
+  if (page.actions.length === 0 || config.value?.isReadOnly !== false) return null;
+  const main = problem?.action ?? page.actions.find(({ choices }) => choices);
+  const isHealthy = !main && (!problem || problem.tone === 'good');
   const others = page.actions.filter(
     ({ repair, target, attempt }) =>
       repair !== main?.repair || target !== main.target || attempt !== main.attempt,
   );
-  const isLast = (action: ActionChoice): boolean =>
-    action.isLast === true || (isWell && HARSH.includes(action.repair));
+  const isLast = (action: CheckedAction): boolean =>
+    action.isInMoreMenu === true || (isHealthy && DISRUPTIVE_REPAIRS.includes(action.repair));
   const last = others.filter(isLast);
   return (
     <div class="actions">
@@ -234,7 +234,7 @@ function Events({ events }: { events: readonly EventView[] | null }) {
         <ol class="log">
           {events.toReversed().map(({ time, reason, message, count }) => (
             <li key={`${time ?? ''} ${reason} ${message}`}>
-              <time>{clockText(momentOf(time) ?? 0, now.value)}</time>
+              <time>{clockText(parseTimestamp(time) ?? 0, now.value)}</time>
               <span>
                 <b>{printable(reason)}</b> {printable(message)}
                 {count > 1 && <small>, {count} times</small>}
@@ -247,7 +247,7 @@ function Events({ events }: { events: readonly EventView[] | null }) {
   );
 }
 
-function Damages({ damage }: { damage: readonly Damage[] }) {
+function UnreadableEntries({ damage }: { damage: readonly UnreadableEntry[] }) {
   return (
     <Section title="The entry that cannot be read">
       {damage.map(({ attempt, text, by, at }) => (
@@ -256,7 +256,7 @@ function Damages({ damage }: { damage: readonly Damage[] }) {
             facts={[
               ['attempt', attempt],
               ['edited by', by ?? 'unknown'],
-              ['edited at', <Moment at={at} />],
+              ['edited at', <Timestamp at={at} />],
             ]}
           />
           <pre>{printable(text) || '(empty)'}</pre>

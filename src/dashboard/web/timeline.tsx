@@ -2,9 +2,9 @@ import type { Span } from '../shared/messages.ts';
 import { durationText, printable } from '../../cli-runtime/output/text.ts';
 import { Section, State } from './parts.tsx';
 import { now } from './store.ts';
-import { clockText, placed, spanText } from './times.ts';
+import { clockText, layOutBars, spanText } from './times.ts';
 
-const MOST_LINES = 50;
+const MAX_LINES = 50;
 
 /** Shows the history of holders as a bar chart and as a list. */
 export function Timeline({ spans }: { spans: readonly Span[] }) {
@@ -19,7 +19,7 @@ export function Timeline({ spans }: { spans: readonly Span[] }) {
     <Section title="Timeline">
       <Strip spans={spans} />
       <ol class="log spans">
-        {spans.slice(0, MOST_LINES).map((span) => (
+        {spans.slice(0, MAX_LINES).map((span) => (
           <Line key={`${span.who} ${String(span.since)} ${String(span.until)}`} span={span} />
         ))}
       </ol>
@@ -28,7 +28,7 @@ export function Timeline({ spans }: { spans: readonly Span[] }) {
 }
 
 function Strip({ spans }: { spans: readonly Span[] }) {
-  const { from, bars } = placed(spans, now.value);
+  const { from, bars } = layOutBars(spans, now.value);
   return (
     <div class="strip" aria-hidden="true">
       <div class="bars">

@@ -45,22 +45,22 @@ interface Bar {
 }
 
 /** The minimum width of a bar, so that very short spans stay visible. */
-const LEAST_PERCENT = 0.4;
+const MIN_WIDTH_PERCENT = 0.4;
 /** More bars would make the newest ones too small to see. */
-const MOST_BARS = 40;
+const MAX_BARS = 40;
 
 /** Lays out the newest spans on a time axis that ends now. */
-export function placed(
+export function layOutBars(
   spans: readonly Span[],
   now: number,
 ): { readonly from: number; readonly bars: readonly Bar[] } {
-  const shown = spans.slice(0, MOST_BARS).filter(({ since }) => since !== null);
+  const shown = spans.slice(0, MAX_BARS).filter(({ since }) => since !== null);
   const from = Math.min(now - 1_000, ...shown.map(({ since }) => since ?? now));
   const percent = (moment: number): number => (100 * (moment - from)) / (now - from);
   const bars = shown.map((span): Bar => {
-    const left = Math.min(100 - LEAST_PERCENT, percent(span.since ?? now));
+    const left = Math.min(100 - MIN_WIDTH_PERCENT, percent(span.since ?? now));
     const right = Math.min(100, percent(span.until ?? now));
-    return { left, width: Math.max(LEAST_PERCENT, right - left), span };
+    return { left, width: Math.max(MIN_WIDTH_PERCENT, right - left), span };
   });
   return { from, bars };
 }

@@ -1,4 +1,4 @@
-import { momentOf, type Kind, type Page } from '../shared/messages.ts';
+import { parseTimestamp, type Kind, type Page } from '../shared/messages.ts';
 import { durationText, printable } from '../../cli-runtime/output/text.ts';
 import type {
   ElectionView,
@@ -7,10 +7,10 @@ import type {
   SessionView,
   StateView,
 } from '../../inspect/views.ts';
-import { LockPart } from './lock-part.tsx';
-import { Command, Facts, Moment, nodeOf, Section, State, Table } from './parts.tsx';
+import { LockSection } from './lock-part.tsx';
+import { Command, Facts, Timestamp, nodeOf, Section, State, Table } from './parts.tsx';
 import { hashOf } from './route.ts';
-import { ServerPart } from './server-part.tsx';
+import { ServerSection } from './server-part.tsx';
 import { now } from './store.ts';
 import { clockText } from './times.ts';
 
@@ -18,35 +18,35 @@ import { clockText } from './times.ts';
 export function ViewOf({ page }: { page: Page }) {
   const { view, shards, subject, ticks, terraform, pods } = page;
   if (subject.kind === 'shards') return <Shards shards={shards} />;
-  if (terraform) return <TerraformPart lock={terraform} />;
+  if (terraform) return <TerraformSection lock={terraform} />;
   switch (view?.kind) {
     case 'Lock':
-      return <LockPart view={view} />;
+      return <LockSection view={view} />;
     case 'Election':
-      return <ElectionPart view={view} />;
+      return <ElectionSection view={view} />;
     case 'Schedule':
-      return <JobPart view={view} ticks={ticks} />;
+      return <JobSection view={view} ticks={ticks} />;
     case 'LockServer':
-      return <ServerPart view={view} pods={pods} />;
+      return <ServerSection view={view} pods={pods} />;
     case 'Session':
-      return <ProcessPart view={view} />;
+      return <ProcessSection view={view} />;
     case 'State':
-      return <StatePart view={view} />;
+      return <StateSection view={view} />;
     default:
-      return <p class="calm">{absence(page)}</p>;
+      return <p class="calm">{notFoundText(page)}</p>;
   }
 }
 
-const ABSENCES: Readonly<Partial<Record<Kind, string>>> = {
+const NOT_FOUND_TEXTS: Readonly<Partial<Record<Kind, string>>> = {
   lock: 'This lock is not in use, so it has no Lease.',
   served: 'This lock has no holder and no waiters.',
   terraform: 'It is not locked now.',
 };
 
-function absence({ subject, served }: Page): string {
+function notFoundText({ subject, served }: Page): string {
   if (served?.problem !== undefined)
     return `The lock server cannot be queried: ${printable(served.problem)}.`;
-  return ABSENCES[subject.kind] ?? 'There is no Lease of this name now.';
+  return NOT_FOUND_TEXTS[subject.kind] ?? 'There is no Lease of this name now.';
 }
 
 function Shards({ shards }: Pick<Page, 'shards'>) {
@@ -60,7 +60,7 @@ function Shards({ shards }: Pick<Page, 'shards'>) {
             <a href={hashOf(row)}>{row.name}</a>,
             printable(row.who) || 'nobody',
             <State tone={row.tone}>{row.state}</State>,
-            <Moment at={row.since} />,
+            <Timestamp at={row.since} />,
           ],
         }))}
       />
@@ -69,7 +69,7 @@ function Shards({ shards }: Pick<Page, 'shards'>) {
 }
 
 /** Who has locked a state of Terraform or OpenTofu, and how to unlock it. */
-function TerraformPart({ lock }: { lock: NonNullable<Page['terraform']> }) {
+function TerraformSection({ lock }: { lock: NonNullable<Page['terraform']> }) {
   const { who, since, operation, program, version, workspace, id, command } = lock;
   return (
     <>
@@ -77,7 +77,7 @@ function TerraformPart({ lock }: { lock: NonNullable<Page['terraform']> }) {
         <Facts
           facts={[
             ['who', who ?? 'unknown'],
-            ['since', <Moment at={since ?? null} />],
+            ['since', <Timestamp at={since ?? null} />],
             ['operation', operation],
             ['program', [program === 'tofu' ? 'OpenTofu' : 'Terraform', version].join(' ')],
             ['workspace', workspace],
@@ -98,7 +98,7 @@ function TerraformPart({ lock }: { lock: NonNullable<Page['terraform']> }) {
   );
 }
 
-function ElectionPart({ view }: { view: ElectionView }) {
+function ElectionSection({ view }: { view: ElectionView }) {
   const { leader, since, renewed, leaseDurationSeconds, transitions, value, candidates } = view;
   const pod = candidates.find(({ identity }) => identity === leader)?.pod;
   return (
@@ -108,8 +108,8 @@ function ElectionPart({ view }: { view: ElectionView }) {
           facts={[
             ['leader', leader ?? 'nobody'],
             ['node', nodeOf(pod)],
-            ['since', <Moment at={momentOf(since)} />],
-            ['renewed', <Moment at={momentOf(renewed)} />],
+            ['since', <Timestamp at={parseTimestamp(since)} />],
+            ['renewed', <Timestamp at={parseTimestamp(renewed)} />],
             ['lasts', `${durationText(leaseDurationSeconds)} after each renewal`],
             ['leader transitions', String(transitions)],
             ['resignation requested', view.resignRequested ? 'yes' : null],
@@ -137,7 +137,7 @@ function ElectionPart({ view }: { view: ElectionView }) {
   );
 }
 
-function JobPart({ view, ticks }: { view: ScheduleView; ticks: readonly number[] }) {
+function JobSection({ view, ticks }: { view: ScheduleView; ticks: readonly number[] }) {
   const { run, paused, pausedBy, pausedReason, lastRuns, cron, everySeconds, timeZone } = view;
   const plan =
     everySeconds === null
@@ -151,9 +151,9 @@ function JobPart({ view, ticks }: { view: ScheduleView; ticks: readonly number[]
           facts={[
             ['schedule', plan],
             ['runs in', run?.process],
-            ['since', run && <Moment at={momentOf(run.began)} />],
+            ['since', run && <Timestamp at={parseTimestamp(run.began)} />],
             ['paused', paused ? pause : null],
-            ['paused since', paused && <Moment at={momentOf(view.pausedSince)} />],
+            ['paused since', paused && <Timestamp at={parseTimestamp(view.pausedSince)} />],
             ['cannot be read', view.unreadable],
           ]}
         />
@@ -173,7 +173,7 @@ function JobPart({ view, ticks }: { view: ScheduleView; ticks: readonly number[]
         <ol class="log">
           {ticks.map((tick) => (
             <li key={tick}>
-              <Moment at={tick} isComing />
+              <Timestamp at={tick} mayBeFuture />
             </li>
           ))}
         </ol>
@@ -187,22 +187,22 @@ function JobPart({ view, ticks }: { view: ScheduleView; ticks: readonly number[]
 
 function Run({ run }: { run: LastRunView }) {
   const { began, tookSeconds, process, outcome, message, tryNumber, triggered } = run;
-  const isWell = outcome === 'done' || outcome === 'stopped';
+  const isSuccess = outcome === 'done' || outcome === 'stopped';
   const notes = [triggered && 'triggered by hand', tryNumber > 1 && `try ${String(tryNumber)}`];
   return (
     <li>
-      <time>{clockText(momentOf(began) ?? 0, now.value)}</time>
+      <time>{clockText(parseTimestamp(began) ?? 0, now.value)}</time>
       <span>
         <b>{printable(process)}</b>{' '}
         {tookSeconds !== null && `took ${tookSeconds < 1 ? 'under 1s' : durationText(tookSeconds)}`}
         <small>{[message && printable(message), ...notes].filter(Boolean).join(', ')}</small>
       </span>
-      <State tone={isWell ? 'good' : 'bad'}>{outcome}</State>
+      <State tone={isSuccess ? 'good' : 'bad'}>{outcome}</State>
     </li>
   );
 }
 
-function ProcessPart({ view }: { view: SessionView }) {
+function ProcessSection({ view }: { view: SessionView }) {
   const { process, pod, started, renewed, ttlSeconds, holds, waitsFor } = view;
   return (
     <Section title="Process">
@@ -211,8 +211,8 @@ function ProcessPart({ view }: { view: SessionView }) {
           ['process', process ?? 'revoked'],
           ['Pod', pod],
           ['node', nodeOf(pod)],
-          ['started', <Moment at={momentOf(started)} />],
-          ['renewed', <Moment at={momentOf(renewed)} />],
+          ['started', <Timestamp at={parseTimestamp(started)} />],
+          ['renewed', <Timestamp at={parseTimestamp(renewed)} />],
           ['counts as dead', `after ${durationText(ttlSeconds)} without a renewal`],
           ['holds', holds.join(', ') || 'nothing'],
           ['waits for', waitsFor.join(', ') || 'nothing'],
@@ -222,14 +222,14 @@ function ProcessPart({ view }: { view: SessionView }) {
   );
 }
 
-function StatePart({ view: { what, says, changed } }: { view: StateView }) {
+function StateSection({ view: { what, says, changed } }: { view: StateView }) {
   return (
     <Section title="State">
       <Facts
         facts={[
           ['kind', what],
           ['now', says],
-          ['changed', <Moment at={momentOf(changed)} />],
+          ['changed', <Timestamp at={parseTimestamp(changed)} />],
         ]}
       />
     </Section>

@@ -1,9 +1,9 @@
 import type { RequestOptions } from 'node:https';
 import type { Clock } from '../../util/clock.ts';
 import { textOf } from '../../util/errors.ts';
-import type { CredentialSource, Given } from './credentials.ts';
+import type { CredentialSource, ObtainedCredentials } from './credentials.ts';
 import type { KubeconfigContext } from './kubeconfig-context.ts';
-import { isFields, problem } from './kubeconfig-fields.ts';
+import { isFields, configError } from './kubeconfig-fields.ts';
 import type { KubeConfigLike } from './kubeconfig-like.ts';
 
 /** client-node caches credentials, and renews expired ones only when it is called. */
@@ -19,14 +19,14 @@ export function clientNodeCredentials(
 ): CredentialSource {
   return {
     interactive: false,
-    async obtain(): Promise<Given> {
+    async obtain(): Promise<ObtainedCredentials> {
       const options: RequestOptions = {};
       try {
         const view = viewOf(kubeConfig, config);
         await (view.applyToHTTPSOptions?.(options) ?? view.applytoHTTPSOptions?.(options));
       } catch (error) {
         const provider = isFields(config.user.exec) ? 'exec plugin' : 'auth-provider';
-        throw problem(
+        throw configError(
           config.source,
           `${provider} gives no credentials: ${textOf(error).trim()}; log in again if your login has expired`,
           error,

@@ -6,9 +6,9 @@ import type { KubeconfigContext } from './kubeconfig-context.ts';
 import { reread } from './reread.ts';
 
 /** The number of hanging calls from which each further call waits twice as long before it starts. */
-const MOST_AT_ONCE = 3;
+const MAX_CONCURRENT_CALLS = 3;
 /** A plugin that does not return within this time is considered stuck. */
-const PATIENCE_MS = 30_000;
+const STUCK_AFTER_MS = 30_000;
 /**
  * The delay after a run that failed, or that replaced rejected credentials. It starts well below a TTL, so that a holder
  * survives a transient failure, and doubles up to minutes, because some plugins open a browser tab on every run.
@@ -27,7 +27,7 @@ export interface Credentials {
 }
 
 /** Credentials from an exec plugin or a library. */
-export interface Given {
+export interface ObtainedCredentials {
   readonly authorization: string | undefined;
   readonly certificate: Certificate;
   /**
@@ -39,7 +39,7 @@ export interface Given {
 
 export interface CredentialSource {
   /** @param refused - whether the API server has rejected the previous credentials */
-  obtain(refused: boolean): Promise<Given>;
+  obtain(refused: boolean): Promise<ObtainedCredentials>;
   /** Whether the source may prompt the user. If so, calls never run concurrently. */
   readonly interactive: boolean;
 }
@@ -50,14 +50,14 @@ export interface CredentialSource {
  *
  * @param first - initial credentials, used until they are rejected
  */
-export function givenCredentials(
+export function cachedCredentials(
   source: CredentialSource,
   clock: Clock,
-  first?: Given,
+  first?: ObtainedCredentials,
 ): Credentials {
   let last = first;
   let calledAt = 0;
-  let asking: Promise<Given> | undefined;
+  let pending: Promise<ObtainedCredentials> | undefined;
   /** How the latest run ended. Undefined while it is running. */
   let ended: { readonly at: number; readonly backsOff: boolean } | undefined;
   /** The runs that failed or replaced rejected credentials since the API server last accepted a request. */
@@ -65,42 +65,42 @@ export function givenCredentials(
   let running = 0;
   const backoff = (): number =>
     Math.min(MAX_BACKOFF_MS, MIN_BACKOFF_MS * 2 ** Math.max(0, retries - 1));
-  const start = (refused: boolean): Promise<Given> => {
+  const start = (refused: boolean): Promise<ObtainedCredentials> => {
     calledAt = clock.now();
     ended = undefined;
     running += 1;
     const end = (backsOff: boolean): void => {
       running -= 1;
       if (backsOff) retries += 1;
-      if (asking === answer) ended = { at: clock.now(), backsOff };
+      if (pending === result) ended = { at: clock.now(), backsOff };
     };
-    const answer = source.obtain(refused).then(
-      (given) => {
+    const result = source.obtain(refused).then(
+      (obtained) => {
         end(refused);
-        return given;
+        return obtained;
       },
       (error: unknown) => {
         end(true);
         throw error;
       },
     );
-    return answer;
+    return result;
   };
-  const isOver = (): boolean => {
+  const canRunAgain = (): boolean => {
     if (ended) return !ended.backsOff || clock.now() - ended.at >= backoff();
-    const patience = PATIENCE_MS * 2 ** Math.max(0, running - MOST_AT_ONCE + 1);
-    return !source.interactive && clock.now() - calledAt > Math.max(patience, backoff());
+    const stuckAfter = STUCK_AFTER_MS * 2 ** Math.max(0, running - MAX_CONCURRENT_CALLS + 1);
+    return !source.interactive && clock.now() - calledAt > Math.max(stuckAfter, backoff());
   };
   return {
     get certificate() {
       return last?.certificate ?? NO_CERTIFICATE;
     },
     async authorization(refused) {
-      if (isOver()) asking = undefined;
+      if (canRunAgain()) pending = undefined;
       const isExpired = last?.expiresAt !== undefined && clock.wall() >= last.expiresAt;
       if (!last || refused || isExpired) {
-        asking ??= start(refused);
-        last = await asking;
+        pending ??= start(refused);
+        last = await pending;
       }
       return last.authorization;
     },
@@ -124,17 +124,17 @@ export async function credentialsOf(config: KubeconfigContext, clock: Clock): Pr
     const { token } = user;
     const hasCertificate = user.certData ?? user.certFile;
     const own = { authorization: bearer(token), certificate: {}, expiresAt: undefined };
-    return givenCredentials(plugin, clock, (token ?? hasCertificate) ? own : undefined);
+    return cachedCredentials(plugin, clock, (token ?? hasCertificate) ? own : undefined);
   }
   if (isFields(user.authProvider)) {
     // Loaded on demand, because it includes client-node's authenticators and an OIDC client.
     const { authProvider } = await import('./auth-provider.ts');
-    return givenCredentials(authProvider(config, clock), clock);
+    return cachedCredentials(authProvider(config, clock), clock);
   }
-  return { certificate: {}, authorization: ownAuthorization(config, clock) };
+  return { certificate: {}, authorization: staticAuthorization(config, clock) };
 }
 
-function ownAuthorization(
+function staticAuthorization(
   { source, user }: KubeconfigContext,
   clock: Clock,
 ): ClusterAccess['authorization'] {

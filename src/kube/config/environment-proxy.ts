@@ -1,6 +1,6 @@
 import { BlockList, isIP } from 'node:net';
 import { domainToASCII } from 'node:url';
-import { proxyAt, type Proxy } from './proxy.ts';
+import { parseProxy, type Proxy } from './proxy.ts';
 
 /**
  * Finds the proxy for a server in `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`. It follows the rules
@@ -19,7 +19,7 @@ export function environmentProxy(env: NodeJS.ProcessEnv, server: string): Proxy 
   ) {
     return undefined;
   }
-  const proxy = proxyAt(text.includes('://') ? text : `http://${text}`, name);
+  const proxy = parseProxy(text.includes('://') ? text : `http://${text}`, name);
   return proxy && { ...proxy, exceptions: 'NO_PROXY' };
 }
 

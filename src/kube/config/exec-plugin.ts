@@ -5,8 +5,8 @@ import { text as textOf } from 'node:stream/consumers';
 import { isatty } from 'node:tty';
 import { stripVTControlCharacters } from 'node:util';
 import type { Clock } from '../../util/clock.ts';
-import type { Given, CredentialSource } from './credentials.ts';
-import { pem, flag, isFields, problem, text, texts, type Fields } from './kubeconfig-fields.ts';
+import type { ObtainedCredentials, CredentialSource } from './credentials.ts';
+import { pem, flag, isFields, configError, text, texts, type Fields } from './kubeconfig-fields.ts';
 import type { KubeconfigContext } from './kubeconfig-context.ts';
 
 const API = 'client.authentication.k8s.io';
@@ -28,8 +28,8 @@ export function execPlugin(
 ): CredentialSource {
   const { source } = config;
   const command = text(exec, 'command');
-  if (command === undefined) throw problem(source, 'exec has no command');
-  const fault = (what: string): Error => problem(source, `exec plugin ${command}: ${what}`);
+  if (command === undefined) throw configError(source, 'exec has no command');
+  const fault = (what: string): Error => configError(source, `exec plugin ${command}: ${what}`);
   const apiVersion = text(exec, 'apiVersion') ?? `${API}/v1`;
   if (!API_VERSIONS.includes(apiVersion)) throw fault(`unknown apiVersion ${apiVersion}`);
   const interactive = isInteractive(text(exec, 'interactiveMode') ?? 'IfAvailable', fault);
@@ -71,12 +71,12 @@ export function execPlugin(
         const exit = signal ?? `exit code ${String(code)}`;
         throw fault(`failed with ${exit}; log in again if your login has expired`);
       }
-      const given = credentialsIn(output);
-      if (typeof given === 'string') throw fault(given);
+      const credentials = parseCredentials(output);
+      if (typeof credentials === 'string') throw fault(credentials);
       // If our clock is ahead, every new credential seems to have expired. Ignore the expiry then, and rely on a 401
       // from the API server.
-      const isAhead = given.expiresAt !== undefined && given.expiresAt <= clock.wall();
-      return isAhead ? { ...given, expiresAt: undefined } : given;
+      const isAhead = credentials.expiresAt !== undefined && credentials.expiresAt <= clock.wall();
+      return isAhead ? { ...credentials, expiresAt: undefined } : credentials;
     },
   };
 }
@@ -117,7 +117,7 @@ function variables(env: unknown): NodeJS.ProcessEnv {
 }
 
 /** Parses the output of a plugin. If it is invalid, returns the reason, which never quotes the output. */
-function credentialsIn(output: string): Given | string {
+function parseCredentials(output: string): ObtainedCredentials | string {
   let printed: unknown;
   try {
     printed = JSON.parse(output);

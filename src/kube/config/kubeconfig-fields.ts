@@ -7,7 +7,7 @@ import { Unquoted } from './kubeconfig-yaml.ts';
 export type Fields = Readonly<Record<string, unknown>>;
 
 /** The character that the decoder substitutes for invalid UTF-8. */
-const REPLACED = '\uFFFD';
+const REPLACEMENT_CHARACTER = '\uFFFD';
 
 /** The type of a field. Messages never quote a secret. */
 type Kind = 'string' | 'secret' | 'boolean' | 'mapping' | 'strings' | 'mapping of strings';
@@ -32,12 +32,12 @@ export function checkFields(source: string, path: string, fields: Fields, shape:
   for (const [key, kind] of Object.entries(shape)) {
     const value = fields[key];
     if (value === undefined || value === null || isKind(value, kind)) continue;
-    throw problem(source, `${path}${key} ${faultOf(value, kind)}`);
+    throw configError(source, `${path}${key} ${faultOf(value, kind)}`);
   }
 }
 
 function faultOf(value: unknown, kind: Kind): string {
-  if (typeof value === 'string' && value.includes(REPLACED)) return 'is not UTF-8';
+  if (typeof value === 'string' && value.includes(REPLACEMENT_CHARACTER)) return 'is not UTF-8';
   const needsQuotes = value instanceof Unquoted && (kind === 'string' || kind === 'secret');
   const what = needsQuotes && kind === 'string' ? value.source : 'it';
   return `must be ${EXPECTED[kind]}${needsQuotes ? `: put ${what} in quotes` : ''}`;
@@ -61,7 +61,7 @@ function isKind(value: unknown, kind: Kind): boolean {
 
 /** Names like `on` or `no` are booleans only in YAML 1.1. */
 function isString(value: unknown): boolean {
-  if (typeof value === 'string') return !value.includes(REPLACED);
+  if (typeof value === 'string') return !value.includes(REPLACEMENT_CHARACTER);
   return value instanceof Unquoted && /^(y|yes|on|n|no|off)$/i.test(value.source);
 }
 
@@ -89,7 +89,7 @@ export function isFields(value: unknown): value is Fields {
   return isObject(value) && !(value instanceof Unquoted);
 }
 
-export function problem(source: string, what: string, cause?: unknown): LeaseholdError {
+export function configError(source: string, what: string, cause?: unknown): LeaseholdError {
   return new LeaseholdError('CONFIGURATION', `${source}: ${what}`, { cause });
 }
 
@@ -115,8 +115,8 @@ export function contents(source: string, key: string, path: string): Buffer {
     const bytes = readFileSync(path);
     if (bytes.toString('latin1').trim() !== '') return bytes;
   } catch (error) {
-    throw problem(source, `${key}: ${textOf(error)}`, error);
+    throw configError(source, `${key}: ${textOf(error)}`, error);
   }
   // The file may be empty while it is written.
-  throw problem(source, `${key}: ${path} is empty`);
+  throw configError(source, `${key}: ${path} is empty`);
 }

@@ -7,7 +7,7 @@ import { parseCluster, parseUser } from './kubeconfig-entries.ts';
 import {
   checkFields,
   isFields,
-  problem,
+  configError,
   text,
   type Fields,
   type Shape,
@@ -113,8 +113,8 @@ export function readKubeconfig(
     }
     merge(config, document, path);
   }
-  if (found === 0) throw nothingToUse(source, missing(files));
-  return chosen(config, source, context, overrides);
+  if (found === 0) throw noClusterError(source, missing(files));
+  return selectContext(config, source, context, overrides);
 }
 
 function missing(files: readonly string[]): string {
@@ -122,17 +122,17 @@ function missing(files: readonly string[]): string {
   return `there is no such file${hint}`;
 }
 
-function chosen(
+function selectContext(
   config: Kubeconfig,
   source: string,
-  asked: string | undefined,
+  requested: string | undefined,
   overrides: KubeconfigOverrides,
 ): KubeconfigContext {
-  const name = asked ?? config.currentContext;
-  if (name === undefined) throw nothingToUse(source, 'it has no current-context');
+  const name = requested ?? config.currentContext;
+  if (name === undefined) throw noClusterError(source, 'it has no current-context');
   if (!config.contexts.has(name)) {
     const names = [...config.contexts.keys()].join(', ') || 'none';
-    throw problem(source, `has no context ${name}; it has: ${names}`);
+    throw configError(source, `has no context ${name}; it has: ${names}`);
   }
   const context = itemOf(config, 'contexts', name);
   const named = (section: 'clusters' | 'users', key: 'cluster' | 'user'): Fields => {
@@ -142,14 +142,14 @@ function chosen(
     if (config[section].has(of)) return itemOf(config, section, of);
     if (given !== undefined) {
       const names = [...config[section].keys()].join(', ') || 'none';
-      throw problem(source, `has no ${key} ${of}; it has: ${names}`);
+      throw configError(source, `has no ${key} ${of}; it has: ${names}`);
     }
-    throw problem(source, `context ${name} names the ${key} ${of}, which is not there`);
+    throw configError(source, `context ${name} names the ${key} ${of}, which is not there`);
   };
   const cluster = named('clusters', 'cluster');
   const written = text(cluster, 'server');
   if (written === undefined) {
-    throw nothingToUse(source, `context ${name} has no cluster with a server`);
+    throw noClusterError(source, `context ${name} has no cluster with a server`);
   }
   const scheme = (found: string): string => found.toLowerCase();
   const server = HOST_AND_PORT.test(written)
@@ -179,8 +179,8 @@ function itemOf(config: Kubeconfig, section: Section, name: string): Fields {
   return withAbsolutePaths(fields, dirname(resolve(item.file)));
 }
 
-function nothingToUse(source: string, why: string): Error {
-  return problem(
+function noClusterError(source: string, why: string): Error {
+  return configError(
     source,
     `${why}: set KUBECONFIG, pass a kubeconfig or a context, run inside a Pod, or start 'npx leasehold dev' to develop without a cluster`,
   );
@@ -193,10 +193,10 @@ function readDocument(path: string, needed: boolean): Fields | undefined {
     document = parseYaml(readFileSync(path));
   } catch (error) {
     if (!needed && (error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw problem(`kubeconfig ${path}`, textOf(error), error);
+    throw configError(`kubeconfig ${path}`, textOf(error), error);
   }
   if (document !== undefined && !isFields(document)) {
-    throw problem(`kubeconfig ${path}`, 'is not a kubeconfig');
+    throw configError(`kubeconfig ${path}`, 'is not a kubeconfig');
   }
   return document ?? {};
 }

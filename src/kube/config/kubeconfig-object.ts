@@ -3,7 +3,7 @@ import { invalid } from '../../util/errors.ts';
 import { isObject } from '../../util/json-fields.ts';
 import { clientNodeCredentials } from './client-node-credentials.ts';
 import type { KubeconfigContext, KubeconfigLoader } from './kubeconfig-context.ts';
-import { problem, text } from './kubeconfig-fields.ts';
+import { configError, text } from './kubeconfig-fields.ts';
 import type { KubeConfigLike } from './kubeconfig-like.ts';
 
 const SOURCE = 'the KubeConfig object';
@@ -39,18 +39,18 @@ function isKubeConfig(value: unknown): boolean {
 function readContext(object: KubeConfigLike, chosen: string | undefined): KubeconfigContext {
   const name = chosen ?? object.getCurrentContext();
   if (!name) {
-    throw problem(SOURCE, 'has no current context: load it first, as with loadFromDefault()');
+    throw configError(SOURCE, 'has no current context: load it first, as with loadFromDefault()');
   }
   const context = object.getContextObject(name);
   if (!context) {
     const names = object.getContexts().map((one) => one.name);
-    throw problem(SOURCE, `has no context ${name}; it has: ${names.join(', ') || 'none'}`);
+    throw configError(SOURCE, `has no context ${name}; it has: ${names.join(', ') || 'none'}`);
   }
   const cluster = object.getCluster(context.cluster) as Cluster | null;
-  if (!cluster?.server) throw problem(SOURCE, `context ${name} has no cluster with a server`);
+  if (!cluster?.server) throw configError(SOURCE, `context ${name} has no cluster with a server`);
   const found: User | null = context.user ? object.getUser(context.user) : { name: 'anonymous' };
   if (!found) {
-    throw problem(SOURCE, `context ${name} names the user ${context.user}, which is not there`);
+    throw configError(SOURCE, `context ${name} names the user ${context.user}, which is not there`);
   }
   const { impersonateUser, ...user } = withoutUnused(found);
   const tokenFile = tokenFileOf(user);

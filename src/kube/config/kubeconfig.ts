@@ -6,18 +6,18 @@ import { textOf } from '../../util/errors.ts';
 import type { ClusterAccess } from '../transport/sockets.ts';
 import {
   credentialsOf,
-  givenCredentials,
+  cachedCredentials,
   type Certificate,
   type Credentials,
 } from './credentials.ts';
 import { environmentProxy } from './environment-proxy.ts';
 import { isOwnCluster } from './in-cluster.ts';
 import type { KubeconfigContext, KubeconfigLoader } from './kubeconfig-context.ts';
-import { pem, isFields, problem, text, texts, type Fields } from './kubeconfig-fields.ts';
+import { pem, isFields, configError, text, texts, type Fields } from './kubeconfig-fields.ts';
 import { readKubeconfig, type KubeconfigOverrides } from './kubeconfig-file.ts';
 import type { KubeConfigLike } from './kubeconfig-like.ts';
 import { objectLoader } from './kubeconfig-object.ts';
-import { proxyAt, wayThrough, type Proxy } from './proxy.ts';
+import { parseProxy, proxySettings, type Proxy } from './proxy.ts';
 import { reread } from './reread.ts';
 
 export interface KubeconfigChoice extends KubeconfigOverrides {
@@ -38,21 +38,21 @@ export async function kubeconfigAccess(
   const loader = loaderOf(choice);
   const credentialsFor = async (of: KubeconfigContext): Promise<Credentials> => {
     const external = isPlainHttp(of) ? undefined : loader.credentialSource?.(of, clock);
-    return external ? givenCredentials(external, clock) : credentialsOf(of, clock);
+    return external ? cachedCredentials(external, clock) : credentialsOf(of, clock);
   };
-  let config = usable(loader.load(choice.context));
+  let config = withoutInsecureCredentials(loader.load(choice.context));
   const { source, context, cluster, namespace = 'default' } = config;
   const { server } = cluster;
   if (!URL.canParse(server) || !/^https?:/.test(server)) {
-    throw problem(source, `server ${server} is not an http or https address`);
+    throw configError(source, `server ${server} is not an http or https address`);
   }
   let credentials = await credentialsFor(config);
   // Report an invalid plugin here, and not at the first request.
   await credentials.authorization(false);
   const tls = reread(clock, () => tlsOf(config, credentials.certificate));
-  const written = (): KubeconfigContext | undefined => {
+  const reloadIfChanged = (): KubeconfigContext | undefined => {
     try {
-      const now = usable(loader.load(context));
+      const now = withoutInsecureCredentials(loader.load(context));
       // Credentials for another server must not be sent to this one.
       const isAnother = now.cluster.server !== server;
       return isAnother || isDeepStrictEqual(now, config) ? undefined : now;
@@ -88,10 +88,10 @@ export async function kubeconfigAccess(
     get headers() {
       return impersonation(config.impersonation);
     },
-    ...wayThrough(proxyOf(config, loader), server),
+    ...proxySettings(proxyOf(config, loader), server),
     async authorization(refused) {
       const { certificate } = credentials;
-      const now = refused || hasFailed || loader.isInMemory ? written() : undefined;
+      const now = refused || hasFailed || loader.isInMemory ? reloadIfChanged() : undefined;
       if (now) await replace(now);
       let header: string | undefined;
       try {
@@ -119,7 +119,7 @@ function isPlainHttp({ cluster }: KubeconfigContext): boolean {
 }
 
 /** Drops the credentials if the server uses plain HTTP, as kubectl does, because they would be sent unencrypted. */
-function usable(config: KubeconfigContext): KubeconfigContext {
+function withoutInsecureCredentials(config: KubeconfigContext): KubeconfigContext {
   return isPlainHttp(config) ? { ...config, user: { name: config.user.name } } : config;
 }
 
@@ -133,9 +133,9 @@ function proxyOf(
     const isDirect = loader.isInMemory && isOwnCluster(process.env, { server });
     return isDirect ? undefined : environmentProxy(process.env, server);
   }
-  const proxy = proxyAt(named, 'the kubeconfig');
+  const proxy = parseProxy(named, 'the kubeconfig');
   if (!proxy) {
-    throw problem(source, 'proxy-url is not the address of an http, https or socks5 proxy');
+    throw configError(source, 'proxy-url is not the address of an http, https or socks5 proxy');
   }
   return proxy;
 }
@@ -156,13 +156,13 @@ function tlsOf({ source, cluster, user }: KubeconfigContext, given: Certificate)
   if (servername !== undefined) options.servername = servername;
   if (cluster.skipTLSVerify) options.rejectUnauthorized = false;
   if (ca && !cluster.skipTLSVerify && !ca.includes('-----BEGIN')) {
-    throw problem(source, 'certificate-authority has no certificate in PEM format');
+    throw configError(source, 'certificate-authority has no certificate in PEM format');
   }
   try {
     // Report invalid certificates here, and not at the first request.
     createSecureContext({ ca, cert, key });
   } catch (error) {
-    throw problem(
+    throw configError(
       source,
       `the client certificate or its key cannot be used: ${textOf(error)}`,
       error,

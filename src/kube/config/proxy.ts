@@ -12,7 +12,7 @@ import { publicAuthorities, TCP_KEEP_ALIVE_MS, type ClusterAccess } from '../tra
  * Timeout for opening a tunnel. It is shorter than the default request timeout of 10 s, so that the error names the
  * proxy.
  */
-const SILENCE_MS = 8_000;
+const TUNNEL_TIMEOUT_MS = 8_000;
 const DEFAULT_PORTS: Record<string, number> = { 'http:': 80, 'https:': 443 };
 const SOCKS_PORT = 1080;
 
@@ -26,7 +26,7 @@ export interface Proxy {
 }
 
 /** Undefined if the text is not the address of an http, https or socks proxy. */
-export function proxyAt(text: string, source: string): Proxy | undefined {
+export function parseProxy(text: string, source: string): Proxy | undefined {
   if (!URL.canParse(text)) return undefined;
   const url = new URL(text);
   const isProxy = /^(https?|socks(4a?|5h?)?):$/.test(url.protocol) && url.hostname !== '';
@@ -34,7 +34,7 @@ export function proxyAt(text: string, source: string): Proxy | undefined {
 }
 
 /** Returns the settings that route requests through the proxy. They are empty if there is no proxy. */
-export function wayThrough(
+export function proxySettings(
   proxy: Proxy | undefined,
   server: string,
 ): Pick<ClusterAccess, 'agent' | 'forwarding'> {
@@ -133,9 +133,9 @@ function connectToProxy(proxy: URL, tls: ConnectionOptions): Socket {
  *   connection
  */
 async function openTunnel(socket: Socket, proxy: URL, target: Target | undefined): Promise<void> {
-  const onSilence = (): void =>
-    void socket.destroy(new Error(`no answer within ${String(SILENCE_MS / 1_000)} s`));
-  socket.setTimeout(SILENCE_MS, onSilence);
+  const onTimeout = (): void =>
+    void socket.destroy(new Error(`no answer within ${String(TUNNEL_TIMEOUT_MS / 1_000)} s`));
+  socket.setTimeout(TUNNEL_TIMEOUT_MS, onTimeout);
   const broken = new Promise<never>((_, reject) => {
     socket.on('error', reject);
     socket.once('close', () => reject(new Error('the connection was closed')));
@@ -150,7 +150,7 @@ async function openTunnel(socket: Socket, proxy: URL, target: Target | undefined
     socket.destroy();
     throw error;
   }
-  socket.setTimeout(0, onSilence);
+  socket.setTimeout(0, onTimeout);
   socket.setNoDelay(true);
   socket.setKeepAlive(true, TCP_KEEP_ALIVE_MS);
 }

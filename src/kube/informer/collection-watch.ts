@@ -3,13 +3,13 @@ import type { Clock, Random } from '../../util/clock.ts';
 import {
   collect,
   GONE,
-  versionNow,
+  currentVersion,
   type Collected,
   type Collection,
   type Listable,
 } from './collection.ts';
 import { LineSplitter } from '../transport/line-splitter.ts';
-import { unanswered, type Failure } from '../outcome.ts';
+import { noResponse, type Failure } from '../outcome.ts';
 import type { Requests } from '../transport/transport.ts';
 import {
   keepConnected,
@@ -33,10 +33,10 @@ export interface CollectionListener<Kept> {
   /** The watch continues, and no change was missed. */
   resumed?(): void;
   /** The server has shown activity, for example by sending a bookmark or ending the watch. */
-  heard?(): void;
+  onActivity?(): void;
 }
 
-interface WatchParts {
+interface WatchDeps {
   readonly requests: Requests;
   readonly clock: Clock;
   readonly random: Random;
@@ -59,16 +59,16 @@ const LIFETIME_SECONDS = 90;
  * Maximum backoff after a 403. It is long because an administrator has to grant the permission, which never happens in
  * a deleted namespace.
  */
-const MOST_FORBIDDEN_BACKOFF_MS = 80_000;
+const MAX_FORBIDDEN_BACKOFF_MS = 80_000;
 /** The statuses for a resourceVersion that is too old or unknown to the server. */
-const DOUBTS_VERSION: readonly number[] = [GONE, 400];
+const BAD_VERSION_STATUSES: readonly number[] = [GONE, 400];
 
 /**
  * Lists and watches a collection, like client-go's reflector. A new connection resumes from the last resourceVersion.
  * If that version has expired (410), or the connection was dead, the collection is listed again.
  */
 export class CollectionWatch<Kept> {
-  readonly #parts: WatchParts;
+  readonly #deps: WatchDeps;
   readonly #collection: Collection;
   readonly #keep: (item: Listable) => Kept | undefined;
   readonly #listener: CollectionListener<Kept>;
@@ -79,12 +79,12 @@ export class CollectionWatch<Kept> {
 
   /** @param keep - transforms an object into the value to store; returns undefined to drop the object */
   constructor(
-    parts: WatchParts,
+    deps: WatchDeps,
     collection: Collection,
     keep: (item: Listable) => Kept | undefined,
     listener: CollectionListener<Kept>,
   ) {
-    this.#parts = parts;
+    this.#deps = deps;
     this.#collection = collection;
     this.#keep = keep;
     this.#listener = listener;
@@ -92,19 +92,19 @@ export class CollectionWatch<Kept> {
 
   run(signal: AbortSignal): Promise<void> {
     const connect = async (): Promise<Ending> => {
-      const failure = await this.#once(signal);
+      const failure = await this.#listAndWatch(signal);
       if (failure && !isAborted(signal)) {
         this.#interrupted = true;
         this.#listener.interrupted(failure, this.#everListed);
       }
       return { failure };
     };
-    return keepConnected(this.#parts, connect, signal, MOST_FORBIDDEN_BACKOFF_MS);
+    return keepConnected(this.#deps, connect, signal, MAX_FORBIDDEN_BACKOFF_MS);
   }
 
   /** Lists if needed, and reads one connection of the watch. */
-  async #once(signal: AbortSignal): Promise<Failure | undefined> {
-    const { requests, random } = this.#parts;
+  async #listAndWatch(signal: AbortSignal): Promise<Failure | undefined> {
+    const { requests, random } = this.#deps;
     if (this.#version === undefined) {
       const listed = await collect(requests, this.#collection, this.#keep, signal);
       if (listed.kind !== 'done') return listed;
@@ -124,7 +124,7 @@ export class CollectionWatch<Kept> {
     };
     const opened = await requests.openWatch(path, query, OPEN_DEADLINE_MS, signal);
     if (opened.kind !== 'done') {
-      if (opened.kind !== 'refused' || !DOUBTS_VERSION.includes(opened.status)) return opened;
+      if (opened.kind !== 'refused' || !BAD_VERSION_STATUSES.includes(opened.status)) return opened;
       this.#version = undefined;
       return opened.status === GONE ? undefined : opened;
     }
@@ -142,30 +142,30 @@ export class CollectionWatch<Kept> {
    * until the server reaches that version.
    */
   async #isAhead(signal: AbortSignal): Promise<boolean> {
-    const now = await versionNow(this.#parts.requests, this.#collection, signal);
-    const [last, asked] = [now, this.#version].map((version = '') =>
+    const now = await currentVersion(this.#deps.requests, this.#collection, signal);
+    const [last, ours] = [now, this.#version].map((version = '') =>
       /^\d+$/.test(version) ? BigInt(version) : undefined,
     );
-    return last !== undefined && asked !== undefined && last < asked;
+    return last !== undefined && ours !== undefined && last < ours;
   }
 
   /** @param lifetime - after how many milliseconds the server should end the watch */
   #read(stream: WatchStream, lifetime: number, signal: AbortSignal): Promise<CollectionEnding> {
-    const { clock } = this.#parts;
+    const { clock } = this.#deps;
     const splitter = new LineSplitter();
     const endsAt = clock.now() + lifetime + LATE_END_MS;
     let isSilent = true;
     const broken = (error: unknown): CollectionEnding => ({
       missed: true,
-      failure: unanswered(error),
+      failure: noResponse(error),
     });
     const reader = {
-      patience: () => endsAt - clock.now(),
+      idleTimeout: () => endsAt - clock.now(),
       read: (bytes: Buffer) => {
         isSilent = false;
-        this.#listener.heard?.();
+        this.#listener.onActivity?.();
         for (const line of splitter.push(bytes)) {
-          const ending = this.#take(WatchEvent.of(line));
+          const ending = this.#handleEvent(WatchEvent.of(line));
           if (ending) return ending;
         }
         return undefined;
@@ -173,19 +173,19 @@ export class CollectionWatch<Kept> {
       broken,
       silent: () => broken(new Error('the connection is dead: the watch did not end in its time')),
       ended: (error: Error | undefined) => {
-        if (!error) this.#listener.heard?.();
-        return { missed: false, failure: error && unanswered(error), isSilent: !error && isSilent };
+        if (!error) this.#listener.onActivity?.();
+        return { missed: false, failure: error && noResponse(error), isSilent: !error && isSilent };
       },
     };
     return readConnection<CollectionEnding>(stream, clock, reader, signal).ended;
   }
 
   /** Handles one event. Returns how the watch has ended if this event ends it. */
-  #take(event: WatchEvent): CollectionEnding | undefined {
+  #handleEvent(event: WatchEvent): CollectionEnding | undefined {
     if (event.type === 'ERROR') {
       const { code, message } = event.error();
       const error = new Error(`the watch ended with ${String(code)}: ${message}`);
-      return { missed: true, failure: code === GONE ? undefined : unanswered(error) };
+      return { missed: true, failure: code === GONE ? undefined : noResponse(error) };
     }
     const item: Listable = event.object();
     const { resourceVersion } = item.metadata;

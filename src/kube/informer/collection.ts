@@ -1,6 +1,6 @@
 import { unlessThrown } from '../../util/errors.ts';
 import { isObject } from '../../util/json-fields.ts';
-import { unanswered, type Outcome } from '../outcome.ts';
+import { noResponse, type Outcome } from '../outcome.ts';
 import type { Requests } from '../transport/transport.ts';
 
 /** All objects of a kind, in one namespace or in all. */
@@ -28,7 +28,7 @@ export interface Collected<Kept> {
 const PAGE_SIZE = 500;
 const PAGE_DEADLINE_MS = 30_000;
 /** Maximum number of times a list is restarted because its resourceVersion was compacted. */
-const MOST_RESTARTS = 3;
+const MAX_RESTARTS = 3;
 export const GONE = 410;
 
 /**
@@ -44,7 +44,7 @@ export async function collect<Kept>(
   for (let restarts = 0; ; restarts += 1) {
     const outcome = await collectOnce(requests, collection, keep, signal);
     const isExpired = outcome.kind === 'refused' && outcome.status === GONE;
-    if (!isExpired || restarts === MOST_RESTARTS) return outcome;
+    if (!isExpired || restarts === MAX_RESTARTS) return outcome;
   }
 }
 
@@ -81,13 +81,13 @@ async function collectOnce<Kept>(
       if (next === from) throw new Error('a page of the list points to itself');
       from = next;
     } catch (error) {
-      return unanswered(error);
+      return noResponse(error);
     }
   }
 }
 
 /** Returns the current resourceVersion of the collection, or undefined if it cannot be read. Sends one GET. */
-export async function versionNow(
+export async function currentVersion(
   requests: Requests,
   { path, selector }: Collection,
   signal: AbortSignal,

@@ -16,37 +16,37 @@ export interface WatchStream {
  * @param close - closes the response
  */
 export function watchStream(
-  answer: Readable,
+  response: Readable,
   source: { pause(): unknown; resume(): unknown },
   close: () => void,
 ): WatchStream {
   // Without a listener, an early error would end the process. The event `close` reports it, too.
-  answer.on('error', () => undefined);
+  response.on('error', () => undefined);
   return {
     read(onBytes, onEnd) {
       let arrived: Buffer[] = [];
-      let over = false;
+      let isEnded = false;
       const deliver = (): void => {
-        if (over || arrived.length === 0) return;
+        if (isEnded || arrived.length === 0) return;
         const bytes = Buffer.concat(arrived);
         arrived = [];
         onBytes(bytes);
       };
       const end = (error?: Error): void => {
         deliver();
-        if (over) return;
-        over = true;
+        if (isEnded) return;
+        isEnded = true;
         onEnd(error);
       };
       // TLS delivers one event at a time. Batch them with `setImmediate`, because only the last one matters. This also
       // defers the callback until after Node's next read from the socket, which would undo a pause.
-      answer.on('data', (bytes: Buffer) => {
+      response.on('data', (bytes: Buffer) => {
         if (arrived.push(bytes) === 1) setImmediate(deliver);
       });
-      answer.on('end', () => end());
-      answer.on('error', end);
-      answer.on('close', () => end(new Error('the connection was closed')));
-      if (answer.destroyed) end(new Error('the connection was closed'));
+      response.on('end', () => end());
+      response.on('error', end);
+      response.on('close', () => end(new Error('the connection was closed')));
+      if (response.destroyed) end(new Error('the connection was closed'));
     },
     pause() {
       source.pause();

@@ -2,14 +2,14 @@ import { isAborted } from '../../util/abort.ts';
 import { pause, type Clock } from '../../util/clock.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import { isConflict, isMissing, type Failure, type Outcome } from '../outcome.ts';
-import { guardSaysHeld } from '../principal.ts';
+import { guardReportsHeld } from '../principal.ts';
 import { errorOf } from '../status-error.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import type { LeaseApi } from './lease-api.ts';
 import type { LeaseView } from './lease-view.ts';
-import { Trouble } from './trouble.ts';
+import { RetryPolicy } from './trouble.ts';
 
-interface Look {
+interface CasState {
   /** Whether an earlier write of this call has an unknown outcome, and so may have been applied. */
   readonly inDoubt: boolean;
   /** Whether the state comes from the response to this call's last read or write, as opposed to a cache or watch. */
@@ -24,38 +24,38 @@ export type Decision<T> =
   /**
    * Send one conditional write. `done` builds the result from the response; without `done`, `decide` is called again.
    */
-  | { readonly write: () => Promise<Outcome<unknown>>; readonly done?: (answer: unknown) => T };
+  | { readonly write: () => Promise<Outcome<unknown>>; readonly done?: (response: unknown) => T };
 
 /**
  * Computes the delay after a failure, in milliseconds. `onFailure` throws if the error is permanent. See
  * {@link RetryPolicy}.
  */
-export type Pace = Pick<Trouble, 'met' | 'conflict' | 'over'>;
+export type Backoff = Pick<RetryPolicy, 'onFailure' | 'onConflict' | 'reset'>;
 
 /** The source of the latest known state: a {@link LeaseView}, or plain reads. */
-export type Sight = Pick<LeaseView, 'name' | 'state' | 'version' | 'changes' | 'read'>;
+export type LeaseSource = Pick<LeaseView, 'name' | 'state' | 'version' | 'changes' | 'read'>;
 
-interface Endurance {
+interface RetryLimits {
   readonly clock: Clock;
   /** How long to keep retrying, in milliseconds. The default is 30,000, or unlimited if there is a `signal`. */
-  readonly patience?: number;
+  readonly timeoutMs?: number;
   /** Cuts backoff delays short once it is aborted. */
-  readonly hurry?: AbortSignal | undefined;
+  readonly shutdownSignal?: AbortSignal | undefined;
 }
 
-interface Circumstances extends Endurance {
-  readonly view: Sight;
-  readonly pace: Pace;
+interface CasOptions extends RetryLimits {
+  readonly view: LeaseSource;
+  readonly backoff: Backoff;
 }
 
 /** Dependencies of a compare-and-swap on a Lease that has no watch. */
-export interface Workshop extends Endurance {
+export interface CasContext extends RetryLimits {
   readonly api: LeaseApi;
   /** Decides when to retry, and reports failures as events. By default they are not reported. */
-  readonly trouble?: Pace;
+  readonly retryPolicy?: Backoff;
 }
 
-const PATIENCE_MS = 30_000;
+const DEFAULT_TIMEOUT_MS = 30_000;
 
 /**
  * Changes one Lease by compare-and-swap. `decide` receives the last known state, and returns either one write or the
@@ -87,29 +87,29 @@ const PATIENCE_MS = 30_000;
  * others change the Lease faster than it can be written
  */
 export function change<T>(
-  how: Circumstances & { readonly signal: AbortSignal },
-  decide: (lease: Lease | undefined, look: Look) => Decision<T> | Promise<Decision<T>>,
+  options: CasOptions & { readonly signal: AbortSignal },
+  decide: (lease: Lease | undefined, casState: CasState) => Decision<T> | Promise<Decision<T>>,
 ): Promise<T | undefined>;
 export function change<T>(
-  how: Circumstances,
-  decide: (lease: Lease | undefined, look: Look) => Decision<T> | Promise<Decision<T>>,
+  options: CasOptions,
+  decide: (lease: Lease | undefined, casState: CasState) => Decision<T> | Promise<Decision<T>>,
 ): Promise<T>;
 export async function change<T>(
-  how: Circumstances & { readonly signal?: AbortSignal },
-  decide: (lease: Lease | undefined, look: Look) => Decision<T> | Promise<Decision<T>>,
+  options: CasOptions & { readonly signal?: AbortSignal },
+  decide: (lease: Lease | undefined, casState: CasState) => Decision<T> | Promise<Decision<T>>,
 ): Promise<T | undefined> {
-  const { view, clock, pace, signal } = how;
-  const until = clock.now() + (how.patience ?? (signal ? Infinity : PATIENCE_MS));
-  let look: Look = { inDoubt: false, isFresh: false };
+  const { view, clock, backoff, signal } = options;
+  const until = clock.now() + (options.timeoutMs ?? (signal ? Infinity : DEFAULT_TIMEOUT_MS));
+  let casState: CasState = { inDoubt: false, isFresh: false };
   /** Whether the known state predates the last write, so that the Lease must be read again. */
-  let isOld = false;
-  const rest = async (failure: Failure, delay: number): Promise<void> => {
-    if (clock.now() + delay >= until) throw givenUp(failure, view.name, look.inDoubt);
-    if (delay > 0) await pause(clock, delay, signal ?? how.hurry);
+  let isStale = false;
+  const backOff = async (failure: Failure, delay: number): Promise<void> => {
+    if (clock.now() + delay >= until) throw timeoutError(failure, view.name, casState.inDoubt);
+    if (delay > 0) await pause(clock, delay, signal ?? options.shutdownSignal);
   };
   while (!signal?.aborted) {
-    const state = isOld ? undefined : view.state();
-    const deciding = state ? decide(state.lease, look) : 'read';
+    const state = isStale ? undefined : view.state();
+    const deciding = state ? decide(state.lease, casState) : 'read';
     // Do not await a synchronous decision. Nothing may run between a decision and its write: for example, a call whose
     // operation is included in the write could be cancelled.
     const decision = deciding instanceof Promise ? await deciding : deciding;
@@ -117,35 +117,35 @@ export async function change<T>(
       const read = await view.read({ signal });
       if (isAborted(signal)) return undefined;
       const isRead = read.kind === 'done' || isMissing(read);
-      if (!isRead) await rest(read, pace.met(read, 'read'));
+      if (!isRead) await backOff(read, backoff.onFailure(read, 'read'));
       // If the read returned 404, the watch may have delivered an older Lease in the meantime; that state is not fresh.
       const isKnown = read.kind === 'done' || view.state()?.lease === undefined;
-      look = { ...look, isFresh: isRead && isKnown };
-      isOld &&= !isRead;
+      casState = { ...casState, isFresh: isRead && isKnown };
+      isStale &&= !isRead;
       continue;
     }
     if ('result' in decision) return decision.result;
     const { version, changes } = view;
     const written = await decision.write();
     if (written.kind === 'done') {
-      pace.over();
+      backoff.reset();
       if (decision.done) return decision.done(written.body);
-      isOld = view.changes === changes;
-      look = { ...look, isFresh: !isOld };
+      isStale = view.changes === changes;
+      casState = { ...casState, isFresh: !isStale };
       continue;
     }
     // A 404 for a create is not a conflict: it means that the namespace is missing.
     const hasChanged = isConflict(written) || (isMissing(written) && state?.lease !== undefined);
-    const inDoubt = look.inDoubt || (written.kind === 'unknown' && written.sent);
-    look = { inDoubt, isFresh: false };
-    await rest(written, hasChanged ? pace.conflict() : pace.met(written, 'write'));
+    const inDoubt = casState.inDoubt || (written.kind === 'unknown' && written.sent);
+    casState = { inDoubt, isFresh: false };
+    await backOff(written, hasChanged ? backoff.onConflict() : backoff.onFailure(written, 'write'));
     // After a conflict, the watch has usually delivered the newer state already, so no read is needed.
-    isOld = !hasChanged || view.version <= version;
+    isStale = !hasChanged || view.version <= version;
   }
   return undefined;
 }
 
-interface Known {
+interface KnownState {
   readonly lease: Lease | undefined;
 }
 
@@ -156,26 +156,26 @@ interface Known {
  * @param known - the last known state; if undefined, the Lease is read first
  */
 export function compareAndSwap<T>(
-  workshop: Workshop & { readonly signal: AbortSignal },
+  context: CasContext & { readonly signal: AbortSignal },
   name: string,
-  known: Known | undefined,
+  known: KnownState | undefined,
   decide: (lease: Lease | undefined, inDoubt: boolean) => Decision<T>,
 ): Promise<T | undefined>;
 export function compareAndSwap<T>(
-  workshop: Workshop,
+  context: CasContext,
   name: string,
-  known: Known | undefined,
+  known: KnownState | undefined,
   decide: (lease: Lease | undefined, inDoubt: boolean) => Decision<T>,
 ): Promise<T>;
 export function compareAndSwap<T>(
-  workshop: Workshop & { readonly signal?: AbortSignal },
+  context: CasContext & { readonly signal?: AbortSignal },
   name: string,
-  known: Known | undefined,
+  known: KnownState | undefined,
   decide: (lease: Lease | undefined, inDoubt: boolean) => Decision<T>,
 ): Promise<T | undefined> {
-  const { api, trouble = Trouble.silent(workshop, name) } = workshop;
+  const { api, retryPolicy = RetryPolicy.silent(context, name) } = context;
   let state = known;
-  const view: Sight = {
+  const view: LeaseSource = {
     name,
     version: 0n,
     changes: 0,
@@ -187,20 +187,20 @@ export function compareAndSwap<T>(
       return read;
     },
   };
-  const pace = {
-    met: (failure: Failure, action: string): number => {
-      if (failure.kind === 'refused' && guardSaysHeld(failure.message)) {
+  const backoff = {
+    onFailure: (failure: Failure, action: string): number => {
+      if (failure.kind === 'refused' && guardReportsHeld(failure.message)) {
         throw errorOf(failure, `${action} Lease ${name}`);
       }
-      return trouble.met(failure, action);
+      return retryPolicy.onFailure(failure, action);
     },
-    conflict: () => trouble.conflict(),
-    over: () => trouble.over(),
+    onConflict: () => retryPolicy.onConflict(),
+    reset: () => retryPolicy.reset(),
   };
-  return change({ ...workshop, view, pace }, (lease, { inDoubt }) => decide(lease, inDoubt));
+  return change({ ...context, view, backoff }, (lease, { inDoubt }) => decide(lease, inDoubt));
 }
 
-function givenUp(failure: Failure, name: string, inDoubt: boolean): LeaseholdError {
+function timeoutError(failure: Failure, name: string, inDoubt: boolean): LeaseholdError {
   if (inDoubt) {
     const cause = failure.kind === 'unknown' ? failure.error : undefined;
     return new LeaseholdError(

@@ -30,7 +30,7 @@ export interface RequestLimits {
 }
 
 /** The field manager for writes that ask the owner of a Lease to do something, such as to release it. */
-export const ASKER = 'leasehold-ask';
+export const REQUEST_FIELD_MANAGER = 'leasehold-ask';
 
 /**
  * The field managers of writes that revoke the session or lock of another process. They record who revoked it, and
@@ -49,7 +49,7 @@ export const REVOKER = {
 export interface LeaseApi {
   readonly namespace: string;
   /** The last failure of each waiting call, with its time on the local clock; see {@link RetryPolicy}. */
-  readonly troubles: Map<string, { readonly error: LeaseholdError; readonly at: number }>;
+  readonly recentErrors: Map<string, { readonly error: LeaseholdError; readonly at: number }>;
   get(name: string, limits?: RequestLimits): Promise<LeaseOutcome>;
   /** Reads from the API server's cache. That is faster, but the Lease may be slightly old. */
   getCached(name: string, limits?: RequestLimits): Promise<LeaseOutcome>;
@@ -89,22 +89,22 @@ export function leaseApi(
     const query = fieldManager === undefined ? {} : { query: { fieldManager } };
     const once = (): Promise<Outcome<unknown>> =>
       requests.request({ deadline, path, ...request, ...limits, ...query });
-    const outcome = await permissions.judge(method.toLowerCase(), once, () => get(name, limits));
-    return outcome.kind === 'done' ? leaseIn(outcome, name, method === 'DELETE') : outcome;
+    const outcome = await permissions.classify(method.toLowerCase(), once, () => get(name, limits));
+    return outcome.kind === 'done' ? validateResponse(outcome, name, method === 'DELETE') : outcome;
   };
   const get: LeaseApi['get'] = (name, limits) => send(name, { method: 'GET' }, limits);
 
   return {
     namespace,
-    troubles: new Map(),
+    recentErrors: new Map(),
     get,
     getCached: (name, limits) =>
       send(name, { method: 'GET', query: { resourceVersion: '0' } }, limits),
     create: (lease, limits) =>
-      send(lease.metadata.name, { method: 'POST', body: complete(lease) }, limits),
+      send(lease.metadata.name, { method: 'POST', body: forWrite(lease) }, limits),
     replace: (lease, limits) => {
       assertConditions(lease);
-      return send(lease.metadata.name, { method: 'PUT', body: complete(lease) }, limits);
+      return send(lease.metadata.name, { method: 'PUT', body: forWrite(lease) }, limits);
     },
     patch: (name, body, limits) => {
       const contentType = 'application/merge-patch+json';
@@ -119,7 +119,7 @@ export function leaseApi(
       const selected = { ...query, watch: 'true', fieldSelector: `metadata.name=${name}` };
       const once = (): Promise<Outcome<WatchStream>> =>
         requests.openWatch(collection, selected, deadline, signal);
-      return permissions.judge('watch', once, () => get(name, { signal }));
+      return permissions.classify('watch', once, () => get(name, { signal }));
     },
   };
 }
@@ -128,7 +128,7 @@ export function leaseApi(
  * Validates a successful response. If it is malformed, the outcome is unknown, because the write may have been applied.
  * A DELETE returns either the deleted object or a Status.
  */
-function leaseIn(outcome: Done<unknown>, name: string, isDeletion: boolean): LeaseOutcome {
+function validateResponse(outcome: Done<unknown>, name: string, isDeletion: boolean): LeaseOutcome {
   try {
     const { kind } = outcome.body as Lease;
     if (isDeletion && kind === 'Status') return outcome as Done<Lease>;
@@ -148,7 +148,7 @@ function assertConditions(lease: Lease): { uid: string; resourceVersion: string 
 }
 
 /** Prepares a Lease for a write. Omitting `managedFields` makes the server keep them unchanged. */
-function complete(lease: Lease): Lease {
+function forWrite(lease: Lease): Lease {
   const { managedFields: _, ...metadata } = lease.metadata;
   return { ...lease, apiVersion: LEASE_API_VERSION, kind: 'Lease', metadata };
 }

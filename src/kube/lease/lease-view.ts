@@ -3,7 +3,7 @@ import { versionOf, type Lease } from '../../protocol/lease.ts';
 import type { LeaseApi, RequestLimits } from './lease-api.ts';
 import { asLease } from './lease-shape.ts';
 import { isMissing, type Failure, type LeaseOutcome } from '../outcome.ts';
-import { StandInReads } from './stand-in-reads.ts';
+import { FallbackPoller } from './stand-in-reads.ts';
 import { watchLease, type LeaseWatch } from './lease-watch.ts';
 import type { WatchedState } from './watch-reader.ts';
 import type { WatchEvent } from '../informer/watch-event.ts';
@@ -16,7 +16,7 @@ import type { WatchEvent } from '../informer/watch-event.ts';
 export class LeaseView {
   readonly name: string;
   readonly #api: LeaseApi;
-  readonly #parts: { clock: Clock; random: Random };
+  readonly #deps: { clock: Clock; random: Random };
   readonly #listeners = new Set<() => void>();
   #known = false;
   #lease: Lease | undefined;
@@ -26,14 +26,14 @@ export class LeaseView {
   #changes = 0;
   #watch: LeaseWatch | undefined;
   /** Polls while the watch is lagging. Defined only while there is a watch. */
-  #reads: StandInReads | undefined;
+  #poller: FallbackPoller | undefined;
   #synced = false;
-  #trouble: Failure | undefined;
+  #watchFailure: Failure | undefined;
 
-  constructor(api: LeaseApi, name: string, parts: { clock: Clock; random: Random }) {
+  constructor(api: LeaseApi, name: string, deps: { clock: Clock; random: Random }) {
     this.#api = api;
     this.name = name;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   get known(): boolean {
@@ -75,8 +75,8 @@ export class LeaseView {
   }
 
   /** The failure of the watch's last connection attempt, if any. */
-  get trouble(): Failure | undefined {
-    return this.#trouble;
+  get watchFailure(): Failure | undefined {
+    return this.#watchFailure;
   }
 
   /** Whether the Lease contains this text. Does not parse it. */
@@ -99,19 +99,19 @@ export class LeaseView {
     if (this.#watch) return;
     let changesAtOpening = this.#changes;
     // The failure of the previous watch may no longer apply.
-    this.#trouble = undefined;
-    const reads = new StandInReads(this.#parts.clock, (signal) => this.read({ signal }));
-    this.#reads = reads;
-    this.#watch = watchLease(this.#api, this.name, this.#parts, {
+    this.#watchFailure = undefined;
+    const poller = new FallbackPoller(this.#deps.clock, (signal) => this.read({ signal }));
+    this.#poller = poller;
+    this.#watch = watchLease(this.#api, this.name, this.#deps, {
       opening: () => {
         changesAtOpening = this.#changes;
         this.#synced = false;
-        reads.owed(false);
+        poller.expectEvent(false);
       },
       opened: () => {
-        const wasRefused = this.#trouble?.kind === 'refused';
-        this.#trouble = undefined;
-        if (wasRefused) this.#tell();
+        const wasRefused = this.#watchFailure?.kind === 'refused';
+        this.#watchFailure = undefined;
+        if (wasRefused) this.#notify();
       },
       read: async (signal) => {
         const outcome = await this.read({ signal });
@@ -121,25 +121,25 @@ export class LeaseView {
       state: (state) => {
         this.#synced = true;
         this.#acceptWatched(state, changesAtOpening);
-        if (state.version >= this.#version) reads.settled();
+        if (state.version >= this.#version) poller.caughtUp();
       },
       nothingToReport: () => {
         // Keep polling if another request has found the Lease in the meantime.
-        if (!this.#event && !this.#lease) reads.settled();
+        if (!this.#event && !this.#lease) poller.caughtUp();
       },
-      trouble: (outcome) => {
+      failed: (outcome) => {
         this.#synced = false;
-        this.#trouble = outcome;
-        this.#tell();
+        this.#watchFailure = outcome;
+        this.#notify();
       },
     });
   }
 
   stopWatch(): void {
     this.#watch?.stop();
-    this.#reads?.stop();
+    this.#poller?.stop();
     this.#watch = undefined;
-    this.#reads = undefined;
+    this.#poller = undefined;
     this.#synced = false;
   }
 
@@ -150,8 +150,8 @@ export class LeaseView {
     this.#event = undefined;
   }
 
-  rest(delay: number): void {
-    this.#watch?.rest(delay);
+  pauseWatch(delay: number): void {
+    this.#watch?.pause(delay);
   }
 
   /** Reads the Lease with a linearizable GET, and updates the view. */
@@ -194,11 +194,11 @@ export class LeaseView {
     this.#accepted(state.version, true);
   }
 
-  #accept(lease: Lease, version: bigint, even: boolean): void {
-    if (version < this.#version && !even) return;
+  #accept(lease: Lease, version: bigint, force: boolean): void {
+    if (version < this.#version && !force) return;
     // With an equal version, the response is a duplicate or predates a deletion, so ignore it. The exception is a
     // different uid, which means that etcd was restored.
-    const isOther = (): boolean => even && this.state()?.lease?.metadata.uid !== lease.metadata.uid;
+    const isOther = (): boolean => force && this.state()?.lease?.metadata.uid !== lease.metadata.uid;
     if (this.#known && version === this.#version && !isOther()) return;
     this.#event = undefined;
     this.#lease = lease;
@@ -206,26 +206,26 @@ export class LeaseView {
   }
 
   #acceptAbsent(version: bigint, isWatched = false): void {
-    const isNews = !this.#known || this.#event || this.#lease || version !== this.#version;
+    const isChange = !this.#known || this.#event || this.#lease || version !== this.#version;
     this.#event = undefined;
     this.#lease = undefined;
-    if (isNews) this.#accepted(version, isWatched);
+    if (isChange) this.#accepted(version, isWatched);
   }
 
   #accepted(version: bigint, isWatched = false): void {
     // A healthy watch will soon deliver the same state. Start polling if it does not.
-    if (!isWatched) this.#reads?.owed(true);
+    if (!isWatched) this.#poller?.expectEvent(true);
     this.#known = true;
     this.#version = version;
     this.#changes += 1;
-    this.#tell();
+    this.#notify();
   }
 
   /**
    * Runs the listeners outside the async context of the call that caused the change, because they serve other calls.
    */
-  #tell(): void {
-    inBackground(this.#parts.clock, () => {
+  #notify(): void {
+    inBackground(this.#deps.clock, () => {
       for (const listener of [...this.#listeners]) listener();
     });
   }

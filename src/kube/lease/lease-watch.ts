@@ -3,7 +3,7 @@ import type { Lease } from '../../protocol/lease.ts';
 import type { LeaseApi } from './lease-api.ts';
 import {
   isMissing,
-  unanswered as failed,
+  noResponse as failed,
   type Done,
   type Failure,
   type LeaseOutcome,
@@ -30,57 +30,57 @@ export interface WatchListener {
   /** The initial read has found no Lease, so the watch has no initial state to deliver and is not lagging. */
   nothingToReport(): void;
   /** The watch was interrupted and is reconnecting. Changes are not reported in the meantime. */
-  trouble(failure: Failure): void;
+  failed(failure: Failure): void;
 }
 
 interface LeaseEnding {
   readonly failure: Failure | undefined;
   /** `refused`: the server does not support this watch mode. `doubtful`: the server may not support it. */
-  readonly way?: 'refused' | 'doubtful';
+  readonly mode?: 'refused' | 'doubtful';
 }
 
 /**
  * Reconnect after this long without data. Servers usually send a bookmark every minute but do not guarantee it, so this
  * is not an error.
  */
-const SILENCE_MS = 90_000;
+const IDLE_TIMEOUT_MS = 90_000;
 /** The server ends a watch after about this time. */
 const LIFETIME_SECONDS = 900;
 /**
  * The lifetime of a watch without bookmarks. It is shorter, because only its timely end shows that the connection
  * works.
  */
-const SILENT_LIFETIME_SECONDS = 300;
+const NO_BOOKMARKS_LIFETIME_SECONDS = 300;
 /** Error statuses that are unrelated to the watch mode, and so do not cause a fallback to another mode. */
-const PASSING_STATUS: readonly number[] = [401, 403, 404, 408, 410, 429, 502, 503, 504];
+const MODE_INDEPENDENT_STATUSES: readonly number[] = [401, 403, 404, 408, 410, 429, 502, 503, 504];
 
-interface WatchWay {
+interface WatchMode {
   readonly query: Readonly<Record<string, string>>;
   /** Whether the watch starts with the current state. If not, read the Lease once the watch is open. */
-  readonly tellsStateNow: boolean;
+  readonly sendsInitialState: boolean;
   /** Whether the server sends a bookmark about once a minute, even if the Lease does not change. */
   readonly hasBookmarks: boolean;
 }
 
 /** The watch modes, in order of preference. */
-const WAYS: readonly [WatchWay, ...WatchWay[]] = [
+const MODES: readonly [WatchMode, ...WatchMode[]] = [
   {
     query: {
       sendInitialEvents: 'true',
       resourceVersionMatch: 'NotOlderThan',
       allowWatchBookmarks: 'true',
     },
-    tellsStateNow: true,
+    sendsInitialState: true,
     hasBookmarks: true,
   },
   // Version 0 is never too old.
   {
     query: { resourceVersion: '0', allowWatchBookmarks: 'true' },
-    tellsStateNow: false,
+    sendsInitialState: false,
     hasBookmarks: true,
   },
   // Some servers treat version 0 with bookmarks like the first mode, which they do not support.
-  { query: { resourceVersion: '0' }, tellsStateNow: false, hasBookmarks: false },
+  { query: { resourceVersion: '0' }, sendsInitialState: false, hasBookmarks: false },
 ];
 
 /**
@@ -90,35 +90,35 @@ const WAYS: readonly [WatchWay, ...WatchWay[]] = [
 const FALLBACK_MS = 600_000;
 
 /** Tracks which watch modes an API server has rejected recently. Shared by all watches of one `LeaseApi`. */
-class WatchWays {
-  static readonly #known = new WeakMap<LeaseApi, WatchWays>();
+class WatchModes {
+  static readonly #known = new WeakMap<LeaseApi, WatchModes>();
   #best = 0;
   #until = 0;
 
-  static of(api: LeaseApi): WatchWays {
-    const ways = WatchWays.#known.get(api) ?? new WatchWays();
-    WatchWays.#known.set(api, ways);
-    return ways;
+  static of(api: LeaseApi): WatchModes {
+    const modes = WatchModes.#known.get(api) ?? new WatchModes();
+    WatchModes.#known.set(api, modes);
+    return modes;
   }
 
-  best(now: number): WatchWay {
+  best(now: number): WatchMode {
     if (now >= this.#until) this.#best = 0;
-    return WAYS[this.#best] ?? WAYS[0];
+    return MODES[this.#best] ?? MODES[0];
   }
 
   /**
    * Records that the server rejects this mode. If it rejects all modes, the mode is not the cause, so start again with
    * the first.
    */
-  refused(way: WatchWay, now: number): void {
-    const next = WAYS.indexOf(way) + 1;
+  refused(mode: WatchMode, now: number): void {
+    const next = MODES.indexOf(mode) + 1;
     if (this.#best === 0) this.#until = now + FALLBACK_MS;
-    this.#best = next === WAYS.length ? 0 : Math.max(this.#best, next);
+    this.#best = next === MODES.length ? 0 : Math.max(this.#best, next);
   }
 }
 
-function wayAfter(way: WatchWay): WatchWay | undefined {
-  return WAYS[WAYS.indexOf(way) + 1];
+function modeAfter(mode: WatchMode): WatchMode | undefined {
+  return MODES[MODES.indexOf(mode) + 1];
 }
 
 /** A watch that goes on until it is stopped. */
@@ -130,7 +130,7 @@ export interface LeaseWatch {
    * Pauses reading for `delay` ms, so that a waiter at the end of a long queue does not wake up for every event. Events
    * stay in the kernel's buffer. Keep the delay well below a second, or the server ends the watch.
    */
-  readonly rest: (delay: number) => void;
+  readonly pause: (delay: number) => void;
 }
 
 /**
@@ -141,49 +141,49 @@ export interface LeaseWatch {
 export function watchLease(
   api: LeaseApi,
   name: string,
-  parts: { readonly clock: Clock; readonly random: Random },
+  deps: { readonly clock: Clock; readonly random: Random },
   listener: WatchListener,
 ): LeaseWatch {
-  const { clock, random } = parts;
-  const ways = WatchWays.of(api);
+  const { clock, random } = deps;
+  const modes = WatchModes.of(api);
   const stopping = new AbortController();
   const { signal } = stopping;
   let stream: WatchStream | undefined;
   let connection: { readonly end: (ending: LeaseEnding) => void } | undefined;
   /** The mode of the next connection. If undefined, use the best mode that the server has not rejected. */
-  let next: WatchWay | undefined;
+  let next: WatchMode | undefined;
   let resume: (() => void) | undefined;
   /** Whether the last connection hit the idle timeout, as happens behind a proxy that buffers the stream. */
   let wasSilent = false;
 
   const connect = async (): Promise<Ending> => {
-    const way = next ?? ways.best(clock.now());
-    const { failure, way: verdict } = await connectBy(way);
+    const mode = next ?? modes.best(clock.now());
+    const { failure, mode: verdict } = await connectBy(mode);
     if (signal.aborted) return { failure };
-    next = verdict && wayAfter(way);
+    next = verdict && modeAfter(mode);
     if (verdict === 'refused') {
-      ways.refused(way, clock.now());
+      modes.refused(mode, clock.now());
       if (next) return { failure, isAtOnce: true };
     }
-    if (failure) listener.trouble(failure);
+    if (failure) listener.failed(failure);
     return { failure };
   };
 
-  const connectBy = async (way: WatchWay): Promise<LeaseEnding> => {
+  const connectBy = async (mode: WatchMode): Promise<LeaseEnding> => {
     listener.opening();
-    const most = way.hasBookmarks ? LIFETIME_SECONDS : SILENT_LIFETIME_SECONDS;
-    const lifetime = Math.round(most * (1 + random() / 3));
-    const query = { ...way.query, timeoutSeconds: String(lifetime) };
+    const baseLifetime = mode.hasBookmarks ? LIFETIME_SECONDS : NO_BOOKMARKS_LIFETIME_SECONDS;
+    const lifetime = Math.round(baseLifetime * (1 + random() / 3));
+    const query = { ...mode.query, timeoutSeconds: String(lifetime) };
     const opened = await api.openWatch(name, query, OPEN_DEADLINE_MS, signal);
     if (opened.kind !== 'done') {
-      return isPassing(opened.status) ? { failure: opened } : { failure: opened, way: 'refused' };
+      return isModeIndependent(opened.status) ? { failure: opened } : { failure: opened, mode: 'refused' };
     }
     listener.opened();
     const endsAt = clock.now() + lifetime * 1_000 + LATE_END_MS;
-    const patience = (): number => (way.hasBookmarks ? SILENCE_MS : endsAt - clock.now());
-    if (way.tellsStateNow) return follow(opened.body, patience, 'told');
+    const idleTimeout = (): number => (mode.hasBookmarks ? IDLE_TIMEOUT_MS : endsAt - clock.now());
+    if (mode.sendsInitialState) return follow(opened.body, idleTimeout, 'told');
     const read = await listener.read(signal);
-    if (isAnswered(read)) return follow(opened.body, patience, read.kind);
+    if (isConclusive(read)) return follow(opened.body, idleTimeout, read.kind);
     opened.body.close();
     return { failure: read };
   };
@@ -195,7 +195,7 @@ export function watchLease(
    */
   const follow = async (
     body: WatchStream,
-    patience: () => number,
+    idleTimeout: () => number,
     initial: 'told' | 'done' | 'refused',
   ): Promise<LeaseEnding> => {
     const reader = new WatchReader(name, initial === 'told');
@@ -205,45 +205,45 @@ export function watchLease(
     // After an idle timeout, the new connection is trusted only once it has delivered an event or a bookmark.
     let isUnproven = mayBeOld && wasSilent;
     wasSilent = false;
-    const doubtful = (): Pick<LeaseEnding, 'way'> =>
-      reader.awaitsInitialState ? { way: 'doubtful' } : {};
+    const doubtful = (): Pick<LeaseEnding, 'mode'> =>
+      reader.awaitsInitialState ? { mode: 'doubtful' } : {};
     // The latest event that must be verified by a read. After a process pause, hundreds may arrive at once, so only one
     // read runs at a time.
-    let doubted: WatchedState | undefined;
-    const takeDoubted = (): WatchedState | undefined => {
-      const state = doubted;
-      doubted = undefined;
+    let unverified: WatchedState | undefined;
+    const takeUnverified = (): WatchedState | undefined => {
+      const state = unverified;
+      unverified = undefined;
       return state;
     };
-    let isLooking = false;
-    const lookAgain = async (): Promise<void> => {
-      if (isLooking) return;
-      isLooking = true;
-      for (let state = takeDoubted(); state; state = takeDoubted()) {
+    let isVerifying = false;
+    const verifyByRead = async (): Promise<void> => {
+      if (isVerifying) return;
+      isVerifying = true;
+      for (let state = takeUnverified(); state; state = takeUnverified()) {
         const read = await listener.read(signal);
         if (connection !== current) return;
-        if (!isAnswered(read)) {
+        if (!isConclusive(read)) {
           current.end({ failure: read });
           return;
         }
         if (read.kind !== 'done') continue;
         mayBeOld = false;
-        listener.state(takeDoubted() ?? state);
+        listener.state(takeUnverified() ?? state);
       }
-      isLooking = false;
+      isVerifying = false;
     };
     const current = readConnection<LeaseEnding>(
       body,
       clock,
       {
-        patience,
+        idleTimeout,
         read: (bytes) => {
           const state = reader.read(bytes);
           if (isUnproven) listener.nothingToReport();
           isUnproven = false;
           if (state && mayBeOld && state.event) {
-            doubted = state;
-            void lookAgain();
+            unverified = state;
+            void verifyByRead();
           } else if (state) {
             listener.state(state);
           }
@@ -251,8 +251,8 @@ export function watchLease(
         },
         broken: (error) => {
           const isRefused =
-            error instanceof WatchError && !reader.hasRead && !isPassing(error.code);
-          return { failure: failed(error), ...(isRefused ? { way: 'refused' } : doubtful()) };
+            error instanceof WatchError && !reader.hasRead && !isModeIndependent(error.code);
+          return { failure: failed(error), ...(isRefused ? { mode: 'refused' } : doubtful()) };
         },
         silent: () => {
           wasSilent = true;
@@ -271,14 +271,14 @@ export function watchLease(
     return ending;
   };
 
-  void inBackground(clock, () => keepConnected(parts, connect, signal));
+  void inBackground(clock, () => keepConnected(deps, connect, signal));
   return {
     stop: () => {
       stopping.abort();
       resume?.();
     },
     restart: (error) => connection?.end({ failure: failed(error) }),
-    rest: (delay) => {
+    pause: (delay) => {
       const paused = stream;
       if (!paused || resume || signal.aborted) return;
       paused.pause();
@@ -293,10 +293,10 @@ export function watchLease(
 }
 
 /** Whether this status is unrelated to the watch mode. */
-function isPassing(status: number | undefined): boolean {
-  return status === undefined || status < 400 || PASSING_STATUS.includes(status);
+function isModeIndependent(status: number | undefined): boolean {
+  return status === undefined || status < 400 || MODE_INDEPENDENT_STATUSES.includes(status);
 }
 
-function isAnswered(read: LeaseOutcome): read is Done<Lease> | Refused {
+function isConclusive(read: LeaseOutcome): read is Done<Lease> | Refused {
   return read.kind === 'done' || isMissing(read);
 }

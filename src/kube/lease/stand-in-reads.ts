@@ -5,19 +5,19 @@ import type { LeaseOutcome } from '../outcome.ts';
  * How long a watch may lag before polling starts. The time is counted in several timer steps, so that a process that
  * was paused first handles the events that arrived during the pause.
  */
-const PATIENCE_MS = 2_000;
+const MAX_WATCH_LAG_MS = 2_000;
 const STEPS = 4;
-const SHORTEST_PAUSE_MS = 2_000;
-const LONGEST_PAUSE_MS = 15_000;
+const MIN_POLL_INTERVAL_MS = 2_000;
+const MAX_POLL_INTERVAL_MS = 15_000;
 /** The poll interval, as a fraction of the time since the last change. */
-const PART_OF_REST = 1 / 10;
+const POLL_INTERVAL_FRACTION = 1 / 10;
 
 /**
  * Polls a Lease while its watch is lagging: the watch has not delivered its initial state, or a change that a read or
  * write has already revealed. This happens if no watch can be opened, behind a proxy that buffers the stream, and on a
  * half-open connection.
  */
-export class StandInReads {
+export class FallbackPoller {
   readonly #clock: Clock;
   readonly #read: (signal: AbortSignal) => Promise<LeaseOutcome>;
   readonly #stopping = new AbortController();
@@ -31,37 +31,37 @@ export class StandInReads {
   }
 
   /** Records that the watch has yet to deliver a state. */
-  owed(isNews: boolean): void {
-    if (isNews || !this.#cancel) this.#since = this.#clock.now();
+  expectEvent(isChange: boolean): void {
+    if (isChange || !this.#cancel) this.#since = this.#clock.now();
     if (!this.#cancel && !this.#stopping.signal.aborted) this.#wait(STEPS);
   }
 
   /** Records that the watch has delivered the latest known state. */
-  settled(): void {
+  caughtUp(): void {
     this.#cancel?.();
     this.#cancel = undefined;
   }
 
   stop(): void {
     this.#stopping.abort();
-    this.settled();
+    this.caughtUp();
   }
 
   #wait(steps: number): void {
-    this.#cancel = this.#clock.schedule(PATIENCE_MS / STEPS, () => {
+    this.#cancel = this.#clock.schedule(MAX_WATCH_LAG_MS / STEPS, () => {
       if (steps > 1) this.#wait(steps - 1);
-      else void this.#look();
+      else void this.#poll();
     });
   }
 
-  async #look(): Promise<void> {
-    const turn = this.#cancel;
+  async #poll(): Promise<void> {
+    const timer = this.#cancel;
     const outcome = await this.#read(this.#stopping.signal);
     // The watch caught up during the read. If it is lagging again, a new timer is already running.
-    if (this.#cancel !== turn) return;
-    const rest = (this.#clock.now() - this.#since) * PART_OF_REST;
-    const pause = Math.min(LONGEST_PAUSE_MS, Math.max(SHORTEST_PAUSE_MS, rest));
-    const asked = outcome.kind === 'done' ? 0 : (outcome.retryAfter ?? 0);
-    this.#cancel = this.#clock.schedule(Math.max(pause, asked), () => void this.#look());
+    if (this.#cancel !== timer) return;
+    const interval = (this.#clock.now() - this.#since) * POLL_INTERVAL_FRACTION;
+    const pause = Math.min(MAX_POLL_INTERVAL_MS, Math.max(MIN_POLL_INTERVAL_MS, interval));
+    const retryAfter = outcome.kind === 'done' ? 0 : (outcome.retryAfter ?? 0);
+    this.#cancel = this.#clock.schedule(Math.max(pause, retryAfter), () => void this.#poll());
   }
 }

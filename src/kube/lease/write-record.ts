@@ -1,6 +1,6 @@
 import type { Clock } from '../../util/clock.ts';
 import type { Outcome } from '../outcome.ts';
-import { guardSaysEmpty } from '../principal.ts';
+import { guardRequiresEmpty } from '../principal.ts';
 import { microTime, type Lease } from '../../protocol/lease.ts';
 import type { LockRecord } from '../../protocol/record.ts';
 import { emptiedLease, settledLease, type RecordChange } from '../../protocol/settle.ts';
@@ -21,7 +21,7 @@ export async function writeRecord(
 ): Promise<Written> {
   if (change.action === 'delete') {
     const outcome = await api.remove(record.lease);
-    const mustEmpty = outcome.kind === 'refused' && guardSaysEmpty(outcome.message);
+    const mustEmpty = outcome.kind === 'refused' && guardRequiresEmpty(outcome.message);
     if (!mustEmpty) return { outcome, lease: undefined };
   }
   const now = microTime(clock.wall());

@@ -1,4 +1,4 @@
-import { guardRefuses } from '../principal.ts';
+import { isGuardDenial } from '../principal.ts';
 import type { Outcome, Refused } from '../outcome.ts';
 import type { KubeRequest, Requests } from './transport.ts';
 
@@ -38,20 +38,20 @@ export class Permissions {
    * @param probe - sends a GET. Called if this verb was never granted: if the GET is permitted, only this verb is
    *   missing
    */
-  async judge<T>(
+  async classify<T>(
     verb: string,
     send: () => Promise<Outcome<T>>,
-    look: () => Promise<Outcome<unknown>>,
+    probe: () => Promise<Outcome<unknown>>,
   ): Promise<Outcome<T>> {
     let outcome = await send();
     for (let round = 1; isDenied(outcome); round += 1) {
       if (this.#missing.has(verb)) return outcome;
-      const isForNow =
+      const isTransient =
         this.#had(verb) ||
-        knowsNoRoles(outcome) ||
+        hasNotLoadedRoles(outcome) ||
         (await this.#isStarting()) ||
-        (this.#granted.size > 0 && !isPermitted(await look()));
-      if (isForNow) return { ...outcome, mayPass: true };
+        (this.#granted.size > 0 && !isPermitted(await probe()));
+      if (isTransient) return { ...outcome, mayPass: true };
       if (round > ROUNDS) this.#missing.add(verb);
       // A denied request had no effect, so it is safe to resend. Another API server may receive it.
       else outcome = await send();
@@ -90,13 +90,13 @@ export async function isStarting(
 /**
  * Whether the server has not loaded any roles yet, even if it reports that it is ready. These three roles always exist.
  */
-export function knowsNoRoles({ message }: Pick<Refused, 'message'>): boolean {
+export function hasNotLoadedRoles({ message }: Pick<Refused, 'message'>): boolean {
   return /"system:(basic-user|discovery|public-info-viewer)" not found/.test(message);
 }
 
 /** Whether the user lacks the permission. Admission also responds with 403, but it rejects the object, not the user. */
 function isDenied(outcome: Outcome<unknown>): outcome is Refused {
-  if (outcome.kind !== 'refused' || outcome.status !== 403 || guardRefuses(outcome.message)) {
+  if (outcome.kind !== 'refused' || outcome.status !== 403 || isGuardDenial(outcome.message)) {
     return false;
   }
   if (outcome.causes.some(({ reason }) => reason === 'NamespaceTerminating')) return false;

@@ -60,8 +60,8 @@ export class Endpoint {
     deadline: number,
     signal: AbortSignal | undefined,
   ): Promise<RequestHeaders | Error> {
-    const given = this.#given(refused);
-    if (!(given instanceof Promise)) return given;
+    const resolved = this.#resolveHeaders(refused);
+    if (!(resolved instanceof Promise)) return resolved;
     const { promise, resolve } = Promise.withResolvers<Error>();
     const abort = (): void => resolve(new Error('aborted'));
     const cancel = this.#clock.schedule(deadline, () =>
@@ -69,7 +69,7 @@ export class Endpoint {
     );
     signal?.addEventListener('abort', abort, { once: true });
     if (signal?.aborted) abort();
-    const headers = await Promise.race([given, promise]);
+    const headers = await Promise.race([resolved, promise]);
     cancel();
     signal?.removeEventListener('abort', abort);
     return headers;
@@ -86,26 +86,26 @@ export class Endpoint {
   }
 
   /** Returns the headers synchronously if the credentials are available, as they are in a Pod. */
-  #given(refused: boolean): RequestHeaders | Error | Promise<RequestHeaders | Error> {
+  #resolveHeaders(refused: boolean): RequestHeaders | Error | Promise<RequestHeaders | Error> {
     try {
       const authorization = this.#access.authorization(refused);
-      if (!(authorization instanceof Promise)) return this.#with(authorization);
-      return authorization.then((given) => this.#with(given)).catch(asError);
+      if (!(authorization instanceof Promise)) return this.#buildHeaders(authorization);
+      return authorization.then((resolved) => this.#buildHeaders(resolved)).catch(asError);
     } catch (error) {
       return asError(error);
     }
   }
 
-  #with(authorization: string | undefined): RequestHeaders {
+  #buildHeaders(authorization: string | undefined): RequestHeaders {
     // Read these after the credentials, because obtaining credentials may reload the kubeconfig.
-    const { headers: more, forwarding } = this.#access;
-    if (!more && authorization !== undefined && this.#headers.authorization === authorization) {
+    const { headers: impersonation, forwarding } = this.#access;
+    if (!impersonation && authorization !== undefined && this.#headers.authorization === authorization) {
       return this.#headers;
     }
     const headers: RequestHeaders = {
       accept: 'application/json',
       'user-agent': USER_AGENT,
-      ...more,
+      ...impersonation,
       ...forwarding,
       ...(authorization === undefined ? {} : { authorization }),
     };

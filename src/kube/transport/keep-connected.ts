@@ -7,7 +7,7 @@ export const OPEN_DEADLINE_MS = 10_000;
 /** A connection is dead if the server has not ended the watch this long after its lifetime. */
 export const LATE_END_MS = 10_000;
 const FIRST_BACKOFF_MS = 20;
-const MOST_BACKOFF_MS = 5_000;
+const MAX_BACKOFF_MS = 5_000;
 
 export interface Ending {
   /** Undefined if the connection ended normally. */
@@ -27,16 +27,16 @@ export async function keepConnected(
   { clock, random }: { readonly clock: Clock; readonly random: Random },
   connect: () => Promise<Ending>,
   signal: AbortSignal,
-  mostForbidden = MOST_BACKOFF_MS,
+  maxForbiddenBackoff = MAX_BACKOFF_MS,
 ): Promise<void> {
   let backoff = FIRST_BACKOFF_MS;
   while (!isAborted(signal)) {
     const startedAt = clock.now();
     const { failure, isAtOnce = false } = await connect();
     if (isAtOnce) continue;
-    if (clock.now() - startedAt > MOST_BACKOFF_MS) backoff = FIRST_BACKOFF_MS;
+    if (clock.now() - startedAt > MAX_BACKOFF_MS) backoff = FIRST_BACKOFF_MS;
     const isForbidden = failure?.kind === 'refused' && failure.status === 403;
-    backoff = Math.min(isForbidden ? mostForbidden : MOST_BACKOFF_MS, backoff);
+    backoff = Math.min(isForbidden ? maxForbiddenBackoff : MAX_BACKOFF_MS, backoff);
     await pause(clock, failure?.retryAfter ?? backoff * (0.5 + random()), signal);
     backoff *= 2;
   }
@@ -44,7 +44,7 @@ export async function keepConnected(
 
 export interface ConnectionReader<End> {
   /** Returns how much longer the connection may stay idle, in milliseconds. */
-  patience(): number;
+  idleTimeout(): number;
   /** Handles received bytes. Returns a result if they end the connection. If it throws, `broken` is called. */
   read(bytes: Buffer): End | undefined;
   broken(error: unknown): End;
@@ -62,27 +62,27 @@ export function readConnection<End>(
 ): { readonly ended: Promise<End>; readonly end: (ending: End) => void } {
   const { promise: ended, resolve } = Promise.withResolvers<End>();
   let isOver = false;
-  let cancelSilence = (): void => undefined;
+  let cancelIdleTimer = (): void => undefined;
   const end = (ending: End): void => {
     if (isOver) return;
     isOver = true;
-    cancelSilence();
+    cancelIdleTimer();
     signal.removeEventListener('abort', stop);
     stream.close();
     resolve(ending);
   };
   const stop = (): void => end(reader.ended(new Error('stopped')));
-  const heard = (): void => {
-    cancelSilence();
-    cancelSilence = clock.schedule(reader.patience(), () => end(reader.silent()));
+  const resetIdleTimer = (): void => {
+    cancelIdleTimer();
+    cancelIdleTimer = clock.schedule(reader.idleTimeout(), () => end(reader.silent()));
   };
   signal.addEventListener('abort', stop, { once: true });
-  heard();
+  resetIdleTimer();
   if (signal.aborted) stop();
   stream.read(
     (bytes) => {
       if (isOver) return;
-      heard();
+      resetIdleTimer();
       try {
         const ending = reader.read(bytes);
         if (ending !== undefined) end(ending);

@@ -1,5 +1,5 @@
 const LINE_FEED = 0x0a;
-const MOST_LINE_BYTES = 8 * 1024 * 1024;
+const MAX_LINE_BYTES = 8 * 1024 * 1024;
 
 /**
  * Splits a byte stream into lines. It does not decode them, as most events of a busy lock are only searched for one
@@ -25,7 +25,7 @@ export class LineSplitter {
       const rest = chunk.subarray(start);
       this.#pending.push(rest);
       this.#pendingBytes += rest.length;
-      if (this.#pendingBytes > MOST_LINE_BYTES) throw new Error('a watch event is too large');
+      if (this.#pendingBytes > MAX_LINE_BYTES) throw new Error('a watch event is too large');
     }
     return lines;
   }

@@ -3,23 +3,23 @@ import type { Readable } from 'node:stream';
 const MAX_RESPONSE_BYTES = 64 * 1024 * 1024;
 
 /** Reads a whole response body. Returns an Error if it is truncated or too large. */
-export function readBody(answer: Readable): Promise<Buffer | Error> {
+export function readBody(response: Readable): Promise<Buffer | Error> {
   let chunks: Buffer[] = [];
   let size = 0;
   return new Promise((resolve) => {
-    const settle = forgetful(resolve);
-    answer.on('data', (chunk: Buffer) => {
+    const settle = callOnce(resolve);
+    response.on('data', (chunk: Buffer) => {
       chunks.push(chunk);
       size += chunk.length;
-      if (size > MAX_RESPONSE_BYTES) answer.destroy(new Error('the response is too large'));
+      if (size > MAX_RESPONSE_BYTES) response.destroy(new Error('the response is too large'));
     });
-    answer.on('error', settle);
-    answer.on('end', () => {
+    response.on('error', settle);
+    response.on('end', () => {
       settle(Buffer.concat(chunks));
       chunks = [];
     });
-    answer.on('close', () => {
-      if (answer.readableEnded) return;
+    response.on('close', () => {
+      if (response.readableEnded) return;
       settle(new Error('the connection was closed during the response'));
     });
   });
@@ -30,10 +30,10 @@ export function readBody(answer: Readable): Promise<Buffer | Error> {
  * response of a connection, with their listeners, in memory for the lifetime of the connection. They would otherwise
  * retain `resolve`, its promise, and the value: up to a page of 500 objects.
  */
-export function forgetful<T>(resolve: (value: T) => void): (value: T) => void {
-  let present: typeof resolve | undefined = resolve;
+export function callOnce<T>(resolve: (value: T) => void): (value: T) => void {
+  let callback: typeof resolve | undefined = resolve;
   return (value) => {
-    present?.(value);
-    present = undefined;
+    callback?.(value);
+    callback = undefined;
   };
 }

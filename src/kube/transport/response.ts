@@ -22,9 +22,9 @@ interface StatusBody {
 }
 
 /** Error messages are truncated to this length. The guard's messages are shorter. */
-const MOST_MESSAGE_CHARACTERS = 4_096;
+const MAX_MESSAGE_CHARACTERS = 4_096;
 /** Caps `Retry-After`. API servers request a few seconds; a much longer delay would let every session expire. */
-const MOST_RETRY_AFTER_MS = 60_000;
+const MAX_RETRY_AFTER_MS = 60_000;
 const MAX_LOCATION_CHARACTERS = 300;
 /** Enough for the list of checks that `/readyz` returns, which has about 2 KiB. */
 const MAX_TEXT_BYTES = 16_384;
@@ -34,7 +34,7 @@ const MAX_TEXT_BYTES = 16_384;
  * from a proxy does not prove that a Lease is missing. The API server's rejections are `Status` objects, except for
  * 429.
  */
-export function readAnswer<T>(status: number, headers: ResponseHeaders, bytes: Buffer): Outcome<T> {
+export function parseResponse<T>(status: number, headers: ResponseHeaders, bytes: Buffer): Outcome<T> {
   const retryAfter = retryAfterOf(headers);
   const body = unlessThrown((): unknown => JSON.parse(bytes.toString('utf8')));
   if (status >= 200 && status < 300 && isObject(body)) {
@@ -42,20 +42,20 @@ export function readAnswer<T>(status: number, headers: ResponseHeaders, bytes: B
     const serverTime = Number.isNaN(date) ? undefined : date;
     return { kind: 'done', body: body as T, status, serverTime };
   }
-  const answer = isObject(body) ? (body as StatusBody) : {};
-  const isStatus = answer.kind === 'Status';
+  const statusBody = isObject(body) ? (body as StatusBody) : {};
+  const isStatus = statusBody.kind === 'Status';
   if (status === 429 || (status >= 400 && status < 500 && isStatus)) {
     return {
       kind: 'refused',
       status,
-      reason: typeof answer.reason === 'string' ? answer.reason : '',
-      message: messageOf(answer) ?? bytes.toString('utf8', 0, 200),
-      causes: causesOf(answer),
+      reason: typeof statusBody.reason === 'string' ? statusBody.reason : '',
+      message: messageOf(statusBody) ?? bytes.toString('utf8', 0, 200),
+      causes: causesOf(statusBody),
       retryAfter,
     };
   }
   let what = isStatus
-    ? (messageOf(answer) ?? 'without a message')
+    ? (messageOf(statusBody) ?? 'without a message')
     : `a response that is not from a Kubernetes API server: ${bytes.toString('utf8', 0, 100).trim()}`;
   if (isRedirect(status)) what = `a redirect ${redirectTarget(headers)}`;
   return {
@@ -83,7 +83,7 @@ function redirectTarget({ location = '' }: ResponseHeaders): string {
 }
 
 function messageOf({ message }: StatusBody): string | undefined {
-  return typeof message === 'string' ? message.slice(0, MOST_MESSAGE_CHARACTERS) : undefined;
+  return typeof message === 'string' ? message.slice(0, MAX_MESSAGE_CHARACTERS) : undefined;
 }
 
 function causesOf({ details }: StatusBody): Refused['causes'] {
@@ -94,5 +94,5 @@ function causesOf({ details }: StatusBody): Refused['causes'] {
 function retryAfterOf(headers: ResponseHeaders): number | undefined {
   const text = headers['retry-after'] ?? '';
   if (!/^[0-9]+$/.test(text) || Number(text) === 0) return undefined;
-  return Math.min(MOST_RETRY_AFTER_MS, Number(text) * 1_000);
+  return Math.min(MAX_RETRY_AFTER_MS, Number(text) * 1_000);
 }

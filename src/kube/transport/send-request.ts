@@ -1,9 +1,9 @@
 import type { Agent, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { isError } from '../../util/errors.ts';
-import { unanswered, type Unknown } from '../outcome.ts';
+import { noResponse, type Unknown } from '../outcome.ts';
 import type { Endpoint, RequestHeaders } from './endpoint.ts';
-import { forgetful, readBody } from './read-body.ts';
+import { callOnce, readBody } from './read-body.ts';
 import type { HttpResponse } from './response.ts';
 
 export interface HttpRequest {
@@ -45,10 +45,10 @@ export function sendRequest(
       }
     : request.headers;
   const call = endpoint.call(request.method, request.path, headers, agent);
-  const finish = forgetful(settle);
+  const finish = callOnce(settle);
   let sent = false;
   const fail = (error: Error): void => {
-    finish(unanswered(Object.assign(error, { reused: call.reusedSocket }), sent));
+    finish(noResponse(Object.assign(error, { reused: call.reusedSocket }), sent));
   };
   // Node emits this event before it writes any byte of the request to the socket.
   call.on('socket', (socket: MaybeTlsSocket) => {
@@ -73,6 +73,6 @@ export function sendRequest(
 
 async function readResponse(response: IncomingMessage): Promise<HttpResponse | Unknown> {
   const bytes = await readBody(response);
-  if (isError(bytes)) return unanswered(bytes);
+  if (isError(bytes)) return noResponse(bytes);
   return { status: response.statusCode ?? 0, headers: response.headers, bytes };
 }

@@ -155,25 +155,25 @@ export class SharedConnections {
   /** Pings the server periodically, and closes the connection if it is unresponsive or unused. */
   #keepAlive(connection: Connection): void {
     const { session } = connection;
-    let isAnswered = true;
-    const beat = (): void => {
+    let isAcknowledged = true;
+    const ping = (): void => {
       if (session.destroyed) return;
       if (!connection.isReady) {
         // The server never sent its settings.
         session.destroy();
       } else if (connection.streams === 0) {
         session.close();
-      } else if (!isAnswered) {
+      } else if (!isAcknowledged) {
         session.destroy(new Error('the connection is dead: it did not answer a ping'));
       } else {
-        isAnswered = false;
+        isAcknowledged = false;
         session.ping(() => {
-          isAnswered = true;
+          isAcknowledged = true;
         });
-        cancel = this.#clock.schedule(PING_EVERY_MS, beat);
+        cancel = this.#clock.schedule(PING_EVERY_MS, ping);
       }
     };
-    let cancel = this.#clock.schedule(PING_EVERY_MS, beat);
+    let cancel = this.#clock.schedule(PING_EVERY_MS, ping);
     session.once('close', () => cancel());
   }
 }

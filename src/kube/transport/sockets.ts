@@ -35,7 +35,7 @@ export interface ClusterAccess {
  */
 export type Lane = 'requests' | 'heartbeats' | 'watches';
 
-export const MOST_SOCKETS: Record<Lane, number> = {
+export const MAX_SOCKETS: Record<Lane, number> = {
   requests: 16,
   heartbeats: 4,
   watches: Number.POSITIVE_INFINITY,
@@ -46,7 +46,7 @@ const IDLE_SOCKET_MS = 55_000;
 export const TCP_KEEP_ALIVE_MS = 15_000;
 
 /** A method of Node's agents that is missing from its types. */
-interface Queue {
+interface AgentInternals {
   addRequest(request: ClientRequest, options: object): void;
 }
 
@@ -54,7 +54,7 @@ interface Queue {
 export class Sockets {
   readonly #agents = new Map<Lane, HttpAgent>();
   /** Agents with outdated TLS settings, which may still have requests in flight. */
-  #former: readonly (readonly [Lane, HttpAgent])[] = [];
+  #retired: readonly (readonly [Lane, HttpAgent])[] = [];
   readonly #access: ClusterAccess;
   readonly #clock: Clock;
   #tls: AgentOptions;
@@ -67,10 +67,10 @@ export class Sockets {
 
   agent(lane: Lane): HttpAgent {
     const { tls } = this.#access;
-    if (tls !== this.#tls) this.#change(tls);
+    if (tls !== this.#tls) this.#rotate(tls);
     let agent = this.#agents.get(lane);
     if (!agent) {
-      agent = this.#outliving(this.#create(lane));
+      agent = this.#detachFromCaller(this.#create(lane));
       // The agent serves only one server. Node's default pool key would concatenate all certificates on every request.
       agent.getName = () => lane;
       this.#agents.set(lane, agent);
@@ -85,16 +85,16 @@ export class Sockets {
   }
 
   close(): void {
-    for (const [, agent] of [...this.#former, ...this.#agents]) agent.destroy();
+    for (const [, agent] of [...this.#retired, ...this.#agents]) agent.destroy();
     this.#agents.clear();
   }
 
-  #change(tls: AgentOptions): void {
+  #rotate(tls: AgentOptions): void {
     // Let requests in flight finish. Watches are long-lived, so they are closed on the second change instead.
-    const busy = this.#former.filter(([lane, agent]) => lane !== 'watches' && isBusy(agent));
-    for (const entry of this.#former) if (!busy.includes(entry)) entry[1].destroy();
-    this.#former = [...busy, ...this.#agents];
-    for (const [, agent] of this.#former) dropIdle(agent);
+    const busy = this.#retired.filter(([lane, agent]) => lane !== 'watches' && isBusy(agent));
+    for (const entry of this.#retired) if (!busy.includes(entry)) entry[1].destroy();
+    this.#retired = [...busy, ...this.#agents];
+    for (const [, agent] of this.#retired) dropIdle(agent);
     this.#agents.clear();
     this.#tls = tls;
   }
@@ -103,7 +103,7 @@ export class Sockets {
    * Makes the agent create sockets outside the caller's async context. A socket serves many calls, and would otherwise
    * retain the context of the first.
    */
-  #outliving(agent: HttpAgent & Partial<Queue>): HttpAgent {
+  #detachFromCaller(agent: HttpAgent & Partial<AgentInternals>): HttpAgent {
     const add = agent.addRequest?.bind(agent);
     if (add) {
       agent.addRequest = (request, options) =>
@@ -113,7 +113,7 @@ export class Sockets {
   }
 
   #create(lane: Lane): HttpAgent {
-    const maxSockets = MOST_SOCKETS[lane];
+    const maxSockets = MAX_SOCKETS[lane];
     const isSecure = this.#access.server.startsWith('https:');
     const options: AgentOptions & { highWaterMark?: number } = {
       ...this.#tls,

@@ -1,11 +1,11 @@
 import { asError, isError } from '../../util/errors.ts';
 import { pause, type Clock } from '../../util/clock.ts';
-import { readAnswer, type HttpResponse, type ResponseHeaders } from './response.ts';
-import { MOST_SOCKETS, Sockets, type ClusterAccess, type Lane } from './sockets.ts';
+import { parseResponse, type HttpResponse, type ResponseHeaders } from './response.ts';
+import { MAX_SOCKETS, Sockets, type ClusterAccess, type Lane } from './sockets.ts';
 import { Endpoint, type RequestHeaders } from './endpoint.ts';
-import { unanswered, type Outcome, type Unknown } from '../outcome.ts';
+import { noResponse, type Outcome, type Unknown } from '../outcome.ts';
 import { sendRequest, type Cancel, type HttpRequest } from './send-request.ts';
-import { Turns } from './turns.ts';
+import { RequestSemaphore } from './turns.ts';
 import { WatchConnections } from './watch-connections.ts';
 import type { WatchStream } from '../informer/watch-stream.ts';
 
@@ -42,7 +42,7 @@ const DEFAULT_DEADLINE_MS = 10_000;
  * A request that was queued is sent only if this much of its timeout remains, or half of it. A timeout in flight closes
  * a connection and leaves the outcome of a write unknown; with a long queue, that would happen to every request.
  */
-const LEAST_LEFT_MS = 1_000;
+const MIN_REMAINING_MS = 1_000;
 
 /**
  * Sends requests to one API server over keep-alive connections, and returns the outcome of each. It never retries a
@@ -54,7 +54,7 @@ export class Transport implements Requests {
   readonly #clock: Clock;
   readonly #limit: number | undefined;
   readonly #sockets: Sockets;
-  readonly #turns: Record<Lane, Turns>;
+  readonly #semaphores: Record<Lane, RequestSemaphore>;
   readonly #endpoint: Endpoint;
   readonly #watches: WatchConnections;
 
@@ -63,13 +63,13 @@ export class Transport implements Requests {
     this.#clock = clock;
     this.#limit = limit;
     this.#sockets = new Sockets(access, clock);
-    this.#turns = {
-      requests: new Turns(MOST_SOCKETS.requests, clock),
-      heartbeats: new Turns(MOST_SOCKETS.heartbeats, clock),
-      watches: new Turns(MOST_SOCKETS.watches, clock),
+    this.#semaphores = {
+      requests: new RequestSemaphore(MAX_SOCKETS.requests, clock),
+      heartbeats: new RequestSemaphore(MAX_SOCKETS.heartbeats, clock),
+      watches: new RequestSemaphore(MAX_SOCKETS.watches, clock),
     };
     this.#endpoint = new Endpoint(access, clock);
-    this.#watches = new WatchConnections(access, this.#endpoint, this.#sockets, clock, this.#heed);
+    this.#watches = new WatchConnections(access, this.#endpoint, this.#sockets, clock, this.#reportWarnings);
   }
 
   async request<T>(request: KubeRequest): Promise<Outcome<T>> {
@@ -78,10 +78,10 @@ export class Transport implements Requests {
     let refusedCredentials = false;
     let resent = false;
     for (;;) {
-      const outcome = await this.#inTurn<T>(request, deadline, refusedCredentials);
+      const outcome = await this.#sendWithPermit<T>(request, deadline, refusedCredentials);
       // Do not retry a write after a 401 from a gateway: the write may have been applied.
-      const isRefusal = outcome.kind === 'refused' || request.method === 'GET';
-      if (isRefusal && outcome.status === 401 && !refusedCredentials) {
+      const isSafeToRetry = outcome.kind === 'refused' || request.method === 'GET';
+      if (isSafeToRetry && outcome.status === 401 && !refusedCredentials) {
         refusedCredentials = true;
         continue;
       }
@@ -113,31 +113,31 @@ export class Transport implements Requests {
     this.#sockets.close();
   }
 
-  async #inTurn<T>(
+  async #sendWithPermit<T>(
     request: KubeRequest,
     deadline: number,
     refusedCredentials: boolean,
   ): Promise<Outcome<T>> {
     const lane = request.lane ?? 'requests';
-    const turns = this.#turns[lane];
-    const isOver = (left: number): boolean => left <= 0 || request.signal?.aborted === true;
-    const given = deadline - this.#clock.now();
-    if (isOver(given)) return notSent('the deadline has passed');
-    const turn = turns.take(given, request.signal);
-    if (!(await turn)) return notSent('the deadline has passed');
+    const semaphore = this.#semaphores[lane];
+    const isExpired = (left: number): boolean => left <= 0 || request.signal?.aborted === true;
+    const timeout = deadline - this.#clock.now();
+    if (isExpired(timeout)) return notSent('the deadline has passed');
+    const permit = semaphore.acquire(timeout, request.signal);
+    if (!(await permit)) return notSent('the deadline has passed');
     try {
       const left = deadline - this.#clock.now();
-      if (isOver(left)) return notSent('the deadline has passed');
-      if (turn !== true && lane === 'requests' && left <= Math.min(LEAST_LEFT_MS, given / 2)) {
+      if (isExpired(left)) return notSent('the deadline has passed');
+      if (permit !== true && lane === 'requests' && left <= Math.min(MIN_REMAINING_MS, timeout / 2)) {
         return notSent('earlier requests of this process took too long');
       }
-      return await this.#once<T>(request, left, refusedCredentials);
+      return await this.#sendOnce<T>(request, left, refusedCredentials);
     } finally {
-      turns.end();
+      semaphore.release();
     }
   }
 
-  async #once<T>(
+  async #sendOnce<T>(
     request: KubeRequest,
     left: number,
     refusedCredentials: boolean,
@@ -165,41 +165,41 @@ export class Transport implements Requests {
     });
     const abort = (): void => cancel(new Error('aborted'));
     request.signal?.addEventListener('abort', abort, { once: true });
-    const answer = await promise;
+    const response = await promise;
     cancelTimer();
     request.signal?.removeEventListener('abort', abort);
-    if ('kind' in answer) {
+    if ('kind' in response) {
       // A load balancer that closed this connection has probably closed all idle ones.
-      if (isStaleSocket(answer)) this.#sockets.dropIdle(lane);
-      return answer;
+      if (isStaleSocket(response)) this.#sockets.dropIdle(lane);
+      return response;
     }
-    this.#endpoint.onStatus(answer.status);
-    this.#heed(answer.headers);
-    return readAnswer(answer.status, answer.headers, answer.bytes);
+    this.#endpoint.onStatus(response.status);
+    this.#reportWarnings(response.headers);
+    return parseResponse(response.status, response.headers, response.bytes);
   }
 
   #render(request: KubeRequest, headers: RequestHeaders, left: number): HttpRequest {
     const { method, query, body, contentType = 'application/json' } = request;
     // Let the server give up no later than we do, so that fewer outcomes are unknown.
     const timeout = `timeout=${String(Math.max(1, Math.ceil(left)))}ms`;
-    const words = query ? `${new URLSearchParams(query).toString()}&${timeout}` : timeout;
+    const queryString = query ? `${new URLSearchParams(query).toString()}&${timeout}` : timeout;
     return {
       method,
-      path: this.#endpoint.path(request.path, words),
+      path: this.#endpoint.path(request.path, queryString),
       headers,
       contentType,
       body: body === undefined ? undefined : JSON.stringify(body),
     };
   }
 
-  readonly #heed = ({ warning }: ResponseHeaders): void => {
+  readonly #reportWarnings = ({ warning }: ResponseHeaders): void => {
     if (warning === undefined) return;
     for (const text of warningsIn(warning)) this.onWarning(text);
   };
 }
 
 function notSent(why: string | Error): Unknown {
-  return unanswered(typeof why === 'string' ? new Error(why) : why, false);
+  return noResponse(typeof why === 'string' ? new Error(why) : why, false);
 }
 
 /** Whether a reused connection was reset, which usually means that the server had just closed it as idle. */

@@ -4,13 +4,13 @@ import type { Clock } from '../../util/clock.ts';
  * A FIFO semaphore that limits concurrent requests. A request that waits here takes less memory than one in the queue
  * of Node's agent.
  */
-export class Turns {
+export class RequestSemaphore {
   #free: number;
   readonly #clock: Clock;
   readonly #waiting = new Set<() => void>();
 
-  constructor(most: number, clock: Clock) {
-    this.#free = most;
+  constructor(permits: number, clock: Clock) {
+    this.#free = permits;
     this.#clock = clock;
   }
 
@@ -20,27 +20,27 @@ export class Turns {
    * @param timeoutMs - the maximum time to wait
    * @returns false if the timeout passed or `signal` aborted first
    */
-  take(patience: number, signal: AbortSignal | undefined): boolean | Promise<boolean> {
+  acquire(timeoutMs: number, signal: AbortSignal | undefined): boolean | Promise<boolean> {
     if (this.#free > 0) {
       this.#free -= 1;
       return true;
     }
     return new Promise((resolve) => {
-      const settle = (came: boolean): void => {
+      const settle = (acquired: boolean): void => {
         cancelTimer();
         signal?.removeEventListener('abort', giveUp);
         this.#waiting.delete(enter);
-        resolve(came);
+        resolve(acquired);
       };
       const enter = (): void => settle(true);
       const giveUp = (): void => settle(false);
-      const cancelTimer = this.#clock.schedule(patience, giveUp);
+      const cancelTimer = this.#clock.schedule(timeoutMs, giveUp);
       signal?.addEventListener('abort', giveUp, { once: true });
       this.#waiting.add(enter);
     });
   }
 
-  end(): void {
+  release(): void {
     const [next] = this.#waiting;
     if (next) next();
     else this.#free += 1;

@@ -3,10 +3,10 @@ import { asError, isError } from '../../util/errors.ts';
 import type { ClientHttp2Stream } from 'node:http2';
 import type { Readable } from 'node:stream';
 import type { Clock } from '../../util/clock.ts';
-import { readAnswer } from './response.ts';
+import { parseResponse } from './response.ts';
 import type { ClusterAccess, Sockets } from './sockets.ts';
 import type { Endpoint, RequestHeaders } from './endpoint.ts';
-import { unanswered, type Outcome } from '../outcome.ts';
+import { noResponse, type Outcome } from '../outcome.ts';
 import { readBody } from './read-body.ts';
 import { SharedConnections } from './shared-connections.ts';
 import { watchStream, type WatchStream } from '../informer/watch-stream.ts';
@@ -15,9 +15,9 @@ import { watchStream, type WatchStream } from '../informer/watch-stream.ts';
  * The number of watches that get a dedicated connection. While such a watch is paused, its events stay in the kernel
  * and do not wake the process. Further watches share HTTP/2 connections, which takes a fifth of the memory.
  */
-const MOST_OWN_CONNECTIONS = 16;
+const MAX_DEDICATED_CONNECTIONS = 16;
 
-interface Begun {
+interface WatchResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: Readable;
@@ -34,8 +34,8 @@ export class WatchConnections {
   readonly #sockets: Sockets;
   readonly #clock: Clock;
   readonly #shared: SharedConnections;
-  readonly #heed: (headers: IncomingHttpHeaders) => void;
-  #own = 0;
+  readonly #onHeaders: (headers: IncomingHttpHeaders) => void;
+  #dedicated = 0;
 
   /** @param onHeaders - called with the headers of each response */
   constructor(
@@ -43,9 +43,9 @@ export class WatchConnections {
     endpoint: Endpoint,
     sockets: Sockets,
     clock: Clock,
-    heed: (headers: IncomingHttpHeaders) => void,
+    onHeaders: (headers: IncomingHttpHeaders) => void,
   ) {
-    this.#heed = heed;
+    this.#onHeaders = onHeaders;
     this.#endpoint = endpoint;
     this.#sockets = sockets;
     this.#clock = clock;
@@ -61,8 +61,8 @@ export class WatchConnections {
   ): Promise<Outcome<WatchStream>> {
     const until = this.#clock.now() + deadline;
     const headers = await this.#endpoint.headers(false, deadline, signal);
-    if (isError(headers)) return unanswered(headers);
-    if (signal.aborted) return unanswered(new Error('aborted'));
+    if (isError(headers)) return noResponse(headers);
+    if (signal.aborted) return noResponse(new Error('aborted'));
     const target = this.#endpoint.path(path, new URLSearchParams(query).toString());
     let cancel: Cancel = () => undefined;
     let failure: Error | undefined;
@@ -76,20 +76,20 @@ export class WatchConnections {
     const abort = (): void => giveUp(new Error('aborted'));
     signal.addEventListener('abort', abort, { once: true });
     try {
-      const begun = await this.#begin(target, headers, (how) => {
-        cancel = how;
-        if (failure) how(failure);
+      const started = await this.#start(target, headers, (cancelRequest) => {
+        cancel = cancelRequest;
+        if (failure) cancelRequest(failure);
       }).catch(asError);
-      if (isError(begun)) return unanswered(failure ?? begun);
-      this.#endpoint.onStatus(begun.status);
-      this.#heed(begun.headers);
-      if (begun.status === 200) {
-        const stream = watchStream(begun.body, begun.source, () => cancel());
+      if (isError(started)) return noResponse(failure ?? started);
+      this.#endpoint.onStatus(started.status);
+      this.#onHeaders(started.headers);
+      if (started.status === 200) {
+        const stream = watchStream(started.body, started.source, () => cancel());
         return { kind: 'done', body: stream, status: 200, serverTime: undefined };
       }
-      const outcome = await refusal(begun);
+      const outcome = await readRejection(started);
       // Refresh the credentials for the next attempt. If that fails, the next attempt reports the error.
-      if (begun.status === 401) {
+      if (started.status === 401) {
         await this.#endpoint.headers(true, until - this.#clock.now(), signal);
       }
       return outcome;
@@ -103,46 +103,46 @@ export class WatchConnections {
     this.#shared.close();
   }
 
-  async #begin(
+  async #start(
     path: string,
     headers: RequestHeaders,
-    cancelBy: (cancel: Cancel) => void,
-  ): Promise<Begun | Error> {
-    if (this.#own >= MOST_OWN_CONNECTIONS) {
+    setCancel: (cancel: Cancel) => void,
+  ): Promise<WatchResponse | Error> {
+    if (this.#dedicated >= MAX_DEDICATED_CONNECTIONS) {
       const stream = await this.#shared.get(path, headers);
-      if (stream) return isError(stream) ? stream : beginShared(stream, cancelBy);
+      if (stream) return isError(stream) ? stream : startShared(stream, setCancel);
     }
-    return this.#beginOwn(path, headers, cancelBy);
+    return this.#startDedicated(path, headers, setCancel);
   }
 
-  #beginOwn(
+  #startDedicated(
     path: string,
     headers: RequestHeaders,
-    cancelBy: (cancel: Cancel) => void,
-  ): Promise<Begun | Error> {
+    setCancel: (cancel: Cancel) => void,
+  ): Promise<WatchResponse | Error> {
     const call = this.#endpoint.call('GET', path, headers, this.#sockets.agent('watches'));
-    this.#own += 1;
+    this.#dedicated += 1;
     call.once('close', () => {
-      this.#own -= 1;
+      this.#dedicated -= 1;
     });
     return new Promise((resolve) => {
       call.on('error', resolve);
       // Node emits no error for an unexpected protocol upgrade (101), only `close`.
       call.on('close', () => resolve(new Error('the connection was closed')));
       call.on('response', (response) => {
-        const { statusCode: status = 0, headers: answered, socket } = response;
-        resolve({ status, headers: answered, body: response, source: socket });
+        const { statusCode: status = 0, headers: responseHeaders, socket } = response;
+        resolve({ status, headers: responseHeaders, body: response, source: socket });
       });
-      cancelBy((error) => call.destroy(error));
+      setCancel((error) => call.destroy(error));
       call.end();
     });
   }
 }
 
-function beginShared(
+function startShared(
   stream: ClientHttp2Stream,
-  cancelBy: (cancel: Cancel) => void,
-): Promise<Begun | Error> {
+  setCancel: (cancel: Cancel) => void,
+): Promise<WatchResponse | Error> {
   return new Promise((resolve) => {
     stream.on('error', resolve);
     stream.once('close', () => resolve(new Error('the connection was closed')));
@@ -150,16 +150,16 @@ function beginShared(
       const status = headers[':status'] ?? 0;
       resolve({ status, headers, body: stream, source: stream });
     });
-    cancelBy((error) => stream.destroy(error));
+    setCancel((error) => stream.destroy(error));
   });
 }
 
-async function refusal({ status, headers, body }: Begun): Promise<Outcome<WatchStream>> {
+async function readRejection({ status, headers, body }: WatchResponse): Promise<Outcome<WatchStream>> {
   const bytes = await readBody(body);
-  if (isError(bytes)) return unanswered(bytes);
-  const outcome = readAnswer<WatchStream>(status, headers, bytes);
+  if (isError(bytes)) return noResponse(bytes);
+  const outcome = parseResponse<WatchStream>(status, headers, bytes);
   // Only a 200 response is a watch.
   return outcome.kind === 'done'
-    ? { ...unanswered(new Error('the response is not a watch')), status }
+    ? { ...noResponse(new Error('the response is not a watch')), status }
     : outcome;
 }

@@ -1,60 +1,60 @@
-import type { Parts } from '../../util/parts.ts';
-import { atLast } from '../../util/soon.ts';
+import type { Deps } from '../../util/parts.ts';
+import { onNextTick } from '../../util/soon.ts';
 import {
-  ENOUGH,
-  Lines,
+  FLUSH_THRESHOLD,
+  LineSplitter,
   PROTOCOL,
   type FromClient,
   type FromServer,
-  type Question,
+  type AdminQuery,
 } from '../server/messages.ts';
 import type { Channel, Endpoint } from '../server/network.ts';
-import type { Introduction, Service } from './service.ts';
+import type { SessionCredentials, Service } from './service.ts';
 
 /** Minimum number of heartbeats that a client sends per TTL. */
-const BEATS = 6;
+const HEARTBEATS_PER_TTL = 6;
 /** Timeout for the server's `welcome`. The `hi` message may have been lost. */
-const WELCOME_MS = 3_000;
+const WELCOME_TIMEOUT_MS = 3_000;
 const FIRST_RETRY_MS = 20;
-const MOST_RETRY_MS = 1_000;
+const MAX_RETRY_MS = 1_000;
 /** Timeout for the server to close the connection after `bye`. */
-const GOODBYE_MS = 500;
+const GOODBYE_TIMEOUT_MS = 500;
 
 /**
  * The connection of this process to one lock server. It reconnects until {@link end} is called or the server leaves the
  * service.
  */
-export class Link {
+export class ServerConnection {
   readonly endpoint: Endpoint;
   /** How long the server keeps this client's locks after its last message, in ms. */
   ttl = 0;
   /** Why the last connection closed or could not be opened. */
-  trouble: string | undefined;
+  lastError: string | undefined;
   /** Whether the service's member list contains this server. */
   isMember = true;
   /** The reason that the server sent before it closed the last connection. */
-  refusal: string | undefined;
+  rejection: string | undefined;
   readonly #service: Service;
-  readonly #parts: Parts;
-  readonly #introduction: Introduction;
+  readonly #deps: Deps;
+  readonly #credentials: SessionCredentials;
   #channel: Channel | undefined;
-  #lines = new Lines();
+  #lines = new LineSplitter();
   #out = '';
-  #beat = 0;
+  #lastHeartbeat = 0;
   /** Send times of the heartbeats that have no response yet, by heartbeat number. */
-  readonly #beats = new Map<number, number>();
-  #cancelBeat: () => void = () => undefined;
+  readonly #pendingHeartbeats = new Map<number, number>();
+  #cancelHeartbeat: () => void = () => undefined;
   #cancelDial: () => void = () => undefined;
-  #retry = FIRST_RETRY_MS;
-  #questions = 0;
-  readonly #unanswered = new Map<number, (answer: unknown) => void>();
-  #isOver = false;
+  #backoffMs = FIRST_RETRY_MS;
+  #lastQueryId = 0;
+  readonly #pendingQueries = new Map<number, (respond: unknown) => void>();
+  #isRetired = false;
   #onClosed: () => void = () => undefined;
 
-  constructor(service: Service, introduction: Introduction, endpoint: Endpoint) {
+  constructor(service: Service, credentials: SessionCredentials, endpoint: Endpoint) {
     this.#service = service;
-    this.#parts = service.context.parts;
-    this.#introduction = introduction;
+    this.#deps = service.context.deps;
+    this.#credentials = credentials;
     this.endpoint = endpoint;
     this.#dial();
   }
@@ -72,25 +72,25 @@ export class Link {
   /** Sends a message. Messages of the same event loop turn are batched, up to {@link FLUSH_THRESHOLD}. */
   send(message: FromClient): void {
     if (!this.#channel) return;
-    if (this.#out === '') atLast(this.#flush);
+    if (this.#out === '') onNextTick(this.#flush);
     this.#out += `${JSON.stringify(message)}\n`;
-    if (this.#out.length >= ENOUGH) this.#flush();
+    if (this.#out.length >= FLUSH_THRESHOLD) this.#flush();
   }
 
   /** Sends a heartbeat. The response lists the partitions whose validity it extends. */
-  beat(): void {
-    this.#beat += 1;
-    this.#beats.set(this.#beat, this.#parts.clock.now());
-    this.send(['beat', this.#beat]);
+  sendHeartbeat(): void {
+    this.#lastHeartbeat += 1;
+    this.#pendingHeartbeats.set(this.#lastHeartbeat, this.#deps.clock.now());
+    this.send(['beat', this.#lastHeartbeat]);
   }
 
   /** @returns undefined if the connection closes before the response arrives */
-  query(question: Question): Promise<unknown> {
+  query(query: AdminQuery): Promise<unknown> {
     if (!this.isReady) return Promise.resolve(undefined);
-    this.#questions += 1;
-    const number = this.#questions;
-    this.send(['question', number, question]);
-    return new Promise((resolve) => this.#unanswered.set(number, resolve));
+    this.#lastQueryId += 1;
+    const queryId = this.#lastQueryId;
+    this.send(['question', queryId, query]);
+    return new Promise((resolve) => this.#pendingQueries.set(queryId, resolve));
   }
 
   /**
@@ -107,7 +107,7 @@ export class Link {
     }
     this.send(['bye']);
     return new Promise((resolve) => {
-      const cancel = this.#parts.clock.schedule(GOODBYE_MS, () => {
+      const cancel = this.#deps.clock.schedule(GOODBYE_TIMEOUT_MS, () => {
         channel.destroy();
         resolve(false);
       });
@@ -120,116 +120,116 @@ export class Link {
 
   /** Keeps the current connection for the last releases, but neither reconnects nor attaches to partitions. */
   retire(): void {
-    this.#isOver = true;
+    this.#isRetired = true;
     this.#cancelDial();
   }
 
   #opened(): void {
-    this.#cancelBeat = this.#parts.clock.schedule(WELCOME_MS, () => this.#giveUp());
-    const { session, uid, secret } = this.#introduction;
+    this.#cancelHeartbeat = this.#deps.clock.schedule(WELCOME_TIMEOUT_MS, () => this.#closeUnresponsive());
+    const { session, uid, secret } = this.#credentials;
     this.send(['hi', PROTOCOL, session, uid, secret, this.#service.nextConnection()]);
   }
 
   #received(text: string): void {
     for (const line of this.#lines.push(text) ?? []) {
       if (!this.#channel) return;
-      this.#take(JSON.parse(line) as FromServer);
+      this.#handleMessage(JSON.parse(line) as FromServer);
     }
   }
 
-  #closed(why: string): void {
+  #closed(reason: string): void {
     this.#channel = undefined;
-    this.trouble = this.refusal ?? why;
-    this.#cancelBeat();
+    this.lastError = this.rejection ?? reason;
+    this.#cancelHeartbeat();
     this.#out = '';
-    this.#beats.clear();
-    for (const answer of this.#unanswered.values()) answer(undefined);
-    this.#unanswered.clear();
+    this.#pendingHeartbeats.clear();
+    for (const respond of this.#pendingQueries.values()) respond(undefined);
+    this.#pendingQueries.clear();
     this.#onClosed();
-    this.#service.broken(this);
+    this.#service.onDisconnected(this);
     this.ttl = 0;
-    if (this.#isOver || !this.isMember) return;
-    const delay = this.#retry * (0.5 + this.#parts.random() / 2);
-    this.#retry = Math.min(MOST_RETRY_MS, this.#retry * 2);
-    this.#cancelDial = this.#parts.clock.schedule(delay, () => this.#dial());
+    if (this.#isRetired || !this.isMember) return;
+    const delay = this.#backoffMs * (0.5 + this.#deps.random() / 2);
+    this.#backoffMs = Math.min(MAX_RETRY_MS, this.#backoffMs * 2);
+    this.#cancelDial = this.#deps.clock.schedule(delay, () => this.#dial());
   }
 
   #dial(): void {
-    this.#lines = new Lines();
-    this.refusal = undefined;
-    const isPresent = (): boolean => this.#channel === channel;
+    this.#lines = new LineSplitter();
+    this.rejection = undefined;
+    const isCurrent = (): boolean => this.#channel === channel;
     const channel = this.#service.context.network.dial(this.endpoint, {
       opened: () => {
-        if (isPresent()) this.#opened();
+        if (isCurrent()) this.#opened();
       },
       received: (text) => {
-        if (isPresent()) this.#received(text);
+        if (isCurrent()) this.#received(text);
       },
-      closed: (why) => {
-        if (isPresent()) this.#closed(why);
+      closed: (reason) => {
+        if (isCurrent()) this.#closed(reason);
       },
     });
     this.#channel = channel;
   }
 
-  #take(message: FromServer): void {
+  #handleMessage(message: FromServer): void {
     switch (message[0]) {
       case 'welcome':
         this.ttl = message[1];
-        this.trouble = undefined;
-        this.#cancelBeat();
-        this.#beatLater();
+        this.lastError = undefined;
+        this.#cancelHeartbeat();
+        this.#scheduleHeartbeat();
         break;
       case 'refused':
-        this.refusal = message[1];
+        this.rejection = message[1];
         break;
       case 'owns':
-        if (!this.#isOver) this.#service.owns(this, message[1], message[2]);
+        if (!this.#isRetired) this.#service.onPartitionOwned(this, message[1], message[2]);
         break;
       case 'gone':
-        this.#service.gone(this, message[1]);
+        this.#service.onPartitionGone(this, message[1]);
         break;
       case 'beat': {
-        const sentAt = this.#beats.get(message[1]);
-        this.#beats.delete(message[1]);
+        const sentAt = this.#pendingHeartbeats.get(message[1]);
+        this.#pendingHeartbeats.delete(message[1]);
         if (sentAt === undefined) break;
         // Reset the backoff only after a heartbeat. Otherwise a client that is rejected right after `welcome` would
         // reconnect in a tight loop.
-        this.#retry = FIRST_RETRY_MS;
+        this.#backoffMs = FIRST_RETRY_MS;
         for (const [partition, epoch] of message[2]) {
           this.#service.confirmed(this, partition, epoch, sentAt);
         }
         break;
       }
       case 'answer':
-        this.#unanswered.get(message[1])?.(message[2]);
-        this.#unanswered.delete(message[1]);
+        this.#pendingQueries.get(message[1])?.(message[2]);
+        this.#pendingQueries.delete(message[1]);
         break;
       default:
-        this.#service.told(this, message);
+        this.#service.onPartitionMessage(this, message);
     }
   }
 
-  #beatLater(): void {
-    const { clock } = this.#parts;
-    const every = this.ttl / BEATS;
-    const due = clock.now() + every;
-    this.#cancelBeat = clock.schedule(every, () => {
+  #scheduleHeartbeat(): void {
+    const { clock } = this.#deps;
+    const interval = this.ttl / HEARTBEATS_PER_TTL;
+    const due = clock.now() + interval;
+    this.#cancelHeartbeat = clock.schedule(interval, () => {
       const now = clock.now();
-      const [oldest = now] = this.#beats.values();
+      const [oldest = now] = this.#pendingHeartbeats.values();
       // After a pause of this process, the response may have arrived but is read only after this timer has run.
-      const isLate = now - due > every / 4;
-      if (now - oldest > every / 2 && !isLate) {
-        this.#giveUp();
+      const isLate = now - due > interval / 4;
+      if (now - oldest > interval / 2 && !isLate) {
+        this.#closeUnresponsive();
         return;
       }
-      this.beat();
-      this.#beatLater();
+      this.sendHeartbeat();
+      this.#scheduleHeartbeat();
     });
   }
 
   /** Closes an unresponsive connection, so that the client reconnects. */
-  #giveUp(): void {
+  #closeUnresponsive(): void {
     this.#channel?.destroy();
     this.#closed('the server does not answer');
   }

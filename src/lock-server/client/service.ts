@@ -5,37 +5,37 @@ import { closed, LeaseholdError, invalid } from '../../util/errors.ts';
 import { builtins } from '../../util/builtins.ts';
 import { SECRET_ANNOTATION } from '../../protocol/lease.ts';
 import { secretHash } from '../server/secret.ts';
-import type { Parts } from '../../util/parts.ts';
+import type { Deps } from '../../util/parts.ts';
 import type { StatusReader } from '../../protocol/status.ts';
-import type { Works } from '../../util/works.ts';
+import type { TaskTracker } from '../../util/tasks.ts';
 import type { Group } from '../../primitives/group/group.ts';
 import type { Attempt, Session } from '../../session/session.ts';
 import type { SessionOptions, Sessions } from '../../session/sessions.ts';
 import { Endpoints } from '../server/address.ts';
 import {
-  MOST_LINE,
+  MAX_LINE_LENGTH,
   PARTITIONS,
   partitionOf,
   type FromPartition,
-  type Question,
+  type AdminQuery,
 } from '../server/messages.ts';
-import type { Told } from '../server/questions.ts';
+import type { QueryResponses } from '../server/questions.ts';
 import { membersOf } from '../server/service-names.ts';
 import type { Endpoint, Network } from '../server/network.ts';
-import { Link } from './link.ts';
-import { Seat } from './seat.ts';
-import { Silence } from './silence.ts';
+import { ServerConnection } from './link.ts';
+import { PartitionClient } from './seat.ts';
+import { OutageReporter } from './silence.ts';
 
 /** How long a closing client waits for its last responses. */
-const CLOSE_MS = 1_000;
+const CLOSE_TIMEOUT_MS = 1_000;
 /** How long admin commands wait for a server. The shorter timeout below applies if all connections have failed. */
-const REACH_MS = 4_000;
-const HOPELESS_MS = 1_500;
+const REACH_TIMEOUT_MS = 4_000;
+const ALL_FAILED_TIMEOUT_MS = 1_500;
 /** The first connection may take longer, for example if it is tunneled through the API server. */
-const FIRST_REACH_MS = 12_000;
-const LOOK_MS = 20;
+const FIRST_REACH_TIMEOUT_MS = 12_000;
+const POLL_MS = 20;
 /** Leaves room in the line for the query's id. */
-const MOST_QUESTION = MOST_LINE - 100;
+const MAX_QUERY_LENGTH = MAX_LINE_LENGTH - 100;
 
 /** In seconds. */
 const SESSION_TTL = 900;
@@ -45,13 +45,13 @@ const SESSION_TTL = 900;
  * its session only for authentication and as proof of death. So 10,000 clients need not send the API server thousands
  * of renewals per second.
  */
-export function seldomRenewed(options: SessionOptions): SessionOptions {
+export function withLongTtl(options: SessionOptions): SessionOptions {
   return { ...options, ttl: Math.max(options.ttl, SESSION_TTL), isWatched: true };
 }
 
 export interface ServiceContext {
-  readonly parts: Parts;
-  readonly works: Works;
+  readonly deps: Deps;
+  readonly tasks: TaskTracker;
   readonly status: StatusReader;
   readonly sessions: Sessions;
   readonly group: (name: string) => Group;
@@ -59,7 +59,7 @@ export interface ServiceContext {
 }
 
 /** The credentials with which this process authenticates to lock servers. */
-export interface Introduction {
+export interface SessionCredentials {
   readonly session: string;
   readonly uid: string;
   readonly secret: string;
@@ -71,7 +71,7 @@ const secrets = new WeakMap<Session, string>();
 /**
  * Publishes the hash of the session's secret. Resolves when servers can verify the secret, or when the session is lost.
  */
-async function introduce(session: Session): Promise<Introduction> {
+async function publishCredentials(session: Session): Promise<SessionCredentials> {
   let secret = secrets.get(session);
   if (secret === undefined) {
     secret = builtins.crypto.randomBytes(24).toString('base64url');
@@ -82,7 +82,7 @@ async function introduce(session: Session): Promise<Introduction> {
 }
 
 /** The servers and partitions of a service that this process can reach. */
-export interface Reach {
+export interface Reachability {
   /** All known servers, each with an error message if it is unreachable. */
   readonly servers: readonly {
     readonly address: string;
@@ -96,10 +96,10 @@ export interface Reach {
 export class Service {
   readonly name: string;
   readonly context: ServiceContext;
-  readonly silence: Silence;
-  readonly #seats: readonly Seat[];
+  readonly outageReporter: OutageReporter;
+  readonly #partitions: readonly PartitionClient[];
   /** Keyed by the server's address and certificate hash. */
-  readonly #links = new Map<string, Link>();
+  readonly #connections = new Map<string, ServerConnection>();
   readonly #endpoints: Endpoints;
   /** Once set, new lock requests are rejected. */
   #isClosed = false;
@@ -110,15 +110,15 @@ export class Service {
   #session: Session | undefined;
   #servers: Group | undefined;
   #running: Promise<void> | undefined;
-  #connections = 0;
-  #wants = 0;
+  #lastConnectionNumber = 0;
+  #lastAttemptId = 0;
 
   constructor(name: string, context: ServiceContext) {
     this.name = name;
     this.context = context;
-    this.#endpoints = new Endpoints(name, context.parts);
-    this.silence = new Silence(this);
-    this.#seats = Array.from({ length: PARTITIONS }, (_, number) => new Seat(this, number));
+    this.#endpoints = new Endpoints(name, context.deps);
+    this.outageReporter = new OutageReporter(this);
+    this.#partitions = Array.from({ length: PARTITIONS }, (_, number) => new PartitionClient(this, number));
   }
 
   /** When the validity of the current session ends; -Infinity if there is no session. */
@@ -133,15 +133,15 @@ export class Service {
   /**
    * Since when a caller has been waiting for a lock that has no reachable server; undefined if no such caller exists.
    */
-  get unansweredSince(): number | undefined {
-    const waits = this.#seats.flatMap(({ unansweredSince }) => unansweredSince ?? []);
+  get unreachableSince(): number | undefined {
+    const waits = this.#partitions.flatMap(({ unreachableSince }) => unreachableSince ?? []);
     return waits.length === 0 ? undefined : Math.min(...waits);
   }
 
-  seatOf(lock: string): Seat {
-    const seat = this.#seats[partitionOf(lock)];
-    if (!seat) throw new Error('there is no such partition');
-    return seat;
+  partitionFor(lock: string): PartitionClient {
+    const partitionClient = this.#partitions[partitionOf(lock)];
+    if (!partitionClient) throw new Error('there is no such partition');
+    return partitionClient;
   }
 
   /**
@@ -151,30 +151,30 @@ export class Service {
    */
   use(): void {
     if (this.#isClosed) throw closed();
-    this.#running ??= inBackground(this.context.parts.clock, () => this.#run());
+    this.#running ??= inBackground(this.context.deps.clock, () => this.#run());
   }
 
-  troubleOf(lock: string): LeaseholdError | undefined {
-    return this.seatOf(lock).hasAnswered(lock) ? undefined : this.unreachable();
+  errorFor(lock: string): LeaseholdError | undefined {
+    return this.partitionFor(lock).hasResponded(lock) ? undefined : this.unreachable();
   }
 
   unreachable(): LeaseholdError {
-    const links = [...this.#links.values()];
-    const { trouble, endpoint } = links.find((link) => link.trouble !== undefined) ?? {};
-    const why =
-      this.#servers?.known === undefined
-        ? (this.#servers?.refusal?.message ??
+    const connections = [...this.#connections.values()];
+    const { lastError, endpoint } = connections.find((connection) => connection.lastError !== undefined) ?? {};
+    const reason =
+      this.#servers?.knownMembers === undefined
+        ? (this.#servers?.watchError?.message ??
           'this process has not yet read the list of servers from the API server')
-        : links.length === 0
+        : connections.length === 0
           ? 'no server of this name runs in the namespace: check its Pods, or see docs/lock-server.md#install'
-          : trouble !== undefined
-            ? `${endpoint?.address ?? ''} cannot be used: ${trouble}`
-            : this.#seats.every(({ link }) => link)
+          : lastError !== undefined
+            ? `${endpoint?.address ?? ''} cannot be used: ${lastError}`
+            : this.#partitions.every(({ connection }) => connection)
               ? 'its servers hang, or the timeout was too short'
               : 'its servers are taking over from others';
     return new LeaseholdError(
       'SERVER_UNREACHABLE',
-      `lock server ${this.name} does not answer: ${why}`,
+      `lock server ${this.name} does not answer: ${reason}`,
     );
   }
 
@@ -182,36 +182,36 @@ export class Service {
    * Connects, and waits until every partition (or only that of `lock`) has a reachable owner. The timeout is shorter if
    * all connections have failed, and longer while a first connection is being opened.
    */
-  async reach(lock?: string): Promise<Reach> {
+  async reach(lock?: string): Promise<Reachability> {
     this.use();
-    const { clock } = this.context.parts;
+    const { clock } = this.context.deps;
     const since = clock.now();
     let knownSince = since;
-    const seats = lock === undefined ? this.#seats : [this.seatOf(lock)];
-    const isClear = (): boolean => {
-      if (seats.every(({ link }) => link)) return true;
+    const partitionClients = lock === undefined ? this.#partitions : [this.partitionFor(lock)];
+    const isDone = (): boolean => {
+      if (partitionClients.every(({ connection }) => connection)) return true;
       // Time spent waiting for the API server does not count toward the timeout for the lock servers.
-      if (this.#running && !this.#servers?.known && !this.#servers?.refusal) {
+      if (this.#running && !this.#servers?.knownMembers && !this.#servers?.watchError) {
         knownSince = clock.now();
-        return knownSince - since >= FIRST_REACH_MS;
+        return knownSince - since >= FIRST_REACH_TIMEOUT_MS;
       }
-      const links = [...this.#links.values()];
-      const isHopeless =
-        links.length > 0 && links.every(({ isReady, trouble }) => !isReady && trouble);
-      const isFirst = links.some(({ isReady, trouble }) => !isReady && trouble === undefined);
-      const most = isHopeless ? HOPELESS_MS : isFirst ? FIRST_REACH_MS : REACH_MS;
-      return clock.now() - knownSince >= most;
+      const connections = [...this.#connections.values()];
+      const haveAllFailed =
+        connections.length > 0 && connections.every(({ isReady, lastError }) => !isReady && lastError);
+      const isFirst = connections.some(({ isReady, lastError }) => !isReady && lastError === undefined);
+      const timeout = haveAllFailed ? ALL_FAILED_TIMEOUT_MS : isFirst ? FIRST_REACH_TIMEOUT_MS : REACH_TIMEOUT_MS;
+      return clock.now() - knownSince >= timeout;
     };
-    while (!isClear()) {
-      await pause(clock, LOOK_MS, this.#closing.signal);
+    while (!isDone()) {
+      await pause(clock, POLL_MS, this.#closing.signal);
       if (this.#closing.signal.aborted) throw closed();
     }
     return {
-      servers: [...this.#links.values()].map(({ endpoint, isReady, trouble }) => ({
+      servers: [...this.#connections.values()].map(({ endpoint, isReady, lastError }) => ({
         address: endpoint.address,
-        trouble: isReady ? undefined : (trouble ?? 'no answer'),
+        trouble: isReady ? undefined : (lastError ?? 'no answer'),
       })),
-      partitions: this.#seats.flatMap(({ link, number }) => (link ? [number] : [])),
+      partitions: this.#partitions.flatMap(({ connection, number }) => (connection ? [number] : [])),
     };
   }
 
@@ -221,80 +221,80 @@ export class Service {
    * @throws LeaseholdError `SERVER_UNREACHABLE`; `INVALID_ARGUMENT` if the query is too long; `SERVER_LIMIT` if the
    *   server closed the connection because of the query
    */
-  async query<Q extends Question>(question: Q, where: string | number): Promise<Told[Q['what']]> {
+  async query<Q extends AdminQuery>(query: Q, lockOrPartition: string | number): Promise<QueryResponses[Q['what']]> {
     this.use();
-    const { length } = JSON.stringify(question);
-    if (length > MOST_QUESTION) {
+    const { length } = JSON.stringify(query);
+    if (length > MAX_QUERY_LENGTH) {
       throw invalid(
-        `lock servers accept queries of at most ${String(MOST_QUESTION)} characters: this one has ${String(length)}, including its lock name and reason`,
+        `lock servers accept queries of at most ${String(MAX_QUERY_LENGTH)} characters: this one has ${String(length)}, including its lock name and reason`,
       );
     }
-    const { clock } = this.context.parts;
-    const until = clock.now() + REACH_MS;
-    const number = typeof where === 'number' ? where : partitionOf(where);
+    const { clock } = this.context.deps;
+    const until = clock.now() + REACH_TIMEOUT_MS;
+    const number = typeof lockOrPartition === 'number' ? lockOrPartition : partitionOf(lockOrPartition);
     for (;;) {
       // Retry if the connection closes (undefined) or the server no longer owns the partition (null).
-      const link = this.#seats[number]?.link;
-      const answer = await link?.query(question);
-      if (answer !== undefined && answer !== null) return answer as Told[Q['what']];
-      if (answer === undefined && link?.refusal !== undefined) {
+      const connection = this.#partitions[number]?.connection;
+      const response = await connection?.query(query);
+      if (response !== undefined && response !== null) return response as QueryResponses[Q['what']];
+      if (response === undefined && connection?.rejection !== undefined) {
         // Do not retry: the server would reject the same query and close the connection each time.
-        throw new LeaseholdError('SERVER_LIMIT', `lock server ${this.name}: ${link.refusal}`);
+        throw new LeaseholdError('SERVER_LIMIT', `lock server ${this.name}: ${connection.rejection}`);
       }
       if (clock.now() >= until) throw this.unreachable();
-      await pause(clock, LOOK_MS, this.#closing.signal);
+      await pause(clock, POLL_MS, this.#closing.signal);
       if (this.#closing.signal.aborted) throw closed();
     }
   }
 
   /** Returns the next connection number. Each connection of a client has a higher number than the one before. */
   nextConnection(): number {
-    return (this.#connections += 1);
+    return (this.#lastConnectionNumber += 1);
   }
 
-  nextWant(): number {
-    return (this.#wants += 1);
+  nextAttemptId(): number {
+    return (this.#lastAttemptId += 1);
   }
 
-  owns(link: Link, partition: number, epoch: number): void {
-    this.#seats[partition]?.attach(link, epoch);
-    if (this.#seats.every((seat) => seat.link)) this.silence.over();
+  onPartitionOwned(connection: ServerConnection, partition: number, epoch: number): void {
+    this.#partitions[partition]?.attach(connection, epoch);
+    if (this.#partitions.every((partitionClient) => partitionClient.connection)) this.outageReporter.onReachable();
   }
 
-  gone(link: Link, partition: number): void {
-    this.#seats[partition]?.detach(link);
+  onPartitionGone(connection: ServerConnection, partition: number): void {
+    this.#partitions[partition]?.detach(connection);
   }
 
-  told(link: Link, message: FromPartition): void {
-    const seat = this.#seats[message[1]];
-    if (seat?.link === link) seat.told(message);
+  onPartitionMessage(connection: ServerConnection, message: FromPartition): void {
+    const partitionClient = this.#partitions[message[1]];
+    if (partitionClient?.connection === connection) partitionClient.handleMessage(message);
   }
 
-  confirmed(link: Link, partition: number, epoch: number, sentAt: number): void {
-    const seat = this.#seats[partition];
-    if (seat?.link === link) seat.confirmed(sentAt, epoch);
+  confirmed(connection: ServerConnection, partition: number, epoch: number, sentAt: number): void {
+    const partitionClient = this.#partitions[partition];
+    if (partitionClient?.connection === connection) partitionClient.confirmed(sentAt, epoch);
   }
 
   /** Called when a connection has closed. The outcome of its pending requests is unknown. */
-  broken(link: Link): void {
-    for (const seat of this.#seats) seat.detach(link);
-    if (!link.isMember) this.#drop(link);
+  onDisconnected(connection: ServerConnection): void {
+    for (const partitionClient of this.#partitions) partitionClient.detach(connection);
+    if (!connection.isMember) this.#drop(connection);
   }
 
   /** Rejects all waiters, and releases each hold when the work under it has ended. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    const { clock } = this.context.parts;
-    await Promise.all(this.#seats.map((seat) => seat.close(closed())));
-    const until = clock.now() + CLOSE_MS;
-    while (this.#seats.some(({ isEmpty }) => !isEmpty) && clock.now() < until) {
-      await pause(clock, LOOK_MS);
+    const { clock } = this.context.deps;
+    await Promise.all(this.#partitions.map((partitionClient) => partitionClient.close(closed())));
+    const until = clock.now() + CLOSE_TIMEOUT_MS;
+    while (this.#partitions.some(({ isEmpty }) => !isEmpty) && clock.now() < until) {
+      await pause(clock, POLL_MS);
     }
     this.#closing.abort();
     await this.#running;
     await Promise.all(this.#goodbyes);
-    for (const seat of this.#seats) seat.stop();
-    this.silence.stop();
+    for (const partitionClient of this.#partitions) partitionClient.stop();
+    this.outageReporter.stop();
   }
 
   /**
@@ -312,24 +312,24 @@ export class Service {
       } catch (error) {
         // The next lock request restarts this loop.
         this.#running = undefined;
-        for (const seat of this.#seats) seat.refuseWaits(error);
+        for (const partitionClient of this.#partitions) partitionClient.rejectWaiters(error);
         return;
       }
       if (!session) continue;
       // Register an attempt that no Lease contains. A supervisor that revokes the session then cannot find the attempt,
       // and so keeps the revoked session for the servers to see instead of deleting it.
       const attempt = session.newAttempt(NO_LEASE);
-      const introduction = await unlessAborted(introduce(session), closing);
-      if (!introduction || !session.valid) {
+      const credentials = await unlessAborted(publishCredentials(session), closing);
+      if (!credentials || !session.valid) {
         attempt.gone();
         continue;
       }
       this.#session = session;
       const servers = group(members);
       this.#servers = servers;
-      const meet = (): void => this.#meet(servers, introduction);
-      const unfollow = servers.follow(meet);
-      meet();
+      const syncConnections = (): void => this.#syncConnections(servers, credentials);
+      const unfollow = servers.follow(syncConnections);
+      syncConnections();
       await firstAbort(session.signal, closing);
       unfollow();
       const goodbye = this.#leave(session, attempt).finally(() => this.#goodbyes.delete(goodbye));
@@ -337,43 +337,43 @@ export class Service {
     }
   }
 
-  #meet(servers: Group, introduction: Introduction): void {
+  #syncConnections(servers: Group, credentials: SessionCredentials): void {
     const endpoints = new Map<string, Endpoint>();
-    for (const member of servers.known ?? []) {
+    for (const member of servers.knownMembers ?? []) {
       const endpoint = this.#endpoints.of(member);
       if (endpoint) endpoints.set(`${endpoint.address} ${endpoint.key}`, endpoint);
     }
-    for (const [id, link] of this.#links) {
+    for (const [id, connection] of this.#connections) {
       // Keep an open connection to a server that has left the group: it may own partitions until others take them over.
-      link.isMember = endpoints.has(id);
-      if (!link.isMember && !link.isConnected) this.#drop(link);
+      connection.isMember = endpoints.has(id);
+      if (!connection.isMember && !connection.isConnected) this.#drop(connection);
     }
     for (const [id, endpoint] of endpoints) {
-      if (!this.#links.has(id)) this.#links.set(id, new Link(this, introduction, endpoint));
+      if (!this.#connections.has(id)) this.#connections.set(id, new ServerConnection(this, credentials, endpoint));
     }
   }
 
-  #drop(link: Link): void {
-    const { address, key } = link.endpoint;
+  #drop(connection: ServerConnection): void {
+    const { address, key } = connection.endpoint;
     const id = `${address} ${key}`;
-    if (this.#links.get(id) === link) this.#links.delete(id);
-    void link.end();
+    if (this.#connections.get(id) === connection) this.#connections.delete(id);
+    void connection.end();
   }
 
   /** Sends `bye` when the session is lost or the client closes, so that the servers need not wait for the TTL. */
   async #leave(session: Session, attempt: Attempt): Promise<void> {
-    const why = session.signal.aborted ? session.loss : 'the client was closed';
-    const links = [...this.#links.values()];
-    this.#links.clear();
-    for (const link of links) link.retire();
-    const isClean = this.#seats.every(({ isEmpty }) => isEmpty);
-    const gracePeriods = this.#seats.map((seat) => seat.endSession(why, session.isRevoked));
+    const reason = session.signal.aborted ? session.loss : 'the client was closed';
+    const connections = [...this.#connections.values()];
+    this.#connections.clear();
+    for (const connection of connections) connection.retire();
+    const isClean = this.#partitions.every(({ isEmpty }) => isEmpty);
+    const gracePeriods = this.#partitions.map((partitionClient) => partitionClient.endSession(reason, session.isRevoked));
     this.#session = undefined;
     // Wait for the grace periods first, because `bye` frees all locks of the session.
     await Promise.all(gracePeriods);
-    const heard = await Promise.all(links.map((link) => link.end()));
+    const acknowledged = await Promise.all(connections.map((connection) => connection.end()));
     // If the client never requested a lock, no server can have a hold for it.
-    if (this.#wants === 0 || (isClean && !heard.includes(false))) attempt.gone();
-    else attempt.disown('a lock server may still have holds of this session');
+    if (this.#lastAttemptId === 0 || (isClean && !acknowledged.includes(false))) attempt.gone();
+    else attempt.abandon('a lock server may still have holds of this session');
   }
 }

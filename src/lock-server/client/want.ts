@@ -1,13 +1,13 @@
 import type { Mode } from '../../protocol/mode.ts';
 import type { Held, Hold } from '../../primitives/lock/held.ts';
-import { ProcessHold, type Loss } from '../../primitives/lock/process-hold.ts';
+import { ProcessHold, type LossReport } from '../../primitives/lock/process-hold.ts';
 import type { Caller } from '../../primitives/lock/until-held.ts';
 import type { Claim } from '../server/messages.ts';
 import { fenceOf } from '../server/questions.ts';
-import type { Link } from './link.ts';
-import type { Seat } from './seat.ts';
+import type { ServerConnection } from './link.ts';
+import type { PartitionClient } from './seat.ts';
 
-export interface Wish {
+export interface LockSpec {
   readonly lock: string;
   readonly mode: Mode;
   /** The total number of permits; 1 for locks. */
@@ -15,7 +15,7 @@ export interface Wish {
 }
 
 /** Receives the result of an attempt: undefined if `tryAcquire` found the lock taken. */
-export type Settle = (held: Held | undefined) => void;
+export type ResolveAttempt = (held: Held | undefined) => void;
 
 /**
  * One caller's attempt to acquire a lock from a lock server, from request to release. Its states:
@@ -25,7 +25,7 @@ export type Settle = (held: Held | undefined) => void;
  *     holds --expired, or the session is lost--> stops --its grace period ends--> leaves
  *     leaves --the server confirms the release, or a hello that omits the attempt--> over
  */
-export class Want extends ProcessHold {
+export class LockAttempt extends ProcessHold {
   readonly number: number;
   mode: Mode;
   readonly of: number;
@@ -40,39 +40,39 @@ export class Want extends ProcessHold {
   epoch = 0;
   counter = 0;
   /** The connection of a lost session, on which the client frees this hold after its grace period. */
-  formerLink: Link | undefined;
+  formerConnection: ServerConnection | undefined;
   /** Resolves when the pending downgrade has finished. */
-  sharing: Promise<unknown> | undefined;
+  pendingDowngrade: Promise<unknown> | undefined;
   /** Called with the result of the downgrade request. */
-  onShared: ((isShared: boolean) => void) | undefined;
+  onDowngraded: ((isShared: boolean) => void) | undefined;
   /** Called when the attempt has finished, with whether the server confirmed the release. */
-  onOver: ((confirmed: boolean) => void) | undefined;
-  readonly settle: Settle;
+  onFinished: ((confirmed: boolean) => void) | undefined;
+  readonly settle: ResolveAttempt;
   readonly reject: (error: unknown) => void;
-  readonly #seat: Seat;
+  readonly #partition: PartitionClient;
 
   constructor(
-    seat: Seat,
+    partition: PartitionClient,
     number: number,
-    { lock, mode, of }: Wish,
+    { lock, mode, of }: LockSpec,
     caller: Caller,
-    answers: { readonly settle: Settle; readonly reject: (error: unknown) => void },
+    callbacks: { readonly settle: ResolveAttempt; readonly reject: (error: unknown) => void },
     isTry: boolean,
   ) {
-    super(seat.service.context.parts, lock, seat.service.name);
-    this.#seat = seat;
+    super(partition.service.context.deps, lock, partition.service.name);
+    this.#partition = partition;
     this.number = number;
     this.mode = mode;
     this.of = of;
     this.caller = caller;
-    this.settle = answers.settle;
-    this.reject = answers.reject;
+    this.settle = callbacks.settle;
+    this.reject = callbacks.reject;
     this.isTry = isTry;
   }
 
   /** The attempt id for events: the session's suffix and a counter. */
   get id(): string {
-    return `${this.#seat.service.suffix}.${String(this.number)}`;
+    return `${this.#partition.service.suffix}.${String(this.number)}`;
   }
 
   get hold(): Hold | undefined {
@@ -81,11 +81,11 @@ export class Want extends ProcessHold {
   }
 
   get valid(): boolean {
-    return this.state === 'holds' && this.#seat.isValid;
+    return this.state === 'holds' && this.#partition.isValid;
   }
 
   get validUntil(): number {
-    return this.#seat.validUntil;
+    return this.#partition.validUntil;
   }
 
   get claim(): Claim {
@@ -97,18 +97,18 @@ export class Want extends ProcessHold {
     return fenceOf(this.epoch, this.counter);
   }
 
-  tell(): void {
+  publishMetadata(): void {
     // Nothing to do: the server keeps the metadata of the original request.
   }
 
-  override lost(reason: string, loss?: Loss): void {
-    this.shared(false);
+  override lost(reason: string, loss?: LossReport): void {
+    this.finishDowngrade(false);
     super.lost(reason, loss);
   }
 
   /** Completes the pending downgrade, if there is one. */
-  shared(isShared: boolean): void {
-    this.onShared?.(isShared);
-    this.onShared = undefined;
+  finishDowngrade(isShared: boolean): void {
+    this.onDowngraded?.(isShared);
+    this.onDowngraded = undefined;
   }
 }

@@ -1,6 +1,6 @@
 import { isIPv4, isIPv6 } from 'node:net';
 import type { Metadata } from '../../protocol/metadata.ts';
-import type { Parts } from '../../util/parts.ts';
+import type { Deps } from '../../util/parts.ts';
 import { membersOf } from './service-names.ts';
 import type { Endpoint } from './network.ts';
 
@@ -13,7 +13,7 @@ interface Address {
 }
 
 /** The host, the port and the server's key must fit into the metadata of a group member. */
-const MOST_HOST = 180;
+const MAX_HOST_LENGTH = 180;
 const NAME = /^[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?(\.[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?)*\.?$/i;
 
 /**
@@ -38,7 +38,7 @@ export function formatAddress({ host, port }: Address): string {
 
 /** A name that ends with a number can only be an IPv4 address. */
 function isHost(text: string): boolean {
-  if (text.length > MOST_HOST || !NAME.test(text)) return false;
+  if (text.length > MAX_HOST_LENGTH || !NAME.test(text)) return false;
   return isIPv4(text) || !/(^|\.)[0-9]+\.?$/.test(text);
 }
 
@@ -52,11 +52,11 @@ interface Member {
 /** Reads the endpoints of a service's lock servers from their group metadata. */
 export class Endpoints {
   readonly #lease: string;
-  readonly #observe: Parts['observe'];
+  readonly #observe: Deps['observe'];
   /** The ids of members whose invalid address has been reported. */
-  readonly #passedOver = new Set<string>();
+  readonly #reported = new Set<string>();
 
-  constructor(service: string, { observe }: Parts) {
+  constructor(service: string, { observe }: Deps) {
     this.#lease = membersOf(service);
     this.#observe = observe;
   }
@@ -67,8 +67,8 @@ export class Endpoints {
     if (typeof address === 'string' && typeof key === 'string' && parseAddress(address)?.port) {
       return { address, key, session };
     }
-    if (!this.#passedOver.has(id)) {
-      this.#passedOver.add(id);
+    if (!this.#reported.has(id)) {
+      this.#reported.add(id);
       const detail = `lock server ${session} is ignored, because it has no valid address (${JSON.stringify(address)}): restart it with an --advertise that applications can reach`;
       this.#observe({ type: 'unreadable', lease: this.#lease, detail });
     }

@@ -1,36 +1,36 @@
 /** A set of locks, as hashes of their names. Undefined means any lock, for example if there were too many to list. */
-export type Hashes = ReadonlySet<number> | undefined;
+export type LockHashes = ReadonlySet<number> | undefined;
 
 /** The locks that a client held and waited for in a partition when the previous owner's term ended. */
-export interface Left {
-  readonly held: Hashes;
-  readonly waited: Hashes;
+export interface ClientLocks {
+  readonly held: LockHashes;
+  readonly waited: LockHashes;
 }
 
-export type Clients = ReadonlyMap<string, Left>;
+export type Clients = ReadonlyMap<string, ClientLocks>;
 
-const NONE: Hashes = new Set();
-export const ANY_LOCK: Left = { held: undefined, waited: undefined };
+const NONE: LockHashes = new Set();
+export const ANY_LOCK: ClientLocks = { held: undefined, waited: undefined };
 const CLIENT = /^([^:]+):(\*|[0-9a-z.]*):(\*|[0-9a-z.]*)$/;
 /** Size limits of the client list in a Lease: characters per lock, number of locks, and total characters. */
-const MOST_OF_LOCK = 8;
-const MOST_LOCKS = 12_000;
-export const MOST_TOLD = 192 * 1_024;
+const MAX_HASH_LENGTH = 8;
+const MAX_LISTED_LOCKS = 12_000;
+export const MAX_LIST_LENGTH = 192 * 1_024;
 
 /**
  * Tracks the clients of the previous owner that have not sent a hello yet. The locks that they held stay reserved until
  * they do. The locks that they waited for are reserved briefly, so that they keep their position in the queue.
  */
-export class Awaited {
-  readonly #clients: Map<string, Left>;
+export class RecoveryState {
+  readonly #clients: Map<string, ClientLocks>;
   /** Number of reservations per lock hash. */
-  readonly #kept = new Map<number, number>();
+  readonly #reservations = new Map<number, number>();
   /** Number of reservations that cover all locks. */
-  #keptAll = 0;
+  #wildcardReservations = 0;
 
   constructor(clients: Clients) {
     this.#clients = new Map(clients);
-    for (const left of this.#clients.values()) this.#keep(left, 1);
+    for (const clientLocks of this.#clients.values()) this.#adjustReservations(clientLocks, 1);
   }
 
   get size(): number {
@@ -45,41 +45,41 @@ export class Awaited {
     return this.#clients.has(client);
   }
 
-  keepsBack(lock: number): boolean {
-    return this.#keptAll > 0 || (this.#kept.get(lock) ?? 0) > 0;
+  isReserved(lock: number): boolean {
+    return this.#wildcardReservations > 0 || (this.#reservations.get(lock) ?? 0) > 0;
   }
 
   /** Whether the client may have held this lock, according to the previous owner's list. */
   mayClaim(client: string, lock: number): boolean {
-    const left = this.#clients.get(client);
-    return left !== undefined && (left.held?.has(lock) ?? true);
+    const clientLocks = this.#clients.get(client);
+    return clientLocks !== undefined && (clientLocks.held?.has(lock) ?? true);
   }
 
-  heard(client: string): void {
-    const left = this.#clients.get(client);
-    if (!left) return;
+  markReported(client: string): void {
+    const clientLocks = this.#clients.get(client);
+    if (!clientLocks) return;
     this.#clients.delete(client);
-    this.#keep(left, -1);
+    this.#adjustReservations(clientLocks, -1);
   }
 
   /** Drops the reservations for waits. This is safe: a waiter loses only its position in the queue. */
   forgetWaits(): void {
-    for (const [client, left] of [...this.#clients]) {
-      this.heard(client);
-      if (left.held?.size === 0) continue;
-      const held = withLocks(left.held);
+    for (const [client, clientLocks] of [...this.#clients]) {
+      this.markReported(client);
+      if (clientLocks.held?.size === 0) continue;
+      const held = withLocks(clientLocks.held);
       this.#clients.set(client, held);
-      this.#keep(held, 1);
+      this.#adjustReservations(held, 1);
     }
   }
 
-  #keep({ held, waited }: Left, by: 1 | -1): void {
+  #adjustReservations({ held, waited }: ClientLocks, by: 1 | -1): void {
     for (const locks of [held, waited]) {
-      if (!locks) this.#keptAll += by;
+      if (!locks) this.#wildcardReservations += by;
       for (const lock of locks ?? []) {
-        const reasons = (this.#kept.get(lock) ?? 0) + by;
-        if (reasons === 0) this.#kept.delete(lock);
-        else this.#kept.set(lock, reasons);
+        const reservations = (this.#reservations.get(lock) ?? 0) + by;
+        if (reservations === 0) this.#reservations.delete(lock);
+        else this.#reservations.set(lock, reservations);
       }
     }
   }
@@ -95,21 +95,21 @@ export function formatClients(clients: Clients): string | undefined {
     0,
   );
   // Never replace an empty set by `*`: a client that held nothing must not reserve locks for the whole recovery.
-  const isBrief = (hashes: Hashes): boolean => !hashes || (hashes.size > 0 && count > MOST_LOCKS);
-  const textOf = (hashes: Hashes): string =>
-    isBrief(hashes) ? '*' : [...(hashes ?? [])].map((hash) => hash.toString(36)).join('.');
-  const told = [...clients].map(
+  const isWildcard = (hashes: LockHashes): boolean => !hashes || (hashes.size > 0 && count > MAX_LISTED_LOCKS);
+  const textOf = (hashes: LockHashes): string =>
+    isWildcard(hashes) ? '*' : [...(hashes ?? [])].map((hash) => hash.toString(36)).join('.');
+  const entries = [...clients].map(
     ([name, { held, waited }]) => `${name}:${textOf(held)}:${textOf(waited)}`,
   );
-  const text = told.join(',');
-  return text.length <= MOST_TOLD ? text : undefined;
+  const text = entries.join(',');
+  return text.length <= MAX_LIST_LENGTH ? text : undefined;
 }
 
 export function withAnyLock(names: Iterable<string>): Clients {
   return new Map([...names].map((name) => [name, ANY_LOCK]));
 }
 
-export function withLocks(held: Hashes): Left {
+export function withLocks(held: LockHashes): ClientLocks {
   return { held, waited: NONE };
 }
 
@@ -127,15 +127,15 @@ export function withIdle(clients: Clients, names: Iterable<string>): Clients {
  * The maximum number of characters that {@link formatClients} needs for a client with {@link ANY_LOCK} or
  * {@link withLocks}.
  */
-export function lengthOf(client: string, { held }: Left): number {
-  return client.length + ':*:*,'.length + (held?.size ?? 0) * MOST_OF_LOCK;
+export function lengthOf(client: string, { held }: ClientLocks): number {
+  return client.length + ':*:*,'.length + (held?.size ?? 0) * MAX_HASH_LENGTH;
 }
 
 /** Returns undefined if any part of the list is malformed. The clients then count as unknown. */
-export function parseClients(told: string | undefined): Clients | undefined {
-  if (told === undefined) return undefined;
-  const clients = new Map<string, Left>();
-  for (const client of told === '' ? [] : told.split(',')) {
+export function parseClients(text: string | undefined): Clients | undefined {
+  if (text === undefined) return undefined;
+  const clients = new Map<string, ClientLocks>();
+  for (const client of text === '' ? [] : text.split(',')) {
     const [, name = '', ...locks] = CLIENT.exec(client) ?? [];
     const [held, waited] = locks.map(hashesIn);
     const isReadable = name !== '' && !held?.has(NaN) && !waited?.has(NaN);
@@ -145,7 +145,7 @@ export function parseClients(told: string | undefined): Clients | undefined {
   return clients;
 }
 
-function hashesIn(text: string): Hashes {
+function hashesIn(text: string): LockHashes {
   if (text === '*') return undefined;
   return new Set(text === '' ? [] : text.split('.').map((hash) => parseInt(hash, 36)));
 }

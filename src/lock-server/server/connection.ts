@@ -1,9 +1,9 @@
 import type { Clock } from '../../util/clock.ts';
-import { atLast } from '../../util/soon.ts';
+import { onNextTick } from '../../util/soon.ts';
 import {
-  ENOUGH,
-  Lines,
-  MOST_LINE,
+  FLUSH_THRESHOLD,
+  LineSplitter,
+  MAX_LINE_LENGTH,
   readFromClient,
   type Claim,
   type FromClient,
@@ -12,46 +12,46 @@ import {
 import type { Channel, ChannelListener } from './network.ts';
 
 /** The connection is closed if the client leaves more than this many characters unread. */
-const MOST_BACKLOG = 8 * 1024 * 1024;
+const MAX_BACKLOG = 8 * 1024 * 1024;
 
 /**
  * Number of messages read from one client before yielding to others. Long messages count extra, and a query uses the
  * whole budget.
  */
-const MOST_AT_ONCE = 512;
-const LONG = 100;
+const MAX_BATCH_COST = 512;
+const CHARACTERS_PER_COST = 100;
 
 export interface ConnectionOwner {
   /** Called when data arrives, before its messages are handled. */
-  heard(connection: Connection): void;
+  onData(connection: Connection): void;
   message(connection: Connection, message: FromClient): void;
   /** Whether this server still owns all partitions in the bit mask at this moment. */
-  mayAnswerFor(partitions: number): boolean;
+  ownsAll(partitions: number): boolean;
   closed(connection: Connection): void;
 }
 
 export class Connection implements ChannelListener {
   readonly since: number;
-  isIntroduced = false;
-  isOver = false;
+  hasSentHi = false;
+  isClosed = false;
   /** The client's session, once the client is authenticated. */
   session: string | undefined;
   /** Bit mask of the partitions for which the client has sent a hello on this connection. */
   attached = 0;
   /** Bit mask of the partitions in which the client is registered and has requested locks on this connection. */
-  named = 0;
+  registered = 0;
   /** The chunks of incomplete hellos that were received so far, by partition. */
   readonly hellos = new Map<number, { readonly holds: Claim[]; readonly waits: Claim[] }>();
   readonly #channel: Channel;
   readonly #owner: ConnectionOwner;
   readonly #clock: Clock;
-  readonly #lines = new Lines(MOST_LINE);
+  readonly #lines = new LineSplitter(MAX_LINE_LENGTH);
   /** Received lines that are not handled yet, because the server has yielded to other clients. */
   #unread: readonly string[] = [];
   #isPaused = false;
   #out = '';
   /** Bit mask of the partitions that the messages in {@link #out} concern. */
-  #speaksFor = 0;
+  #partitionMask = 0;
 
   constructor(channel: Channel, owner: ConnectionOwner, clock: Clock) {
     this.since = clock.now();
@@ -61,13 +61,13 @@ export class Connection implements ChannelListener {
   }
 
   readonly received = (text: string): void => {
-    if (this.isOver) return;
+    if (this.isClosed) return;
     const lines = this.#lines.push(text);
     if (!lines) {
-      this.refuse('a message is too long');
+      this.reject('a message is too long');
       return;
     }
-    this.#owner.heard(this);
+    this.#owner.onData(this);
     const isReading = this.#unread.length > 0;
     this.#unread = isReading ? [...this.#unread, ...lines] : lines;
     if (!isReading) this.#read();
@@ -77,30 +77,30 @@ export class Connection implements ChannelListener {
   readonly #read = (): void => {
     const lines = this.#unread;
     let count = 0;
-    let effort = 0;
-    while (count < lines.length && effort < MOST_AT_ONCE && !this.isOver) {
+    let cost = 0;
+    while (count < lines.length && cost < MAX_BATCH_COST && !this.isClosed) {
       const line = lines[count] ?? '';
       count += 1;
       const message = readFromClient(line);
       if (message) this.#owner.message(this, message);
-      else this.refuse('a message cannot be read');
-      effort += message?.[0] === 'question' ? MOST_AT_ONCE : 1 + line.length / LONG;
+      else this.reject('a message cannot be read');
+      cost += message?.[0] === 'question' ? MAX_BATCH_COST : 1 + line.length / CHARACTERS_PER_COST;
     }
-    this.#unread = this.isOver ? [] : lines.slice(count);
+    this.#unread = this.isClosed ? [] : lines.slice(count);
     const isPaused = this.#isPaused;
     this.#isPaused = this.#unread.length > 0;
     if (this.#isPaused) {
       if (!isPaused) this.#channel.pause();
       // Yield to other clients before the next batch.
       this.#clock.schedule(0, this.#read);
-    } else if (isPaused && !this.isOver) {
+    } else if (isPaused && !this.isClosed) {
       this.#channel.resume();
     }
   };
 
   readonly closed = (): void => {
-    if (this.isOver) return;
-    this.isOver = true;
+    if (this.isClosed) return;
+    this.isClosed = true;
     this.#owner.closed(this);
   };
 
@@ -109,18 +109,18 @@ export class Connection implements ChannelListener {
    *
    * @param partitionMask - the partitions that this server must still own when the message is written
    */
-  send(message: FromServer, speaksFor: number): void {
-    if (this.isOver) return;
-    if (this.#out === '') atLast(this.flush);
+  send(message: FromServer, partitionMask: number): void {
+    if (this.isClosed) return;
+    if (this.#out === '') onNextTick(this.flush);
     this.#out += `${JSON.stringify(message)}\n`;
-    this.#speaksFor |= speaksFor;
-    if (this.#out.length >= ENOUGH) this.flush();
+    this.#partitionMask |= partitionMask;
+    if (this.#out.length >= FLUSH_THRESHOLD) this.flush();
   }
 
   /** Sends the reason for the rejection, and closes the connection. */
-  refuse(why: string): void {
-    if (this.isOver) return;
-    this.#channel.write(`${JSON.stringify(['refused', why] satisfies FromServer)}\n`);
+  reject(reason: string): void {
+    if (this.isClosed) return;
+    this.#channel.write(`${JSON.stringify(['refused', reason] satisfies FromServer)}\n`);
     this.#channel.end();
     this.closed();
   }
@@ -144,15 +144,15 @@ export class Connection implements ChannelListener {
    */
   readonly flush = (): void => {
     const text = this.#out;
-    const speaksFor = this.#speaksFor;
+    const partitionMask = this.#partitionMask;
     this.#out = '';
-    this.#speaksFor = 0;
-    if (this.isOver || text === '') return;
-    if (!this.#owner.mayAnswerFor(speaksFor)) {
+    this.#partitionMask = 0;
+    if (this.isClosed || text === '') return;
+    if (!this.#owner.ownsAll(partitionMask)) {
       this.destroy();
       return;
     }
     this.#channel.write(text);
-    if (this.#channel.backlog > MOST_BACKLOG) this.destroy();
+    if (this.#channel.backlog > MAX_BACKLOG) this.destroy();
   };
 }

@@ -4,7 +4,7 @@ import type { Mode } from '../../protocol/mode.ts';
 export interface Entry {
   readonly client: string;
   readonly id: number;
-  readonly lock: KeptLock;
+  readonly lock: LockState;
   mode: Mode;
   readonly weight: number;
   /** The total number of permits, as stated by the client. */
@@ -22,7 +22,7 @@ export interface Entry {
   asked: string | null;
 }
 
-export interface KeptLock {
+export interface LockState {
   readonly name: string;
   readonly holders: Entry[];
   /** Sorted by ticket. */
@@ -31,7 +31,7 @@ export interface KeptLock {
 
 /** Whether a hold with this mode and weight is compatible with the current holders. */
 export function mayHold(
-  { holders }: Pick<KeptLock, 'holders'>,
+  { holders }: Pick<LockState, 'holders'>,
   mode: Mode,
   weight: number,
   of: number,
@@ -43,15 +43,15 @@ export function mayHold(
   return holders.reduce((sum, other) => sum + other.weight, weight) <= of;
 }
 
-export function contradict(other: Entry, mode: Mode, of: number): boolean {
+export function permitsDisagree(other: Entry, mode: Mode, of: number): boolean {
   if (mode !== 'permit' && other.mode !== 'permit') return false;
   return other.mode !== mode || other.of !== of;
 }
 
 export function disagreement(other: Entry, mode: Mode, of: number): string {
-  const words = (as: Mode, permits: number): string =>
+  const describe = (as: Mode, permits: number): string =>
     as === 'permit' ? `a semaphore with ${String(permits)} permits` : 'a lock';
-  return `another program uses ${other.lock.name} as ${words(other.mode, other.of)}, and this one as ${words(mode, of)}`;
+  return `another program uses ${other.lock.name} as ${describe(other.mode, other.of)}, and this one as ${describe(mode, of)}`;
 }
 
 export function isBefore(

@@ -13,11 +13,11 @@ export const PROTOCOL = 1;
  */
 export const PARTITIONS = 16;
 /** Maximum length of a line that a server reads, in characters. */
-export const MOST_LINE = 65_536;
+export const MAX_LINE_LENGTH = 65_536;
 /** Maximum length of one chunk of a hello, in characters, unless a single entry is longer. */
-export const HELLO_PART = 16_000;
+export const HELLO_CHUNK_LENGTH = 16_000;
 /** Maximum number of locks that one client may hold or wait for in one partition. */
-export const MOST_OF_CLIENT = 5_000;
+export const MAX_LOCKS_PER_CLIENT = 5_000;
 
 /** The parameters of a client's request for a lock. */
 export type LockRequest = readonly [
@@ -36,7 +36,7 @@ export type LockRequest = readonly [
 export type Claim = readonly [...request: LockRequest, epoch: number, counter: number];
 
 /** An admin query from the `leasehold` command; see `queries.ts`. */
-export interface Question {
+export interface AdminQuery {
   readonly what: 'list' | 'lock' | 'ask' | 'take' | 'state';
   readonly [detail: string]: unknown;
 }
@@ -61,7 +61,7 @@ export type FromClient =
   | readonly ['get' | 'try', partition: number, ...request: LockRequest]
   | readonly ['share' | 'free', partition: number, id: number]
   | readonly ['beat', beat: number]
-  | readonly ['question', number: number, question: Question]
+  | readonly ['question', number: number, question: AdminQuery]
   | readonly ['bye'];
 
 /** A message from a partition to one of its clients. */
@@ -107,44 +107,44 @@ export function partitionOf(lock: string): number {
 }
 
 const MODES: ReadonlySet<unknown> = new Set<Mode>(['exclusive', 'shared', 'permit']);
-const MOST_PERMITS = 1_000_000;
+const MAX_PERMITS = 1_000_000;
 
 /**
  * Validates one field of a message.
  *
  * @param previous - the preceding field
  */
-type Check = (word: unknown, before: unknown) => boolean;
+type Check = (field: unknown, previous: unknown) => boolean;
 
-const isNumber = (word: unknown): boolean => Number.isSafeInteger(word) && Number(word) >= 0;
-const isPartition: Check = (word) => isNumber(word) && Number(word) < PARTITIONS;
-const isWeight = (word: unknown): boolean =>
-  isNumber(word) && Number(word) >= 1 && Number(word) <= MOST_PERMITS;
-const isPermits: Check = (word, weight) => isWeight(word) && Number(weight) <= Number(word);
-const isMode: Check = (word) => MODES.has(word);
+const isNumber = (field: unknown): boolean => Number.isSafeInteger(field) && Number(field) >= 0;
+const isPartition: Check = (field) => isNumber(field) && Number(field) < PARTITIONS;
+const isWeight = (field: unknown): boolean =>
+  isNumber(field) && Number(field) >= 1 && Number(field) <= MAX_PERMITS;
+const isPermits: Check = (field, weight) => isWeight(field) && Number(weight) <= Number(field);
+const isMode: Check = (field) => MODES.has(field);
 const isText =
-  (most: number): Check =>
-  (word) =>
-    typeof word === 'string' && word !== '' && word.length <= most;
+  (maxLength: number): Check =>
+  (field) =>
+    typeof field === 'string' && field !== '' && field.length <= maxLength;
 const isId = isText(253);
 const isJson = isText(2_048);
-const isData: Check = (word, before) => word === null || isJson(word, before);
+const isData: Check = (field, previous) => field === null || isJson(field, previous);
 
 const REQUEST = [isNumber, isText(1_024), isMode, isWeight, isPermits, isData];
 const CLAIM = [...REQUEST, isNumber, isNumber];
-const isClaims: Check = (word) =>
-  Array.isArray(word) && word.every((claim) => Array.isArray(claim) && fit(claim, CLAIM));
+const isClaims: Check = (field) =>
+  Array.isArray(field) && field.every((claim) => Array.isArray(claim) && matches(claim, CLAIM));
 
 /** The checks for the fields of each message type. */
 const MESSAGES = new Map<unknown, readonly Check[]>([
   ['hi', [isNumber, isId, isId, isId, isNumber]],
-  ['hello', [isPartition, isNumber, isClaims, isClaims, (word) => typeof word === 'boolean']],
+  ['hello', [isPartition, isNumber, isClaims, isClaims, (field) => typeof field === 'boolean']],
   ['get', [isPartition, ...REQUEST]],
   ['try', [isPartition, ...REQUEST]],
   ['share', [isPartition, isNumber]],
   ['free', [isPartition, isNumber]],
   ['beat', [isNumber]],
-  ['question', [isNumber, (word) => typeof word === 'object' && word !== null]],
+  ['question', [isNumber, (field) => typeof field === 'object' && field !== null]],
   ['bye', []],
 ]);
 
@@ -162,25 +162,25 @@ export function readFromClient(line: string): FromClient | undefined {
   }
   if (!Array.isArray(message)) return undefined;
   const checks = MESSAGES.get(message[0]);
-  return checks && fit(message, checks, 1) ? (message as unknown as FromClient) : undefined;
+  return checks && matches(message, checks, 1) ? (message as unknown as FromClient) : undefined;
 }
 
-function fit(words: readonly unknown[], checks: readonly Check[], from = 0): boolean {
-  if (words.length !== from + checks.length) return false;
-  return checks.every((check, index) => check(words[from + index], words[from + index - 1]));
+function matches(fields: readonly unknown[], checks: readonly Check[], from = 0): boolean {
+  if (fields.length !== from + checks.length) return false;
+  return checks.every((check, index) => check(fields[from + index], fields[from + index - 1]));
 }
 
 /** Buffered output is flushed at this many characters, so that the peer can work while this side produces more. */
-export const ENOUGH = 2_000;
+export const FLUSH_THRESHOLD = 2_000;
 
 /** Splits the chunks received on a connection into lines. */
-export class Lines {
-  readonly #most: number;
+export class LineSplitter {
+  readonly #maxLength: number;
   #rest = '';
 
   /** @param maxLength - the line limit in characters; clients set no limit */
-  constructor(most = Infinity) {
-    this.#most = most;
+  constructor(maxLength = Infinity) {
+    this.#maxLength = maxLength;
   }
 
   /** @returns undefined if a line is too long */
@@ -189,12 +189,12 @@ export class Lines {
     let start = 0;
     for (let end = text.indexOf('\n'); end !== -1; end = text.indexOf('\n', start)) {
       const line = this.#rest + text.slice(start, end);
-      if (line.length > this.#most) return undefined;
+      if (line.length > this.#maxLength) return undefined;
       lines.push(line);
       this.#rest = '';
       start = end + 1;
     }
     this.#rest += text.slice(start);
-    return this.#rest.length > this.#most ? undefined : lines;
+    return this.#rest.length > this.#maxLength ? undefined : lines;
   }
 }

@@ -1,6 +1,6 @@
 import type { Clock } from '../../util/clock.ts';
-import { Turns } from '../../kube/transport/turns.ts';
-import { Admission, type AboutPartition, type NameList } from './admission.ts';
+import { RequestSemaphore } from '../../kube/transport/turns.ts';
+import { Admission, type PartitionMessage, type ClientListStore } from './admission.ts';
 import { Connection, type ConnectionOwner } from './connection.ts';
 import type { MemoryBudget } from './memory-budget.ts';
 import {
@@ -8,20 +8,20 @@ import {
   type Claim,
   type FromClient,
   type FromPartition,
-  type Question,
+  type AdminQuery,
 } from './messages.ts';
 import type { Channel, ChannelListener } from './network.ts';
 import { Partition, type Limits } from './partition.ts';
 import type { Clients } from './awaited.ts';
 
 /** A connection is closed if the client has not sent `hi` within this time. */
-const MOST_HI_MS = 5_000;
+const HI_TIMEOUT_MS = 5_000;
 /** Maximum number of concurrent session reads, to limit the load on the API server and on this server. */
-const MOST_READS = 8;
+const MAX_CONCURRENT_READS = 8;
 /** Number of checks for expired clients per TTL. */
-const LOOKS = 8;
+const CHECKS_PER_TTL = 8;
 /** Live clients send their hello to a new owner within this time. Reservations for waiters end after it. */
-const PATIENCE_MS = 500;
+const WAITER_RESERVATION_MS = 500;
 /**
  * A client that requests no lock in a partition for this many TTLs is listed in the Lease with its current locks only.
  */
@@ -30,7 +30,7 @@ const QUIET_TTLS = 2;
  * Most clients have sent their hello by this time. After it, the server watches the sessions of the others to detect
  * their death.
  */
-const PROMPT_MS = 50;
+const WATCH_DELAY_MS = 50;
 /**
  * After a pause of this process, no client is expired for this long, so that messages that arrived meanwhile are read
  * first.
@@ -44,10 +44,10 @@ export interface HostOptions {
   readonly limits: Limits & { readonly connections: number };
   readonly memory?: MemoryBudget;
   /** Whether the secret belongs to the session. Rejects if the session cannot be read at the moment. */
-  readonly isGenuine: (session: string, uid: string, secret: string) => Promise<boolean>;
+  readonly isAuthentic: (session: string, uid: string, secret: string) => Promise<boolean>;
   /** Watches the session of a disconnected client, until the returned function is called. */
-  readonly untilDead: (session: string, uid: string | undefined, onDead: () => void) => () => void;
-  readonly answer: (question: Question, host: Host) => unknown;
+  readonly watchForDeath: (session: string, uid: string | undefined, onDead: () => void) => () => void;
+  readonly handleQuery: (query: AdminQuery, host: LockServerHost) => unknown;
 }
 
 interface Client {
@@ -56,11 +56,11 @@ interface Client {
   /** The number of the client's latest connection. */
   readonly number: number;
   connection: Connection | undefined;
-  heardAt: number;
+  lastMessageAt: number;
   unwatch: () => void;
 }
 
-interface Served {
+interface ServedPartition {
   readonly partition: Partition;
   /** Whether this process still owns the partition, by its own clock. */
   readonly isValid: () => boolean;
@@ -70,21 +70,21 @@ interface Served {
 }
 
 /** The counters and gauges that are exported as metrics. */
-export type HostFigures = Host['figures'];
+export type HostStats = LockServerHost['stats'];
 
 /** Manages the client connections of one server process, and routes their messages to the partitions that it owns. */
-export class Host implements ConnectionOwner {
+export class LockServerHost implements ConnectionOwner {
   readonly #options: HostOptions;
   readonly #connections = new Set<Connection>();
   /** Connections that are not authenticated yet, oldest first. */
-  readonly #strangers = new Set<Connection>();
-  readonly #reads: Turns;
+  readonly #unauthenticated = new Set<Connection>();
+  readonly #reads: RequestSemaphore;
   readonly #clients = new Map<string, Client>();
-  readonly #served = new Map<number, Served>();
+  readonly #served = new Map<number, ServedPartition>();
   #isClosed = false;
-  #lookedAt: number;
+  #checkedAt: number;
   #resumedAt = -Infinity;
-  #cancelLook: () => void = () => undefined;
+  #cancelCheck: () => void = () => undefined;
   /**
    * `refused`: requests and connections that exceeded a limit. `lost`: locks of clients that sent nothing for a TTL.
    */
@@ -94,12 +94,12 @@ export class Host implements ConnectionOwner {
 
   constructor(options: HostOptions) {
     this.#options = options;
-    this.#reads = new Turns(MOST_READS, options.clock);
-    this.#lookedAt = options.clock.now();
-    this.#look();
+    this.#reads = new RequestSemaphore(MAX_CONCURRENT_READS, options.clock);
+    this.#checkedAt = options.clock.now();
+    this.#scheduleExpiryCheck();
   }
 
-  get figures() {
+  get stats() {
     const { partitions } = this;
     return {
       ...this.#counts,
@@ -124,15 +124,15 @@ export class Host implements ConnectionOwner {
     const { clock } = this.#options;
     const connection = new Connection(channel, this, clock);
     this.#connections.add(connection);
-    this.#strangers.add(connection);
+    this.#unauthenticated.add(connection);
     const limit = this.#exceededLimit();
     if (this.#isClosed) {
-      connection.refuse('the server is shutting down');
+      connection.reject('the server is shutting down');
     } else if (limit !== undefined) {
       this.#counts.refused += 1;
       // At the limit, evict the oldest unauthenticated connection, so that idle connections cannot lock out clients.
-      const [first = connection] = this.#strangers;
-      first.refuse(`${limit}, which is the limit`);
+      const [first = connection] = this.#unauthenticated;
+      first.reject(`${limit}, which is the limit`);
     }
     return connection;
   };
@@ -149,7 +149,7 @@ export class Host implements ConnectionOwner {
       readonly number: number;
       readonly epoch: number;
       readonly isValid: () => boolean;
-      readonly list?: NameList;
+      readonly list?: ClientListStore;
     },
     awaited: Clients | undefined,
     recoverFor: number,
@@ -163,12 +163,12 @@ export class Host implements ConnectionOwner {
       clock,
       list,
       awaited: awaited?.keys(),
-      quiet: QUIET_TTLS * ttl,
+      quietAfterMs: QUIET_TTLS * ttl,
       connections: this.#connections,
       locksOf: (client) => partition.locksOf(client),
-      pass: (connection, message) => {
+      dispatch: (connection, message) => {
         const client = this.#clientOf(connection);
-        if (client) this.#obey(client, connection, partition, message);
+        if (client) this.#dispatch(client, connection, partition, message);
       },
     });
     const partition: Partition = new Partition({
@@ -181,7 +181,7 @@ export class Host implements ConnectionOwner {
       isOutOfMemory: () =>
         this.#options.memory?.fitsAnotherLock(this.#connections.size, this.#entryBytes()) === false,
       wall: () => clock.wall(),
-      tell: this.#tell,
+      send: this.#sendTo,
       onRecovered: () => {
         admission.recovered((client) => this.#clients.has(client));
         recovery.abort();
@@ -214,7 +214,7 @@ export class Host implements ConnectionOwner {
     this.#served.delete(number);
     for (const connection of this.#connections) {
       connection.attached &= ~(1 << number);
-      connection.named &= ~(1 << number);
+      connection.registered &= ~(1 << number);
       connection.hellos.delete(number);
       if (connection.session !== undefined) connection.send(['gone', number], 0);
     }
@@ -223,44 +223,44 @@ export class Host implements ConnectionOwner {
 
   close(): void {
     this.#isClosed = true;
-    this.#cancelLook();
+    this.#cancelCheck();
     for (const { unwatch } of this.#clients.values()) unwatch();
     for (const connection of [...this.#connections]) connection.end();
   }
 
-  heard(connection: Connection): void {
+  onData(connection: Connection): void {
     const client = this.#clientOf(connection);
-    if (client) client.heardAt = this.#options.clock.now();
+    if (client) client.lastMessageAt = this.#options.clock.now();
   }
 
   message(connection: Connection, message: FromClient): void {
     const [kind] = message;
     if (kind === 'hi') {
-      if (connection.isIntroduced) connection.refuse('the client has already sent its credentials');
-      else void this.#greet(connection, message);
+      if (connection.hasSentHi) connection.reject('the client has already sent its credentials');
+      else void this.#authenticate(connection, message);
       return;
     }
     const client = this.#clientOf(connection);
     if (!client) {
-      connection.refuse('the first message must identify the client');
+      connection.reject('the first message must identify the client');
       return;
     }
     switch (kind) {
       case 'beat':
-        this.#beat(connection, message[1]);
+        this.#handleHeartbeat(connection, message[1]);
         break;
       case 'bye':
         this.#forget(client);
         break;
       case 'question':
-        connection.send(['answer', message[1], this.#options.answer(message[2], this)], 0);
+        connection.send(['answer', message[1], this.#options.handleQuery(message[2], this)], 0);
         break;
       default:
-        this.#pass(client, connection, message);
+        this.#route(client, connection, message);
     }
   }
 
-  mayAnswerFor(partitions: number): boolean {
+  ownsAll(partitions: number): boolean {
     for (let rest = partitions; rest !== 0; rest &= rest - 1) {
       const lowest = 31 - Math.clz32(rest & -rest);
       // Messages for a partition that we no longer own are stale.
@@ -271,14 +271,14 @@ export class Host implements ConnectionOwner {
 
   closed(connection: Connection): void {
     this.#connections.delete(connection);
-    this.#strangers.delete(connection);
+    this.#unauthenticated.delete(connection);
     for (const { admission } of this.#served.values()) admission.closed(connection);
     const client = this.#clientOf(connection);
     if (!client) return;
     client.connection = undefined;
     const { session, uid } = client;
     if (!this.partitions.some((partition) => partition.has(session))) return;
-    client.unwatch = this.#options.untilDead(session, uid, () => this.#died(session));
+    client.unwatch = this.#options.watchForDeath(session, uid, () => this.#onClientDeath(session));
   }
 
   /** Describes the limit that the current connections exceed, if any. */
@@ -305,42 +305,42 @@ export class Host implements ConnectionOwner {
     return client?.connection === connection ? client : undefined;
   }
 
-  async #greet(
+  async #authenticate(
     connection: Connection,
     hi: Extract<FromClient, readonly ['hi', ...unknown[]]>,
   ): Promise<void> {
     const [, protocol, session, uid, secret, number] = hi;
-    connection.isIntroduced = true;
+    connection.hasSentHi = true;
     if (protocol !== PROTOCOL) {
-      connection.refuse(
+      connection.reject(
         `the server speaks version ${String(PROTOCOL)} of the protocol, the client ${String(protocol)}`,
       );
       return;
     }
     const { clock, ttl } = this.#options;
-    if (!(await this.#reads.take(ttl, undefined))) {
-      connection.refuse('too many clients are connecting at once');
+    if (!(await this.#reads.acquire(ttl, undefined))) {
+      connection.reject('too many clients are connecting at once');
       return;
     }
     try {
-      const isGenuine = !connection.isOver && (await this.#options.isGenuine(session, uid, secret));
-      if (!isGenuine) connection.refuse(`session ${session} does not exist, or has another secret`);
+      const isAuthentic = !connection.isClosed && (await this.#options.isAuthentic(session, uid, secret));
+      if (!isAuthentic) connection.reject(`session ${session} does not exist, or has another secret`);
     } catch {
-      connection.refuse('the session of the client cannot be read from the API server');
+      connection.reject('the session of the client cannot be read from the API server');
     } finally {
-      this.#reads.end();
+      this.#reads.release();
     }
-    if (connection.isOver) return;
+    if (connection.isClosed) return;
     const known = this.#clients.get(session);
     if (known && (known.uid !== uid || known.number >= number)) {
-      connection.refuse('this client has a newer connection');
+      connection.reject('this client has a newer connection');
       return;
     }
     known?.unwatch();
-    const client = { session, uid, number, connection, heardAt: clock.now() };
+    const client = { session, uid, number, connection, lastMessageAt: clock.now() };
     this.#clients.set(session, { ...client, unwatch: () => undefined });
     connection.session = session;
-    this.#strangers.delete(connection);
+    this.#unauthenticated.delete(connection);
     // Close the client's previous connection, so that its unread messages are never handled.
     known?.connection?.destroy();
     connection.send(['welcome', ttl], 0);
@@ -349,25 +349,25 @@ export class Host implements ConnectionOwner {
     }
   }
 
-  #pass(client: Client, connection: Connection, message: AboutPartition): void {
+  #route(client: Client, connection: Connection, message: PartitionMessage): void {
     const [, number] = message;
     const served = this.#served.get(number);
     // Ignore the message: the client gets `gone` for a partition that this server no longer owns.
     if (!served) return;
-    const isNamed = ((connection.named >> number) & 1) === 1;
-    if (!isNamed && !served.admission.admits(connection, client.session, message)) return;
-    this.#obey(client, connection, served.partition, message);
+    const isRegistered = ((connection.registered >> number) & 1) === 1;
+    if (!isRegistered && !served.admission.admits(connection, client.session, message)) return;
+    this.#dispatch(client, connection, served.partition, message);
   }
 
-  #obey(
+  #dispatch(
     { session }: Client,
     connection: Connection,
     partition: Partition,
-    message: AboutPartition,
+    message: PartitionMessage,
   ): void {
     const [, number] = message;
     if (message[0] === 'hello') {
-      this.#hello(session, connection, partition, message);
+      this.#handleHello(session, connection, partition, message);
       return;
     }
     if (((connection.attached >> number) & 1) === 0) return;
@@ -383,11 +383,11 @@ export class Host implements ConnectionOwner {
         partition.free(session, message[2]);
         break;
       case 'share':
-        partition.share(session, message[2]);
+        partition.downgrade(session, message[2]);
     }
   }
 
-  #hello(
+  #handleHello(
     session: string,
     connection: Connection,
     partition: Partition,
@@ -398,7 +398,7 @@ export class Host implements ConnectionOwner {
     whole.holds.push(...holds);
     whole.waits.push(...waits);
     if (whole.holds.length + whole.waits.length > this.#options.limits.ofClient) {
-      connection.refuse('the client holds and waits for too many locks');
+      connection.reject('the client holds and waits for too many locks');
       return;
     }
     if (!isLast) {
@@ -410,7 +410,7 @@ export class Host implements ConnectionOwner {
     partition.hello(session, whole.holds, whole.waits);
   }
 
-  #beat(connection: Connection, beat: number): void {
+  #handleHeartbeat(connection: Connection, beat: number): void {
     const partitions: [number, number][] = [];
     for (const [number, { partition, isValid }] of this.#served) {
       // Skip partitions we no longer own: `flush` would close a connection that other partitions still use.
@@ -422,7 +422,7 @@ export class Host implements ConnectionOwner {
     connection.send(['beat', beat, partitions], all);
   }
 
-  readonly #tell = (session: string, message: FromPartition): void => {
+  readonly #sendTo = (session: string, message: FromPartition): void => {
     const connection = this.#clients.get(session)?.connection;
     const [, number] = message;
     if (connection && ((connection.attached >> number) & 1) === 1)
@@ -441,24 +441,24 @@ export class Host implements ConnectionOwner {
     this.#counts.forgotten += 1;
     client.unwatch();
     client.connection?.destroy();
-    return this.#forgetIn(session);
+    return this.#forgetInPartitions(session);
   }
 
   /** Ends the recovery after `recoverFor`, or earlier if the clients that it waits for are proven dead. */
   #recover(partition: Partition, recoverFor: number, signal: AbortSignal): void {
-    const { clock, untilDead } = this.#options;
+    const { clock, watchForDeath } = this.#options;
     let watched: (() => void)[] = [];
     const watch = (): void => {
       // Restart the watches: their number is limited, and some clients have sent their hello in the meantime.
       for (const end of watched) end();
       watched = partition.awaited.map((session) =>
-        untilDead(session, undefined, () => this.#died(session)),
+        watchForDeath(session, undefined, () => this.#onClientDeath(session)),
       );
     };
     const ends = [
       clock.schedule(recoverFor, () => partition.recovered()),
-      clock.schedule(PROMPT_MS, watch),
-      clock.schedule(PATIENCE_MS, () => {
+      clock.schedule(WATCH_DELAY_MS, watch),
+      clock.schedule(WAITER_RESERVATION_MS, () => {
         partition.awaitHolders();
         watch();
       }),
@@ -469,10 +469,10 @@ export class Host implements ConnectionOwner {
   }
 
   /** Frees the locks of a client whose session was revoked, and which therefore relies on no hold. */
-  #died(session: string): void {
+  #onClientDeath(session: string): void {
     const client = this.#clients.get(session);
     if (client) this.#forget(client);
-    else this.#forgetIn(session);
+    else this.#forgetInPartitions(session);
   }
 
   /**
@@ -480,7 +480,7 @@ export class Host implements ConnectionOwner {
    *
    * @returns how many locks it held
    */
-  #forgetIn(session: string): number {
+  #forgetInPartitions(session: string): number {
     let held = 0;
     for (const { partition, admission } of this.#served.values()) {
       held += partition.forget(session);
@@ -489,25 +489,25 @@ export class Host implements ConnectionOwner {
     return held;
   }
 
-  #look(): void {
+  #scheduleExpiryCheck(): void {
     const { clock, ttl } = this.#options;
-    const every = ttl / LOOKS;
-    this.#cancelLook = clock.schedule(every, () => {
+    const interval = ttl / CHECKS_PER_TTL;
+    this.#cancelCheck = clock.schedule(interval, () => {
       const now = clock.now();
-      if (now - this.#lookedAt > 2 * every) this.#resumedAt = now;
-      this.#lookedAt = now;
-      if (now - this.#resumedAt >= AFTER_PAUSE_MS) this.#forgetSilent(now);
-      this.#look();
+      if (now - this.#checkedAt > 2 * interval) this.#resumedAt = now;
+      this.#checkedAt = now;
+      if (now - this.#resumedAt >= AFTER_PAUSE_MS) this.#expireSilentClients(now);
+      this.#scheduleExpiryCheck();
     });
   }
 
-  #forgetSilent(now: number): void {
-    for (const connection of [...this.#strangers]) {
-      if (!connection.isIntroduced && now - connection.since >= MOST_HI_MS) connection.destroy();
+  #expireSilentClients(now: number): void {
+    for (const connection of [...this.#unauthenticated]) {
+      if (!connection.hasSentHi && now - connection.since >= HI_TIMEOUT_MS) connection.destroy();
     }
     if (now < this.#promisedUntil) return;
     for (const client of [...this.#clients.values()]) {
-      if (now - client.heardAt >= this.#options.ttl) this.#counts.lost += this.#forget(client);
+      if (now - client.lastMessageAt >= this.#options.ttl) this.#counts.lost += this.#forget(client);
     }
   }
 }

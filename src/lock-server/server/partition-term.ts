@@ -5,14 +5,14 @@ import { pause, type Clock } from '../../util/clock.ts';
 import { isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import { leaseName, randomHex } from '../../protocol/lease-name.ts';
 import { formatPairs, parsePairs } from '../../util/pairs.ts';
-import type { Parts } from '../../util/parts.ts';
+import type { Deps } from '../../util/parts.ts';
 import { compareAndSwap } from '../../kube/lease/compare-and-swap.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import type { Failure, LeaseOutcome } from '../../kube/outcome.ts';
 import { errorOf } from '../../kube/status-error.ts';
 import { PARTITIONS } from './messages.ts';
-import type { NameList } from './admission.ts';
-import type { Names } from './named.ts';
+import type { ClientListStore } from './admission.ts';
+import type { ClientList } from './named.ts';
 import { formatClients, parseClients, withAnyLock, type Clients } from './awaited.ts';
 import { SERVER_ROLE, serviceNames } from './service-names.ts';
 
@@ -37,13 +37,13 @@ export function recoveredBy(lease: Lease): number {
 }
 
 /** How long the first server retries creating the Leases of a new service. */
-const CREATE_PATIENCE_MS = 5_000;
+const CREATE_TIMEOUT_MS = 5_000;
 /** Timeout for the last write of an epoch. It is short because the next owner is waiting. */
-const END_PATIENCE_MS = 2_000;
+const END_TIMEOUT_MS = 2_000;
 /** Retry delay after the API server has rejected both a client list and its removal. */
-const REFUSED_MS = 1_000;
+const RETRY_DELAY_MS = 1_000;
 
-interface Stored {
+interface StoredTerm {
   readonly epoch: number;
   /** The longest TTL that any owner has promised to clients, in ms. */
   readonly ttl: number;
@@ -58,7 +58,7 @@ interface Stored {
 
 export interface TermContext {
   readonly api: LeaseApi;
-  readonly parts: Parts;
+  readonly deps: Deps;
 }
 
 /**
@@ -69,27 +69,27 @@ export interface TermContext {
  * @throws LeaseholdError if the API server rejects a request, or `UNREADABLE_RECORD`
  */
 export async function beginTerm(
-  { api, parts }: TermContext,
+  { api, deps }: TermContext,
   lease: string,
   ttl: number,
   signal: AbortSignal,
 ): Promise<PartitionTerm | undefined> {
-  const { clock, random } = parts;
+  const { clock, random } = deps;
   const by = randomHex(random) + randomHex(random);
   /** The stored state before the first write of this term. */
-  let before: Stored | undefined;
+  let before: StoredTerm | undefined;
   /** The Lease as this term has written it. */
   let written: Lease | undefined;
-  const found = await compareAndSwap<Stored>({ api, clock, signal }, lease, undefined, (now) => {
-    const stored = now && storedIn(now);
+  const found = await compareAndSwap<StoredTerm>({ api, clock, signal }, lease, undefined, (current) => {
+    const stored = current && storedIn(current);
     // An earlier write of this call succeeded, but its response was lost.
     if (stored?.by === by) {
-      written = now;
+      written = current;
       return { result: stored };
     }
     before = stored;
     const epoch = Math.floor((clock.wall() - EPOCH_0) / 1_000);
-    const next: Stored = {
+    const next: StoredTerm = {
       epoch: Math.max((stored?.epoch ?? 0) + 1, epoch),
       ttl: Math.max(stored?.ttl ?? 0, ttl),
       // Keep the clients listed in case this owner crashes too. List them with any lock, because their locks change
@@ -97,29 +97,29 @@ export async function beginTerm(
       clients: stored?.clients && withAnyLock(stored.clients.keys()),
       by,
     };
-    const text = withStored(now ?? newLease(api.namespace, lease), next, clock.wall());
-    const done = (answer: unknown): Stored => {
-      written = answer as Lease;
+    const text = withStored(current ?? newLease(api.namespace, lease), next, clock.wall());
+    const done = (response: unknown): StoredTerm => {
+      written = response as Lease;
       return next;
     };
-    return { write: () => (now ? api.replace(text) : api.create(text)), done };
+    return { write: () => (current ? api.replace(text) : api.create(text)), done };
   });
   if (!found) return undefined;
   return new PartitionTerm({ api, clock }, lease, ttl, found, written, before?.clients);
 }
 
 /** One owner's epoch of one partition. It maintains the client list in the partition's Lease. */
-class PartitionTerm implements NameList {
+class PartitionTerm implements ClientListStore {
   readonly epoch: number;
   /** The clients of the previous owner; undefined if they are unknown. */
   readonly awaited: Clients | undefined;
   /** How long clients of previous owners may still rely on their holds, in ms. */
   readonly recoverFor: number;
-  readonly names: Names;
-  readonly #workshop: { readonly api: LeaseApi; readonly clock: Clock };
+  readonly names: ClientList;
+  readonly #casContext: { readonly api: LeaseApi; readonly clock: Clock };
   readonly #name: string;
   readonly #ttl: number;
-  readonly #first: Stored;
+  readonly #first: StoredTerm;
   readonly #begunAt: number;
   #lease: Lease | undefined;
   #writing: Promise<unknown> = Promise.resolve();
@@ -129,18 +129,18 @@ class PartitionTerm implements NameList {
    * @param first - the state that the first write of the term stored
    */
   constructor(
-    workshop: { readonly api: LeaseApi; readonly clock: Clock },
+    casContext: { readonly api: LeaseApi; readonly clock: Clock },
     name: string,
     ttl: number,
-    first: Stored,
+    first: StoredTerm,
     lease: Lease | undefined,
     awaited: Clients | undefined,
   ) {
-    this.#workshop = workshop;
+    this.#casContext = casContext;
     this.#name = name;
     this.#ttl = ttl;
     this.#first = first;
-    this.#begunAt = workshop.clock.now();
+    this.#begunAt = casContext.clock.now();
     this.#lease = lease;
     this.epoch = first.epoch;
     this.awaited = awaited;
@@ -148,7 +148,7 @@ class PartitionTerm implements NameList {
     this.names = lease && storedIn(lease).clients;
   }
 
-  write(names: Names, signal: AbortSignal): Promise<boolean> {
+  write(names: ClientList, signal: AbortSignal): Promise<boolean> {
     const writing = this.#write(names, signal);
     this.#writing = writing;
     return writing;
@@ -158,16 +158,16 @@ class PartitionTerm implements NameList {
    * Stores the locks that clients hold and wait for, after the server has stopped serving the partition. Never rejects.
    */
   async end(clients: Clients | undefined): Promise<void> {
-    const { clock } = this.#workshop;
+    const { clock } = this.#casContext;
     const found = this.#first;
     // The next owner is waiting, so give up after a timeout. That is safe: the older list contains every client that
     // may hold a lock.
-    const until = clock.now() + END_PATIENCE_MS;
-    if (!(await isOverBy(this.#writing, END_PATIENCE_MS, clock))) return;
+    const until = clock.now() + END_TIMEOUT_MS;
+    if (!(await settlesWithin(this.#writing, END_TIMEOUT_MS, clock))) return;
     // Keep a previous owner's longer TTL while clients may still rely on it.
     const mayRely = clock.now() - this.#begunAt < found.ttl;
     const last = { ...found, ttl: mayRely ? found.ttl : this.#ttl, clients };
-    await this.#replace(last, { patience: until - clock.now() }).catch(() => undefined);
+    await this.#replace(last, { timeoutMs: until - clock.now() }).catch(() => undefined);
   }
 
   async #write(clients: Clients | undefined, signal: AbortSignal): Promise<boolean> {
@@ -184,7 +184,7 @@ class PartitionTerm implements NameList {
       } catch (error) {
         // No server can take over from an unreadable Lease until an administrator repairs it, so it is safe to stop.
         if (isLeaseholdError(error, 'UNREADABLE_RECORD')) break;
-        await pause(this.#workshop.clock, REFUSED_MS, signal);
+        await pause(this.#casContext.clock, RETRY_DELAY_MS, signal);
       }
     }
     return false;
@@ -198,22 +198,22 @@ class PartitionTerm implements NameList {
    * @throws LeaseholdError if the API server rejects a request, or `UNREADABLE_RECORD`
    */
   #replace(
-    next: Stored,
-    how: { readonly signal: AbortSignal } | { readonly patience: number },
+    next: StoredTerm,
+    how: { readonly signal: AbortSignal } | { readonly timeoutMs: number },
   ): Promise<boolean | undefined> {
-    const { api, clock } = this.#workshop;
+    const { api, clock } = this.#casContext;
     const known = { lease: this.#lease };
-    return compareAndSwap({ api, clock, ...how }, this.#name, known, (now, inDoubt) => {
-      this.#lease = now;
-      if (!now) return { result: false };
-      const stored = storedIn(now);
+    return compareAndSwap({ api, clock, ...how }, this.#name, known, (current, inDoubt) => {
+      this.#lease = current;
+      if (!current) return { result: false };
+      const stored = storedIn(current);
       const isOwn = stored.by === next.by;
       // A list from another writer may lack clients of this term. Remove it, so that the next owner does not rely on
       // it.
-      const text = withStored(now, isOwn ? next : { ...stored, clients: undefined }, clock.wall());
-      if (inDoubt && isSame(now, text)) return { result: isOwn };
-      const done = (answer: unknown): boolean => {
-        this.#lease = answer as Lease;
+      const text = withStored(current, isOwn ? next : { ...stored, clients: undefined }, clock.wall());
+      if (inDoubt && isSame(current, text)) return { result: isOwn };
+      const done = (response: unknown): boolean => {
+        this.#lease = response as Lease;
         return isOwn;
       };
       return { write: () => api.replace(text), done };
@@ -221,7 +221,7 @@ class PartitionTerm implements NameList {
   }
 }
 
-async function isOverBy(promise: Promise<unknown>, delay: number, clock: Clock): Promise<boolean> {
+async function settlesWithin(promise: Promise<unknown>, delay: number, clock: Clock): Promise<boolean> {
   const late = new AbortController();
   const cancel = clock.schedule(delay, () => late.abort());
   await unlessAborted(promise, late.signal);
@@ -238,25 +238,25 @@ async function isOverBy(promise: Promise<unknown>, delay: number, clock: Clock):
  * @throws LeaseholdError if the API server rejects a request
  */
 export async function createService(
-  { api, parts }: TermContext,
+  { api, deps }: TermContext,
   name: string,
   ttl: number,
   signal: AbortSignal,
 ): Promise<void> {
-  const { clock } = parts;
+  const { clock } = deps;
   const names = serviceNames(name);
   const { service } = names;
-  const nobody: Stored = { epoch: 1, ttl, clients: new Map(), by: 'new' };
-  const until = clock.now() + CREATE_PATIENCE_MS;
+  const initial: StoredTerm = { epoch: 1, ttl, clients: new Map(), by: 'new' };
+  const until = clock.now() + CREATE_TIMEOUT_MS;
   const create = async (): Promise<LeaseOutcome> => {
     const numbers = Array.from({ length: PARTITIONS }, (_, number) => number);
     const created = await Promise.all(
       numbers.map((number) => {
         const lease = newLease(api.namespace, names.partition(number));
-        return api.create(withStored(lease, nobody, clock.wall()));
+        return api.create(withStored(lease, initial, clock.wall()));
       }),
     );
-    const missing = created.find(isMissingStill);
+    const missing = created.find(mayBeMissing);
     if (!missing || clock.now() >= until) {
       return api.create(newLease(api.namespace, service, name));
     }
@@ -268,15 +268,15 @@ export async function createService(
       retryAfter,
     };
   };
-  await compareAndSwap<undefined>({ api, clock, signal }, service, undefined, (now) =>
-    now ? { result: undefined } : { write: create, done: () => undefined },
+  await compareAndSwap<undefined>({ api, clock, signal }, service, undefined, (current) =>
+    current ? { result: undefined } : { write: create, done: () => undefined },
   );
 }
 
 /**
  * Whether the Lease may still be missing after its CREATE. A conflict other than `AlreadyExists` can come from a quota.
  */
-function isMissingStill(created: LeaseOutcome): created is Failure {
+function mayBeMissing(created: LeaseOutcome): created is Failure {
   return (
     created.kind === 'unknown' || (created.kind === 'refused' && created.reason !== 'AlreadyExists')
   );
@@ -294,7 +294,7 @@ function newLease(namespace: string, name: string, original = name): Lease {
   };
 }
 
-function withStored(lease: Lease, { epoch, ttl, clients, by }: Stored, wall: number): Lease {
+function withStored(lease: Lease, { epoch, ttl, clients, by }: StoredTerm, wall: number): Lease {
   const known = clients && formatClients(clients);
   const text = formatPairs(Object.entries({ v: FORMAT, epoch, ttl, by, clients: known }));
   const annotations = { ...lease.metadata.annotations, [PARTITION_ANNOTATION]: text };
@@ -311,7 +311,7 @@ function isSame(one: Lease, other: Lease): boolean {
 }
 
 /** @throws LeaseholdError `UNREADABLE_RECORD` */
-function storedIn(lease: Lease): Stored {
+function storedIn(lease: Lease): StoredTerm {
   const pairs = parsePairs(lease.metadata.annotations?.[PARTITION_ANNOTATION] ?? '');
   const [version, epoch, ttl] = ['v', 'epoch', 'ttl'].map((key) =>
     positiveInteger(pairs?.get(key)),

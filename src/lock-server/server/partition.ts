@@ -1,11 +1,11 @@
-import { Awaited, type Clients, type Hashes } from './awaited.ts';
+import { RecoveryState, type Clients, type LockHashes } from './awaited.ts';
 import {
-  contradict,
+  permitsDisagree,
   disagreement,
   isBefore,
   mayHold,
   type Entry,
-  type KeptLock,
+  type LockState,
 } from './kept-lock.ts';
 import { bytesOf } from './memory-budget.ts';
 import { hashOf, type LockRequest, type Claim, type FromPartition } from './messages.ts';
@@ -21,7 +21,7 @@ export interface Limits {
 }
 
 /** The counter of tokens and tickets has 29 bits; a new epoch begins with 0. */
-const MOST_COUNTED = 2 ** 29 - 1;
+const MAX_COUNTER = 2 ** 29 - 1;
 
 export interface PartitionOptions {
   readonly number: number;
@@ -41,7 +41,7 @@ export interface PartitionOptions {
    * Sends a message to a client if it is attached. Otherwise the message is dropped, and the client's next hello
    * resynchronizes the state.
    */
-  readonly tell: (client: string, message: FromPartition) => void;
+  readonly send: (client: string, message: FromPartition) => void;
   readonly onRecovered: () => void;
   /** Called when half of the epoch's tokens are used, so that a new epoch can start in time. */
   readonly onFull: () => void;
@@ -56,7 +56,7 @@ export class Partition {
   readonly number: number;
   readonly epoch: number;
   readonly #options: PartitionOptions;
-  readonly locks = new Map<string, KeptLock>();
+  readonly locks = new Map<string, LockState>();
   isRecovering = true;
   /** Total number of holds and waits. */
   entries = 0;
@@ -64,36 +64,36 @@ export class Partition {
   entryBytes = 0;
   readonly #clients = new Map<string, Map<number, Entry>>();
   /** Undefined if the previous owner's clients are unknown, or after the recovery. */
-  #awaited: Awaited | undefined;
+  #recovery: RecoveryState | undefined;
   #counter = 0;
 
   constructor(options: PartitionOptions) {
     this.number = options.number;
     this.epoch = options.epoch;
     this.#options = options;
-    this.#awaited = options.awaited && new Awaited(options.awaited);
-    if (this.#awaited?.size === 0) this.recovered();
+    this.#recovery = options.awaited && new RecoveryState(options.awaited);
+    if (this.#recovery?.size === 0) this.recovered();
   }
 
   /** The known clients that may hold locks and that the recovery still waits for. */
   get awaited(): readonly string[] {
-    const clients = [...(this.#awaited?.clients ?? [])];
+    const clients = [...(this.#recovery?.clients ?? [])];
     return clients.flatMap(([name, { held }]) => (held?.size === 0 ? [] : [name]));
   }
 
   /** The largest number of holds and waits that any one client has. */
-  get ofBusiest(): number {
+  get maxEntriesPerClient(): number {
     let most = 0;
     for (const { size } of this.#clients.values()) most = Math.max(most, size);
     return most;
   }
 
   has(client: string): boolean {
-    return (this.#clients.get(client)?.size ?? 0) > 0 || this.#awaited?.has(client) === true;
+    return (this.#clients.get(client)?.size ?? 0) > 0 || this.#recovery?.has(client) === true;
   }
 
   /** The locks that the client holds or waits for. Waits are included because they may be granted at any time. */
-  locksOf(client: string): Hashes {
+  locksOf(client: string): LockHashes {
     const entries = [...(this.#clients.get(client)?.values() ?? [])];
     return new Set(entries.map(({ lock }) => hashOf(lock.name)));
   }
@@ -104,11 +104,11 @@ export class Partition {
    * @returns undefined if some clients may be unknown
    */
   clients(): Clients | undefined {
-    if (this.isRecovering && !this.#awaited) return undefined;
-    const clients = new Map(this.#awaited?.clients);
+    if (this.isRecovering && !this.#recovery) return undefined;
+    const clients = new Map(this.#recovery?.clients);
     for (const [client, entries] of this.#clients) {
       if (entries.size === 0) continue;
-      const hashes = (isHeld: boolean): Hashes =>
+      const hashes = (isHeld: boolean): LockHashes =>
         new Set(
           [...entries.values()].flatMap(({ holds, lock }) =>
             holds === isHeld ? [hashOf(lock.name)] : [],
@@ -121,23 +121,23 @@ export class Partition {
 
   /** Stops waiting for clients that held no lock. They lose only their position in the queue. */
   awaitHolders(): void {
-    this.#awaited?.forgetWaits();
-    this.#recoverFurther();
+    this.#recovery?.forgetWaits();
+    this.#advanceRecovery();
   }
 
   /** Replaces the client's holds and waits with those in its hello. Entries that the hello omits are freed. */
   hello(client: string, holds: readonly Claim[], waits: readonly Claim[]): void {
-    const mine = this.#of(client);
-    const named = new Set([...holds, ...waits].map(([id]) => id));
-    const touched = new Set<KeptLock>();
-    for (const entry of [...mine.values()]) {
-      if (named.has(entry.id)) continue;
+    const clientEntries = this.#entriesOf(client);
+    const claimedIds = new Set([...holds, ...waits].map(([id]) => id));
+    const touched = new Set<LockState>();
+    for (const entry of [...clientEntries.values()]) {
+      if (claimedIds.has(entry.id)) continue;
       this.#remove(entry);
       touched.add(entry.lock);
     }
     const lost: number[] = [];
     for (const claim of holds) {
-      const known = mine.get(claim[0]);
+      const known = clientEntries.get(claim[0]);
       if (known?.holds) {
         touched.add(known.lock);
       } else if (!known && this.#mayClaim(client, claim[1]) && this.#claim(client, claim)) {
@@ -146,48 +146,48 @@ export class Partition {
         lost.push(claim[0]);
       }
     }
-    this.#options.tell(client, ['ok', this.number, this.epoch, lost]);
+    this.#options.send(client, ['ok', this.number, this.epoch, lost]);
     for (const claim of waits) {
-      const known = mine.get(claim[0]);
-      if (known?.holds) this.#tellGrant(known);
+      const known = clientEntries.get(claim[0]);
+      if (known?.holds) this.#sendGrant(known);
       else if (!known && claim[6] > 0) this.#enqueue(client, claim, false);
       touched.add(this.#lockOf(claim[1]));
     }
     // Resend release requests: they may have been lost with the previous connection.
-    for (const entry of mine.values()) {
+    for (const entry of clientEntries.values()) {
       if (entry.asked === null) continue;
-      this.#options.tell(client, ['wanted', this.number, entry.id, entry.asked]);
+      this.#options.send(client, ['wanted', this.number, entry.id, entry.asked]);
     }
-    for (const lock of touched) this.#serve(lock);
+    for (const lock of touched) this.#grantWaiters(lock);
     for (const [id, name, mode, weight, of, data, epoch, counter] of waits) {
-      const waiter = mine.get(id);
+      const waiter = clientEntries.get(id);
       // A wait without a ticket is handled as a new request, and may be rejected.
       if (!waiter) this.get(client, [id, name, mode, weight, of, data], false);
       // Send the ticket to a waiter that lacks it. Otherwise the waiter would lose its position under the next owner.
       else if (!waiter.holds && (waiter.epoch !== epoch || waiter.counter !== counter)) {
-        this.#tellPlace(waiter);
+        this.#sendPosition(waiter);
       }
     }
-    this.#heardOf(client);
+    this.#markReported(client);
   }
 
   get(client: string, request: LockRequest, isTry: boolean): void {
     const [id, name, mode, weight, of] = request;
-    const mine = this.#of(client);
-    if (mine.has(id)) return;
+    const clientEntries = this.#entriesOf(client);
+    if (clientEntries.has(id)) return;
     const lock = this.#lockOf(name);
     const other = lock.holders[0] ?? lock.queue[0];
-    const refuse = (code: string, message: string): void => {
-      this.#options.tell(client, ['no', this.number, id, code, message]);
-      this.#serve(lock);
+    const reject = (code: string, message: string): void => {
+      this.#options.send(client, ['no', this.number, id, code, message]);
+      this.#grantWaiters(lock);
     };
-    if (other && contradict(other, mode, of)) {
-      refuse('PERMITS_DISAGREE', disagreement(other, mode, of));
+    if (other && permitsDisagree(other, mode, of)) {
+      reject('PERMITS_DISAGREE', disagreement(other, mode, of));
       return;
     }
     const { limits } = this.#options;
     const limit =
-      mine.size >= limits.ofClient
+      clientEntries.size >= limits.ofClient
         ? `this client holds and waits for ${String(limits.ofClient)} locks in this partition`
         : lock.queue.length >= limits.ofLock
           ? `${String(limits.ofLock)} callers wait for the lock`
@@ -198,13 +198,13 @@ export class Partition {
               : undefined;
     if (limit !== undefined) {
       this.#options.counts.refused += 1;
-      refuse('SERVER_LIMIT', `${limit}, which is the limit`);
+      reject('SERVER_LIMIT', `${limit}, which is the limit`);
       return;
     }
-    const isKept = this.#isKept(name);
-    if (isKept || lock.queue.length > 0 || !mayHold(lock, mode, weight, of)) {
-      if (isTry && !isKept) this.#options.tell(client, ['taken', this.number, id]);
-      else this.#tellPlace(this.#enqueue(client, [...request, 0, 0], isTry));
+    const isReserved = this.#isReserved(name);
+    if (isReserved || lock.queue.length > 0 || !mayHold(lock, mode, weight, of)) {
+      if (isTry && !isReserved) this.#options.send(client, ['taken', this.number, id]);
+      else this.#sendPosition(this.#enqueue(client, [...request, 0, 0], isTry));
     } else {
       this.#grant(this.#add(client, request, isTry));
     }
@@ -215,19 +215,19 @@ export class Partition {
     if (entry) {
       this.#remove(entry);
       // Notify the next holder before the releasing client, because it has waited longer.
-      this.#serve(entry.lock);
+      this.#grantWaiters(entry.lock);
     }
-    this.#options.tell(client, ['freed', this.number, id]);
+    this.#options.send(client, ['freed', this.number, id]);
   }
 
   /** Downgrades a hold to shared mode. The holder gets a new, higher token, so that its late writes can be rejected. */
-  share(client: string, id: number): void {
+  downgrade(client: string, id: number): void {
     const entry = this.#clients.get(client)?.get(id);
     if (!entry?.holds) return;
     entry.mode = 'shared';
-    this.#count(entry);
-    this.#tellGrant(entry);
-    this.#serve(entry.lock);
+    this.#assignToken(entry);
+    this.#sendGrant(entry);
+    this.#grantWaiters(entry.lock);
   }
 
   /**
@@ -240,42 +240,42 @@ export class Partition {
     const held = entries.filter(({ holds }) => holds).length;
     for (const entry of entries) this.#remove(entry);
     this.#clients.delete(client);
-    for (const { lock } of entries) this.#serve(lock);
-    this.#heardOf(client);
+    for (const { lock } of entries) this.#grantWaiters(lock);
+    this.#markReported(client);
     return held;
   }
 
-  ask(entry: Entry, why: string): void {
-    entry.asked = why;
-    this.#options.tell(entry.client, ['wanted', this.number, entry.id, why]);
+  requestRelease(entry: Entry, reason: string): void {
+    entry.asked = reason;
+    this.#options.send(entry.client, ['wanted', this.number, entry.id, reason]);
   }
 
   /** Removes a holder or waiter by force, and notifies its client. */
-  take(entry: Entry, why: string): void {
-    this.#options.tell(entry.client, ['lost', this.number, entry.id, why]);
+  forceRelease(entry: Entry, reason: string): void {
+    this.#options.send(entry.client, ['lost', this.number, entry.id, reason]);
     this.#remove(entry);
-    this.#serve(entry.lock);
+    this.#grantWaiters(entry.lock);
   }
 
   /** Ends the recovery. Call it only when no client can still rely on an unclaimed hold from an earlier epoch. */
   recovered(): void {
     if (!this.isRecovering) return;
     this.isRecovering = false;
-    this.#awaited = undefined;
-    this.#serveQueues();
+    this.#recovery = undefined;
+    this.#grantAllQueues();
     this.#options.onRecovered();
   }
 
-  #of(client: string): Map<number, Entry> {
-    let mine = this.#clients.get(client);
-    if (!mine) {
-      mine = new Map<number, Entry>();
-      this.#clients.set(client, mine);
+  #entriesOf(client: string): Map<number, Entry> {
+    let clientEntries = this.#clients.get(client);
+    if (!clientEntries) {
+      clientEntries = new Map<number, Entry>();
+      this.#clients.set(client, clientEntries);
     }
-    return mine;
+    return clientEntries;
   }
 
-  #lockOf(name: string): KeptLock {
+  #lockOf(name: string): LockState {
     let lock = this.locks.get(name);
     if (!lock) {
       lock = { name, holders: [], queue: [] };
@@ -284,39 +284,39 @@ export class Partition {
     return lock;
   }
 
-  #heardOf(client: string): void {
-    if (!this.#awaited?.has(client)) return;
-    this.#awaited.heard(client);
-    this.#recoverFurther();
+  #markReported(client: string): void {
+    if (!this.#recovery?.has(client)) return;
+    this.#recovery.markReported(client);
+    this.#advanceRecovery();
   }
 
-  #recoverFurther(): void {
-    if (this.#awaited?.size === 0) this.recovered();
-    else this.#serveQueues();
+  #advanceRecovery(): void {
+    if (this.#recovery?.size === 0) this.recovered();
+    else this.#grantAllQueues();
   }
 
   /** Whether the lock may be held by a client that has not reported yet. */
-  #isKept(lock: string): boolean {
-    return this.isRecovering && (this.#awaited?.keepsBack(hashOf(lock)) ?? true);
+  #isReserved(lock: string): boolean {
+    return this.isRecovering && (this.#recovery?.isReserved(hashOf(lock)) ?? true);
   }
 
   #mayClaim(client: string, lock: string): boolean {
-    return this.isRecovering && (this.#awaited?.mayClaim(client, hashOf(lock)) ?? true);
+    return this.isRecovering && (this.#recovery?.mayClaim(client, hashOf(lock)) ?? true);
   }
 
   /**
    * Grants the locks that are no longer reserved. A queued `try` waited only for the recovery, so it fails if the lock
    * is held.
    */
-  #serveQueues(): void {
+  #grantAllQueues(): void {
     for (const lock of [...this.locks.values()]) {
-      if (lock.queue.length === 0 || this.#isKept(lock.name)) continue;
-      this.#serve(lock);
+      if (lock.queue.length === 0 || this.#isReserved(lock.name)) continue;
+      this.#grantWaiters(lock);
       for (const entry of lock.queue.filter(({ isTry }) => isTry)) {
-        this.#options.tell(entry.client, ['taken', this.number, entry.id]);
+        this.#options.send(entry.client, ['taken', this.number, entry.id]);
         this.#remove(entry);
       }
-      this.#serve(lock);
+      this.#grantWaiters(lock);
     }
   }
 
@@ -343,7 +343,7 @@ export class Partition {
       since,
       asked: null,
     };
-    this.#of(client).set(id, entry);
+    this.#entriesOf(client).set(id, entry);
     this.entries += 1;
     this.entryBytes += bytesOf(entry);
     return entry;
@@ -358,7 +358,7 @@ export class Partition {
     if (!mayHold({ holders: later }, mode, weight, of)) return false;
     while (!mayHold(lock, mode, weight, of)) {
       const oldest = lock.holders.reduce((one, other) => (isBefore(other, one) ? other : one));
-      this.take(oldest, 'another client has a later grant of it');
+      this.forceRelease(oldest, 'another client has a later grant of it');
     }
     const entry = this.#add(client, claim, false);
     Object.assign(entry, { epoch, counter, holds: true });
@@ -370,13 +370,13 @@ export class Partition {
   #enqueue(client: string, claim: Claim, isTry: boolean): Entry {
     const [, , , , , , epoch, counter] = claim;
     const entry = this.#add(client, claim, isTry);
-    if (epoch === 0 || epoch > this.epoch) this.#count(entry);
+    if (epoch === 0 || epoch > this.epoch) this.#assignToken(entry);
     else Object.assign(entry, { epoch, counter });
     const { queue } = entry.lock;
-    let place = queue.length;
-    while (place > 0 && isBefore(entry, queue[place - 1] ?? entry)) place -= 1;
-    if (place === queue.length) queue.push(entry);
-    else queue.splice(place, 0, entry);
+    let position = queue.length;
+    while (position > 0 && isBefore(entry, queue[position - 1] ?? entry)) position -= 1;
+    if (position === queue.length) queue.push(entry);
+    else queue.splice(position, 0, entry);
     return entry;
   }
 
@@ -385,15 +385,15 @@ export class Partition {
     if (!this.#clients.get(client)?.delete(id)) return;
     this.entries -= 1;
     this.entryBytes -= bytesOf(entry);
-    const among = holds ? lock.holders : lock.queue;
-    if (among.length === 1) among.pop();
-    else among.splice(among.indexOf(entry), 1);
+    const list = holds ? lock.holders : lock.queue;
+    if (list.length === 1) list.pop();
+    else list.splice(list.indexOf(entry), 1);
   }
 
   /** Grants the lock to waiters in queue order, as long as they are compatible with the holders. */
-  #serve(lock: KeptLock): void {
+  #grantWaiters(lock: LockState): void {
     const { queue, holders, name } = lock;
-    if (queue.length > 0 && !this.#isKept(name)) {
+    if (queue.length > 0 && !this.#isReserved(name)) {
       for (let next = queue[0]; next; next = queue[0]) {
         if (!mayHold(lock, next.mode, next.weight, next.of)) break;
         queue.shift();
@@ -406,29 +406,29 @@ export class Partition {
   }
 
   #grant(entry: Entry): void {
-    this.#count(entry);
+    this.#assignToken(entry);
     entry.holds = true;
     entry.since = this.#options.wall();
     entry.lock.holders.push(entry);
     this.#options.counts.granted += 1;
-    this.#tellGrant(entry);
+    this.#sendGrant(entry);
   }
 
-  #count(entry: Entry): void {
+  #assignToken(entry: Entry): void {
     this.#counter += 1;
-    if (this.#counter === MOST_COUNTED >> 1) this.#options.onFull();
-    if (this.#counter > MOST_COUNTED) throw new Error('the tokens of this epoch are used up');
+    if (this.#counter === MAX_COUNTER >> 1) this.#options.onFull();
+    if (this.#counter > MAX_COUNTER) throw new Error('the tokens of this epoch are used up');
     entry.epoch = this.epoch;
     entry.counter = this.#counter;
   }
 
-  #tellGrant({ client, id, epoch, counter }: Entry): void {
-    this.#options.tell(client, ['got', this.number, id, epoch, counter]);
+  #sendGrant({ client, id, epoch, counter }: Entry): void {
+    this.#options.send(client, ['got', this.number, id, epoch, counter]);
   }
 
-  #tellPlace(entry: Entry): void {
+  #sendPosition(entry: Entry): void {
     const { client, id, epoch, counter, lock } = entry;
     const before = lock.queue.indexOf(entry);
-    this.#options.tell(client, ['queued', this.number, id, epoch, counter, before]);
+    this.#options.send(client, ['queued', this.number, id, epoch, counter, before]);
   }
 }

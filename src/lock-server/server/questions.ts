@@ -1,10 +1,10 @@
-import type { Host } from './partition-host.ts';
-import { partitionOf, type Question } from './messages.ts';
-import type { Entry, KeptLock } from './kept-lock.ts';
+import type { LockServerHost } from './partition-host.ts';
+import { partitionOf, type AdminQuery } from './messages.ts';
+import type { Entry, LockState } from './kept-lock.ts';
 import type { Limits, Partition } from './partition.ts';
 
 /** One holder or waiter in the response to a query. */
-export interface ToldEntry {
+export interface EntryInfo {
   readonly session: string;
   readonly id: number;
   readonly mode: string;
@@ -19,26 +19,26 @@ export interface ToldEntry {
   readonly since: number;
 }
 
-export interface ToldLock {
+export interface LockSnapshot {
   readonly lock: string;
   /** The first holders, up to a limit. `holding` is the total number. */
-  readonly holders: readonly ToldEntry[];
+  readonly holders: readonly EntryInfo[];
   readonly holding: number;
   /** The number of permits that all holders use together. */
   readonly weight: number;
   /** The first waiters, up to a limit. `waiting` is the total number. */
-  readonly queue: readonly ToldEntry[];
+  readonly queue: readonly EntryInfo[];
   readonly waiting: number;
 }
 
-export interface ToldList {
-  readonly locks: readonly ToldLock[];
+export interface LockPage {
+  readonly locks: readonly LockSnapshot[];
   readonly isComplete: boolean;
   readonly total: number;
   readonly isRecovering: boolean;
 }
 
-export interface ToldState {
+export interface PartitionStats {
   readonly epoch: number;
   readonly isRecovering: boolean;
   /** Total number of holds and waits. */
@@ -50,20 +50,20 @@ export interface ToldState {
 }
 
 /** The response type of each query. */
-export interface Told {
-  readonly list: ToldList;
+export interface QueryResponses {
+  readonly list: LockPage;
   /** Null if the lock has no holder and no waiter. */
-  readonly lock: { readonly lock: ToldLock | null };
+  readonly lock: { readonly lock: LockSnapshot | null };
   readonly ask: { readonly asked: number };
-  readonly take: { readonly taken: boolean; readonly lock: ToldLock | null };
-  readonly state: ToldState;
+  readonly take: { readonly taken: boolean; readonly lock: LockSnapshot | null };
+  readonly state: PartitionStats;
 }
 
 /** Limits of one response: the number of locks, and the number of holders and of waiters per lock. */
-const MOST_LOCKS = 500;
-const MOST_ENTRIES = 100;
+const MAX_LOCKS = 500;
+const MAX_ENTRIES = 100;
 /** A page ends once it has about this many characters, because other clients wait while it is built. */
-const MOST_CHARACTERS = 200_000;
+const MAX_CHARACTERS = 200_000;
 /** Estimated length of an entry without its metadata. */
 const ENTRY_CHARACTERS = 150;
 
@@ -78,29 +78,29 @@ const ENTRY_CHARACTERS = 150;
  *
  * @returns null if this server does not own the partition
  */
-export function answer(question: Question, host: Host): Told[Question['what']] | null {
-  const { name, after, reason, session, id } = question;
+export function handleQuery(query: AdminQuery, host: LockServerHost): QueryResponses[AdminQuery['what']] | null {
+  const { name, after, reason, session, id } = query;
   const text = (value: unknown): string => (typeof value === 'string' ? value : '');
-  const number = question.partition ?? partitionOf(text(name));
+  const number = query.partition ?? partitionOf(text(name));
   const partition = host.partitions.find((one) => one.number === number);
   if (!partition) return null;
   const lock = partition.locks.get(text(name));
-  const isMeant = (one: Entry): boolean => one.client === session && one.id === id;
-  switch (question.what) {
+  const isTarget = (one: Entry): boolean => one.client === session && one.id === id;
+  switch (query.what) {
     case 'list':
       return list(partition, text(after));
     case 'lock':
-      return { lock: lock ? told(lock) : null };
+      return { lock: lock ? snapshotOf(lock) : null };
     case 'ask': {
-      const holders = (lock?.holders ?? []).filter((one) => session === undefined || isMeant(one));
-      for (const holder of holders) partition.ask(holder, text(reason));
+      const holders = (lock?.holders ?? []).filter((one) => session === undefined || isTarget(one));
+      for (const holder of holders) partition.requestRelease(holder, text(reason));
       return { asked: holders.length };
     }
     case 'take': {
-      const holder = lock?.holders.find(isMeant);
-      if (holder) partition.take(holder, text(reason));
+      const holder = lock?.holders.find(isTarget);
+      if (holder) partition.forceRelease(holder, text(reason));
       const after = partition.locks.get(text(name));
-      return { taken: holder !== undefined, lock: after ? told(after) : null };
+      return { taken: holder !== undefined, lock: after ? snapshotOf(after) : null };
     }
     case 'state':
       return state(partition, host);
@@ -109,18 +109,18 @@ export function answer(question: Question, host: Host): Told[Question['what']] |
   }
 }
 
-function list(partition: Partition, after: string): ToldList {
+function list(partition: Partition, after: string): LockPage {
   const { locks, isRecovering } = partition;
   const next = firstAfter(locks.values(), after);
-  const page: ToldLock[] = [];
-  let room = MOST_CHARACTERS;
-  for (const lock of next.slice(0, MOST_LOCKS)) {
-    if (room <= 0) break;
-    const one = told(lock);
+  const page: LockSnapshot[] = [];
+  let budget = MAX_CHARACTERS;
+  for (const lock of next.slice(0, MAX_LOCKS)) {
+    if (budget <= 0) break;
+    const one = snapshotOf(lock);
     page.push(one);
-    room -= one.lock.length;
+    budget -= one.lock.length;
     for (const { data } of [...one.holders, ...one.queue]) {
-      room -= ENTRY_CHARACTERS + (data?.length ?? 0);
+      budget -= ENTRY_CHARACTERS + (data?.length ?? 0);
     }
   }
   return {
@@ -135,50 +135,50 @@ function list(partition: Partition, after: string): ToldList {
  * Returns the next page of locks by name, plus one lock if there are more. Avoids sorting all locks, as there may be
  * 100,000.
  */
-function firstAfter(locks: Iterable<KeptLock>, after: string): readonly KeptLock[] {
-  const most = MOST_LOCKS + 1;
-  let first: KeptLock[] = [];
+function firstAfter(locks: Iterable<LockState>, after: string): readonly LockState[] {
+  const limit = MAX_LOCKS + 1;
+  let first: LockState[] = [];
   let last: string | undefined;
   const cut = (): void => {
-    first = first.sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, most);
-    if (first.length === most) last = first.at(-1)?.name;
+    first = first.sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, limit);
+    if (first.length === limit) last = first.at(-1)?.name;
   };
   for (const lock of locks) {
     if (lock.name <= after || (last !== undefined && lock.name > last)) continue;
-    if (first.push(lock) === 4 * most) cut();
+    if (first.push(lock) === 4 * limit) cut();
   }
   cut();
   return first;
 }
 
-function state(partition: Partition, host: Host): ToldState {
-  const { epoch, isRecovering, entries, ofBusiest, locks } = partition;
+function state(partition: Partition, host: LockServerHost): PartitionStats {
+  const { epoch, isRecovering, entries, maxEntriesPerClient, locks } = partition;
   let longestQueue = 0;
   for (const { queue } of locks.values()) longestQueue = Math.max(longestQueue, queue.length);
-  const { connections } = host.figures;
+  const { connections } = host.stats;
   return {
     epoch,
     isRecovering,
     entries,
-    ofBusiestClient: ofBusiest,
+    ofBusiestClient: maxEntriesPerClient,
     longestQueue,
     connections,
     limits: host.limits,
   };
 }
 
-function told({ name, holders, queue }: KeptLock): ToldLock {
-  const toldEntry = (entry: Entry): ToldEntry => {
+function snapshotOf({ name, holders, queue }: LockState): LockSnapshot {
+  const entryInfo = (entry: Entry): EntryInfo => {
     const { client: session, id, mode, weight, of, data, since, holds, asked } = entry;
     const fence = holds ? String(fenceOf(entry.epoch, entry.counter)) : null;
     return { session, id, mode, weight, of, data, fence, asked, since };
   };
   return {
     lock: name,
-    holders: holders.slice(0, MOST_ENTRIES).map(toldEntry),
+    holders: holders.slice(0, MAX_ENTRIES).map(entryInfo),
     holding: holders.length,
     weight: holders.reduce((sum, { weight }) => sum + weight, 0),
-    queue: queue.slice(0, MOST_ENTRIES).map(toldEntry),
+    queue: queue.slice(0, MAX_ENTRIES).map(entryInfo),
     waiting: queue.length,
   };
 }

@@ -2,22 +2,22 @@ import { firstAbort } from '../../util/abort.ts';
 import { pause } from '../../util/clock.ts';
 import { entryOf } from '../../protocol/schedule.ts';
 import { SECRET_ANNOTATION } from '../../protocol/lease.ts';
-import { isBlank, isSession } from '../../protocol/session-lease.ts';
+import { isSessionRevoked, isSession } from '../../protocol/session-lease.ts';
 import { soon } from '../../util/soon.ts';
 import { errorOf } from '../../kube/status-error.ts';
 import { isMissing } from '../../kube/outcome.ts';
-import type { Deaths } from '../../session/deaths.ts';
+import type { DeathDetector } from '../../session/deaths.ts';
 import type { Sessions } from '../../session/sessions.ts';
 import type { Shards } from '../../primitives/shards/shards.ts';
 import type { OwnedShard } from '../../primitives/shards/shard-worker.ts';
 import { withIdle } from './awaited.ts';
 import { Endpoints } from './address.ts';
-import { Host } from './partition-host.ts';
+import { LockServerHost } from './partition-host.ts';
 import { MemoryBudget } from './memory-budget.ts';
-import { MOST_OF_CLIENT } from './messages.ts';
+import { MAX_LOCKS_PER_CLIENT } from './messages.ts';
 import { serviceNames } from './service-names.ts';
 import type { Endpoint, Listening, Network } from './network.ts';
-import { answer } from './questions.ts';
+import { handleQuery } from './questions.ts';
 import { secretHash } from './secret.ts';
 import { beginTerm, createService, type TermContext } from './partition-term.ts';
 
@@ -26,7 +26,7 @@ import { beginTerm, createService, type TermContext } from './partition-term.ts'
  * server TTLs, and replacement servers detect the crash after 1.1. The difference is the time for those servers to
  * start, and for clients to notice and reconnect.
  */
-const CLIENT_TTLS = 3;
+const CLIENT_TTL_FACTOR = 3;
 /**
  * Partitions are handed over this far apart, and each is served until its turn. A handover takes four requests, which
  * would otherwise queue behind those of all other partitions at the API server.
@@ -36,23 +36,23 @@ export const STAGGER_MS = 25;
  * Maximum number of disconnected clients whose sessions are watched. The holds of further clients last until their TTL
  * expires.
  */
-const MOST_WATCHED = 100;
+const MAX_WATCHED_SESSIONS = 100;
 
 /**
  * A TTL so long that only a revoked session counts as dead. If its session is merely missing or not renewed, a client
  * may rely on its locks for as long as the servers have promised, which is less than this.
  */
-const UNSEEN_SECONDS = 3_600;
+const WATCH_TTL_SECONDS = 3_600;
 
 export const LIMITS = {
-  ofClient: MOST_OF_CLIENT,
+  ofClient: MAX_LOCKS_PER_CLIENT,
   ofLock: 10_000,
   ofPartition: 50_000,
 } as const;
 
 export interface ServeContext extends TermContext {
   readonly sessions: Sessions;
-  readonly deaths: Deaths;
+  readonly deaths: DeathDetector;
   readonly shards: Shards;
   readonly network: Network;
   /** Without it, memory is not limited. */
@@ -71,35 +71,35 @@ export async function serve(
   context: ServeContext,
   name: string,
   signal: AbortSignal,
-  onReady: (host: Host, endpoint: Endpoint) => void,
+  onReady: (host: LockServerHost, endpoint: Endpoint) => void,
 ): Promise<void> {
-  const { api, parts, sessions, shards, network, memory = new MemoryBudget() } = context;
-  const { clock } = parts;
+  const { api, deps, sessions, shards, network, memory = new MemoryBudget() } = context;
+  const { clock } = deps;
   // Watch our own session: after a forced deletion of its Pod, the server has only two seconds to hand over.
   sessions.watch();
   const names = serviceNames(name);
-  const ttl = context.ttl * CLIENT_TTLS;
-  const host = new Host({
+  const ttl = context.ttl * CLIENT_TTL_FACTOR;
+  const host = new LockServerHost({
     clock,
     ttl,
     memory,
-    answer,
+    handleQuery,
     limits: { connections: memory.maxConnections, ...LIMITS },
-    isGenuine: async (session, uid, secret) => {
+    isAuthentic: async (session, uid, secret) => {
       const read = await api.get(session);
       if (isMissing(read)) return false;
       if (read.kind !== 'done') throw errorOf(read, `read session ${session}`);
       const { metadata } = read.body;
       return (
         isSession(read.body) &&
-        !isBlank(read.body) &&
+        !isSessionRevoked(read.body) &&
         metadata.uid === uid &&
         metadata.annotations?.[SECRET_ANNOTATION] === secretHash(secret)
       );
     },
-    untilDead: watcher(context, name),
+    watchForDeath: sessionWatcher(context, name),
   });
-  const own = async (owned: OwnedShard): Promise<void> => {
+  const servePartition = async (owned: OwnedShard): Promise<void> => {
     const { shard: number, signal: leave } = owned;
     while (!leave.aborted) {
       const term = await beginTerm(context, names.partition(number), ttl, leave);
@@ -125,8 +125,8 @@ export async function serve(
     await createService(context, name, ttl, signal);
     const { address, key } = listening;
     onReady(host, listening);
-    const endpoints = new Endpoints(name, parts);
-    await shards.runAs(own, {
+    const endpoints = new Endpoints(name, deps);
+    await shards.runAs(servePartition, {
       signal,
       metadata: { address, key },
       hasClients: true,
@@ -141,29 +141,29 @@ export async function serve(
 /**
  * Watches the sessions of disconnected clients. Once a session is revoked, its client no longer relies on its holds.
  */
-function watcher({ api, deaths }: ServeContext, name: string) {
+function sessionWatcher({ api, deaths }: ServeContext, name: string) {
   let watched = 0;
   return (session: string, uid: string | undefined, onDead: () => void): (() => void) => {
-    if (watched >= MOST_WATCHED) return () => undefined;
+    if (watched >= MAX_WATCHED_SESSIONS) return () => undefined;
     watched += 1;
-    const ends: (() => void)[] = [];
+    const cleanups: (() => void)[] = [];
     let isOver = false;
     const end = (): void => {
       if (isOver) return;
       isOver = true;
       watched -= 1;
-      for (const one of ends) one();
+      for (const one of cleanups) one();
     };
     const follow = (sessionUid: string): void => {
       if (isOver) return;
-      const entry = entryOf({ id: '', session, sessionUid, ttl: UNSEEN_SECONDS });
-      const look = (): void => {
+      const entry = entryOf({ id: '', session, sessionUid, ttl: WATCH_TTL_SECONDS });
+      const check = (): void => {
         if (isOver || !deaths.isDead(entry)) return;
         end();
         onDead();
       };
-      ends.push(deaths.subscribe(look), deaths.follow(entry, name, 0));
-      soon(look);
+      cleanups.push(deaths.subscribe(check), deaths.follow(entry, name, 0));
+      soon(check);
     };
     if (uid !== undefined) follow(uid);
     else {

@@ -13,7 +13,7 @@ const CONNECT_MS = 3_000;
 const KEEP_ALIVE_MS = 5_000;
 const SEE_MESHES = 'see docs/lock-server.md#networks-and-service-meshes';
 /** The maximum size of a TLS record. */
-const ARRIVING_BYTES = 16_384;
+const READ_BUFFER_BYTES = 16_384;
 
 export interface ListenOptions {
   /** 0 selects any free port. */
@@ -41,7 +41,7 @@ export function tlsNetwork(options: ListenOptions = { port: 0 }): Network {
  * The read buffer of all outgoing connections. It can be shared because data is consumed synchronously. This avoids an
  * allocation and the stream overhead for each chunk.
  */
-const arriving = Buffer.allocUnsafeSlow(ARRIVING_BYTES);
+const readBuffer = Buffer.allocUnsafeSlow(READ_BUFFER_BYTES);
 
 /** @param through - an existing connection to the server, such as a port-forward */
 export function dial(
@@ -61,9 +61,9 @@ export function dial(
     rejectUnauthorized: false,
     ca: [],
     onread: {
-      buffer: arriving,
+      buffer: readBuffer,
       callback: (bytes) => {
-        listener.received(decoder.write(arriving.subarray(0, bytes)));
+        listener.received(decoder.write(readBuffer.subarray(0, bytes)));
         return true;
       },
     },
@@ -71,27 +71,27 @@ export function dial(
   const socket = builtins.tls.connect(options);
   // Fallback for runtimes that do not support `onread`.
   socket.on('data', (bytes: Buffer) => listener.received(decoder.write(bytes)));
-  const noAnswer = `no answer, as if a NetworkPolicy forbids it: ${SEE_MESHES}`;
-  const timer = setTimeout(() => socket.destroy(new Error(noAnswer)), CONNECT_MS);
-  let isCut = false;
-  socket.once('connect', () => (isCut = true));
+  const timeoutMessage = `no answer, as if a NetworkPolicy forbids it: ${SEE_MESHES}`;
+  const timer = setTimeout(() => socket.destroy(new Error(timeoutMessage)), CONNECT_MS);
+  let isHandshaking = false;
+  socket.once('connect', () => (isHandshaking = true));
   socket.once('secureConnect', () => {
-    isCut = false;
+    isHandshaking = false;
     clearTimeout(timer);
     if (keyOf(socket.getPeerX509Certificate()?.raw) === key) listener.opened?.();
     else
       socket.destroy(new Error(`another server answers there, or a service mesh: ${SEE_MESHES}`));
   });
   socket.once('close', () => clearTimeout(timer));
-  const channel = channelOf(socket, (why) => {
-    const isTold = !isCut || why === noAnswer;
+  const channel = channelOf(socket, (reason) => {
+    const hasSpecificReason = !isHandshaking || reason === timeoutMessage;
     listener.closed(
-      isTold
-        ? why
+      hasSpecificReason
+        ? reason
         : `cut off before TLS began, by another program at that port (look at --advertise) or by a service mesh: ${SEE_MESHES}`,
     );
   });
-  return Object.assign(channel, { write: (text: string) => writeGathered(socket, text) });
+  return Object.assign(channel, { write: (text: string) => writeBatched(socket, text) });
 }
 
 /**
@@ -99,7 +99,7 @@ export function dial(
  * servers will make them send more, and one write is cheaper than two. Only clients may do this: a server must write
  * immediately after it has checked that it owns the partition.
  */
-function writeGathered(socket: TLSSocket, text: string): void {
+function writeBatched(socket: TLSSocket, text: string): void {
   if (socket.writableCorked === 0 && text.indexOf('\n') < text.length - 1) {
     socket.cork();
     afterReads(() => socket.uncork());
@@ -116,7 +116,7 @@ async function listen(
     { cert: certificate, key, minVersion: 'TLSv1.3', handshakeTimeout: CONNECT_MS, noDelay: true },
     (socket) => {
       // The callback can refer to `listener`, because no event fires before this function returns.
-      const listener: ChannelListener = accept(channelOf(socket, (why) => listener.closed(why)));
+      const listener: ChannelListener = accept(channelOf(socket, (reason) => listener.closed(reason)));
       socket.setEncoding('utf8');
       socket.on('data', (text) => listener.received(String(text)));
     },
@@ -170,12 +170,12 @@ function limitSockets(server: Server, max: number): void {
   });
 }
 
-function channelOf(socket: TLSSocket, closed: (why: string) => void): Channel {
-  let why = 'the other side has ended it';
+function channelOf(socket: TLSSocket, closed: (reason: string) => void): Channel {
+  let reason = 'the other side has ended it';
   socket.setNoDelay(true);
   socket.setKeepAlive(true, KEEP_ALIVE_MS);
-  socket.on('error', (error: Error) => (why = error.message));
-  socket.once('close', () => closed(why));
+  socket.on('error', (error: Error) => (reason = error.message));
+  socket.once('close', () => closed(reason));
   return {
     write: (text) => void socket.write(text),
     get backlog() {

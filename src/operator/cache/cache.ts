@@ -156,7 +156,7 @@ export class Cache {
             : ['watch Pods', errorOf(failure, 'list and watch Pods')];
         this.#options.report({ type: 'failed', what, error });
       },
-      heard: onData,
+      onActivity: onData,
     });
     await watch.run(signal);
   }

@@ -1,4 +1,4 @@
-import { comingTroubles, type ComingTrouble, type JobTrouble } from '../../protocol/job-trouble.ts';
+import { upcomingProblems, type UpcomingProblem, type JobProblem } from '../../protocol/job-trouble.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import { isSchedule, parseSchedule } from '../../protocol/schedule.ts';
 import { unlessThrown } from '../../util/errors.ts';
@@ -8,11 +8,11 @@ export interface CachedJob {
   readonly namespace: string;
   readonly name: string;
   /** The problems that the job has, or will have unless its Lease changes. Empty if the Lease is not a job. */
-  readonly troubles: readonly ComingTrouble[];
+  readonly troubles: readonly UpcomingProblem[];
 }
 
 /** The longest-lasting problem of one kind among all jobs of a namespace. */
-interface WorstProblem extends Pick<JobTrouble, 'kind'> {
+interface WorstProblem extends Pick<JobProblem, 'kind'> {
   readonly namespace: string;
   readonly lastsMs: number;
 }
@@ -21,7 +21,7 @@ interface WorstProblem extends Pick<JobTrouble, 'kind'> {
 export function cachedJob(lease: Lease): CachedJob | undefined {
   const { namespace = '', name } = lease.metadata;
   if (!isSchedule(lease)) return { namespace, name, troubles: [] };
-  const troubles = unlessThrown(() => comingTroubles(parseSchedule(lease)));
+  const troubles = unlessThrown(() => upcomingProblems(parseSchedule(lease)));
   return troubles && { namespace, name, troubles };
 }
 

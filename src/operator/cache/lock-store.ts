@@ -1,4 +1,4 @@
-import { isOf } from '../../admin/repair/revoke.ts';
+import { belongsTo } from '../../admin/repair/revoke.ts';
 import { REVOKER } from '../../kube/lease/lease-api.ts';
 import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
 import type { Lease } from '../../protocol/lease.ts';
@@ -84,7 +84,7 @@ export class LockStore extends Store<CachedLock> {
   /** The longest TTL in the session's entries, in milliseconds; 0 if it has none. */
   longestTtl(session: SessionRef): number {
     const entries = this.locksOf(session).flatMap(({ holders, queue }) => [...holders, ...queue]);
-    return Math.max(0, ...entries.filter(isOf(session)).map(({ ttl }) => ttl * 1_000));
+    return Math.max(0, ...entries.filter(belongsTo(session)).map(({ ttl }) => ttl * 1_000));
   }
 
   /**

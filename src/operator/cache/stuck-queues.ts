@@ -1,4 +1,4 @@
-import { longestStandstill } from '../../protocol/standstill.ts';
+import { maxStallMs } from '../../protocol/standstill.ts';
 import type { Clock } from '../../util/clock.ts';
 import type { CachedLock } from './lock-store.ts';
 
@@ -34,7 +34,7 @@ export class StuckQueues {
     const now = this.#clock.now();
     for (const { lock, since } of this.#unmoved.values()) {
       const standsMs = now - since;
-      const longest = longestStandstill(lock.queue[0]?.ttl ?? 0, this.#ttls);
+      const longest = maxStallMs(lock.queue[0]?.ttl ?? 0, this.#ttls);
       if (this.#ttls > 0 && standsMs > longest) yield { lock, standsMs };
     }
   }

@@ -4,7 +4,7 @@ import type { WatchHealth } from '../cache/cache.ts';
 import { worstProblems } from '../cache/cached-job.ts';
 import type { CachedLock } from '../cache/lock-store.ts';
 import type { Report } from '../events/report.ts';
-import type { Operator } from '../manager.ts';
+import type { Manager } from '../manager.ts';
 
 /** Histogram buckets in seconds: from a handover within milliseconds to a lock that is held for a day. */
 const LONG_BUCKETS = [0.01, 0.1, 1, 10, 60, 600, 3_600, 86_400];
@@ -141,7 +141,7 @@ export class Metrics {
   }
 
   /** Registers the metrics that are computed from the operator's state. */
-  observe(manager: Operator): void {
+  observe(manager: Manager): void {
     observeState(this.registry, manager, this.#clock);
     manager.cache.locks.subscribe((_, lock) => {
       if (lock) this.#initNamespace(lock.namespace);
@@ -177,7 +177,7 @@ function namespaceLabels(namespace: string): Readonly<Record<string, string>> {
 type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
 
 /** The metrics whose values are computed when Prometheus reads them. */
-function observeState(registry: Registry, manager: Operator, clock: Clock): void {
+function observeState(registry: Registry, manager: Manager, clock: Clock): void {
   const { locks, jobs, pods, stuck, watches } = manager.cache;
   const computed =
     (Metric: typeof Gauge | typeof Counter) =>

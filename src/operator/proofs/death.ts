@@ -1,5 +1,5 @@
 import { CONTAINER_ANNOTATION, type Lease } from '../../protocol/lease.ts';
-import { heartbeat, isBlank, isSession, renewedAtServer } from '../../protocol/session-lease.ts';
+import { heartbeat, isSessionRevoked, isSession, renewedAtServer } from '../../protocol/session-lease.ts';
 import type { ObservedContainer, ObservedPod, Termination } from '../cache/observed-pod.ts';
 
 /** The termination of a container, as the kubelet reports it. */
@@ -51,7 +51,7 @@ export function verdictOn(
   if (!since) return undefined;
   const { proof, ends } = since;
   // A revoked session is dead, no matter which client revoked it.
-  if (isBlank(session)) return { kind: 'dead', isObserved: true, proof };
+  if (isSessionRevoked(session)) return { kind: 'dead', isObserved: true, proof };
   const { metadata, spec } = session;
   const created = Date.parse(metadata.creationTimestamp ?? '');
   const renewTime = Date.parse(spec?.renewTime ?? '');

@@ -2,7 +2,7 @@ import {
   checkElection,
   createdSpec,
   isFree,
-  lastStood,
+  lastCandidacyAge,
   statedDuration,
   takenOver,
   transferTarget,
@@ -16,9 +16,9 @@ import { microTime, NAME_ANNOTATION, type Lease } from '../../protocol/lease.ts'
 import { Wakeup } from '../../util/wakeup.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { isConflict, isMissing, type Failure, type LeaseOutcome } from '../../kube/outcome.ts';
-import { Trouble } from '../../kube/lease/trouble.ts';
-import type { LeaderSighting } from './observe.ts';
-import type { OwnCandidate } from './own-candidate.ts';
+import { RetryPolicy } from '../../kube/lease/trouble.ts';
+import type { LeaderObservation } from './observe.ts';
+import type { LocalCandidate } from './own-candidate.ts';
 
 /**
  * How often the Lease is read in addition to the watch. The reads also keep open the connection that will be used to
@@ -34,7 +34,7 @@ const FIRST_POLL_MS = 1_000;
 const HEAD_START_MS = 100;
 
 /** The Lease after this candidate has taken it, and the time at which that write was sent. */
-export interface Won {
+export interface WonLease {
   readonly lease: Lease;
   readonly sentAt: number;
 }
@@ -47,32 +47,32 @@ export interface Won {
  * API server stored although the response was lost.
  */
 export class Campaign {
-  readonly #candidate: OwnCandidate;
-  readonly #sighting: LeaderSighting;
+  readonly #candidate: LocalCandidate;
+  readonly #observation: LeaderObservation;
   readonly #value: string | undefined;
   readonly #signal: AbortSignal;
   readonly #view: LeaseView;
-  readonly #trouble: Trouble;
+  readonly #retryPolicy: RetryPolicy;
   readonly #wakeup = new Wakeup();
   #pollAt: number;
   #hasPolled = false;
   /** The send time of each write whose outcome is unknown, keyed by its `acquireTime`. */
-  readonly #doubtful = new Map<string, number>();
+  readonly #unconfirmedWrites = new Map<string, number>();
 
   constructor(
-    candidate: OwnCandidate,
-    sighting: LeaderSighting,
+    candidate: LocalCandidate,
+    observation: LeaderObservation,
     value: string | undefined,
     signal: AbortSignal,
   ) {
-    const { api, parts, name } = candidate.context;
+    const { api, deps, name } = candidate.context;
     this.#candidate = candidate;
-    this.#sighting = sighting;
+    this.#observation = observation;
     this.#value = value;
     this.#signal = signal;
-    this.#view = new LeaseView(api, name.lease, parts);
+    this.#view = new LeaseView(api, name.lease, deps);
     const most = candidate.settings.retryPeriod;
-    this.#trouble = new Trouble(candidate.context, name.lease, { most });
+    this.#retryPolicy = new RetryPolicy(candidate.context, name.lease, { most });
     this.#pollAt = this.#now + FIRST_POLL_MS;
   }
 
@@ -82,7 +82,7 @@ export class Campaign {
    *
    * @throws LeaseholdError `ABORTED`, `FOREIGN_LEASE`, or a rejection by the API server
    */
-  async run(): Promise<Won> {
+  async run(): Promise<WonLease> {
     const signal = this.#signal;
     const unsubscribe = this.#view.subscribe(this.#wakeup.wake);
     const unfollow = this.#candidate.subscribe(this.#wakeup.wake);
@@ -93,7 +93,7 @@ export class Campaign {
         const won = await this.#round();
         if (won) return won;
       }
-      const won = this.#recognise(this.#view.state()?.lease);
+      const won = this.#recognizeWin(this.#view.state()?.lease);
       if (won) return won;
       throw new LeaseholdError('ABORTED', 'the campaign was aborted', { cause: signal.reason });
     } finally {
@@ -105,11 +105,11 @@ export class Campaign {
   }
 
   /** Acts on the last known state of the Lease, or waits for it to change. */
-  async #round(): Promise<Won | undefined> {
+  async #round(): Promise<WonLease | undefined> {
     const state = this.#view.state();
-    const refusal = this.#trouble.ofWatch(this.#view);
+    const watchError = this.#retryPolicy.checkWatch(this.#view);
     if (!state) {
-      if (refusal) throw refusal;
+      if (watchError) throw watchError;
       await this.#readFirst();
       return undefined;
     }
@@ -118,17 +118,17 @@ export class Campaign {
       checkElection(lease);
       this.#candidate.compareDuration(lease);
     }
-    const own = this.#recognise(lease);
+    const own = this.#recognizeWin(lease);
     if (own) return own;
-    const isLed = lease !== undefined && !isFree(lease);
-    const freeAt = lease ? (isLed ? this.#expiresAt(lease) : this.#leftAloneUntil(lease)) : 0;
+    const hasLeader = lease !== undefined && !isFree(lease);
+    const freeAt = lease ? (hasLeader ? this.#expiresAt(lease) : this.#mayTakeFreeLeaseAt(lease)) : 0;
     const takeAt = Math.max(this.#candidate.mayLeadFrom, freeAt);
-    if (this.#now >= takeAt) return isLed ? this.#takeIfExpired() : this.#take(lease);
+    if (this.#now >= takeAt) return hasLeader ? this.#takeIfExpired() : this.#take(lease);
     // No write is needed now, so reset the backoff of earlier failed writes. A successful read would not reset it.
-    this.#trouble.over();
+    this.#retryPolicy.reset();
     if (!this.#hasPolled) this.#pollAt = this.#now;
-    const askAt = isLed ? this.#askToResign(lease) : Number.POSITIVE_INFINITY;
-    await this.#sleepUntil(Math.min(takeAt, askAt, this.#pollAt));
+    const preemptAt = hasLeader ? this.#requestResignation(lease) : Number.POSITIVE_INFINITY;
+    await this.#sleepUntil(Math.min(takeAt, preemptAt, this.#pollAt));
     await this.#pollIfDue();
     return undefined;
   }
@@ -138,53 +138,53 @@ export class Campaign {
     await this.#sleepUntil(this.#pollAt);
     const read = await this.#pollIfDue(FIRST_POLL_MS);
     if (!read || read.kind === 'done' || isMissing(read)) return;
-    this.#pollAt = this.#now + this.#trouble.met(read, 'read');
+    this.#pollAt = this.#now + this.#retryPolicy.onFailure(read, 'read');
   }
 
   /** Requests that a leader of lower priority resign, if that is due. Returns the time of the next check. */
-  #askToResign(lease: Lease): number {
+  #requestResignation(lease: Lease): number {
     const { preemption, mayLeadFrom } = this.#candidate;
-    const askAt = preemption?.dueAt(lease, mayLeadFrom) ?? Number.POSITIVE_INFINITY;
-    if (this.#now < askAt) return askAt;
-    void preemption?.ask(lease, this.#signal).finally(this.#wakeup.wake);
+    const preemptAt = preemption?.dueAt(lease, mayLeadFrom) ?? Number.POSITIVE_INFINITY;
+    if (this.#now < preemptAt) return preemptAt;
+    void preemption?.requestResignation(lease, this.#signal).finally(this.#wakeup.wake);
     return Number.POSITIVE_INFINITY;
   }
 
   /** Reads the Lease before taking it from a leader that seems dead, because the watch may have missed renewals. */
-  async #takeIfExpired(): Promise<Won | undefined> {
+  async #takeIfExpired(): Promise<WonLease | undefined> {
     const read = await this.#read();
     if (read.kind === 'done') {
       return this.#now >= this.#expiresAt(read.body) ? this.#take(read.body) : undefined;
     }
-    if (!isMissing(read)) await this.#afterTrouble(read);
+    if (!isMissing(read)) await this.#backOff(read);
     return undefined;
   }
 
-  async #take(lease: Lease | undefined): Promise<Won | undefined> {
+  async #take(lease: Lease | undefined): Promise<WonLease | undefined> {
     const sentAt = this.#now;
     const outcome = await this.#send(lease, sentAt);
     if (outcome.kind === 'done') return { lease: outcome.body, sentAt };
     if (isConflict(outcome) || (isMissing(outcome) && lease)) {
       const read = await this.#read();
       // The read failed too. Back off, or the same write would conflict again.
-      if (read.kind !== 'done' && !isMissing(read)) await this.#afterTrouble(read);
+      if (read.kind !== 'done' && !isMissing(read)) await this.#backOff(read);
       return undefined;
     }
     const { principal } = this.#candidate.context;
     if (outcome.kind === 'refused' && principal.learn(outcome.message)) return undefined;
-    await this.#afterTrouble(outcome);
+    await this.#backOff(outcome);
     return undefined;
   }
 
   async #send(lease: Lease | undefined, sentAt: number): Promise<LeaseOutcome> {
     const { api } = this.#candidate.context;
     const acquireTime = this.#nextAcquireTime();
-    const next = this.#taken(lease, acquireTime);
+    const next = this.#takenLease(lease, acquireTime);
     this.#announce(acquireTime);
-    const limits = this.#limits();
+    const limits = this.#requestOptions();
     const outcome = await (lease ? api.replace(next, limits) : api.create(next, limits));
-    if (outcome.kind === 'unknown' && outcome.sent) this.#doubtful.set(acquireTime, sentAt);
-    else if (outcome.kind !== 'done') this.#failed(acquireTime);
+    if (outcome.kind === 'unknown' && outcome.sent) this.#unconfirmedWrites.set(acquireTime, sentAt);
+    else if (outcome.kind !== 'done') this.#onWriteFailed(acquireTime);
     return outcome;
   }
 
@@ -192,17 +192,17 @@ export class Campaign {
    * Returns the won Lease if it shows that a write of unknown outcome succeeded. Returns undefined if the renew
    * deadline of that write has passed: the Lease is then taken over as if another process were the leader.
    */
-  #recognise(lease: Lease | undefined): Won | undefined {
+  #recognizeWin(lease: Lease | undefined): WonLease | undefined {
     const { context, settings } = this.#candidate;
-    const sentAt = this.#doubtful.get(lease?.spec?.acquireTime ?? '');
+    const sentAt = this.#unconfirmedWrites.get(lease?.spec?.acquireTime ?? '');
     if (!lease || sentAt === undefined || lease.spec?.holderIdentity !== settings.identity) {
       return undefined;
     }
-    const isOver = context.parts.clock.now() >= sentAt + settings.renewDeadline;
+    const isOver = context.deps.clock.now() >= sentAt + settings.renewDeadline;
     return isOver ? undefined : { lease, sentAt };
   }
 
-  #taken(lease: Lease | undefined, acquireTime: string): Lease {
+  #takenLease(lease: Lease | undefined, acquireTime: string): Lease {
     const { identity, leaseSeconds, leaderLabel, priority } = this.#candidate.settings;
     const { api, name, principal, container } = this.#candidate.context;
     const isRenamed = name.lease !== name.original;
@@ -232,29 +232,29 @@ export class Campaign {
    * Handles a write that is known to have failed. The last write of unknown outcome may still succeed, so it is
    * announced to the supervisor again.
    */
-  #failed(acquireTime: string): void {
+  #onWriteFailed(acquireTime: string): void {
     const { announcer, name } = this.#candidate.context;
-    const doubtful = [...this.#doubtful.keys()].at(-1);
+    const doubtful = [...this.#unconfirmedWrites.keys()].at(-1);
     if (doubtful === undefined) announcer.termEnded(name.lease, acquireTime);
     else this.#announce(doubtful);
   }
 
   #nextAcquireTime(): string {
-    let wall = this.#candidate.context.parts.clock.wall();
-    while (this.#doubtful.has(microTime(wall))) wall += 0.001;
+    let wall = this.#candidate.context.deps.clock.wall();
+    while (this.#unconfirmedWrites.has(microTime(wall))) wall += 0.001;
     return microTime(wall);
   }
 
-  async #afterTrouble(outcome: Failure): Promise<void> {
-    await this.#trouble.waitOrWake(outcome, 'write', this.#wakeup, this.#signal);
+  async #backOff(outcome: Failure): Promise<void> {
+    await this.#retryPolicy.waitOrWake(outcome, 'write', this.#wakeup, this.#signal);
     await this.#read();
   }
 
-  #leftAloneUntil(lease: Lease): number {
+  #mayTakeFreeLeaseAt(lease: Lease): number {
     const { since, settings } = this.#candidate;
     const { identity, retryPeriod } = settings;
-    const wait = standsBackFor(lease, { identity, stood: this.#now - since, retryPeriod });
-    return this.#sighting.see(lease, this.#now) + wait;
+    const wait = takeoverDelay(lease, { identity, stood: this.#now - since, retryPeriod });
+    return this.#observation.update(lease, this.#now) + wait;
   }
 
   /**
@@ -263,7 +263,7 @@ export class Campaign {
    */
   #expiresAt(lease: Lease): number {
     const { leaseSeconds, leaseDuration } = this.#candidate.settings;
-    const since = this.#sighting.see(lease, this.#now);
+    const since = this.#observation.update(lease, this.#now);
     const stated = statedDuration(lease, leaseSeconds);
     return since + Math.max(stated, leaseDuration);
   }
@@ -277,23 +277,23 @@ export class Campaign {
 
   /** Reads over the same connection as the writes, which keeps that connection open. */
   #read(deadline?: number): Promise<LeaseOutcome> {
-    return this.#view.read(this.#limits(deadline));
+    return this.#view.read(this.#requestOptions(deadline));
   }
 
   /**
    * The timeout is half the renew deadline. If the connection dies after a winning write, that leaves time to detect
    * the win and lead.
    */
-  #limits(deadline = this.#candidate.settings.renewDeadline / 2) {
+  #requestOptions(deadline = this.#candidate.settings.renewDeadline / 2) {
     return { lane: 'heartbeats', deadline } as const;
   }
 
   #sleepUntil(moment: number): Promise<void> {
-    return this.#wakeup.sleep(this.#candidate.context.parts.clock, moment - this.#now);
+    return this.#wakeup.sleep(this.#candidate.context.deps.clock, moment - this.#now);
   }
 
   get #now(): number {
-    return this.#candidate.context.parts.clock.now();
+    return this.#candidate.context.deps.clock.now();
   }
 }
 
@@ -304,19 +304,19 @@ export class Campaign {
  *
  * @param candidate - times in milliseconds
  */
-export function standsBackFor(
+export function takeoverDelay(
   lease: Lease,
   candidate: { readonly identity: string; readonly stood: number; readonly retryPeriod: number },
 ): number {
   const target = transferTarget(lease);
   if (target !== undefined) {
-    return isCandidate(candidate.identity, target) ? 0 : candidate.retryPeriod;
+    return matchesCandidate(candidate.identity, target) ? 0 : candidate.retryPeriod;
   }
-  const stood = lastStood(lease);
+  const stood = lastCandidacyAge(lease);
   return stood === undefined || candidate.stood < stood / 2 ? 0 : HEAD_START_MS;
 }
 
 /** Whether `target` names this candidate, by its identity or by its Pod. */
-export function isCandidate(identity: string, target: string): boolean {
+export function matchesCandidate(identity: string, target: string): boolean {
   return identity === target || identity.startsWith(`${target}_`);
 }

@@ -5,9 +5,9 @@ import { closed, isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import { NAME_ANNOTATION } from '../../protocol/lease.ts';
 import type { Status, StatusOptions, StatusReader } from '../../protocol/status.ts';
 import { resultOf, type Ended } from '../../util/work-result.ts';
-import { Works } from '../../util/works.ts';
-import { Campaign, type Won } from './campaign.ts';
-import { LeaderSighting, listCandidates, observeLeader, type Leader } from './observe.ts';
+import { TaskTracker } from '../../util/works.ts';
+import { Campaign, type WonLease } from './campaign.ts';
+import { LeaderObservation, listCandidates, observeLeader, type Leader } from './observe.ts';
 import {
   checkSuccessor,
   checkValue,
@@ -15,7 +15,7 @@ import {
   type ElectionSettings,
   type StandOptions,
 } from './options.ts';
-import { OwnCandidate, type ElectionContext } from './own-candidate.ts';
+import { LocalCandidate, type ElectionContext } from './own-candidate.ts';
 import { Term, type Leadership } from './term.ts';
 
 /**
@@ -26,28 +26,28 @@ export class Election {
   readonly name: string;
   readonly #context: ElectionContext & { readonly status: StatusReader };
   /** Tracks all running work of the client, so that the client's `close` can wait for it. */
-  readonly #works: Works;
+  readonly #tasks: TaskTracker;
   /** Tracks the work of `run`, so that `resign` and `transfer` can wait for it. */
-  readonly #led = new Works();
+  readonly #leaderTasks = new TaskTracker();
   readonly #closing = new AbortController();
-  readonly #sighting = new LeaderSighting();
-  #candidate: OwnCandidate;
-  #hasStood = false;
+  readonly #observation = new LeaderObservation();
+  #candidate: LocalCandidate;
+  #hasCampaigned = false;
   #isCampaigning = false;
   #term: Term | undefined;
   /** Aborted campaigns that are still finishing. If one of them wins the Lease anyway, it releases it. */
-  readonly #leaving = new Set<Promise<void>>();
+  readonly #abortedCampaigns = new Set<Promise<void>>();
 
   /** @internal */
   constructor(
     context: ElectionContext & { readonly status: StatusReader },
-    works: Works,
+    tasks: TaskTracker,
     settings: ElectionSettings,
   ) {
     this.name = context.name.original;
     this.#context = context;
-    this.#works = works;
-    this.#candidate = this.#candidateOf(settings);
+    this.#tasks = tasks;
+    this.#candidate = this.#createCandidate(settings);
   }
 
   /** The name of this candidate, which is in the Lease while it leads. */
@@ -62,8 +62,8 @@ export class Election {
    * @returns false if this candidate has already campaigned; the settings are then left unchanged
    */
   configure(settings: ElectionSettings): boolean {
-    if (!this.#hasStood) this.#candidate = this.#candidateOf(settings);
-    return !this.#hasStood;
+    if (!this.#hasCampaigned) this.#candidate = this.#createCandidate(settings);
+    return !this.#hasCampaigned;
   }
 
   /** The current term of this candidate, if it leads. */
@@ -92,11 +92,11 @@ export class Election {
   ): Promise<void> {
     checkValue(options.value);
     this.#checkOpen();
-    const stopStanding = this.#candidate.stand();
+    const endCandidacy = this.#candidate.retain();
     try {
-      await this.#works.run(`election ${this.name}`, () => this.#runTerms(work, options));
+      await this.#tasks.run(`election ${this.name}`, () => this.#runTerms(work, options));
     } finally {
-      stopStanding();
+      endCandidacy();
     }
   }
 
@@ -171,7 +171,7 @@ export class Election {
   async close(): Promise<void> {
     this.#closing.abort(closed());
     await this.#term?.retire();
-    await Promise.all([this.#term?.resign(), ...this.#leaving, this.#candidate.close()]);
+    await Promise.all([this.#term?.resign(), ...this.#abortedCampaigns, this.#candidate.close()]);
   }
 
   async #runTerms(work: (leadership: Leadership) => unknown, options: StandOptions): Promise<void> {
@@ -202,15 +202,15 @@ export class Election {
   }
 
   async #lead(term: Term, work: (leadership: Leadership) => unknown): Promise<void> {
-    const over: PromiseWithResolvers<void> = Promise.withResolvers();
+    const finished: PromiseWithResolvers<void> = Promise.withResolvers();
     try {
-      await this.#led.run(`election ${this.name}`, async () => {
+      await this.#leaderTasks.run(`election ${this.name}`, async () => {
         // Register the work before it starts, because it may resign immediately.
-        term.occupy(over.promise);
+        term.attachWork(finished.promise);
         await resultOf(() => work(term));
       });
     } finally {
-      over.resolve();
+      finished.resolve();
     }
   }
 
@@ -223,8 +223,8 @@ export class Election {
       );
     }
     this.#isCampaigning = true;
-    this.#hasStood = true;
-    const stopStanding = this.#candidate.stand();
+    this.#hasCampaigned = true;
+    const endCandidacy = this.#candidate.retain();
     const { signal, unlink } = linked([options.signal, this.#closing.signal]);
     try {
       await this.#letOthersGoFirst(signal);
@@ -239,14 +239,14 @@ export class Election {
       throw error;
     } finally {
       unlink();
-      stopStanding();
+      endCandidacy();
       this.#isCampaigning = false;
     }
   }
 
   /** After this process has resigned, waits for one retry period so that other candidates can take the Lease. */
   async #letOthersGoFirst(signal: AbortSignal): Promise<void> {
-    const { clock } = this.#context.parts;
+    const { clock } = this.#context.deps;
     const resignedAt = this.#term?.resignedAt;
     if (resignedAt === undefined) return;
     const { retryPeriod } = this.#candidate.settings;
@@ -256,28 +256,28 @@ export class Election {
   /** @throws LeaseholdError `ABORTED` as soon as `signal` aborts, or a rejection by the API server */
   async #campaign(value: string | undefined, signal: AbortSignal): Promise<Term> {
     const candidate = this.#candidate;
-    const campaign = new Campaign(candidate, this.#sighting, value, signal).run();
+    const campaign = new Campaign(candidate, this.#observation, value, signal).run();
     const won = await unlessAborted(campaign, signal);
-    if (won) return this.#begin(won);
+    if (won) return this.#startTerm(won);
     const leaving = campaign
       .then((late) => new Term(candidate, late, () => undefined).resign())
       .catch(() => undefined)
-      .finally(() => this.#leaving.delete(leaving));
-    this.#leaving.add(leaving);
+      .finally(() => this.#abortedCampaigns.delete(leaving));
+    this.#abortedCampaigns.add(leaving);
     throw new LeaseholdError('ABORTED', 'the campaign was aborted', { cause: signal.reason });
   }
 
-  #begin(won: Won): Term {
-    const term = new Term(this.#candidate, won, this.#candidate.stand());
+  #startTerm(won: WonLease): Term {
+    const term = new Term(this.#candidate, won, this.#candidate.retain());
     this.#term = term;
-    this.#sighting.own = term.lease;
+    this.#observation.ownTerm = term.lease;
     term.start();
     this.#resignIfUnhealthy();
     return term;
   }
 
-  #candidateOf(settings: ElectionSettings): OwnCandidate {
-    const candidate = new OwnCandidate(this.#context, settings);
+  #createCandidate(settings: ElectionSettings): LocalCandidate {
+    const candidate = new LocalCandidate(this.#context, settings);
     candidate.subscribe(() => this.#resignIfUnhealthy());
     return candidate;
   }
@@ -289,7 +289,7 @@ export class Election {
 
   /** Ends the term and waits for its work, unless the caller is that work itself, which would deadlock. */
   async #stepDown(transferTo?: string): Promise<void> {
-    if (this.#term) await this.#led.untilOver(this.#term.stepDown(transferTo));
+    if (this.#term) await this.#leaderTasks.untilClosed(this.#term.stepDown(transferTo));
   }
 
   #checkOpen(): void {

@@ -9,16 +9,16 @@ import { checkNoRole, isFree, publishedIn, statedDuration } from '../../protocol
 import type { Entry } from '../../protocol/entry.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import { leaseName, type LeaseName } from '../../protocol/lease-name.ts';
-import type { Parts } from '../../util/parts.ts';
+import type { Deps } from '../../util/parts.ts';
 import { parseRecord } from '../../protocol/record.ts';
 import { Wakeup } from '../../util/wakeup.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { isMissing } from '../../kube/outcome.ts';
 import { foundBy } from '../../kube/status-error.ts';
-import { Trouble } from '../../kube/lease/trouble.ts';
+import { RetryPolicy } from '../../kube/lease/trouble.ts';
 import { isKnownDead, readSession } from '../../session/session-state.ts';
-import { Sighting } from '../../util/sighting.ts';
+import { Observation } from '../../util/sighting.ts';
 import type { TermLease } from './term-lease.ts';
 
 /** The leader of an election, as its Lease shows it. */
@@ -38,20 +38,20 @@ export interface Leader {
 const POLL_MS = 60_000;
 
 /** Tracks how long the leader has not renewed, as seen by this process. Kept across campaigns. */
-export class LeaderSighting {
-  readonly #sighting = new Sighting();
+export class LeaderObservation {
+  readonly #observation = new Observation();
   /** The Lease of this process's last term. */
-  own: TermLease | undefined;
+  ownTerm: TermLease | undefined;
 
   /**
    * Records the Lease as seen at `now`. Returns the time since which its holder and `renewTime` have been unchanged.
    */
-  see(lease: Lease, now: number): number {
+  update(lease: Lease, now: number): number {
     const { uid } = lease.metadata;
     const { holderIdentity, renewTime } = lease.spec ?? {};
     const heartbeat = `${uid ?? ''} ${holderIdentity ?? ''} ${renewTime ?? ''}`;
-    const since = this.#sighting.see(heartbeat, now);
-    return this.own?.quietSince(lease) ?? since;
+    const since = this.#observation.observe(heartbeat, now);
+    return this.ownTerm?.unrenewedSince(lease) ?? since;
   }
 }
 
@@ -63,24 +63,24 @@ export class LeaderSighting {
  * @throws LeaseholdError `FOREIGN_LEASE` if the Lease is not an election, or a rejection by the API server
  */
 export async function* observeLeader(
-  context: { readonly api: LeaseApi; readonly parts: Parts; readonly name: LeaseName },
+  context: { readonly api: LeaseApi; readonly deps: Deps; readonly name: LeaseName },
   fallbackSeconds: number,
-  ends: readonly (AbortSignal | undefined)[],
+  signals: readonly (AbortSignal | undefined)[],
 ): AsyncGenerator<Leader | undefined, void, undefined> {
-  if (ends.some((end) => end?.aborted)) return;
-  const { api, parts, name } = context;
-  const { clock } = parts;
-  const { signal, unlink } = linked(ends);
-  const view = new LeaseView(api, name.lease, parts);
+  if (signals.some((end) => end?.aborted)) return;
+  const { api, deps, name } = context;
+  const { clock } = deps;
+  const { signal, unlink } = linked(signals);
+  const view = new LeaseView(api, name.lease, deps);
   const wakeup = new Wakeup();
-  const sighting = new LeaderSighting();
-  const trouble = new Trouble(context, name.lease);
+  const observation = new LeaderObservation();
+  const retryPolicy = new RetryPolicy(context, name.lease);
   const unsubscribe = view.subscribe(wakeup.wake);
   signal.addEventListener('abort', wakeup.wake);
   view.startWatch();
-  let told: { readonly term: string; readonly value: string | undefined } | undefined;
+  let reported: { readonly term: string; readonly value: string | undefined } | undefined;
   let pollAt = clock.now() + POLL_MS;
-  let isSilent = false;
+  let isExpiryConfirmed = false;
   try {
     while (!signal.aborted) {
       let wakeAt = pollAt;
@@ -91,34 +91,34 @@ export async function* observeLeader(
         let leader = leaderOf(lease);
         if (lease && leader) {
           const expiresAt =
-            sighting.see(lease, clock.now()) + statedDuration(lease, fallbackSeconds);
+            observation.update(lease, clock.now()) + statedDuration(lease, fallbackSeconds);
           if (clock.now() < expiresAt) {
             wakeAt = Math.min(wakeAt, expiresAt);
-            isSilent = false;
-          } else if (isSilent) {
+            isExpiryConfirmed = false;
+          } else if (isExpiryConfirmed) {
             leader = undefined;
           } else {
             // Confirm the expiry with a read, because the watch may have missed renewals.
             const read = await view.read();
-            isSilent = read.kind === 'done';
-            if (read.kind !== 'done' && !isMissing(read)) await trouble.wait(read, 'read', signal);
+            isExpiryConfirmed = read.kind === 'done';
+            if (read.kind !== 'done' && !isMissing(read)) await retryPolicy.wait(read, 'read', signal);
             continue;
           }
         }
         const term = leader ? `${leader.identity} ${String(leader.since?.getTime())}` : '';
-        const isAnother = term !== told?.term;
-        if (isAnother || leader?.value !== told?.value) {
-          told = { term, value: leader?.value };
-          if (isAnother) {
+        const isNewTerm = term !== reported?.term;
+        if (isNewTerm || leader?.value !== reported?.value) {
+          reported = { term, value: leader?.value };
+          if (isNewTerm) {
             const election = name.original;
-            parts.observe({ type: 'leader-changed', election, leader: leader?.identity });
+            deps.observe({ type: 'leader-changed', election, leader: leader?.identity });
           }
           yield leader;
           continue;
         }
       }
-      const refusal = trouble.ofWatch(view);
-      if (refusal) throw refusal;
+      const watchError = retryPolicy.checkWatch(view);
+      if (watchError) throw watchError;
       await wakeup.sleep(clock, wakeAt - clock.now());
       if (clock.now() < pollAt) continue;
       await view.read();

@@ -74,8 +74,8 @@ export interface ElectionSettings {
 
 /** As in client-go: a renewal is tried at least once more before the deadline, jitter included. */
 const JITTER_FACTOR = 1.2;
-const MOST_PRIORITY = 1_000_000;
-const MOST_VALUE_BYTES = 1_024;
+const MAX_PRIORITY = 1_000_000;
+const MAX_VALUE_BYTES = 1_024;
 
 /**
  * @param defaultIdentity - used if the options have no identity
@@ -119,7 +119,7 @@ function policyOf(options: ElectionOptions, leaseDuration: number) {
   const { priority, preemptAfter, standFor, health, healthTimeout } = options;
   if (
     priority !== undefined &&
-    (!Number.isInteger(priority) || Math.abs(priority) > MOST_PRIORITY)
+    (!Number.isInteger(priority) || Math.abs(priority) > MAX_PRIORITY)
   ) {
     throw invalid(
       `priority is ${String(priority)}: give a whole number from -1,000,000 to 1,000,000`,
@@ -152,9 +152,9 @@ function policyOf(options: ElectionOptions, leaseDuration: number) {
 export function checkValue(value: string | undefined): void {
   if (value === undefined) return;
   const isText = typeof value === 'string' && value.isWellFormed();
-  if (isText && Buffer.byteLength(value) <= MOST_VALUE_BYTES) return;
+  if (isText && Buffer.byteLength(value) <= MAX_VALUE_BYTES) return;
   throw invalid(
-    `a value is text of at most ${String(MOST_VALUE_BYTES)} bytes${isText ? `: this one has ${String(Buffer.byteLength(value))}; store it elsewhere and publish a reference` : ''}`,
+    `a value is text of at most ${String(MAX_VALUE_BYTES)} bytes${isText ? `: this one has ${String(Buffer.byteLength(value))}; store it elsewhere and publish a reference` : ''}`,
   );
 }
 

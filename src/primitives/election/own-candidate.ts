@@ -6,7 +6,7 @@ import { isFree, termOf } from '../../protocol/election-lease.ts';
 import { textOf } from '../../util/errors.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import type { LeaseName } from '../../protocol/lease-name.ts';
-import type { Parts } from '../../util/parts.ts';
+import type { Deps } from '../../util/parts.ts';
 import type { Principal } from '../../kube/principal.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import type { ElectionSettings } from './options.ts';
@@ -26,7 +26,7 @@ export type KeepListed = (
 
 export interface ElectionContext {
   readonly api: LeaseApi;
-  readonly parts: Parts;
+  readonly deps: Deps;
   readonly name: LeaseName;
   readonly principal: Principal;
   readonly announcer: Announcer;
@@ -40,7 +40,7 @@ export interface ElectionContext {
  * application's `health` callback is called only while the process campaigns or leads. A candidate that has a priority
  * is in the candidate list for as long as it may lead.
  */
-export class OwnCandidate {
+export class LocalCandidate {
   readonly context: ElectionContext;
   readonly settings: ElectionSettings;
   /** When this process became a candidate, on the monotonic clock. */
@@ -50,25 +50,25 @@ export class OwnCandidate {
   healthProblem: string | undefined;
   readonly #listeners = new Set<() => void>();
   /** Reference count of the calls and terms that use this candidate. */
-  #users = 0;
+  #refCount = 0;
   #isClosed = false;
   #checks = new AbortController();
   /** Whether a health check has completed since the checks were started. */
   #isChecked = false;
   #healthySince: number | undefined;
   /** The call of `health` that has not returned yet. */
-  #call: { readonly at: number; readonly answer: Promise<boolean> } | undefined;
+  #pendingCheck: { readonly at: number; readonly result: Promise<boolean> } | undefined;
   /** Abort this to leave the candidate list. */
   #listing: AbortController | undefined;
   readonly #listings = new Set<Promise<void>>();
   #cancelListing: () => void = () => undefined;
-  #warnedOf: string | undefined;
+  #warnedTerm: string | undefined;
 
   constructor(context: ElectionContext, settings: ElectionSettings) {
     const { priority } = settings;
     this.context = context;
     this.settings = settings;
-    this.since = context.parts.clock.now();
+    this.since = context.deps.clock.now();
     this.preemption =
       priority === undefined ? undefined : new Preemption(context, settings, priority);
   }
@@ -85,17 +85,17 @@ export class OwnCandidate {
   }
 
   /** Keeps the candidacy and its health checks active until the returned function is called. Calls may overlap. */
-  stand(): () => void {
-    this.#users += 1;
-    if (this.#users === 1 && !this.#isClosed) {
-      inBackground(this.context.parts.clock, () => this.#startChecks());
+  retain(): () => void {
+    this.#refCount += 1;
+    if (this.#refCount === 1 && !this.#isClosed) {
+      inBackground(this.context.deps.clock, () => this.#startChecks());
     }
-    let isStanding = true;
+    let isRetained = true;
     return () => {
-      if (!isStanding) return;
-      isStanding = false;
-      this.#users -= 1;
-      if (this.#users === 0) this.#stopChecks();
+      if (!isRetained) return;
+      isRetained = false;
+      this.#refCount -= 1;
+      if (this.#refCount === 0) this.#stopChecks();
     };
   }
 
@@ -115,15 +115,15 @@ export class OwnCandidate {
     const { leaseSeconds: ownSeconds } = this.settings;
     if (isFree(lease) || !leader || !seconds || seconds === ownSeconds) return;
     const term = `${lease.metadata.uid ?? ''} ${termOf(lease)}`;
-    if (term === this.#warnedOf) return;
-    this.#warnedOf = term;
-    const { parts, name } = this.context;
+    if (term === this.#warnedTerm) return;
+    this.#warnedTerm = term;
+    const { deps, name } = this.context;
     const election = name.original;
-    parts.observe({ type: 'duration-differs', election, leader, seconds, ownSeconds });
+    deps.observe({ type: 'duration-differs', election, leader, seconds, ownSeconds });
   }
 
   get #now(): number {
-    return this.context.parts.clock.now();
+    return this.context.deps.clock.now();
   }
 
   #startChecks(): void {
@@ -149,29 +149,29 @@ export class OwnCandidate {
     health: NonNullable<ElectionSettings['health']>,
   ): Promise<void> {
     while (!signal.aborted) {
-      const problem = await this.#problemBy(health);
+      const problem = await this.#runHealthCheck(health);
       if (isAborted(signal)) return;
-      this.#checked(problem);
-      await pause(this.context.parts.clock, this.settings.retryPeriod, signal);
+      this.#onHealthResult(problem);
+      await pause(this.context.deps.clock, this.settings.retryPeriod, signal);
     }
   }
 
   /**
    * Calls `health` and returns the problem, if any. If an earlier call is still pending, waits for that call instead.
    */
-  async #problemBy(health: NonNullable<ElectionSettings['health']>): Promise<string | undefined> {
+  async #runHealthCheck(health: NonNullable<ElectionSettings['health']>): Promise<string | undefined> {
     const { healthTimeout } = this.settings;
-    this.#call ??= {
+    this.#pendingCheck ??= {
       at: this.#now,
-      answer: (async () => health())().finally(() => (this.#call = undefined)),
+      result: (async () => health())().finally(() => (this.#pendingCheck = undefined)),
     };
-    const { at, answer } = this.#call;
-    const late = new AbortController();
+    const { at, result } = this.#pendingCheck;
+    const timeout = new AbortController();
     const left = Math.max(0, at + healthTimeout - this.#now);
-    const cancel = this.context.parts.clock.schedule(left, () => late.abort());
+    const cancel = this.context.deps.clock.schedule(left, () => timeout.abort());
     try {
-      const isHealthy = await unlessAborted(answer, late.signal);
-      if (isAborted(late.signal)) return `health() took longer than ${String(healthTimeout)} ms`;
+      const isHealthy = await unlessAborted(result, timeout.signal);
+      if (isAborted(timeout.signal)) return `health() took longer than ${String(healthTimeout)} ms`;
       return isHealthy === true ? undefined : 'health() did not return true';
     } catch (error) {
       return `health() failed: ${textOf(error)}`;
@@ -180,25 +180,25 @@ export class OwnCandidate {
     }
   }
 
-  #checked(problem: string | undefined): void {
+  #onHealthResult(problem: string | undefined): void {
     const isHealthy = problem === undefined;
     const wasHealthy = this.healthProblem === undefined;
-    const isNews = !this.#isChecked || isHealthy !== wasHealthy;
+    const hasChanged = !this.#isChecked || isHealthy !== wasHealthy;
     this.healthProblem = problem;
     this.#isChecked = true;
     this.#healthySince = isHealthy ? (this.#healthySince ?? this.#now) : undefined;
     const election = this.context.name.original;
-    const { observe } = this.context.parts;
+    const { observe } = this.context.deps;
     if (isHealthy && !wasHealthy) observe({ type: 'healthy', election });
     if (!isHealthy && wasHealthy) observe({ type: 'unhealthy', election, detail: problem });
-    if (!isNews) return;
+    if (!hasChanged) return;
     this.#updateList();
     for (const listener of [...this.#listeners]) listener();
   }
 
   /** Joins the candidate list as soon as this process may lead, and leaves the list while it may not. */
   #updateList(): void {
-    const { keepListed, name, parts } = this.context;
+    const { keepListed, name, deps } = this.context;
     const { identity, priority } = this.settings;
     this.#cancelListing();
     if (!keepListed || priority === undefined) return;
@@ -207,7 +207,7 @@ export class OwnCandidate {
       this.#listing?.abort();
       this.#listing = undefined;
       if (!Number.isFinite(wait)) return;
-      this.#cancelListing = parts.clock.schedule(wait, () => this.#updateList());
+      this.#cancelListing = deps.clock.schedule(wait, () => this.#updateList());
     } else if (!this.#listing) {
       this.#listing = new AbortController();
       const listing = keepListed(name.lease, { identity, priority }, this.#listing.signal).finally(

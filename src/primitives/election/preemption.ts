@@ -1,7 +1,7 @@
 import { publishedIn, resignRequest, termOf } from '../../protocol/election-lease.ts';
 import type { Candidate } from '../../protocol/candidates.ts';
 import { RESIGN_ANNOTATION, RESIGN_TO_ANNOTATION, type Lease } from '../../protocol/lease.ts';
-import { ASKER } from '../../kube/lease/lease-api.ts';
+import { REQUEST_FIELD_MANAGER } from '../../kube/lease/lease-api.ts';
 import { isConflict } from '../../kube/outcome.ts';
 import { listCandidates } from './observe.ts';
 import type { ElectionSettings } from './options.ts';
@@ -18,8 +18,8 @@ export class Preemption {
   #term: string | undefined;
   #since = 0;
   #notBefore = 0;
-  #hasGivenWay = false;
-  #asking = false;
+  #hasDeferred = false;
+  #isRequesting = false;
 
   constructor(context: ElectionContext, settings: ElectionSettings, priority: number) {
     this.#context = context;
@@ -39,12 +39,12 @@ export class Preemption {
       this.#term = term;
       this.#since = now;
       this.#notBefore = now;
-      this.#hasGivenWay = false;
+      this.#hasDeferred = false;
     }
     const { priority } = publishedIn(lease);
     // A leader without a priority is never preempted, because it may use another library.
     if (priority === undefined || priority >= this.#self.priority) return Number.POSITIVE_INFINITY;
-    if (this.#asking || resignRequest(lease)) return Number.POSITIVE_INFINITY;
+    if (this.#isRequesting || resignRequest(lease)) return Number.POSITIVE_INFINITY;
     return Math.max(
       this.#notBefore,
       Math.max(this.#since, mayLeadFrom) + this.#settings.preemptAfter,
@@ -52,26 +52,26 @@ export class Preemption {
   }
 
   /** Tries once to request the leader's resignation. Never rejects. */
-  async ask(lease: Lease, signal: AbortSignal): Promise<void> {
-    this.#asking = true;
+  async requestResignation(lease: Lease, signal: AbortSignal): Promise<void> {
+    this.#isRequesting = true;
     try {
       // Defer to a candidate of higher priority only once per term, because that candidate may be unable to lead.
-      if (!this.#hasGivenWay && (await this.#isBetterListed())) {
-        this.#hasGivenWay = true;
+      if (!this.#hasDeferred && (await this.#isHigherPriorityListed())) {
+        this.#hasDeferred = true;
         this.#notBefore = this.#now + 2 * this.#settings.retryPeriod;
       } else if (!signal.aborted) {
-        await this.#request(lease);
+        await this.#writeRequest(lease);
       }
     } finally {
-      this.#asking = false;
+      this.#isRequesting = false;
     }
   }
 
   get #now(): number {
-    return this.#context.parts.clock.now();
+    return this.#context.deps.clock.now();
   }
 
-  async #isBetterListed(): Promise<boolean> {
+  async #isHigherPriorityListed(): Promise<boolean> {
     const { api, name } = this.#context;
     try {
       const candidates = await listCandidates(api, name.lease);
@@ -83,7 +83,7 @@ export class Preemption {
   }
 
   /** Writes the request by compare-and-swap. It names this term, so that a later leader ignores it. */
-  async #request(lease: Lease): Promise<void> {
+  async #writeRequest(lease: Lease): Promise<void> {
     const { name, uid = '', resourceVersion = '' } = lease.metadata;
     const annotations = {
       [RESIGN_ANNOTATION]: termOf(lease),
@@ -92,17 +92,17 @@ export class Preemption {
     const outcome = await this.#context.api.patch(
       name,
       { metadata: { uid, resourceVersion, annotations } },
-      { fieldManager: ASKER },
+      { fieldManager: REQUEST_FIELD_MANAGER },
     );
     if (outcome.kind !== 'done') {
       // Retry with jitter, because the write may have conflicted with one of the periodic renewals.
-      const wait = this.#settings.retryPeriod * (0.5 + this.#context.parts.random());
+      const wait = this.#settings.retryPeriod * (0.5 + this.#context.deps.random());
       this.#notBefore = this.#now + (isConflict(outcome) ? wait / 4 : wait);
       return;
     }
     const leader = lease.spec?.holderIdentity ?? '';
     const { priority } = this.#self;
     const election = this.#context.name.original;
-    this.#context.parts.observe({ type: 'preempting', election, leader, priority });
+    this.#context.deps.observe({ type: 'preempting', election, leader, priority });
   }
 }

@@ -5,7 +5,7 @@ import {
   renewed,
   resignRequest,
   withPublished,
-  withStood,
+  withCandidacyAge,
   type Published,
   type ResignRequest,
 } from '../../protocol/election-lease.ts';
@@ -13,10 +13,10 @@ import type { TermEnding } from '../../protocol/last-term.ts';
 import { microTime, type Lease } from '../../protocol/lease.ts';
 import { compareAndSwap } from '../../kube/lease/compare-and-swap.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
-import { Trouble } from '../../kube/lease/trouble.ts';
-import { Tenure, type Loss } from '../../session/tenure.ts';
-import type { OwnCandidate } from './own-candidate.ts';
-import type { Won } from './campaign.ts';
+import { RetryPolicy } from '../../kube/lease/trouble.ts';
+import { KeepAlive, type Loss } from '../../session/tenure.ts';
+import type { LocalCandidate } from './own-candidate.ts';
+import type { WonLease } from './campaign.ts';
 
 interface TermLeaseOwner {
   /** The Lease contains a request to this leader to resign. Called again with each renewal. */
@@ -38,8 +38,8 @@ export class TermLease {
    * Whether the work of the term has ended. If so, no process acts as leader, even if the Lease still names this one.
    */
   workHasEnded = false;
-  readonly #candidate: OwnCandidate;
-  readonly #tenure: Tenure;
+  readonly #candidate: LocalCandidate;
+  readonly #keepAlive: KeepAlive;
   readonly #acquireTime: string;
   #published: Published;
   /** Values that are not stored yet, oldest first. */
@@ -50,9 +50,9 @@ export class TermLease {
    */
   readonly #writes: Map<string, number>;
 
-  constructor(candidate: OwnCandidate, { lease, sentAt }: Won, owner: TermLeaseOwner) {
+  constructor(candidate: LocalCandidate, { lease, sentAt }: WonLease, owner: TermLeaseOwner) {
     const { context, settings } = candidate;
-    const { clock, observe } = context.parts;
+    const { clock, observe } = context.deps;
     const { leaseSeconds, leaseDuration, renewDeadline, retryPeriod } = settings;
     this.#candidate = candidate;
     this.#acquireTime = lease.spec?.acquireTime ?? '';
@@ -64,9 +64,9 @@ export class TermLease {
       renewEvery: retryPeriod,
       retryEvery: retryPeriod / 2,
     };
-    this.#tenure = new Tenure(
+    this.#keepAlive = new KeepAlive(
       {
-        api: this.#noting(new Trouble(context, context.name.lease).ofHeartbeat()),
+        api: this.#withSendTimes(new RetryPolicy(context, context.name.lease).heartbeatApi()),
         clock,
         times,
         owner: {
@@ -99,16 +99,16 @@ export class TermLease {
     const { identity } = this.#candidate.settings;
     // Announce the term again, because another write may have been announced after the winning one.
     announcer.termBegan({ election: name.lease, identity, acquireTime: this.#acquireTime });
-    announcer.seen?.(name.lease, this.#tenure.lease);
-    this.#tenure.start();
+    announcer.seen?.(name.lease, this.#keepAlive.lease);
+    this.#keepAlive.start();
   }
 
   get valid(): boolean {
-    return this.#tenure.valid;
+    return this.#keepAlive.valid;
   }
 
   get validUntil(): number {
-    return this.#tenure.validUntil;
+    return this.#keepAlive.validUntil;
   }
 
   /** Resolves when the API server has stored this value or a later one. */
@@ -116,17 +116,17 @@ export class TermLease {
     const stored: PromiseWithResolvers<void> = Promise.withResolvers();
     this.#published = { ...this.#published, value };
     this.#publications.push({ value, ...stored });
-    void this.#tenure.renewNow();
+    void this.#keepAlive.renewNow();
     await stored.promise;
   }
 
-  refusePublications(error: Error): void {
+  rejectPublications(error: Error): void {
     for (const { reject } of this.#publications.splice(0)) reject(error);
   }
 
   /** Stops renewing, and leaves the Lease as it is. */
   end(): Promise<void> {
-    return this.#tenure.end();
+    return this.#keepAlive.end();
   }
 
   /**
@@ -135,33 +135,33 @@ export class TermLease {
    * @param candidacyMs - how long this process was a candidate, in milliseconds; given only if it will not campaign again
    * @returns whether the Lease is known to no longer belong to this term; false if it was deleted
    */
-  async release(transferTo: string | undefined, stoodFor: number | undefined): Promise<boolean> {
-    const { api, name, parts } = this.#candidate.context;
-    const { clock } = parts;
+  async release(transferTo: string | undefined, candidacyMs: number | undefined): Promise<boolean> {
+    const { api, name, deps } = this.#candidate.context;
+    const { clock } = deps;
     // Forget our writes, so that other candidates go first even if the release is lost.
     this.#writes.clear();
-    await this.#tenure.end();
+    await this.#keepAlive.end();
     const { retryPeriod } = this.#candidate.settings;
-    const workshop = {
-      api: { ...api, get: (lease: string) => api.get(lease, this.#tenure.limits()) },
+    const casContext = {
+      api: { ...api, get: (lease: string) => api.get(lease, this.#keepAlive.limits()) },
       clock,
-      patience: retryPeriod / 4,
+      timeoutMs: retryPeriod / 4,
     };
-    const releaseSoon = (known?: { readonly lease: Lease }) =>
-      compareAndSwap(workshop, name.lease, known, (lease) => {
+    const tryRelease = (known?: { readonly lease: Lease }) =>
+      compareAndSwap(casContext, name.lease, known, (lease) => {
         if (!lease) return { result: 'deleted' };
         // Either this release was stored and its response lost, or another candidate has taken the Lease.
         if (!this.#isMine(lease)) return { result: 'released' };
-        const ending = this.#ending(lease, stoodFor !== undefined);
+        const ending = this.#endReason(lease, candidacyMs !== undefined);
         const free = released(lease, microTime(clock.wall()), ending, transferTo);
-        const next = stoodFor === undefined ? free : withStood(free, stoodFor);
-        return { write: () => api.replace(next, this.#tenure.limits()), done: () => 'released' };
+        const next = candidacyMs === undefined ? free : withCandidacyAge(free, candidacyMs);
+        return { write: () => api.replace(next, this.#keepAlive.limits()), done: () => 'released' };
       }).catch(() => 'expires');
-    let outcome = await releaseSoon({ lease: this.#tenure.lease });
+    let outcome = await tryRelease({ lease: this.#keepAlive.lease });
     // There is no leader until the release succeeds. So retry after any error, even sooner than `Retry-After` says.
-    while (outcome === 'expires' && clock.now() < this.#tenure.validUntil) {
-      await pause(clock, workshop.patience);
-      outcome = await releaseSoon();
+    while (outcome === 'expires' && clock.now() < this.#keepAlive.validUntil) {
+      await pause(clock, casContext.timeoutMs);
+      outcome = await tryRelease();
     }
     if (outcome !== 'expires') this.#endAnnouncement();
     return outcome === 'released';
@@ -172,7 +172,7 @@ export class TermLease {
    * ended, because the Lease can then be retaken immediately. Undefined if another process has written the Lease, or if
    * this leader resigned or was asked to resign, so that other candidates go first.
    */
-  quietSince(lease: Lease): number | undefined {
+  unrenewedSince(lease: Lease): number | undefined {
     // Another leader was seen, so forget our writes. That leader may still be active if an etcd restore brings our
     // version back.
     if (!this.#isMine(lease)) this.#writes.clear();
@@ -181,7 +181,7 @@ export class TermLease {
     return this.workHasEnded ? Number.NEGATIVE_INFINITY : sentAt;
   }
 
-  #ending(lease: Lease, isLast: boolean): TermEnding {
+  #endReason(lease: Lease, isLast: boolean): TermEnding {
     if (isLast) return 'stopped';
     if (this.#candidate.healthProblem !== undefined) return 'unhealthy';
     return resignRequest(lease) ? 'asked' : 'resigned';
@@ -193,16 +193,16 @@ export class TermLease {
    */
   #isMine({ metadata, spec }: Lease): boolean {
     return (
-      metadata.uid === this.#tenure.lease.metadata.uid &&
+      metadata.uid === this.#keepAlive.lease.metadata.uid &&
       spec?.holderIdentity === this.#candidate.settings.identity &&
       spec.acquireTime === this.#acquireTime
     );
   }
 
   /** Wraps the API to record the send time of each renewal. */
-  #noting(api: LeaseApi): LeaseApi {
+  #withSendTimes(api: LeaseApi): LeaseApi {
     const replace: LeaseApi['replace'] = (lease, limits) => {
-      this.#writes.set(lease.spec?.renewTime ?? '', this.#candidate.context.parts.clock.now());
+      this.#writes.set(lease.spec?.renewTime ?? '', this.#candidate.context.deps.clock.now());
       return api.replace(lease, limits);
     };
     return { ...api, replace };

@@ -5,8 +5,8 @@ import { LeaseholdError } from '../../util/errors.ts';
 import type { LeaseholdEvent } from '../../util/events.ts';
 import { versionOf } from '../../protocol/lease.ts';
 import { checkSuccessor, checkValue } from './options.ts';
-import type { OwnCandidate } from './own-candidate.ts';
-import type { Won } from './campaign.ts';
+import type { LocalCandidate } from './own-candidate.ts';
+import type { WonLease } from './campaign.ts';
 import { TermLease } from './term-lease.ts';
 
 /** The leadership of this process, from the moment when it takes the Lease until it resigns or loses it. */
@@ -68,20 +68,20 @@ export class Term implements Leadership {
   readonly lease: TermLease;
   /** When the leader resigned, on the monotonic clock. Undefined if it has not resigned. */
   resignedAt: number | undefined;
-  readonly #candidate: OwnCandidate;
+  readonly #candidate: LocalCandidate;
   readonly #stop = new AbortController();
   readonly #onEnd: () => void;
   /** The work of `Election.run` under this term, and its async context. */
   #work: Promise<void> | undefined;
-  #context: AsyncResource | undefined;
+  #workContext: AsyncResource | undefined;
   #request: ResignRequest | undefined;
   /** Whether this is the last term, because the process will not campaign again. */
-  #isLast = false;
+  #isLastTerm = false;
   #cancelGrace: (() => void) | undefined;
   #resigning: Promise<void> | undefined;
 
   /** @param onEnd - called once when the term was resigned or lost */
-  constructor(candidate: OwnCandidate, won: Won, onEnd: () => void) {
+  constructor(candidate: LocalCandidate, won: WonLease, onEnd: () => void) {
     this.name = candidate.context.name.original;
     this.identity = candidate.settings.identity;
     this.fence = versionOf(won.lease) * FENCE_SCALE;
@@ -89,10 +89,10 @@ export class Term implements Leadership {
     this.#onEnd = onEnd;
     this.lease = new TermLease(candidate, won, {
       onRequest: (request) => {
-        if (!this.#request) this.#ask(request);
+        if (!this.#request) this.#requestStop(request);
       },
       onLost: ({ reason, detail }) => {
-        this.#observe({ type: 'leadership-lost', election: this.name, reason, detail });
+        this.#emit({ type: 'leadership-lost', election: this.name, reason, detail });
         this.#end('LOST', `leadership of ${this.name} was lost: ${detail}; stop the work`);
       },
     });
@@ -100,7 +100,7 @@ export class Term implements Leadership {
 
   start(): void {
     const { name, identity, fence } = this;
-    this.#observe({ type: 'leading', election: name, identity, fence });
+    this.#emit({ type: 'leading', election: name, identity, fence });
     this.lease.start();
   }
 
@@ -143,10 +143,10 @@ export class Term implements Leadership {
   }
 
   /** Registers the work that runs under this term. A graceful resignation waits for it. */
-  occupy(work: Promise<void>): void {
+  attachWork(work: Promise<void>): void {
     this.#work = work;
     // Abort listeners run in the async context of the work, because they may resign or close the client.
-    this.#context = new AsyncResource('leasehold');
+    this.#workContext = new AsyncResource('leasehold');
   }
 
   /** Signals the work to stop, waits until it has ended, and resigns. Resigns immediately if there is no work. */
@@ -155,7 +155,7 @@ export class Term implements Leadership {
       await this.#resign(transferTo);
       return;
     }
-    this.#ask({ transferTo });
+    this.#requestStop({ transferTo });
     await this.#work;
     await this.resign();
   }
@@ -165,8 +165,8 @@ export class Term implements Leadership {
    * must then resign.
    */
   async retire(): Promise<void> {
-    this.#isLast = true;
-    this.#tellWork('ABORTED', `leadership of ${this.name} is about to be resigned; stop the work`);
+    this.#isLastTerm = true;
+    this.#abortWork('ABORTED', `leadership of ${this.name} is about to be resigned; stop the work`);
     await this.#work;
   }
 
@@ -182,26 +182,26 @@ export class Term implements Leadership {
       if (!this.valid) return;
       void this.lease.end();
       const detail = `the work still ran ${String(renewDeadline)} ms after it was asked to stop: ${problem}`;
-      this.#observe({ type: 'leadership-lost', election: name, reason: 'unhealthy', detail });
+      this.#emit({ type: 'leadership-lost', election: name, reason: 'unhealthy', detail });
       this.#end('LOST', `leadership of ${name} was lost: ${detail}`);
     });
-    this.#tellWork(
+    this.#abortWork(
       'ABORTED',
       `leadership of ${name} is about to be resigned, as this process is unhealthy: ${problem}; stop the work`,
     );
   }
 
   get #clock(): Clock {
-    return this.#candidate.context.parts.clock;
+    return this.#candidate.context.deps.clock;
   }
 
   /** Emits an event in the async context of the work, if there is any work. */
-  #observe(event: LeaseholdEvent): void {
-    this.#inWork(() => this.#candidate.context.parts.observe(event));
+  #emit(event: LeaseholdEvent): void {
+    this.#inWorkContext(() => this.#candidate.context.deps.observe(event));
   }
 
-  #inWork(task: () => void): void {
-    if (this.#context) this.#context.runInAsyncScope(task);
+  #inWorkContext(task: () => void): void {
+    if (this.#workContext) this.#workContext.runInAsyncScope(task);
     else task();
   }
 
@@ -209,26 +209,26 @@ export class Term implements Leadership {
    * Signals the work to stop, on the first call only. If there are several calls, the last one determines the
    * successor.
    */
-  #ask(request: ResignRequest): void {
-    const isAsked = this.#request !== undefined;
+  #requestStop(request: ResignRequest): void {
+    const wasRequested = this.#request !== undefined;
     this.#request = request;
-    if (isAsked) return;
+    if (wasRequested) return;
     const { transferTo } = request;
-    this.#observe({ type: 'resign-requested', election: this.name, transferTo });
-    this.#tellWork('ABORTED', `leadership of ${this.name} was asked to resign; stop the work`);
+    this.#emit({ type: 'resign-requested', election: this.name, transferTo });
+    this.#abortWork('ABORTED', `leadership of ${this.name} was asked to resign; stop the work`);
   }
 
-  #tellWork(code: 'LOST' | 'ABORTED', message: string): void {
+  #abortWork(code: 'LOST' | 'ABORTED', message: string): void {
     if (this.signal.aborted) return;
-    this.#inWork(() => this.#stop.abort(new LeaseholdError(code, message)));
+    this.#inWorkContext(() => this.#stop.abort(new LeaseholdError(code, message)));
   }
 
   #end(code: 'LOST' | 'ABORTED', message: string): void {
-    this.#tellWork(code, message);
+    this.#abortWork(code, message);
     // The election keeps a reference to its last term, so drop the async context to free memory.
-    this.#context = undefined;
+    this.#workContext = undefined;
     this.#cancelGrace?.();
-    this.lease.refusePublications(this.#notPublished(code));
+    this.lease.rejectPublications(this.#notPublished(code));
     this.#onEnd();
   }
 
@@ -250,9 +250,9 @@ export class Term implements Leadership {
     if (!this.valid) return;
     this.resignedAt = this.#clock.now();
     this.#end('ABORTED', `leadership of ${this.name} was resigned`);
-    const stoodFor = this.#isLast ? this.#clock.now() - this.#candidate.since : undefined;
-    if (!(await this.lease.release(transferTo, stoodFor))) return;
+    const candidacyMs = this.#isLastTerm ? this.#clock.now() - this.#candidate.since : undefined;
+    if (!(await this.lease.release(transferTo, candidacyMs))) return;
     this.resignedAt = this.#clock.now();
-    this.#observe({ type: 'leadership-released', election: this.name, transferTo });
+    this.#emit({ type: 'leadership-released', election: this.name, transferTo });
   }
 }

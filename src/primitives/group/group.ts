@@ -8,16 +8,16 @@ import { formatMetadata, MEMBER_FIELD, type Metadata } from '../../protocol/meta
 import { parseRecord, recordIn } from '../../protocol/record.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
-import { Trouble } from '../../kube/lease/trouble.ts';
+import { RetryPolicy } from '../../kube/lease/trouble.ts';
 import { acquire } from '../lock/acquisition.ts';
 import type { Attempt, LockContext, LockTarget } from '../lock/context.ts';
-import { expire, mayRemain } from '../lock/release.ts';
+import { removeStaleEntry, mayRemain } from '../lock/release.ts';
 import {
   changeBetween,
   membersOf,
   type GroupState,
   type Member,
-  EnteredMembership,
+  GroupMembership,
   type Membership,
 } from './member.ts';
 import { dropDead } from './neighbors.ts';
@@ -28,7 +28,7 @@ const POLL_MS = 60_000;
  * Passive followers of a group may number in the thousands. They poll this many times less often, and rely on the
  * members to remove dead entries.
  */
-const POLLS_OF_FOLLOWERS = 30;
+const FOLLOWER_POLL_FACTOR = 30;
 
 export interface JoinOptions {
   /**
@@ -52,19 +52,19 @@ export interface ObserveOptions {
 export class Group {
   readonly name: string;
   /** @internal The last known members. Undefined while the group is not watched. */
-  known: readonly Member[] | undefined;
+  knownMembers: readonly Member[] | undefined;
   /** @internal A persistent API error that prevents watching the group. */
-  refusal: LeaseholdError | undefined;
+  watchError: LeaseholdError | undefined;
   /** The group's record, treated as a shared lock. */
   readonly #target: LockTarget;
-  readonly #trouble: Trouble;
+  readonly #retryPolicy: RetryPolicy;
   /** The memberships of this process, including ended ones whose entries may still be in the record. */
-  readonly #memberships = new Set<EnteredMembership>();
+  readonly #memberships = new Set<GroupMembership>();
   readonly #joining = new Set<Promise<unknown>>();
   readonly #closing = new AbortController();
   readonly #listeners = new Set<() => void>();
   /** Reference count of the members, observers and followers in this process. The watch runs while it is above 0. */
-  #users = 0;
+  #refCount = 0;
   #followers = 0;
   #stop: () => void = () => undefined;
 
@@ -72,9 +72,9 @@ export class Group {
   constructor(context: LockContext, original: string) {
     this.name = original;
     const name = leaseName(original);
-    const view = new LeaseView(context.api, name.lease, context.parts);
+    const view = new LeaseView(context.api, name.lease, context.deps);
     this.#target = { context, name, spec: { mode: 'shared', more: MEMBER_FIELD }, view };
-    this.#trouble = new Trouble(context, name.lease, { what: this.#what });
+    this.#retryPolicy = new RetryPolicy(context, name.lease, { what: this.#description });
   }
 
   /**
@@ -143,18 +143,18 @@ export class Group {
     const { signal: end, unlink } = linked([signal, this.#closing.signal]);
     const wakeup = new Wakeup();
     end.addEventListener('abort', wakeup.wake);
-    const unuse = this.#use(false, wakeup.wake);
-    let told: readonly Member[] | undefined;
+    const releaseWatch = this.#retain(false, wakeup.wake);
+    let reported: readonly Member[] | undefined;
     let wasWoken = false;
     try {
       while (!end.aborted) {
-        const members = this.known;
+        const members = this.knownMembers;
         // After this error no more changes arrive. Ignore an error from before this call, which may be outdated.
-        if (this.refusal && wasWoken) throw this.refusal;
-        if (members && members !== told) {
-          const change = changeBetween(told ?? [], members);
-          const isNew = told === undefined || change.joined.length + change.left.length > 0;
-          told = members;
+        if (this.watchError && wasWoken) throw this.watchError;
+        if (members && members !== reported) {
+          const change = changeBetween(reported ?? [], members);
+          const isNew = reported === undefined || change.joined.length + change.left.length > 0;
+          reported = members;
           if (isNew) {
             yield change;
             continue;
@@ -166,7 +166,7 @@ export class Group {
     } finally {
       unlink();
       end.removeEventListener('abort', wakeup.wake);
-      unuse();
+      releaseWatch();
     }
   }
 
@@ -176,7 +176,7 @@ export class Group {
    * @internal
    */
   follow(listener: () => void): () => void {
-    return this.#use(true, listener);
+    return this.#retain(true, listener);
   }
 
   /** @internal Ends all memberships of this process in the group. */
@@ -193,22 +193,22 @@ export class Group {
   ): Promise<Membership> {
     const closing = this.#closing.signal;
     const { signal: stop, unlink } = linked([signal, closing]);
-    const unuse = this.#use(false);
+    const releaseWatch = this.#retain(false);
     let attempt: Attempt | undefined;
-    const begins = (next: Attempt): void => {
+    const onAttempt = (next: Attempt): void => {
       void this.#expire(attempt);
       attempt = next;
     };
     try {
-      const grant = await acquire(this.#target, stop, data, { begins });
-      const membership = new EnteredMembership(this.#target, grant, metadata, () => {
+      const grant = await acquire(this.#target, stop, data, { onAttempt });
+      const membership = new GroupMembership(this.#target, grant, metadata, () => {
         void this.#expire(attempt).then(() => this.#memberships.delete(membership));
-        unuse();
+        releaseWatch();
       });
       this.#memberships.add(membership);
       return membership;
     } catch (error) {
-      unuse();
+      releaseWatch();
       void this.#expire(attempt);
       if (closing.aborted && !signal?.aborted) throw closed();
       if (!isLeaseholdError(error, 'ABORTED')) throw error;
@@ -221,8 +221,8 @@ export class Group {
   /** Schedules the removal of an entry that may remain in the record because its session was lost. */
   async #expire(attempt: Attempt | undefined): Promise<void> {
     if (!mayRemain(attempt)) return;
-    const { clock } = this.#target.context.parts;
-    await inBackground(clock, () => expire(this.#target, attempt, this.#closing.signal));
+    const { clock } = this.#target.context.deps;
+    await inBackground(clock, () => removeStaleEntry(this.#target, attempt, this.#closing.signal));
   }
 
   #aborted(what: string, signal: AbortSignal | undefined): LeaseholdError {
@@ -232,77 +232,77 @@ export class Group {
 
   async #read(signal: AbortSignal | undefined): Promise<readonly Member[]> {
     const { context, name } = this.#target;
-    const outcome = foundBy(await context.api.get(name.lease, { signal }), this.#what);
+    const outcome = foundBy(await context.api.get(name.lease, { signal }), this.#description);
     return outcome ? membersOf(parseRecord(outcome.body), context.deaths.isDead) : [];
   }
 
-  get #what(): string {
+  get #description(): string {
     return `group ${this.#target.name.lease}`;
   }
 
-  #use(isFollower: boolean, listener?: () => void): () => void {
+  #retain(isFollower: boolean, listener?: () => void): () => void {
     const follows = isFollower ? 1 : 0;
     if (listener) this.#listeners.add(listener);
-    this.#users += 1;
+    this.#refCount += 1;
     this.#followers += follows;
-    if (this.#users === 1) this.#start();
+    if (this.#refCount === 1) this.#start();
     let inUse = true;
     return () => {
       if (!inUse) return;
       inUse = false;
       if (listener) this.#listeners.delete(listener);
-      this.#users -= 1;
+      this.#refCount -= 1;
       this.#followers -= follows;
-      if (this.#users === 0) this.#stop();
+      if (this.#refCount === 0) this.#stop();
     };
   }
 
   #start(): void {
     const { view, context } = this.#target;
-    const look = (): void => this.#look();
-    const unsubscribe = [view.subscribe(look), context.deaths.subscribe(look)];
-    this.refusal = undefined;
+    const onChange = (): void => this.#refresh();
+    const unsubscribe = [view.subscribe(onChange), context.deaths.subscribe(onChange)];
+    this.watchError = undefined;
     // Discard the cached state: a member may have left since the last watch ended.
     view.forget();
     view.startWatch();
     const stopping = new AbortController();
-    void inBackground(context.parts.clock, () => this.#poll(stopping.signal));
+    void inBackground(context.deps.clock, () => this.#poll(stopping.signal));
     this.#stop = () => {
       stopping.abort();
       for (const one of unsubscribe) one();
       view.stopWatch();
       // Discard the cached state, which would be stale when the watch is next started.
       view.forget();
-      this.known = undefined;
+      this.knownMembers = undefined;
     };
   }
 
   async #poll(stop: AbortSignal): Promise<void> {
     const { view, context } = this.#target;
     for (let poll = 1; ; poll += 1) {
-      await pause(context.parts.clock, POLL_MS, stop);
+      await pause(context.deps.clock, POLL_MS, stop);
       if (stop.aborted) return;
-      if (this.#users === this.#followers && poll % POLLS_OF_FOLLOWERS > 0) continue;
+      if (this.#refCount === this.#followers && poll % FOLLOWER_POLL_FACTOR > 0) continue;
       await view.read({ signal: stop });
       // If the Lease is not a group or cannot be read, no member is removed.
       await dropDead(this.#target, stop).catch(() => undefined);
     }
   }
 
-  #look(): void {
+  #refresh(): void {
     const { view, context } = this.#target;
     const state = view.state();
     const record = recordIn(state?.lease);
-    if (state) this.#see(record ? membersOf(record, context.deaths.isDead) : []);
-    this.refusal = this.#trouble.ofWatch(view);
+    if (state) this.#updateMembers(record ? membersOf(record, context.deaths.isDead) : []);
+    this.watchError = this.#retryPolicy.checkWatch(view);
     for (const listener of [...this.#listeners]) listener();
   }
 
-  #see(members: readonly Member[]): void {
-    const { joined, left } = changeBetween(this.known ?? [], members);
-    if (this.known && joined.length + left.length === 0) return;
-    this.known = members;
-    this.#target.context.parts.observe({
+  #updateMembers(members: readonly Member[]): void {
+    const { joined, left } = changeBetween(this.knownMembers ?? [], members);
+    if (this.knownMembers && joined.length + left.length === 0) return;
+    this.knownMembers = members;
+    this.#target.context.deps.observe({
       type: 'group-changed',
       group: this.name,
       members: members.length,

@@ -5,7 +5,7 @@ import type { Observer } from '../../util/events.ts';
 import type { Grant, LockTarget } from '../lock/context.ts';
 import { Hold } from '../lock/held.ts';
 import { HolderEntry } from '../lock/holder-entry.ts';
-import { Neighbours } from './neighbors.ts';
+import { NeighborMonitor } from './neighbors.ts';
 
 /** A living member of a group. */
 export interface Member {
@@ -48,12 +48,12 @@ export function membersOf(record: LockRecord, isDead: (entry: Entry) => boolean)
 }
 
 export function changeBetween(before: readonly Member[], members: readonly Member[]): GroupState {
-  const was = new Set(before.map(({ id }) => id));
-  const is = new Set(members.map(({ id }) => id));
+  const previousIds = new Set(before.map(({ id }) => id));
+  const currentIds = new Set(members.map(({ id }) => id));
   return {
     members,
-    joined: members.filter(({ id }) => !was.has(id)),
-    left: before.filter(({ id }) => !is.has(id)),
+    joined: members.filter(({ id }) => !previousIds.has(id)),
+    left: before.filter(({ id }) => !currentIds.has(id)),
   };
 }
 
@@ -83,19 +83,19 @@ export interface Membership extends AsyncDisposable {
 }
 
 /** A membership that is a shared hold of the group's record. */
-export class EnteredMembership implements Membership {
+export class GroupMembership implements Membership {
   readonly group: string;
   readonly metadata: Metadata;
   readonly #hold: Hold<HolderEntry>;
-  readonly #neighbours: Neighbours;
+  readonly #neighbors: NeighborMonitor;
   readonly #observe: Observer;
-  readonly #onOver: () => void;
+  readonly #onEnd: () => void;
 
-  constructor(target: LockTarget, grant: Grant, metadata: Metadata, onOver: () => void) {
+  constructor(target: LockTarget, grant: Grant, metadata: Metadata, onEnd: () => void) {
     this.group = target.name.original;
     this.metadata = metadata;
-    this.#observe = target.context.parts.observe;
-    this.#onOver = onOver;
+    this.#observe = target.context.deps.observe;
+    this.#onEnd = onEnd;
     const entry = new HolderEntry(
       target,
       grant,
@@ -105,7 +105,7 @@ export class EnteredMembership implements Membership {
     );
     this.#hold = new Hold(entry, { release: () => this.#leave() });
     entry.holds.set(this.#hold, grant.attempt.data);
-    this.#neighbours = new Neighbours(target, this.id);
+    this.#neighbors = new NeighborMonitor(target, this.id);
     this.#observe({ type: 'member-joined', group: this.group, member: this.id });
   }
 
@@ -127,7 +127,7 @@ export class EnteredMembership implements Membership {
 
   async withdraw(): Promise<boolean> {
     const { entry } = this.#hold;
-    await entry.takeOut();
+    await entry.removeIfSessionDeleted();
     return entry.attempt.session.isDeleted;
   }
 
@@ -137,21 +137,21 @@ export class EnteredMembership implements Membership {
 
   async #leave(): Promise<void> {
     if (this.#hold.loss) {
-      await this.#hold.entry.takeOut();
+      await this.#hold.entry.removeIfSessionDeleted();
       return;
     }
-    this.#neighbours.stop();
+    this.#neighbors.stop();
     const confirmed = await this.#hold.entry.release();
     this.#observe({ type: 'member-left', group: this.group, member: this.id, confirmed });
-    this.#onOver();
+    this.#onEnd();
   }
 
   #lost(reason: string): void {
-    this.#neighbours.stop();
+    this.#neighbors.stop();
     this.#hold.entry.lost(reason, {
       event: { type: 'membership-lost', group: this.group, member: this.id, reason },
       message: `the membership of group ${this.group} was lost: ${reason}; join again to become a new member`,
     });
-    this.#onOver();
+    this.#onEnd();
   }
 }

@@ -4,39 +4,39 @@ import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
 import { recordIn, parseRecord } from '../../protocol/record.ts';
 import { settle } from '../../protocol/settle.ts';
 import { change } from '../../kube/lease/compare-and-swap.ts';
-import { Trouble } from '../../kube/lease/trouble.ts';
+import { RetryPolicy } from '../../kube/lease/trouble.ts';
 import type { LockTarget } from '../lock/context.ts';
 import { settleNow, writeSettlement } from '../lock/writes.ts';
 import { FollowedSessions } from '../../session/followed-sessions.ts';
 
 /** Each member watches the sessions of the next two. So a group of n members needs 2n watches and not n². */
-const FOLLOWED = 2;
+const WATCHED_NEIGHBORS = 2;
 /**
  * Members on one node often die together. So a death starts an alarm, during which each member watches this many
  * sessions, plus one for each dead member that it has found. A member that joins a group of at most this size also
  * starts an alarm, because all earlier members may be dead.
  */
-const FOLLOWED_IN_ALARM = 16;
+const WATCHED_NEIGHBORS_IN_ALARM = 16;
 /** How long an alarm lasts, in TTLs. Sessions that died together are found within one TTL. */
 const ALARM_TTLS = 3;
 /**
  * The set of watched sessions is updated at most once per this interval, because many members may join and leave at
  * once.
  */
-const LOOK_EVERY_MS = 1_000;
+const CHECK_INTERVAL_MS = 1_000;
 
 /**
  * Watches the sessions of the next members, in a ring ordered by id. Removes dead ones from the
  * record by the same settlement that waiters of a lock write.
  */
-export class Neighbours {
+export class NeighborMonitor {
   readonly #target: LockTarget;
-  readonly #me: string;
+  readonly #ownId: string;
   readonly #followed: FollowedSessions;
   readonly #unsubscribe: () => void;
   readonly #stopping = new AbortController();
   /** The ids of the dead members found during the current alarm. */
-  readonly #found = new Set<string>();
+  readonly #deadIds = new Set<string>();
   #alarmUntil = 0;
   /** Whether etcd was restored from a backup. Then the record may contain members that have left since. */
   #isRestored = false;
@@ -44,18 +44,18 @@ export class Neighbours {
   /** The entries that have been challenged, and the time of the last challenge of each session. */
   readonly #challenged = new Set<string>();
   readonly #challengedAt = new Map<string, number>();
-  #cancelLook: (() => void) | undefined;
+  #cancelCheck: (() => void) | undefined;
   #removing = false;
 
-  /** @param me - the attempt id of our own membership */
-  constructor(target: LockTarget, me: string) {
+  /** @param ownId - the attempt id of our own membership */
+  constructor(target: LockTarget, ownId: string) {
     this.#target = target;
-    this.#me = me;
+    this.#ownId = ownId;
     const { view, context, name } = target;
     this.#unsubscribe = view.subscribe(() => {
       this.#isRestored ||= view.version < this.#version;
       this.#version = view.version;
-      this.#lookSoon();
+      this.#scheduleCheck();
     });
     this.#followed = new FollowedSessions(
       context.deaths,
@@ -63,42 +63,42 @@ export class Neighbours {
       () => void this.#removeDead(),
     );
     const { holders } = recordIn(view.state()?.lease) ?? { holders: [] };
-    if (holders.length <= FOLLOWED_IN_ALARM) this.#alarm(holders);
+    if (holders.length <= WATCHED_NEIGHBORS_IN_ALARM) this.#startAlarm(holders);
     // Deferred, because the check may find that our own session is lost, which calls `stop`.
-    soon(() => this.#look());
+    soon(() => this.#check());
   }
 
   stop(): void {
     this.#stopping.abort();
-    this.#cancelLook?.();
+    this.#cancelCheck?.();
     this.#unsubscribe();
     this.#followed.stop();
   }
 
-  #lookSoon(): void {
-    const { clock } = this.#target.context.parts;
-    this.#cancelLook ??= clock.schedule(LOOK_EVERY_MS, () => {
-      this.#cancelLook = undefined;
-      this.#look();
+  #scheduleCheck(): void {
+    const { clock } = this.#target.context.deps;
+    this.#cancelCheck ??= clock.schedule(CHECK_INTERVAL_MS, () => {
+      this.#cancelCheck = undefined;
+      this.#check();
     });
   }
 
-  #look(): void {
+  #check(): void {
     const record = recordIn(this.#target.view.state()?.lease);
     if (!record || this.#stopping.signal.aborted) return;
-    const { sessions, parts } = this.#target.context;
-    const isAlarm = parts.clock.now() < this.#alarmUntil;
-    if (!isAlarm) this.#found.clear();
-    const most = isAlarm ? FOLLOWED_IN_ALARM + this.#found.size : FOLLOWED;
-    const at = record.holders.findIndex(({ id }) => id === this.#me);
+    const { sessions, deps } = this.#target.context;
+    const isAlarm = deps.clock.now() < this.#alarmUntil;
+    if (!isAlarm) this.#deadIds.clear();
+    const limit = isAlarm ? WATCHED_NEIGHBORS_IN_ALARM + this.#deadIds.size : WATCHED_NEIGHBORS;
+    const at = record.holders.findIndex(({ id }) => id === this.#ownId);
     const others = [...record.holders.slice(at + 1), ...record.holders.slice(0, at + 1)].filter(
-      (entry) => entry.version <= FORMAT_VERSION && !sessions.standsFor(entry),
+      (entry) => entry.version <= FORMAT_VERSION && !sessions.isCurrentEntry(entry),
     );
-    const next = others.slice(0, most);
+    const next = others.slice(0, limit);
     this.#followed.follow(next);
     const postponed = this.#isRestored ? next.filter((entry) => !this.#challenge(entry)) : [];
-    if (isAlarm || postponed.length > 0) this.#lookSoon();
-    sessions.disownStrays(record.holders);
+    if (isAlarm || postponed.length > 0) this.#scheduleCheck();
+    sessions.abandonStaleEntries(record.holders);
     void this.#removeDead();
   }
 
@@ -108,8 +108,8 @@ export class Neighbours {
    */
   #challenge(entry: Entry): boolean {
     if (this.#challenged.has(entry.id)) return true;
-    const { deaths, parts } = this.#target.context;
-    const now = parts.clock.now();
+    const { deaths, deps } = this.#target.context;
+    const now = deps.clock.now();
     const last = this.#challengedAt.get(entry.session) ?? -Infinity;
     if (now < last + (entry.ttl * 1_000) / 2) return false;
     this.#challenged.add(entry.id);
@@ -123,19 +123,19 @@ export class Neighbours {
     if (this.#removing) return;
     this.#removing = true;
     const { context, view, name } = this.#target;
-    const { clock } = context.parts;
-    const how = {
+    const { clock } = context.deps;
+    const options = {
       view,
       clock,
       signal: this.#stopping.signal,
-      pace: Trouble.silent({ api: context.api, clock }, name.lease),
+      backoff: RetryPolicy.silent({ api: context.api, clock }, name.lease),
     };
     try {
-      await change<undefined>(how, (lease) => {
+      await change<undefined>(options, (lease) => {
         const record = recordIn(lease);
         const dead = record?.holders.filter(context.deaths.isDead) ?? [];
         if (!record || dead.length === 0) return { result: undefined };
-        this.#died(dead);
+        this.#onDeaths(dead);
         const settlement = settle(record, context.deaths.isDead);
         if (settlement.action === 'none') return { result: undefined };
         return { write: () => settleNow(this.#target, record, settlement) };
@@ -148,16 +148,16 @@ export class Neighbours {
     }
   }
 
-  #died(dead: readonly Entry[]): void {
-    if (dead.every(({ id }) => this.#found.has(id))) return;
-    for (const { id } of dead) this.#found.add(id);
-    this.#alarm(dead);
-    this.#lookSoon();
+  #onDeaths(dead: readonly Entry[]): void {
+    if (dead.every(({ id }) => this.#deadIds.has(id))) return;
+    for (const { id } of dead) this.#deadIds.add(id);
+    this.#startAlarm(dead);
+    this.#scheduleCheck();
   }
 
-  #alarm(entries: readonly Entry[]): void {
+  #startAlarm(entries: readonly Entry[]): void {
     const ttl = Math.max(0, ...entries.map((entry) => entry.ttl)) * 1_000;
-    this.#alarmUntil = this.#target.context.parts.clock.now() + ALARM_TTLS * ttl;
+    this.#alarmUntil = this.#target.context.deps.clock.now() + ALARM_TTLS * ttl;
   }
 }
 
@@ -167,13 +167,13 @@ export class Neighbours {
  */
 export async function dropDead(target: LockTarget, signal: AbortSignal): Promise<void> {
   const { context, view, name } = target;
-  const { deaths, sessions, parts } = context;
+  const { deaths, sessions, deps } = context;
   const lease = view.state()?.lease;
   if (!lease) return;
   const record = parseRecord(lease);
   const members = record.holders.filter(({ version }) => version <= FORMAT_VERSION);
-  const one = members[Math.floor(parts.random() * members.length)];
-  if (!one || members.some((entry) => sessions.standsFor(entry))) return;
+  const one = members[Math.floor(deps.random() * members.length)];
+  if (!one || members.some((entry) => sessions.isCurrentEntry(entry))) return;
   if (!(await deaths.provenDeadNow(one, name.original, signal))) return;
   await Promise.all(members.map((entry) => deaths.provenDeadNow(entry, name.original, signal)));
   const settlement = settle(record, deaths.isDead);

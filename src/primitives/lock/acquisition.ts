@@ -4,21 +4,21 @@ import { parseRecord, type LockRecord } from '../../protocol/record.ts';
 import { Wakeup } from '../../util/wakeup.ts';
 import { isConflict, isMissing, type Failure } from '../../kube/outcome.ts';
 import { Freshness } from '../../kube/lease/freshness.ts';
-import { Trouble } from '../../kube/lease/trouble.ts';
-import { checkUndisputed, isDisputed } from './disagreement.ts';
+import { RetryPolicy } from '../../kube/lease/trouble.ts';
+import { checkNoConflictingSpec, hasConflictingSpec } from './disagreement.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
-import { LongQueue, MOST_REST_MS, MOST_WAITING, NEAR } from './long-queue.ts';
-import { Observation } from './observation.ts';
-import { concerns, place, type Place } from './place.ts';
+import { LongQueue, MAX_EVENT_DELAY_MS, MAX_WAITERS, NEAR_FRONT_POSITION } from './long-queue.ts';
+import { WaitMonitor } from './observation.ts';
+import { mayAffectWaiter, locateAttempt, type AttemptPosition } from './place.ts';
 import { release } from './release.ts';
 import {
   create,
-  entering,
+  directGrant,
   join,
   leaveQueue,
   settleNow,
   writeSettlement,
-  type NotCreated,
+  type CreateFailure,
 } from './writes.ts';
 
 /**
@@ -26,22 +26,22 @@ import {
  * blocks all others.
  */
 const POLL_MS = 60_000;
-const POLL_NEXT_MS = 12_000;
-const POLL_PER_PLACE_MS = 1_000;
+const POLL_FIRST_WAITER_MS = 12_000;
+const POLL_PER_POSITION_MS = 1_000;
 /** After a CREATE conflicts, the waiter gives the watch this long to deliver the record, and then reads it. */
 const REREAD_MS = 1_000;
 /**
  * After this many conflicts while joining the holders directly, a process queues instead. One write can then grant the
  * lock to all queued processes.
  */
-const MOST_ENTER_CONFLICTS = 2;
+const MAX_ENTER_CONFLICTS = 2;
 
 type Step = <T>(task: () => T) => T;
 
 /** Callbacks of the code that waits for an acquisition. */
-interface Waiting {
+interface AcquireHooks {
   /** Called with each attempt before its first request. */
-  readonly begins: (attempt: Attempt) => void;
+  readonly onAttempt: (attempt: Attempt) => void;
   /** Runs one step in the async context of the call that is currently waiting. That call may change between steps. */
   readonly step?: Step;
 }
@@ -56,13 +56,13 @@ export async function acquire(
   target: LockTarget,
   signal: AbortSignal,
   data: string | undefined,
-  { begins, step = (task) => task() }: Waiting,
+  { onAttempt, step = (task) => task() }: AcquireHooks,
 ): Promise<Grant> {
   for (;;) {
     const session = await unlessAborted(target.context.sessions.current(), signal);
-    if (!session || signal.aborted) throw givenUp();
+    if (!session || signal.aborted) throw abortedError();
     const attempt = session.newAttempt(target.name.lease, data);
-    begins(attempt);
+    onAttempt(attempt);
     const { view } = target;
     const mayBeFree = !view.watching && !view.state()?.lease;
     // Fast path: most locks are free, so a single CREATE acquires them.
@@ -79,7 +79,7 @@ export async function acquire(
   }
 }
 
-function givenUp(): LeaseholdError {
+function abortedError(): LeaseholdError {
   return new LeaseholdError('ABORTED', 'the wait was aborted');
 }
 
@@ -98,16 +98,16 @@ class Acquisition {
   readonly #target: LockTarget;
   readonly #attempt: Attempt;
   readonly #wakeup = new Wakeup();
-  readonly #observation: Observation;
+  readonly #monitor: WaitMonitor;
   readonly #longQueue: LongQueue;
-  readonly #trouble: Trouble;
+  readonly #retryPolicy: RetryPolicy;
   readonly #freshness: Freshness;
   readonly #signal: AbortSignal;
   readonly #step: Step;
-  readonly #notCreated: NotCreated | undefined;
+  readonly #createFailure: CreateFailure | undefined;
   /** The uid of the record that has, or may have, an entry of this attempt. */
   #joinedUid: string | undefined;
-  #seen: bigint | undefined;
+  #firstSeenVersion: bigint | undefined;
   #enterConflicts = 0;
   #readAt: number;
 
@@ -116,19 +116,19 @@ class Acquisition {
     attempt: Attempt,
     signal: AbortSignal,
     step: Step,
-    notCreated: NotCreated | undefined,
+    createFailure: CreateFailure | undefined,
   ) {
     this.#target = target;
     this.#attempt = attempt;
     this.#signal = signal;
     this.#step = step;
-    this.#notCreated = notCreated;
-    this.#freshness = new Freshness(target.view, notCreated?.changes);
-    this.#readAt = target.context.parts.clock.now();
-    this.#observation = new Observation(target, this.#attempt, this.#wakeup.wake);
+    this.#createFailure = createFailure;
+    this.#freshness = new Freshness(target.view, createFailure?.changes);
+    this.#readAt = target.context.deps.clock.now();
+    this.#monitor = new WaitMonitor(target, this.#attempt, this.#wakeup.wake);
     this.#longQueue = new LongQueue(target);
     const { lease } = target.name;
-    this.#trouble = new Trouble(target.context, lease, { what: `lock ${lease}` });
+    this.#retryPolicy = new RetryPolicy(target.context, lease, { what: `lock ${lease}` });
   }
 
   /** Resolves with undefined if the session was lost. A grant counts only if the session is still valid after it. */
@@ -143,10 +143,10 @@ class Acquisition {
     // A signal that has already aborted fires no event.
     if (signal.aborted || session.signal.aborted) wake();
     try {
-      const refused = this.#notCreated;
-      if (refused) await this.#step(() => this.#afterRefusal(refused));
+      const refused = this.#createFailure;
+      if (refused) await this.#step(() => this.#afterFailedCreate(refused));
       for (;;) {
-        if (signal.aborted) throw givenUp();
+        if (signal.aborted) throw abortedError();
         if (!session.valid) return undefined;
         const grant = await this.#step(() => this.#round());
         if (grant) return grant;
@@ -158,7 +158,7 @@ class Acquisition {
       unsubscribe();
       session.signal.removeEventListener('abort', wake);
       signal.removeEventListener('abort', wake);
-      this.#observation.stop();
+      this.#monitor.stop();
     }
   }
 
@@ -178,9 +178,9 @@ class Acquisition {
     const { view } = this.#target;
     view.startWatch();
     if (!view.known || this.#freshness.isStale) return this.#untilFresh();
-    const found = await this.#placeNow();
+    const found = await this.#locate();
     if (!found) return undefined;
-    this.#observation.look(found);
+    this.#monitor.check(found);
     switch (found.kind) {
       case 'missing':
         return this.#create();
@@ -196,53 +196,53 @@ class Acquisition {
   /** Waits for the watch. If the view stays stale, it reads the record. */
   async #untilFresh(): Promise<undefined> {
     await this.#sleep(this.#freshness.isStale ? REREAD_MS : POLL_MS);
-    const refusal = this.#trouble.ofWatch(this.#target.view);
-    if (refusal) throw refusal;
+    const watchError = this.#retryPolicy.checkWatch(this.#target.view);
+    if (watchError) throw watchError;
     if (!this.#freshness.isStale) return;
     const read = await this.#freshness.read();
-    if (read.kind === 'unknown') await this.#untilRetry(read, 'read');
+    if (read.kind === 'unknown') await this.#backOff(read, 'read');
   }
 
   /**
    * Locates the attempt in the record. The view may be stale, so an error is confirmed by a fresh read before it is
    * thrown.
    */
-  async #placeNow(): Promise<Place | undefined> {
+  async #locate(): Promise<AttemptPosition | undefined> {
     const { view } = this.#target;
     try {
-      return view.state() && place(view, this.#attempt);
+      return view.state() && locateAttempt(view, this.#attempt);
     } catch {
       const read = await view.read();
-      if (read.kind !== 'unknown') return place(view, this.#attempt);
-      await this.#untilRetry(read, 'read');
+      if (read.kind !== 'unknown') return locateAttempt(view, this.#attempt);
+      await this.#backOff(read, 'read');
       return undefined;
     }
   }
 
   async #create(): Promise<Grant | undefined> {
     const created = await create(this.#target, this.#attempt);
-    return 'failure' in created ? this.#afterRefusal(created) : created;
+    return 'failure' in created ? this.#afterFailedCreate(created) : created;
   }
 
-  async #afterRefusal({ failure, changes }: NotCreated): Promise<undefined> {
-    this.#noteDoubt('create', failure);
+  async #afterFailedCreate({ failure, changes }: CreateFailure): Promise<undefined> {
+    this.#markIfInDoubt('create', failure);
     // A conflict means that the lock is held. The watch delivers the record, and often has already.
     if (isConflict(failure)) this.#freshness.refused(changes);
-    else await this.#untilRetry(failure, 'create');
+    else await this.#backOff(failure, 'create');
   }
 
-  async #joinOrStayOut(found: Place & { kind: 'absent' }): Promise<Grant | undefined> {
-    this.#seen ??= found.version;
-    if (isDisputed(this.#target, found.record)) {
-      await checkUndisputed(this.#target, found.record, this.#signal);
+  async #joinOrStayOut(found: AttemptPosition & { kind: 'absent' }): Promise<Grant | undefined> {
+    this.#firstSeenVersion ??= found.version;
+    if (hasConflictingSpec(this.#target, found.record)) {
+      await checkNoConflictingSpec(this.#target, found.record, this.#signal);
     }
     if (await this.#settleIfDue(found)) return undefined;
     if (await this.#enter(found.record)) return undefined;
     const waiting = found.record.queue.length;
-    if (waiting >= MOST_WAITING) this.#longQueue.stayOut(waiting);
-    if (this.#longQueue.outFor > 0 && waiting > 0) {
-      this.#target.view.rest(MOST_REST_MS);
-      await this.#sleep(Math.min(this.#longQueue.outFor, POLL_MS));
+    if (waiting >= MAX_WAITERS) this.#longQueue.stayOut(waiting);
+    if (this.#longQueue.rejoinInMs > 0 && waiting > 0) {
+      this.#target.view.pauseWatch(MAX_EVENT_DELAY_MS);
+      await this.#sleep(Math.min(this.#longQueue.rejoinInMs, POLL_MS));
       return undefined;
     }
     return this.#join(found.record.uid);
@@ -250,14 +250,14 @@ class Acquisition {
 
   /** Joins the current holders with a single write, if the mode allows it. Returns whether a write was sent. */
   async #enter(record: LockRecord): Promise<boolean> {
-    if (this.#enterConflicts >= MOST_ENTER_CONFLICTS) return false;
-    const settlement = entering(this.#target, this.#attempt, record);
+    if (this.#enterConflicts >= MAX_ENTER_CONFLICTS) return false;
+    const settlement = directGrant(this.#target, this.#attempt, record);
     if (!settlement) return false;
     // As after joining the queue, this ensures that the entry is removed if the caller gives up meanwhile.
     this.#joinedUid = record.uid;
     const outcome = await writeSettlement(this.#target, record, settlement);
     if (outcome.kind === 'done') return true;
-    this.#noteDoubt('enter', outcome);
+    this.#markIfInDoubt('enter', outcome);
     if (isConflict(outcome) || isMissing(outcome)) this.#enterConflicts += 1;
     await this.#afterFailure(outcome, 'join the holders of');
     return true;
@@ -266,86 +266,86 @@ class Acquisition {
   async #join(uid: string): Promise<undefined> {
     const { context, name, view } = this.#target;
     this.#joinedUid = uid;
-    const outcome = await join(this.#target, this.#attempt, uid, this.#seen ?? 0n);
+    const outcome = await join(this.#target, this.#attempt, uid, this.#firstSeenVersion ?? 0n);
     if (outcome.kind !== 'done') {
-      this.#noteDoubt('join', outcome);
+      this.#markIfInDoubt('join', outcome);
       await this.#afterFailure(outcome, 'join the queue of');
       return;
     }
-    this.#trouble.over();
+    this.#retryPolicy.reset();
     view.wrote(outcome.body);
-    const found = place(view, this.#attempt);
+    const found = locateAttempt(view, this.#attempt);
     if (found.kind !== 'waiting') return;
     const { id: attempt } = this.#attempt;
     const position = found.index;
-    context.parts.observe({ type: 'waiting', lock: name.original, attempt, position });
+    context.deps.observe({ type: 'waiting', lock: name.original, attempt, position });
     // Check the queue length in the response, because it includes the processes that joined concurrently before us.
     const waiting = parseRecord(outcome.body).queue.length;
-    if (waiting <= MOST_WAITING) return;
+    if (waiting <= MAX_WAITERS) return;
     this.#longQueue.stayOut(waiting);
     await leaveQueue(this.#target, this.#attempt, found.record.uid);
   }
 
-  async #waitInQueue(found: Place & { kind: 'waiting' }): Promise<undefined> {
+  async #waitInQueue(found: AttemptPosition & { kind: 'waiting' }): Promise<undefined> {
     if (await this.#settleIfDue(found)) return;
-    this.#longQueue.rest(found.index);
-    const { clock } = this.#target.context.parts;
-    const poll = Math.min(POLL_MS, POLL_NEXT_MS + found.index * POLL_PER_PLACE_MS);
+    this.#longQueue.deferEvents(found.index);
+    const { clock } = this.#target.context.deps;
+    const poll = Math.min(POLL_MS, POLL_FIRST_WAITER_MS + found.index * POLL_PER_POSITION_MS);
     const untilPoll = Math.max(0, this.#readAt + poll - clock.now());
-    const until = clock.now() + this.#observation.untilNextLook(untilPoll);
+    const until = clock.now() + this.#monitor.untilNextCheck(untilPoll);
     // Keep sleeping through events that affect only other waiters, without parsing them.
     do await this.#sleep(until - clock.now());
-    while (clock.now() < until && found.index <= NEAR && !this.#isConcerned());
+    while (clock.now() < until && found.index <= NEAR_FRONT_POSITION && !this.#needsCheck());
     if (clock.now() >= this.#readAt + poll) {
       await this.#target.view.read();
       this.#readAt = clock.now();
     }
   }
 
-  #isConcerned(): boolean {
+  #needsCheck(): boolean {
     if (this.#signal.aborted || !this.#attempt.session.valid) return true;
-    return this.#observation.changed || concerns(this.#target, this.#attempt.id);
+    return this.#monitor.changed || mayAffectWaiter(this.#target, this.#attempt.id);
   }
 
-  async #settleIfDue(found: Place & { kind: 'absent' | 'waiting' }): Promise<boolean> {
-    const settlement = this.#observation.due(found);
+  async #settleIfDue(found: AttemptPosition & { kind: 'absent' | 'waiting' }): Promise<boolean> {
+    const settlement = this.#monitor.dueSettlement(found);
     if (!settlement) return false;
     const outcome = await settleNow(this.#target, found.record, settlement);
-    if (outcome.kind === 'done') this.#trouble.over();
+    if (outcome.kind === 'done') this.#retryPolicy.reset();
     else await this.#afterFailure(outcome, 'settle');
     return true;
   }
 
   async #afterFailure(failure: Failure, action: string): Promise<void> {
     if (!isConflict(failure) && !isMissing(failure)) {
-      await this.#untilRetry(failure, action);
+      await this.#backOff(failure, action);
       return;
     }
     // If the read after a conflict fails too, back off. Otherwise the same conflict would repeat in a busy loop.
     const read = await this.#target.view.read();
-    if (read.kind !== 'done' && !isMissing(read)) await this.#untilRetry(read, 'read');
+    if (read.kind !== 'done' && !isMissing(read)) await this.#backOff(read, 'read');
   }
 
   /**
    * Marks the attempt as in doubt if a request that adds its entry has an unknown outcome. Such a request may take
    * effect at any later time.
    */
-  #noteDoubt(request: string, failure: Failure): void {
+  #markIfInDoubt(request: string, failure: Failure): void {
     if (failure.kind !== 'unknown' || !failure.sent) return;
     this.#attempt.doubtful = true;
     const { context, name } = this.#target;
     const { id: attempt } = this.#attempt;
     const error = textOf(failure.error);
-    context.parts.observe({ type: 'doubt', lock: name.original, attempt, request, error });
+    context.deps.observe({ type: 'doubt', lock: name.original, attempt, request, error });
   }
 
   /** Waits for the backoff delay, or until the record changes. */
-  async #untilRetry(failure: Failure, action: string): Promise<void> {
-    await this.#trouble.waitOrWake(failure, action, this.#wakeup, this.#signal);
+  async #backOff(failure: Failure, action: string): Promise<void> {
+    await this.#retryPolicy.waitOrWake(failure, action, this.#wakeup, this.#signal);
     if (failure.kind === 'unknown') await this.#target.view.read();
   }
 
   #sleep(delay: number): Promise<void> {
-    return this.#wakeup.sleep(this.#target.context.parts.clock, delay);
+    return this.#wakeup.sleep(this.#target.context.deps.clock, delay);
   }
 }

@@ -2,17 +2,17 @@ import { linked } from '../../util/abort.ts';
 import { inBackground, type Clock } from '../../util/clock.ts';
 import { closed, type LeaseholdError } from '../../util/errors.ts';
 import type { Mode } from '../../protocol/mode.ts';
-import { troubleOf } from '../../kube/lease/trouble.ts';
+import { recentErrorOf } from '../../kube/lease/trouble.ts';
 import { acquire } from './acquisition.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
 import { watchDeadlocks } from './deadlock-watch.ts';
-import { heldBy, heldHere } from './held-by.ts';
+import { heldBy, describeLocalHold } from './held-by.ts';
 import type { Held, Hold } from './held.ts';
 import { HolderEntry } from './holder-entry.ts';
 import { LocalQueue } from './local-queue.ts';
-import { expire, mayRemain } from './release.ts';
+import { removeStaleEntry, mayRemain } from './release.ts';
 import { tryOnce } from './try-once.ts';
-import { callerHere, type Caller, type Granter, type KeptHolds, type Leave } from './until-held.ts';
+import { currentCaller, type Caller, type Granter, type KeptHolds, type CancelWait } from './until-held.ts';
 
 /** The record is watched for this long after the last use, so that the next caller knows whether the lock is held. */
 const WATCH_LINGERS_MS = 5_000;
@@ -28,14 +28,14 @@ interface Sharing {
    */
   mayJoin(entry: HolderEntry, isNew: boolean): boolean;
   /** Whether the process may request another entry while it has this one. */
-  readonly mayAcquireBeside: boolean;
+  readonly mayAcquireMore: boolean;
 }
 
 const SHARING: Readonly<Record<Mode, Sharing>> = {
   /** Callers take turns: only one uses the entry at a time. */
   exclusive: {
     mayJoin: (entry) => entry.holds.size === 0 && entry.mayBeHandedOver,
-    mayAcquireBeside: false,
+    mayAcquireMore: false,
   },
   /**
    * All waiting readers share the entry. Later readers join only while no other process waits, so that writers do not
@@ -43,16 +43,16 @@ const SHARING: Readonly<Record<Mode, Sharing>> = {
    */
   shared: {
     mayJoin: (entry, isNew) => isNew || entry.othersWaitedLately === false,
-    mayAcquireBeside: true,
+    mayAcquireMore: true,
   },
   /** Entries are never shared: each one holds the permits of a single caller. */
-  permit: { mayJoin: () => false, mayAcquireBeside: true },
+  permit: { mayJoin: () => false, mayAcquireMore: true },
 };
 
 /** The running acquisition, on behalf of the first caller in the local queue. */
-interface Acquiring {
+interface PendingAcquisition {
   readonly weight: number | undefined;
-  readonly giveUp: AbortController;
+  readonly cancellation: AbortController;
   attempt?: Attempt;
   /**
    * Resolves when the acquisition has ended. If it was canceled, its entry has been removed from the record by then.
@@ -83,20 +83,20 @@ export class Cohort implements Granter {
   readonly #sharing: Sharing;
   readonly #onIdle: () => void;
   readonly #waiters = new LocalQueue();
-  #acquiring: Acquiring | undefined;
+  #acquiring: PendingAcquisition | undefined;
   /** The entries that hold the lock or are being released. */
   readonly #entries = new Set<HolderEntry>();
   /**
    * Cancels a running `tryAcquire` of an exclusive lock when a caller starts to wait, because the two cannot run
    * concurrently.
    */
-  #giveWay: AbortController | undefined;
+  #tryCancellation: AbortController | undefined;
   /** Operations in flight that may acquire or release the lock. `close` waits for them. */
   readonly #pending = new Set<Promise<unknown>>();
   #cancelLinger: () => void = () => undefined;
   readonly #closing = new AbortController();
   /** Set when `close` has finished. No request may be sent after that. */
-  #isOver = false;
+  #isClosed = false;
 
   constructor(target: LockTarget, onIdle: () => void) {
     this.target = target;
@@ -104,33 +104,33 @@ export class Cohort implements Granter {
     this.#onIdle = onIdle;
   }
 
-  troubleSince(moment: number): LeaseholdError | undefined {
-    return troubleOf(this.target.context, this.target.name.lease, moment);
+  errorSince(moment: number): LeaseholdError | undefined {
+    return recentErrorOf(this.target.context, this.target.name.lease, moment);
   }
 
   heldBy(): string | undefined {
-    const [own] = this.#blocking?.holds.keys() ?? [];
-    return own ? heldHere(own) : heldBy(this.target);
+    const [own] = this.#blockingEntry?.holds.keys() ?? [];
+    return own ? describeLocalHold(own) : heldBy(this.target);
   }
 
-  watchDeadlocks(kept: readonly KeptHolds[], refuse: (error: LeaseholdError) => void) {
-    return watchDeadlocks(this, kept, refuse);
+  watchDeadlocks(kept: readonly KeptHolds[], fail: (error: LeaseholdError) => void) {
+    return watchDeadlocks(this, kept, fail);
   }
 
-  wait(caller: Caller, resolve: (held: Held) => void, reject: (error: unknown) => void): Leave {
-    if (this.#closed) {
+  wait(caller: Caller, resolve: (held: Held) => void, reject: (error: unknown) => void): CancelWait {
+    if (this.#isClosing) {
       reject(closed());
       return () => undefined;
     }
     const waiter = { ...caller, resolve, reject };
     this.#waiters.add(waiter);
-    this.#giveWay?.abort();
-    this.#pump();
+    this.#tryCancellation?.abort();
+    this.#dispatch();
     return () => {
       if (!this.#waiters.leave(waiter)) return undefined;
       const acquiring = this.#acquiring;
-      this.#pump();
-      return acquiring?.giveUp.signal.aborted ? acquiring.over : undefined;
+      this.#dispatch();
+      return acquiring?.cancellation.signal.aborted ? acquiring.over : undefined;
     };
   }
 
@@ -139,36 +139,36 @@ export class Cohort implements Granter {
    * priority.
    */
   async tryAcquire(caller: Caller, signal: AbortSignal | undefined): Promise<Held | undefined> {
-    if (this.#closed) throw closed();
+    if (this.#isClosing) throw closed();
     const open = [...this.#entries].find((entry) => this.#mayJoin(entry) && entry.isOpen);
-    if (open) return open.give(this, caller, 'local');
-    const giveWay = new AbortController();
-    if (!this.#sharing.mayAcquireBeside) {
-      if (this.#acquiring || this.#giveWay || this.#blocking) return undefined;
-      this.#giveWay = giveWay;
+    if (open) return open.createHold(this, caller, 'local');
+    const tryCancellation = new AbortController();
+    if (!this.#sharing.mayAcquireMore) {
+      if (this.#acquiring || this.#tryCancellation || this.#blockingEntry) return undefined;
+      this.#tryCancellation = tryCancellation;
     }
-    const { signal: stop, unlink } = linked([this.#closing.signal, giveWay.signal, signal]);
+    const { signal: stop, unlink } = linked([this.#closing.signal, tryCancellation.signal, signal]);
     let attempt: Attempt | undefined;
     try {
       const target = this.#targetFor(caller.weight);
       const trying = tryOnce(target, stop, caller.data, (own) => (attempt = own));
       const grant = await this.#track(trying);
-      return grant && this.#enter(target, grant).give(this, caller, grant.how);
+      return grant && this.#addEntry(target, grant).createHold(this, caller, grant.how);
     } catch (error) {
       if (signal?.aborted || !stop.aborted) throw error;
       if (this.#closing.signal.aborted) throw closed();
       return undefined;
     } finally {
       unlink();
-      this.#giveWay = undefined;
-      this.#pump();
-      this.#expire(attempt);
+      this.#tryCancellation = undefined;
+      this.#dispatch();
+      this.#scheduleCleanup(attempt);
     }
   }
 
   /** The id of the attempt of this process that must make progress before any local waiter can. */
-  get behind(): string | undefined {
-    return this.#acquiring?.attempt?.id ?? this.#blocking?.id;
+  get blockingAttemptId(): string | undefined {
+    return this.#acquiring?.attempt?.id ?? this.#blockingEntry?.id;
   }
 
   /**
@@ -181,26 +181,26 @@ export class Cohort implements Granter {
     // the lock again immediately.
     const { isOpen } = entry;
     if (!entry.holds.delete(hold)) {
-      if (hold.isWorkOver && !this.#isOver) await this.#track(entry.abandon(hold));
+      if (hold.isWorkOver && !this.#isClosed) await this.#track(entry.onLostWorkEnded(hold));
       return;
     }
     const next = isOpen && this.#mayJoin(entry) ? this.#waiters.take() : undefined;
-    if (next) next.resolve(entry.give(this, next, 'local', hold));
-    else await this.#leave(entry, hold);
-    this.#pump();
+    if (next) next.resolve(entry.createHold(this, next, 'local', hold));
+    else await this.#releaseHold(entry, hold);
+    this.#dispatch();
   }
 
   /** Converts an exclusive hold to a shared one. No other caller of this process may join that entry. */
   async downgrade(hold: Hold<HolderEntry>): Promise<Hold<HolderEntry> | undefined> {
     const { entry } = hold;
-    const reader = callerHere(this.target.context.parts, entry.holds.get(hold));
+    const reader = currentCaller(this.target.context.deps, entry.holds.get(hold));
     try {
       const isShared = await this.#track(entry.downgrade());
-      return isShared ? entry.give(this, reader, 'downgraded', hold) : undefined;
+      return isShared ? entry.createHold(this, reader, 'downgraded', hold) : undefined;
     } finally {
       // If the downgrade was rejected, the exclusive hold still exists and must be released.
-      if (entry.holds.delete(hold)) await this.#leave(entry, hold);
-      this.#pump();
+      if (entry.holds.delete(hold)) await this.#releaseHold(entry, hold);
+      this.#dispatch();
     }
   }
 
@@ -208,7 +208,7 @@ export class Cohort implements Granter {
     this.#closing.abort();
     this.#cancelLinger();
     for (const waiter of this.#waiters.takeAll()) waiter.reject(closed());
-    this.#acquiring?.giveUp.abort();
+    this.#acquiring?.cancellation.abort();
     // Work may close the client in its first synchronous step. Yield once, so that the work is registered with its
     // hold.
     await Promise.resolve();
@@ -217,41 +217,41 @@ export class Cohort implements Granter {
       const holds = [...this.#entries].flatMap((entry) => [...entry.holds.keys()]);
       await Promise.all([...holds.map((hold) => hold.close(closed())), ...this.#pending]);
     }
-    this.#isOver = true;
+    this.#isClosed = true;
     this.target.view.stopWatch();
   }
 
   get #clock(): Clock {
-    return this.target.context.parts.clock;
+    return this.target.context.deps.clock;
   }
 
-  get #closed(): boolean {
+  get #isClosing(): boolean {
     return this.#closing.signal.aborted;
   }
 
   /** The entry that must be released before this process requests another one. */
-  get #blocking(): HolderEntry | undefined {
-    if (this.#sharing.mayAcquireBeside) return undefined;
+  get #blockingEntry(): HolderEntry | undefined {
+    if (this.#sharing.mayAcquireMore) return undefined;
     return [...this.#entries].find((entry) => entry.mode === this.target.spec.mode);
   }
 
   /** Whether the mode lets another caller share this entry. A downgraded entry is never shared. */
   #mayJoin(entry: HolderEntry, isNew = false): boolean {
     const { mode } = this.target.spec;
-    return !this.#closed && entry.mode === mode && this.#sharing.mayJoin(entry, isNew);
+    return !this.#isClosing && entry.mode === mode && this.#sharing.mayJoin(entry, isNew);
   }
 
   /** Admits waiting callers to held entries where possible, and starts an acquisition for the rest. */
-  #pump(): void {
-    for (const entry of this.#entries) this.#letIn(entry);
+  #dispatch(): void {
+    for (const entry of this.#entries) this.#admitWaiters(entry);
     const { first } = this.#waiters;
     if (this.#acquiring) {
-      if (!first || first.weight !== this.#acquiring.weight) this.#acquiring.giveUp.abort();
+      if (!first || first.weight !== this.#acquiring.weight) this.#acquiring.cancellation.abort();
     } else if (!first) {
       this.#linger();
-    } else if (!this.#giveWay && !this.#blocking) {
+    } else if (!this.#tryCancellation && !this.#blockingEntry) {
       this.#cancelLinger();
-      const acquiring: Acquiring = { weight: first.weight, giveUp: new AbortController() };
+      const acquiring: PendingAcquisition = { weight: first.weight, cancellation: new AbortController() };
       this.#acquiring = acquiring;
       acquiring.over = this.#track(
         inBackground(this.#clock, () => this.#acquire(acquiring, first.data)),
@@ -259,21 +259,21 @@ export class Cohort implements Granter {
     }
   }
 
-  #letIn(entry: HolderEntry, isNew = false): void {
+  #admitWaiters(entry: HolderEntry, isNew = false): void {
     while (this.#waiters.first && this.#mayJoin(entry, isNew) && entry.isOpen) {
       const waiter = this.#waiters.take();
-      waiter?.resolve(entry.give(this, waiter, 'local'));
+      waiter?.resolve(entry.createHold(this, waiter, 'local'));
     }
   }
 
-  async #acquire(acquiring: Acquiring, data: string | undefined): Promise<void> {
-    const { weight, giveUp } = acquiring;
+  async #acquire(acquiring: PendingAcquisition, data: string | undefined): Promise<void> {
+    const { weight, cancellation } = acquiring;
     const target = this.#targetFor(weight);
     let grant: Grant | undefined;
     try {
-      grant = await acquire(target, giveUp.signal, data, {
-        begins: (attempt) => {
-          this.#expire(acquiring.attempt);
+      grant = await acquire(target, cancellation.signal, data, {
+        onAttempt: (attempt) => {
+          this.#scheduleCleanup(acquiring.attempt);
           acquiring.attempt = attempt;
         },
         step: (task) => {
@@ -283,21 +283,21 @@ export class Cohort implements Granter {
       });
     } catch (error) {
       // If the acquisition was canceled, callers that have arrived since then get a new attempt instead of this error.
-      if (!giveUp.signal.aborted) {
+      if (!cancellation.signal.aborted) {
         for (const waiter of this.#waiters.takeAll()) waiter.reject(error);
       }
     }
     this.#acquiring = undefined;
-    if (!grant) this.#expire(acquiring.attempt);
+    if (!grant) this.#scheduleCleanup(acquiring.attempt);
     if (grant) {
-      const entry = this.#enter(target, grant);
+      const entry = this.#addEntry(target, grant);
       // The first caller may have given up meanwhile, and the next one may want a different number of permits.
       const first = this.#waiters.first?.weight === weight ? this.#waiters.take() : undefined;
-      first?.resolve(entry.give(this, first, grant.how));
-      if (first) this.#letIn(entry, true);
-      else await this.#end(entry);
+      first?.resolve(entry.createHold(this, first, grant.how));
+      if (first) this.#admitWaiters(entry, true);
+      else await this.#releaseEntry(entry);
     }
-    this.#pump();
+    this.#dispatch();
   }
 
   #targetFor(weight: number | undefined): LockTarget {
@@ -305,7 +305,7 @@ export class Cohort implements Granter {
     return weight === undefined ? this.target : { ...this.target, spec: { ...spec, weight } };
   }
 
-  #enter(target: LockTarget, grant: Grant): HolderEntry {
+  #addEntry(target: LockTarget, grant: Grant): HolderEntry {
     const entry = new HolderEntry(
       target,
       grant,
@@ -317,17 +317,17 @@ export class Cohort implements Granter {
     return entry;
   }
 
-  async #leave(entry: HolderEntry, hold: Hold<HolderEntry>): Promise<void> {
-    entry.tell();
-    hold.released(entry.holds.size > 0 || (await this.#end(entry)));
+  async #releaseHold(entry: HolderEntry, hold: Hold<HolderEntry>): Promise<void> {
+    entry.publishMetadata();
+    hold.reportReleased(entry.holds.size > 0 || (await this.#releaseEntry(entry)));
   }
 
-  async #end(entry: HolderEntry): Promise<boolean> {
+  async #releaseEntry(entry: HolderEntry): Promise<boolean> {
     try {
       return await this.#track(entry.release());
     } finally {
       this.#entries.delete(entry);
-      this.#expire(entry.attempt);
+      this.#scheduleCleanup(entry.attempt);
     }
   }
 
@@ -335,16 +335,16 @@ export class Cohort implements Granter {
     // Delete the entry before notifying its callers, because they may request the lock again immediately.
     this.#entries.delete(entry);
     entry.lost(reason);
-    this.#pump();
-    this.#expire(entry.attempt);
+    this.#dispatch();
+    this.#scheduleCleanup(entry.attempt);
   }
 
   /** Schedules the removal of an entry that may remain in the record because its session was lost. */
-  #expire(attempt: Attempt | undefined): void {
+  #scheduleCleanup(attempt: Attempt | undefined): void {
     if (!mayRemain(attempt)) return;
     const { signal } = this.#closing;
-    const expired = inBackground(this.#clock, () => expire(this.target, attempt, signal));
-    void this.#track(expired).then(() => this.#pump());
+    const expired = inBackground(this.#clock, () => removeStaleEntry(this.target, attempt, signal));
+    void this.#track(expired).then(() => this.#dispatch());
   }
 
   #track<T>(task: Promise<T>): Promise<T> {
@@ -355,7 +355,7 @@ export class Cohort implements Granter {
 
   #linger(): void {
     this.#cancelLinger();
-    if (this.#closed || this.#entries.size > 0) return;
+    if (this.#isClosing || this.#entries.size > 0) return;
     this.#cancelLinger = this.#clock.schedule(WATCH_LINGERS_MS, () => {
       if (this.#waiters.first || this.#entries.size > 0 || this.#pending.size > 0) return;
       this.target.view.stopWatch();

@@ -1,11 +1,11 @@
 import type { Mode } from '../../protocol/mode.ts';
 import type { LeaseName } from '../../protocol/lease-name.ts';
-import type { Parts } from '../../util/parts.ts';
+import type { Deps } from '../../util/parts.ts';
 import type { StatusReader } from '../../protocol/status.ts';
-import type { Works } from '../../util/works.ts';
+import type { TaskTracker } from '../../util/works.ts';
 import type { Attempt } from '../../session/session.ts';
 import type { Sessions } from '../../session/sessions.ts';
-import type { Deaths } from '../../session/deaths.ts';
+import type { DeathDetector } from '../../session/deaths.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import type { LeaseView } from '../../kube/lease/lease-view.ts';
 
@@ -15,20 +15,20 @@ export type { Attempt };
  * The maximum number of held locks that a process watches. A watch costs memory in the API server, but avoids a
  * conflict on release.
  */
-export const MOST_HOLD_WATCHES = 100;
+export const MAX_HOLD_WATCHES = 100;
 
 /** The dependencies and state shared by all locks of one namespace. */
 export interface LockContext {
   readonly api: LeaseApi;
-  readonly parts: Parts;
+  readonly deps: Deps;
   readonly sessions: Sessions;
-  readonly deaths: Deaths;
+  readonly deaths: DeathDetector;
   /** How many more held locks this process may watch. */
   readonly holdWatches: { left: number };
-  readonly works: Works;
+  readonly tasks: TaskTracker;
   readonly status: StatusReader;
   /** The deadlocks that have already been reported. */
-  readonly toldDeadlocks: Set<string>;
+  readonly reportedDeadlocks: Set<string>;
 }
 
 export interface HoldSpec {

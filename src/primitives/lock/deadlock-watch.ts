@@ -4,7 +4,7 @@ import {
   cycleText,
   type ContendedLock,
   type Cycle,
-  type HeldUp,
+  type SessionWait,
 } from '../../protocol/deadlock.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import type { Entry } from '../../protocol/entry.ts';
@@ -12,16 +12,16 @@ import { NAME_ANNOTATION } from '../../protocol/lease.ts';
 import type { LeaseName } from '../../protocol/lease-name.ts';
 import { isSameResizing } from '../../protocol/permits.ts';
 import { recordIn, type LockRecord } from '../../protocol/record.ts';
-import { isBlank, isSession, voidAttempts } from '../../protocol/session-lease.ts';
+import { isSessionRevoked, isSession, abandonedAttempts } from '../../protocol/session-lease.ts';
 import { waitsOf } from '../../protocol/waits.ts';
 import type { Cohort } from './cohort.ts';
 import type { LockContext, LockTarget } from './context.ts';
 import type { KeptHolds } from './until-held.ts';
 
 /** If deadlocks are only reported, the interval between scans doubles up to this many TTLs. */
-const MOST_REST_TTLS = 16;
+const MAX_SCAN_INTERVAL_TTLS = 16;
 /** The set of reported deadlocks is cleared when it reaches this size. */
-const MOST_TOLD = 1_000;
+const MAX_REPORTED_DEADLOCKS = 1_000;
 
 /**
  * Monitors a wait whose caller holds other locks. Publishes the wait to other processes, and scans for a deadlock for
@@ -31,88 +31,88 @@ const MOST_TOLD = 1_000;
 export function watchDeadlocks(
   cohort: Cohort,
   kept: readonly KeptHolds[],
-  refuse: (error: LeaseholdError) => void,
+  fail: (error: LeaseholdError) => void,
 ): { stop(): void } {
   const { context, name } = cohort.target;
-  const own = kept.flatMap((one) => tell(cohort, one));
-  const isOwn = (wait: HeldUp): boolean =>
+  const own = kept.flatMap((one) => publishWait(cohort, one));
+  const isOwn = (wait: SessionWait): boolean =>
     own.some(({ session, number }) => wait.session === session && wait.number === number);
-  const mayYield = kept.some(({ kind }) => kind === 'yields');
+  const mayFail = kept.some(({ kind }) => kind === 'yields');
   const ttls = kept.flatMap(({ holds }) => holds.map(({ attempt }) => attempt?.session.ttl ?? 1));
   const ttl = Math.max(1, ...ttls) * 1_000;
   // Delay the first scan until other processes have published their waits.
-  let rest = mayYield ? ttl / 3 : ttl;
+  let interval = mayFail ? ttl / 3 : ttl;
   /** Evidence of a possible deadlock, which is only reported. */
   let evidence: Evidence | undefined;
   /** Evidence of a deadlock that must be resolved by failing this wait. */
   let proof: Evidence | undefined;
-  let isOver = false;
-  let cancelLook = (): void => undefined;
+  let isStopped = false;
+  let cancelScan = (): void => undefined;
 
-  const look = async (): Promise<void> => {
+  const scan = async (): Promise<void> => {
     // The caller has released all its holds, so this wait blocks no other process.
     if (!kept.some(({ holds }) => holds.some(({ attempt }) => attempt))) return;
-    const seen = await lookAround(context, name.lease);
-    if (isOver) return;
-    evidence = follow(evidence, seen, (all) => cycleOf(all, isOwn));
-    proof = follow(proof, seen, (all) => refusalOf(all, isOwn));
-    const isLasting = evidence && evidence.looks > 1;
+    const seen = await scanWaits(context, name.lease);
+    if (isStopped) return;
+    evidence = addEvidence(evidence, seen, (all) => cycleOf(all, isOwn));
+    proof = addEvidence(proof, seen, (all) => cycleToBreak(all, isOwn));
+    const isLasting = evidence && evidence.scans > 1;
     const cycle = isLasting && evidence && cycleOf(evidence.lasting, isOwn);
     if (cycle) warn(cohort.target, cycle);
-    const proven = proof && refusalOf(provenBy(proof), isOwn);
+    const proven = proof && cycleToBreak(provenBy(proof), isOwn);
     if (proven) {
-      refuse(deadlock(name, proven));
+      fail(deadlockError(name, proven));
       return;
     }
-    if (mayYield || (evidence && !isLasting)) {
-      lookLater(ttl / 3);
+    if (mayFail || (evidence && !isLasting)) {
+      scheduleScan(ttl / 3);
     } else {
-      rest = Math.min(rest * 2, MOST_REST_TTLS * ttl);
-      lookLater(rest);
+      interval = Math.min(interval * 2, MAX_SCAN_INTERVAL_TTLS * ttl);
+      scheduleScan(interval);
     }
   };
-  const lookLater = (delay: number): void => {
-    cancelLook = context.parts.clock.schedule(
+  const scheduleScan = (delay: number): void => {
+    cancelScan = context.deps.clock.schedule(
       delay,
-      AsyncResource.bind(() => void look()),
+      AsyncResource.bind(() => void scan()),
     );
   };
-  lookLater(rest);
+  scheduleScan(interval);
   return {
     stop: () => {
-      isOver = true;
-      cancelLook();
+      isStopped = true;
+      cancelScan();
       for (const { stop } of own) stop();
     },
   };
 }
 
 /** Publishes the wait on the session of each hold, where processes that wait for that hold will read it. */
-function tell(cohort: Cohort, { kind, holds }: KeptHolds) {
+function publishWait(cohort: Cohort, { kind, holds }: KeptHolds) {
   const { context, name } = cohort.target;
   const sessions = new Set(holds.flatMap(({ attempt }) => attempt?.session ?? []));
   return [...sessions].map((session) => {
-    const told = session.tellOf(() => {
-      const { behind } = cohort;
+    const publication = session.publishWait(() => {
+      const { blockingAttemptId } = cohort;
       const keeps = holds.flatMap(({ attempt }) =>
         attempt?.session === session ? attempt.id : [],
       );
-      if (behind === undefined || keeps.length === 0) return undefined;
-      return { kind, namespace: context.api.namespace, lock: name.lease, behind, keeps };
+      if (blockingAttemptId === undefined || keeps.length === 0) return undefined;
+      return { kind, namespace: context.api.namespace, lock: name.lease, behind: blockingAttemptId, keeps };
     });
-    return { session: session.name, ...told };
+    return { session: session.name, ...publication };
   });
 }
 
 /** Reports each deadlock once, even if several waits of this process are part of it. */
 function warn({ context, name }: LockTarget, cycle: Cycle): void {
-  const { toldDeadlocks: told } = context;
+  const { reportedDeadlocks: reported } = context;
   const waits = cycle.map(({ wait }) => `${wait.session} ${wait.behind}`);
   const key = [...waits].sort().join(', ');
-  if (told.has(key)) return;
-  if (told.size >= MOST_TOLD) told.clear();
-  told.add(key);
-  context.parts.observe({
+  if (reported.has(key)) return;
+  if (reported.size >= MAX_REPORTED_DEADLOCKS) reported.clear();
+  reported.add(key);
+  context.deps.observe({
     type: 'deadlock',
     lock: name.original,
     sessions: cycle.map(({ wait }) => wait.session),
@@ -120,7 +120,7 @@ function warn({ context, name }: LockTarget, cycle: Cycle): void {
   });
 }
 
-function deadlock(name: LeaseName, cycle: Cycle): LeaseholdError {
+function deadlockError(name: LeaseName, cycle: Cycle): LeaseholdError {
   return new LeaseholdError(
     'DEADLOCK',
     `the wait for lock ${name.original} is part of a deadlock (${cycleText(cycle)}): it was canceled so that the others can proceed; release the locks that you hold and retry; to avoid deadlocks, always take locks in the same order, or use lockAll()`,
@@ -128,14 +128,14 @@ function deadlock(name: LeaseName, cycle: Cycle): LeaseholdError {
 }
 
 /** Limits of one scan. Longer cycles are found only by `leasehold ls`. */
-const MOST_LOCKS = 16;
-const MOST_SESSIONS = 64;
+const MAX_SCANNED_LOCKS = 16;
+const MAX_SCANNED_SESSIONS = 64;
 
 /** The result of one scan: the locks and waits that are reachable from one lock. */
-interface Surroundings {
+interface ScanResult {
   readonly locks: readonly ContendedLock[];
   /** The waits that other processes last published, and the current waits of this process. */
-  readonly waits: readonly HeldUp[];
+  readonly waits: readonly SessionWait[];
   /** The `renewTime` of each living session of other processes. */
   readonly renewals: ReadonlyMap<string, string>;
   /** The sessions of this process. */
@@ -146,22 +146,22 @@ interface Surroundings {
  * Reads the holders of a lock, the locks that they wait for, the holders of those, and so on. Sends one GET for each
  * Lease.
  */
-async function lookAround(context: LockContext, first: string): Promise<Surroundings> {
+async function scanWaits(context: LockContext, first: string): Promise<ScanResult> {
   const { api, sessions, deaths } = context;
   const { namespace } = api;
   const records = new Map<string, LockRecord>();
-  const waits: HeldUp[] = [];
+  const waits: SessionWait[] = [];
   const renewals = new Map<string, string>();
-  const disowned = new Set<string>();
-  const asked = new Map<string, Promise<void>>();
+  const abandoned = new Set<string>();
+  const sessionReads = new Map<string, Promise<void>>();
 
   const readSession = async ({ session, sessionUid }: Entry): Promise<void> => {
     const outcome = await api.get(session);
     if (outcome.kind !== 'done' || outcome.body.metadata.uid !== sessionUid) return;
     const lease = outcome.body;
-    if (!isSession(lease) || isBlank(lease)) return;
+    if (!isSession(lease) || isSessionRevoked(lease)) return;
     renewals.set(session, lease.spec?.renewTime ?? '');
-    for (const id of voidAttempts(lease)) disowned.add(id);
+    for (const id of abandonedAttempts(lease)) abandoned.add(id);
     for (const wait of waitsOf(lease)) waits.push({ ...wait, session });
   };
 
@@ -174,31 +174,31 @@ async function lookAround(context: LockContext, first: string): Promise<Surround
     const { holders, queue } = record;
     // If the lock can have several holders, read the waiters' sessions too, because a dead waiter does not block others
     // for long.
-    const isAlone = holders.every(({ mode }) => mode === 'exclusive');
-    for (const entry of isAlone ? holders : [...holders, ...queue]) {
+    const isExclusive = holders.every(({ mode }) => mode === 'exclusive');
+    for (const entry of isExclusive ? holders : [...holders, ...queue]) {
       const { session } = entry;
-      if (sessions.ownerOf(entry) || asked.has(session) || asked.size >= MOST_SESSIONS) continue;
-      asked.set(session, readSession(entry));
+      if (sessions.ownerOf(entry) || sessionReads.has(session) || sessionReads.size >= MAX_SCANNED_SESSIONS) continue;
+      sessionReads.set(session, readSession(entry));
     }
-    await Promise.all(asked.values());
+    await Promise.all(sessionReads.values());
     const held = new Set(holders.map(({ id }) => id));
     for (const wait of [...waits, ...sessions.waits]) {
       const isHere = wait.namespace === namespace && wait.keeps.some((id) => held.has(id));
-      if (isHere && next.length < MOST_LOCKS && !next.includes(wait.lock)) next.push(wait.lock);
+      if (isHere && next.length < MAX_SCANNED_LOCKS && !next.includes(wait.lock)) next.push(wait.lock);
     }
   }
 
   const ownWaits = sessions.waits;
   const own = new Set(ownWaits.map(({ session }) => session));
   const all = [...waits, ...ownWaits];
-  const waiting = new Set(all.map(({ behind }) => behind));
+  const waiting = new Set(all.map(({ behind: blockingAttemptId }) => blockingAttemptId));
   /** Whether the entry belongs to a living process, as far as is known. */
-  const stands = (entry: Entry): boolean => {
+  const isLive = (entry: Entry): boolean => {
     const owner = sessions.ownerOf(entry);
     if (!owner)
-      return renewals.has(entry.session) && !disowned.has(entry.id) && !deaths.isDead(entry);
+      return renewals.has(entry.session) && !abandoned.has(entry.id) && !deaths.isDead(entry);
     own.add(owner.name);
-    return sessions.standsFor(entry);
+    return sessions.isCurrentEntry(entry);
   };
   const locks = [...records].map(
     ([
@@ -214,8 +214,8 @@ async function lookAround(context: LockContext, first: string): Promise<Surround
       lease,
       name: metadata.annotations?.[NAME_ANNOTATION] ?? lease,
       resized,
-      holders: holders.filter(stands),
-      queue: queue.filter((entry) => waiting.has(entry.id) || stands(entry)),
+      holders: holders.filter(isLive),
+      queue: queue.filter((entry) => waiting.has(entry.id) || isLive(entry)),
     }),
   );
   return { locks, waits: all, renewals, own };
@@ -227,18 +227,18 @@ async function lookAround(context: LockContext, first: string): Promise<Surround
  * and the third was prepared after it. A wait that is published both before the scan and in the third renewal therefore
  * existed at the end of the scan.
  */
-const RENEWALS = 3;
+const RENEWALS_FOR_PROOF = 3;
 
-type Seen = Pick<Surroundings, 'locks' | 'waits'>;
+type WaitSnapshot = Pick<ScanResult, 'locks' | 'waits'>;
 
 interface Evidence {
-  readonly looks: number;
-  readonly lasting: Surroundings;
+  readonly scans: number;
+  readonly lasting: ScanResult;
   /** For each session of another process, the number of renewals seen since the first scan. */
   readonly renewed: ReadonlyMap<string, number>;
 }
 
-function together({ looks, lasting: before, renewed }: Evidence, seen: Surroundings): Evidence {
+function intersectScans({ scans, lasting: before, renewed }: Evidence, seen: ScanResult): Evidence {
   const renewals = [...seen.renewals].map(([session, renewal]) => {
     const isNew = before.renewals.get(session) !== renewal;
     return [session, (renewed.get(session) ?? 0) + (isNew ? 1 : 0)] as const;
@@ -246,22 +246,22 @@ function together({ looks, lasting: before, renewed }: Evidence, seen: Surroundi
   const locks = seen.locks.flatMap((lock) => {
     const had = before.locks.find((one) => one.lease === lock.lease);
     // Drop a semaphore that was resized between scans, because a different set of entries may now hold it together.
-    return had && isSameResizing(had.resized, lock.resized) ? both(had, lock) : [];
+    return had && isSameResizing(had.resized, lock.resized) ? intersectEntries(had, lock) : [];
   });
   const waits = seen.waits.flatMap((wait) => {
     const had = before.waits.find((one) => isSame(one, wait));
     return had ? { ...wait, keeps: wait.keeps.filter((id) => had.keeps.includes(id)) } : [];
   });
-  return { looks: looks + 1, lasting: { ...seen, locks, waits }, renewed: new Map(renewals) };
+  return { scans: scans + 1, lasting: { ...seen, locks, waits }, renewed: new Map(renewals) };
 }
 
 /**
  * The entries and waits that are proven, by later renewals, to have existed simultaneously at the end of the first
  * scan.
  */
-function provenBy({ lasting: { locks, waits, own }, renewed }: Evidence): Seen {
+function provenBy({ lasting: { locks, waits, own }, renewed }: Evidence): WaitSnapshot {
   const isProven = ({ session }: { readonly session: string }): boolean =>
-    own.has(session) || (renewed.get(session) ?? 0) >= RENEWALS;
+    own.has(session) || (renewed.get(session) ?? 0) >= RENEWALS_FOR_PROOF;
   return {
     locks: locks.map((lock) => ({
       ...lock,
@@ -273,18 +273,18 @@ function provenBy({ lasting: { locks, waits, own }, renewed }: Evidence): Seen {
 }
 
 /** Adds a scan to the evidence. If the combined evidence no longer contains a cycle, starts over from this scan. */
-function follow(
+function addEvidence(
   before: Evidence | undefined,
-  seen: Surroundings,
-  find: (seen: Seen) => unknown,
+  seen: ScanResult,
+  find: (seen: WaitSnapshot) => unknown,
 ): Evidence | undefined {
-  const now = before && together(before, seen);
+  const now = before && intersectScans(before, seen);
   if (now && find(now.lasting)) return now;
-  return find(seen) ? { looks: 1, lasting: seen, renewed: new Map() } : undefined;
+  return find(seen) ? { scans: 1, lasting: seen, renewed: new Map() } : undefined;
 }
 
 /** Finds a cycle that contains a wait of this process, whether or not the cycle is proven. */
-function cycleOf({ locks, waits }: Seen, isOwn: (wait: HeldUp) => boolean): Cycle | undefined {
+function cycleOf({ locks, waits }: WaitSnapshot, isOwn: (wait: SessionWait) => boolean): Cycle | undefined {
   const graph = new WaitGraph(locks, waits);
   for (const wait of waits.filter(isOwn)) {
     const cycle = graph.cycleThrough(wait);
@@ -298,9 +298,9 @@ function cycleOf({ locks, waits }: Seen, isOwn: (wait: HeldUp) => boolean): Cycl
  * holds count. Among the waits of the cycle that may fail, ours must be the last in an order on which all processes
  * agree. So exactly one wait per cycle fails, if any has opted in.
  */
-function refusalOf({ locks, waits }: Seen, isOwn: (wait: HeldUp) => boolean): Cycle | undefined {
+function cycleToBreak({ locks, waits }: WaitSnapshot, isOwn: (wait: SessionWait) => boolean): Cycle | undefined {
   for (const wait of waits.filter((one) => one.kind === 'yields' && isOwn(one))) {
-    const isLater = (other: HeldUp): boolean =>
+    const isLater = (other: SessionWait): boolean =>
       other !== wait && other.kind === 'yields' && compare(locks, other, wait) > 0;
     const graph = new WaitGraph(
       locks,
@@ -312,7 +312,7 @@ function refusalOf({ locks, waits }: Seen, isOwn: (wait: HeldUp) => boolean): Cy
   return undefined;
 }
 
-function both(had: ContendedLock, has: ContendedLock): ContendedLock {
+function intersectEntries(had: ContendedLock, has: ContendedLock): ContendedLock {
   const holders = new Set(had.holders.map(({ id }) => id));
   const queue = new Set(had.queue.map(({ id }) => id));
   return {
@@ -322,7 +322,7 @@ function both(had: ContendedLock, has: ContendedLock): ContendedLock {
   };
 }
 
-function isSame(a: HeldUp, b: HeldUp): boolean {
+function isSame(a: SessionWait, b: SessionWait): boolean {
   return (
     a.session === b.session &&
     a.number === b.number &&
@@ -333,14 +333,14 @@ function isSame(a: HeldUp, b: HeldUp): boolean {
 }
 
 /** Positive if `a` should fail rather than `b`. Uses only data from the records, so that all processes agree. */
-function compare(locks: readonly ContendedLock[], a: HeldUp, b: HeldUp): number {
+function compare(locks: readonly ContendedLock[], a: SessionWait, b: SessionWait): number {
   const [seenA, seenB] = [seenOf(locks, a), seenOf(locks, b)];
   if (seenA !== seenB) return seenA > seenB ? 1 : -1;
   if (a.session !== b.session) return a.session > b.session ? 1 : -1;
   return a.number - b.number;
 }
 
-function seenOf(locks: readonly ContendedLock[], { lock, behind }: HeldUp): bigint {
+function seenOf(locks: readonly ContendedLock[], { lock, behind: blockingAttemptId }: SessionWait): bigint {
   const queue = locks.find(({ lease }) => lease === lock)?.queue ?? [];
-  return queue.find(({ id }) => id === behind)?.seen ?? 0n;
+  return queue.find(({ id }) => id === blockingAttemptId)?.seen ?? 0n;
 }

@@ -5,8 +5,8 @@ import { parseRecord, type LockRecord } from '../../protocol/record.ts';
 import type { LockTarget } from './context.ts';
 
 /** Whether an entry of a living process uses this name for something else, such as a semaphore of another size. */
-export function isDisputed({ spec, context }: LockTarget, record: LockRecord): boolean {
-  return disputers(record, spec, context.deaths.isDead).length > 0;
+export function hasConflictingSpec({ spec, context }: LockTarget, record: LockRecord): boolean {
+  return conflictingEntries(record, spec, context.deaths.isDead).length > 0;
 }
 
 /**
@@ -14,18 +14,18 @@ export function isDisputed({ spec, context }: LockTarget, record: LockRecord): b
  * from before a rolling update, is ignored, because the caller can wait until it expires. The record is read again
  * before throwing, because the entry may have been removed meanwhile.
  */
-export async function checkUndisputed(
+export async function checkNoConflictingSpec(
   { spec, context, name, view }: LockTarget,
   record: LockRecord,
   signal?: AbortSignal,
 ): Promise<void> {
-  for (const entry of disputers(record, spec, context.deaths.isDead)) {
+  for (const entry of conflictingEntries(record, spec, context.deaths.isDead)) {
     if (!(await context.deaths.seemsAlive(entry, signal))) continue;
     const read = await view.read({ signal });
     if (read.kind !== 'done' || !isIn(parseRecord(read.body), entry)) continue;
     throw new LeaseholdError(
       'PERMITS_DISAGREE',
-      `${name.original} is ${described(spec)} here, but ${described(entry)} in session ${entry.session}: use the same number of permits in all programs (leasehold resize changes it for all), and different names for different locks`,
+      `${name.original} is ${describeSpec(spec)} here, but ${describeSpec(entry)} in session ${entry.session}: use the same number of permits in all programs (leasehold resize changes it for all), and different names for different locks`,
     );
   }
 }
@@ -34,7 +34,7 @@ function isIn({ holders, queue }: LockRecord, { id }: Entry): boolean {
   return [...holders, ...queue].some((entry) => entry.id === id);
 }
 
-function disputers(
+function conflictingEntries(
   record: LockRecord,
   spec: LockTarget['spec'],
   isDead: (entry: Entry) => boolean,
@@ -43,7 +43,7 @@ function disputers(
   return all.filter((entry) => contradicts(spec, entry) && !isDead(entry));
 }
 
-function described({
+function describeSpec({
   mode,
   of,
 }: {

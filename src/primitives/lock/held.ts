@@ -1,7 +1,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import { linked } from '../../util/abort.ts';
 import { invalid, LeaseholdError } from '../../util/errors.ts';
-import { leavingWork } from '../../util/works.ts';
+import { registerHold } from '../../util/works.ts';
 import type { Attempt } from './context.ts';
 import type { ProcessHold } from './process-hold.ts';
 
@@ -75,8 +75,8 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   #state: 'held' | 'released' | 'lost' = 'held';
   #loss: LeaseholdError | undefined;
   /** When the hold expires because of `atMost`, on the clock of this process. */
-  #until = Infinity;
-  #cancelEnd: () => void = () => undefined;
+  #expiresAt = Infinity;
+  #cancelExpiry: () => void = () => undefined;
   #controller: AbortController | undefined;
   #request: ReturnType<typeof linked> | undefined;
   #releasing: Promise<void> | undefined;
@@ -84,7 +84,7 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   #workState: 'unknown' | 'running' | 'over' = 'unknown';
   #leaveWork: () => void = () => undefined;
   /** The async context of the work that runs under this hold. */
-  #context: AsyncResource | undefined;
+  #workContext: AsyncResource | undefined;
 
   constructor(entry: S, owner: HoldOwner<S>) {
     this.name = entry.name;
@@ -106,12 +106,12 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
 
   get valid(): boolean {
     // Check the expiry here too, because its timer may fire late.
-    if (this.#now >= this.#until) this.#expire();
+    if (this.#now >= this.#expiresAt) this.#expire();
     return this.#state === 'held' && this.#entry.valid && this.#isHeld();
   }
 
   get validFor(): number {
-    const until = Math.min(this.#entry.validUntil, this.#until);
+    const until = Math.min(this.#entry.validUntil, this.#expiresAt);
     return this.valid ? Math.max(0, until - this.#now) : 0;
   }
 
@@ -128,8 +128,8 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   }
 
   /** Whether {@link releaseRequested} has aborted. Does not create that signal, which saves memory. */
-  get isAskedFor(): boolean {
-    return this.#request?.signal.aborted ?? this.#entry.isAskedFor;
+  get isReleaseRequested(): boolean {
+    return this.#request?.signal.aborted ?? this.#entry.isReleaseRequested;
   }
 
   /** The attempt under which the record lists this hold. Undefined after a release or a loss. */
@@ -165,16 +165,16 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   /** Makes the hold expire after `atMost` milliseconds, even if its work is still running. */
   endAfter(atMost: number): void {
     if (this.#state !== 'held') return;
-    this.#until = this.#now + atMost;
+    this.#expiresAt = this.#now + atMost;
     const expire = AsyncResource.bind(() => this.#expire());
-    this.#cancelEnd = this.#entry.clock.schedule(atMost, expire);
-    this.#entry.showEnd(this, atMost);
+    this.#cancelExpiry = this.#entry.clock.schedule(atMost, expire);
+    this.#entry.publishExpiry(this, atMost);
   }
 
   release(): Promise<void> {
     if (this.#state === 'held') this.#end('released');
     // Drop the async context. It may reference the context of earlier work, which would leak memory.
-    this.#context = undefined;
+    this.#workContext = undefined;
     this.#releasing ??= this.#owner.release(this);
     return this.#releasing;
   }
@@ -197,26 +197,26 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
       throw new LeaseholdError('LOST', `lock ${this.name} was lost while it was downgraded`);
     }
     // The work of the exclusive hold continues under the shared hold.
-    reading.occupy(this.#work, this.#leaveWork);
-    if (this.#until < Infinity) reading.endAfter(Math.max(0, this.#until - this.#now));
+    reading.attachWork(this.#work, this.#leaveWork);
+    if (this.#expiresAt < Infinity) reading.endAfter(Math.max(0, this.#expiresAt - this.#now));
     return reading;
   }
 
   /** Registers the work that runs under this hold. `close` does not release the lock before that work has ended. */
-  occupy(work: Promise<unknown>, leaveWork = leavingWork()): void {
+  attachWork(work: Promise<unknown>, leaveWork = registerHold()): void {
     if (work !== UNKNOWN_WORK) {
       const over = (): void => void (this.#workState = 'over');
       this.#workState = 'running';
       this.#work = work.then(over, over);
     }
     // Abort listeners run in the async context of the work, because they may close the client.
-    this.#context = new AsyncResource('leasehold');
+    this.#workContext = new AsyncResource('leasehold');
     this.#leaveWork = leaveWork;
   }
 
   /** Runs a task in the async context of this hold's work, if there is any work. */
-  inWork(task: () => void): void {
-    if (this.#context) this.#context.runInAsyncScope(task);
+  inWorkContext(task: () => void): void {
+    if (this.#workContext) this.#workContext.runInAsyncScope(task);
     else task();
   }
 
@@ -234,9 +234,9 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     await this.release();
   }
 
-  released(confirmed: boolean): void {
-    const { observe, about } = this.#entry;
-    observe({ type: 'released', ...about, heldMs: this.#heldMs, confirmed });
+  reportReleased(confirmed: boolean): void {
+    const { observe, eventFields } = this.#entry;
+    observe({ type: 'released', ...eventFields, heldMs: this.#heldMs, confirmed });
   }
 
   lose(loss: LeaseholdError): void {
@@ -255,8 +255,8 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
       'EXPIRED',
       `lock ${this.name} was held for as long as atMost allows, and others can get it; stop the work that it protects`,
     );
-    const { observe, about } = this.#entry;
-    observe({ type: 'expired', ...about, fence: this.fence, heldMs: this.#heldMs });
+    const { observe, eventFields } = this.#entry;
+    observe({ type: 'expired', ...eventFields, fence: this.fence, heldMs: this.#heldMs });
     this.#abort(this.#loss);
     this.#leaveWork();
     this.#releasing ??= this.#owner.release(this);
@@ -271,13 +271,13 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   }
 
   #end(state: 'released' | 'lost'): void {
-    this.#cancelEnd();
+    this.#cancelExpiry();
     this.#state = state;
     this.#request?.unlink();
   }
 
   #abort(reason: LeaseholdError): void {
-    this.inWork(() => this.#controller?.abort(reason));
+    this.inWorkContext(() => this.#controller?.abort(reason));
   }
 
   /** Rechecks the state, because reading `#entry.valid` may detect that the session is lost and end this hold. */

@@ -5,8 +5,8 @@ import { HOLDER_PREFIX, QUEUE_PREFIX, RELEASE_PREFIX } from '../../protocol/reco
 import { soon } from '../../util/soon.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
 import type { Hold } from './held.ts';
-import { downgrade, retell } from './own-entry.ts';
-import { ProcessHold, type Loss } from './process-hold.ts';
+import { downgrade, updateMetadata } from './own-entry.ts';
+import { ProcessHold, type LossReport } from './process-hold.ts';
 import { release } from './release.ts';
 
 /** After holding the lock for this long, the process watches the record, so that a release knows the current queue. */
@@ -15,11 +15,11 @@ const WATCH_AFTER_MS = 1_000;
  * The delay before the record is sent to the supervisor. It skips short holds, and limits the update rate for a busy
  * queue.
  */
-const SEEN_AFTER_MS = 100;
+const NOTIFY_SUPERVISOR_AFTER_MS = 100;
 /** After this many consecutive local handovers, the process checks whether other processes are waiting. */
-const TURNS_IN_A_ROW = 16n;
+const MAX_CONSECUTIVE_TURNS = 16n;
 const VERIFY_RETRY_MS = 1_000;
-const MOST_TURNS = 65_535n;
+const MAX_TURNS = 65_535n;
 const FENCE_SCALE = 65_536n;
 const REMOVED = 'the record no longer names it as a holder: somebody deleted or edited the Lease';
 
@@ -35,8 +35,8 @@ export class HolderEntry extends ProcessHold {
   readonly #since: number;
   readonly #unsubscribe: () => void;
   #cancelWatch: () => void = () => undefined;
-  #cancelSeen: (() => void) | undefined;
-  #telling: AbortController | undefined;
+  #cancelSupervisorUpdate: (() => void) | undefined;
+  #metadataUpdate: AbortController | undefined;
   #data: string | undefined;
   #ownsWatch = false;
   #mode: Mode;
@@ -46,9 +46,9 @@ export class HolderEntry extends ProcessHold {
   /** Set while a read verifies that the entry is gone; cancels the retry of that read. */
   #cancelVerify: (() => void) | undefined;
   /** Holds that were lost with this entry, and whose work may still be running. */
-  #losers: Set<Hold> | undefined;
+  #lostHolds: Set<Hold> | undefined;
   /** Until this turn, the lock is handed over locally without checking the queue. */
-  #lookAt = TURNS_IN_A_ROW + 1n;
+  #queueCheckTurn = MAX_CONSECUTIVE_TURNS + 1n;
 
   /** @param isWatchNeeded - whether other code in this process needs the watch on the record */
   constructor(
@@ -57,7 +57,7 @@ export class HolderEntry extends ProcessHold {
     onLost: (reason: string) => void,
     isWatchNeeded: () => boolean,
   ) {
-    super(target.context.parts, target.name.original);
+    super(target.context.deps, target.name.original);
     this.#target = target;
     this.#grant = grant;
     this.#onLost = onLost;
@@ -66,17 +66,17 @@ export class HolderEntry extends ProcessHold {
     this.#mode = target.spec.mode;
     this.#seenInVersion = grant.version;
     this.#data = grant.attempt.data;
-    this.#unsubscribe = target.view.subscribe(this.#look);
+    this.#unsubscribe = target.view.subscribe(this.#checkRecord);
     const lost = grant.attempt.session.signal;
     lost.addEventListener('abort', this.#sessionLost, { once: true });
-    grant.attempt.onChallenge = () => void this.#lookAgain();
+    grant.attempt.onChallenge = () => void this.#reread();
     // If the session is already lost, its signal fires no event.
     if (lost.aborted) soon(this.#sessionLost);
     // The watch may have delivered a later change, such as a forced release, before the response with the grant
     // arrived.
-    soon(this.#look);
+    soon(this.#checkRecord);
     this.#cancelWatch = this.clock.schedule(WATCH_AFTER_MS, () => this.#watch());
-    this.#seen();
+    this.#updateSupervisor();
   }
 
   override get attempt(): Attempt {
@@ -93,7 +93,7 @@ export class HolderEntry extends ProcessHold {
   }
 
   get valid(): boolean {
-    return !this.#isOver() && this.#grant.attempt.session.valid && !this.#isOver();
+    return !this.#hasEnded() && this.#grant.attempt.session.valid && !this.#hasEnded();
   }
 
   get validUntil(): number {
@@ -104,21 +104,21 @@ export class HolderEntry extends ProcessHold {
    * Whether more callers may use this entry. False once a release has been requested or its fencing tokens are used up.
    */
   get isOpen(): boolean {
-    return this.valid && this.#turns < MOST_TURNS && !this.isAskedFor;
+    return this.valid && this.#turns < MAX_TURNS && !this.isReleaseRequested;
   }
 
   /**
    * Whether the next local caller may take over: 16 times in a row, and after that only while no other process waits.
    */
   get mayBeHandedOver(): boolean {
-    if (this.#turns < this.#lookAt) return true;
+    if (this.#turns < this.#queueCheckTurn) return true;
     const { othersWait } = this;
     if (othersWait === undefined) {
       this.#watch();
       // The queue is unknown. Allow 16 more turns for the watch to sync, and then release the lock.
-      return this.#turns < this.#lookAt + TURNS_IN_A_ROW;
+      return this.#turns < this.#queueCheckTurn + MAX_CONSECUTIVE_TURNS;
     }
-    if (!othersWait) this.#lookAt = this.#turns + TURNS_IN_A_ROW;
+    if (!othersWait) this.#queueCheckTurn = this.#turns + MAX_CONSECUTIVE_TURNS;
     return !othersWait;
   }
 
@@ -129,22 +129,22 @@ export class HolderEntry extends ProcessHold {
   }
 
   /** Writes the metadata of the first hold to the record, if that hold lasts longer than a second. */
-  tell(): void {
+  publishMetadata(): void {
     if (this.holds.size === 0) return;
     const [data] = this.holds.values();
     if (data === this.#data) return;
     this.#data = data;
-    this.#telling?.abort();
-    if (this.#isOver()) return;
-    this.#telling = new AbortController();
-    const { signal } = this.#telling;
-    void inBackground(this.clock, () => retell(this.#target, this.id, data, signal));
+    this.#metadataUpdate?.abort();
+    if (this.#hasEnded()) return;
+    this.#metadataUpdate = new AbortController();
+    const { signal } = this.#metadataUpdate;
+    void inBackground(this.clock, () => updateMetadata(this.#target, this.id, data, signal));
   }
 
   /** Watches the record while the lock is held, within the limit on watches for held locks. */
   #watch(): void {
     this.#cancelWatch();
-    if (this.#isOver() || this.#ownsWatch) return;
+    if (this.#hasEnded() || this.#ownsWatch) return;
     const { holdWatches } = this.#target.context;
     if (holdWatches.left > 0) {
       holdWatches.left -= 1;
@@ -173,20 +173,20 @@ export class HolderEntry extends ProcessHold {
   }
 
   async release(): Promise<boolean> {
-    if (this.#isOver()) return true;
+    if (this.#hasEnded()) return true;
     this.#end();
     return release(this.#target, this.#grant.attempt);
   }
 
-  override lost(reason: string, loss?: Loss): void {
+  override lost(reason: string, loss?: LossReport): void {
     // Record the holds before notifying their callers, which may release them immediately.
-    this.#losers = new Set(this.holds.keys());
+    this.#lostHolds = new Set(this.holds.keys());
     super.lost(reason, loss);
   }
 
   /** Called when the work under a lost hold has ended. After the last such hold, removes the entry from the record. */
-  async abandon(hold: Hold): Promise<void> {
-    if (this.#losers?.delete(hold) && this.#losers.size === 0) await this.takeOut();
+  async onLostWorkEnded(hold: Hold): Promise<void> {
+    if (this.#lostHolds?.delete(hold) && this.#lostHolds.size === 0) await this.removeIfSessionDeleted();
   }
 
   /**
@@ -194,7 +194,7 @@ export class HolderEntry extends ProcessHold {
    * TTL. All work under the entry must have ended. An entry with a lock-delay is kept, because its holder did not end
    * cleanly.
    */
-  async takeOut(): Promise<void> {
+  async removeIfSessionDeleted(): Promise<void> {
     const { attempt } = this.#grant;
     const isLeft = attempt.state === 'leaving' && attempt.session.isDeleted;
     if (isLeft && !this.#target.spec.lockDelay) await release(this.#target, attempt);
@@ -209,13 +209,13 @@ export class HolderEntry extends ProcessHold {
     return true;
   }
 
-  readonly #look = (): void => {
+  readonly #checkRecord = (): void => {
     const { view } = this.#target;
-    if (this.#isOver() || !view.known) return;
+    if (this.#hasEnded() || !view.known) return;
     if (view.mentions(`"${HOLDER_PREFIX}${this.id}":`)) {
       this.#seenInVersion = view.version;
-      this.#heed();
-      this.#seen();
+      this.#checkReleaseRequest();
+      this.#updateSupervisor();
       return;
     }
     // An event that cannot be read does not prove a loss.
@@ -233,7 +233,7 @@ export class HolderEntry extends ProcessHold {
     this.#cancelVerify = () => undefined;
     view.forget();
     const read = await view.read();
-    if (this.#isOver()) return;
+    if (this.#hasEnded()) return;
     if (read.kind !== 'done' && !isMissing(read)) {
       this.#cancelVerify = this.clock.schedule(VERIFY_RETRY_MS, () => void this.#verify());
       return;
@@ -242,45 +242,45 @@ export class HolderEntry extends ProcessHold {
     const annotations = read.kind === 'done' ? read.body.metadata.annotations : undefined;
     if (annotations?.[HOLDER_PREFIX + this.id] === undefined) this.#lose(REMOVED);
     // The watch may have reported another old version during the read.
-    else this.#look();
+    else this.#checkRecord();
   }
 
-  #heed(): void {
+  #checkReleaseRequest(): void {
     const { view } = this.#target;
-    if (this.isAskedFor || !view.mentions(`"${RELEASE_PREFIX}${this.id}":`)) return;
-    this.askedFor(view.state()?.lease?.metadata.annotations?.[RELEASE_PREFIX + this.id] ?? '');
+    if (this.isReleaseRequested || !view.mentions(`"${RELEASE_PREFIX}${this.id}":`)) return;
+    this.onReleaseRequested(view.state()?.lease?.metadata.annotations?.[RELEASE_PREFIX + this.id] ?? '');
   }
 
   /** Sends the record to the supervisor, which uses this copy to release the lock if this process dies. */
-  #seen(): void {
+  #updateSupervisor(): void {
     const { view } = this.#target;
     const { session } = this.#grant.attempt;
-    if (!session.tellsWhatIsSeen) return;
-    this.#cancelSeen ??= this.clock.schedule(SEEN_AFTER_MS, () => {
-      this.#cancelSeen = undefined;
+    if (!session.reportsRecords) return;
+    this.#cancelSupervisorUpdate ??= this.clock.schedule(NOTIFY_SUPERVISOR_AFTER_MS, () => {
+      this.#cancelSupervisorUpdate = undefined;
       // Without a synced watch the copy may be stale, which would cost the supervisor an extra request.
       if (view.synced) session.seen(this.id, view.state()?.lease);
     });
   }
 
   /** Reads the record. Without a watch, the process would not otherwise notice that its entry was removed. */
-  async #lookAgain(): Promise<void> {
-    if (this.#isOver()) return;
+  async #reread(): Promise<void> {
+    if (this.#hasEnded()) return;
     await this.#target.view.read();
     // Check explicitly, because the view does not call its listeners if the state is unchanged.
-    this.#look();
+    this.#checkRecord();
   }
 
-  /** The entry stays in the record until others find the session dead, or until {@link takeOut}. */
+  /** The entry stays in the record until others find the session dead, or until {@link removeIfSessionDeleted}. */
   readonly #sessionLost = (): void => {
-    if (this.#isOver()) return;
+    if (this.#hasEnded()) return;
     this.#end();
     this.#grant.attempt.leave();
     this.#onLost(this.#grant.attempt.session.loss);
   };
 
   #lose(reason: string): void {
-    if (this.#isOver()) return;
+    if (this.#hasEnded()) return;
     this.#end();
     this.#grant.attempt.gone();
     this.#onLost(reason);
@@ -288,9 +288,9 @@ export class HolderEntry extends ProcessHold {
 
   #end(): void {
     this.#cancelWatch();
-    this.#cancelSeen?.();
+    this.#cancelSupervisorUpdate?.();
     this.#cancelVerify?.();
-    this.#telling?.abort();
+    this.#metadataUpdate?.abort();
     this.#unsubscribe();
     const { attempt } = this.#grant;
     attempt.session.signal.removeEventListener('abort', this.#sessionLost);
@@ -300,7 +300,7 @@ export class HolderEntry extends ProcessHold {
   }
 
   /** A method, because TypeScript keeps a getter narrowed even after its value may have changed. */
-  #isOver(): boolean {
+  #hasEnded(): boolean {
     return this.#grant.attempt.state !== 'current';
   }
 }

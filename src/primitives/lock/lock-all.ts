@@ -1,5 +1,5 @@
 import { linked, unlessAborted } from '../../util/abort.ts';
-import { atMostOf, hintOfSeconds, limitOf } from '../../util/duration.ts';
+import { atMostOf, secondsHintSuffix, limitOf } from '../../util/duration.ts';
 import { LeaseholdError, isLeaseholdError } from '../../util/errors.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
 import type { Ended } from '../../util/work-result.ts';
@@ -8,10 +8,10 @@ import { heldAtMost, type Held } from './held.ts';
 import { HoldAll, releaseAll, type HeldAll } from './held-all.ts';
 import type { AcquireOptions, Lock, TryOptions } from './lock.ts';
 import { runInside } from './run-inside.ts';
-import { untilGivenBack } from './until-held.ts';
+import { waitForCleanup } from './until-held.ts';
 
 /** One of the locks, and the names that were given for it. */
-export interface LockOfAll<N extends string> {
+export interface NamedLock<N extends string> {
   readonly lock: Lock;
   readonly names: readonly N[];
 }
@@ -23,14 +23,14 @@ export interface LockOfAll<N extends string> {
 export class LockAll<N extends string = string> {
   /** The names that you gave, without duplicates. */
   readonly names: readonly N[];
-  readonly #locks: readonly LockOfAll<N>[];
+  readonly #locks: readonly NamedLock<N>[];
   readonly #context: LockContext;
 
   /**
    * @internal
    * @param locks - in the order in which they are acquired
    */
-  constructor(names: readonly N[], locks: readonly LockOfAll<N>[], context: LockContext) {
+  constructor(names: readonly N[], locks: readonly NamedLock<N>[], context: LockContext) {
     this.names = names;
     this.#locks = locks;
     this.#context = context;
@@ -62,12 +62,12 @@ export class LockAll<N extends string = string> {
     acquire: () => Promise<HeldAll<N>>,
     work: (held: HeldAll<N>) => T | Promise<T>,
   ): Promise<T> {
-    return this.#context.works.run(`locks ${this.names.join(', ')}`, async () => {
+    return this.#context.tasks.run(`locks ${this.names.join(', ')}`, async () => {
       const held = await acquire();
       try {
         const holds = held instanceof HoldAll ? held.holds : [];
-        const places = new Map(holds.map((one, index) => [this.#placeOf(index), one]));
-        return await runInside(places, () => work(held));
+        const byKey = new Map(holds.map((one, index) => [this.#holdKeyOf(index), one]));
+        return await runInside(byKey, () => work(held));
       } finally {
         await held.release();
       }
@@ -81,7 +81,7 @@ export class LockAll<N extends string = string> {
    * @throws LeaseholdError `LOST`, and those of {@link Lock.acquire}
    */
   async acquire(options: AcquireOptions = {}): Promise<HeldAll<N>> {
-    return this.#together(await this.#acquireEach(options));
+    return this.#combine(await this.#acquireEach(options));
   }
 
   /**
@@ -108,7 +108,7 @@ export class LockAll<N extends string = string> {
     }
     // Start `atMost` only now, so that all holds expire together.
     for (const held of holds) heldAtMost(held, limit);
-    return this.#together(holds);
+    return this.#combine(holds);
   }
 
   /** The status of each lock, in the order of `names`: see {@link Lock.status}. */
@@ -123,32 +123,32 @@ export class LockAll<N extends string = string> {
   async #acquireEach({ atMost, ...options }: AcquireOptions): Promise<readonly Held[]> {
     const limit = atMostOf(atMost);
     const timeout = limitOf(options.timeout);
-    const { clock } = this.#context.parts;
+    const { clock } = this.#context.deps;
     const until = timeout === undefined ? undefined : clock.now() + timeout;
     const holds: Held[] = [];
     try {
       for (const { lock } of this.#locks) {
         const left = until === undefined ? Infinity : Math.max(0, Math.ceil(until - clock.now()));
         const timeout = left === Infinity ? left : (`${String(left)}ms` as const);
-        holds.push(await acquireBeside(holds, lock, { ...options, timeout }));
+        holds.push(await acquireNext(holds, lock, { ...options, timeout }));
       }
       assertValid(holds);
       for (const held of holds) heldAtMost(held, limit);
       return holds;
     } catch (error) {
       // Release before throwing, because the process may exit after the error.
-      if (holds.length > 0) await untilGivenBack(clock, releaseAll(holds));
+      if (holds.length > 0) await waitForCleanup(clock, releaseAll(holds));
       const lock = this.#locks[holds.length]?.lock;
       if (!lock || !isLeaseholdError(error, 'TIMEOUT')) throw error;
       throw new LeaseholdError(
         'TIMEOUT',
-        `locks ${this.names.join(', ')} were not all granted within ${String(timeout)} ms: ${error.message}${hintOfSeconds(options.timeout)}`,
+        `locks ${this.names.join(', ')} were not all granted within ${String(timeout)} ms: ${error.message}${secondsHintSuffix(options.timeout)}`,
         { cause: error },
       );
     }
   }
 
-  #together(holds: readonly Held[]): HeldAll<N> {
+  #combine(holds: readonly Held[]): HeldAll<N> {
     const byName = new Map<N, Held>();
     for (const [index, held] of holds.entries()) {
       for (const name of this.#locks[index]?.names ?? []) byName.set(name, held);
@@ -156,15 +156,15 @@ export class LockAll<N extends string = string> {
     return new HoldAll(holds, byName);
   }
 
-  #placeOf(index: number): string {
+  #holdKeyOf(index: number): string {
     const one = this.#locks[index];
     if (!one) throw new RangeError(`there is no lock ${String(index)}`);
-    return one.lock.place;
+    return one.lock.holdKey;
   }
 }
 
 /** Acquires the next lock. Gives up if one of the locks already held is lost. */
-async function acquireBeside(
+async function acquireNext(
   holds: readonly Held[],
   lock: Lock,
   options: AcquireOptions,
@@ -172,7 +172,7 @@ async function acquireBeside(
   const losses = holds.map(({ signal }) => signal);
   const { signal, unlink } = linked([options.signal, ...losses]);
   try {
-    return await lock.acquireBeside(holds, { ...options, signal });
+    return await lock.acquireWhileHolding(holds, { ...options, signal });
   } catch (error) {
     const lost = losses.find(({ aborted }) => aborted);
     const isWanted = !options.signal?.aborted;

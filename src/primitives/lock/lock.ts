@@ -5,8 +5,8 @@ import type { Mode } from '../../protocol/mode.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
 import type { Ended } from '../../util/work-result.ts';
 import type { Held } from './held.ts';
-import { inside, runInside } from './run-inside.ts';
-import { heldNow, untilHeld, type DetectDeadlock, type LockBackend } from './until-held.ts';
+import { enclosingHolds, runInside } from './run-inside.ts';
+import { tryHold, untilHeld, type DetectDeadlock, type LockBackend } from './until-held.ts';
 
 export interface LockOptions {
   /**
@@ -59,9 +59,9 @@ export type TryOptions = Pick<AcquireOptions, 'signal' | 'reentrant' | 'atMost' 
 export class Lock {
   readonly name: string;
   /** @internal The key under which {@link enclosingHolds} stores a hold of this lock. */
-  readonly place: string;
+  readonly holdKey: string;
   /** The key of a hold of the same lock in the other mode. */
-  readonly #opposite: string;
+  readonly #otherModeKey: string;
   readonly #backend: LockBackend;
 
   /**
@@ -71,8 +71,8 @@ export class Lock {
   constructor(name: string, mode: Mode, backend: LockBackend, where: string) {
     this.name = name;
     this.#backend = backend;
-    this.place = `${mode} ${where}`;
-    this.#opposite = `${mode === 'exclusive' ? 'shared' : 'exclusive'} ${where}`;
+    this.holdKey = `${mode} ${where}`;
+    this.#otherModeKey = `${mode === 'exclusive' ? 'shared' : 'exclusive'} ${where}`;
   }
 
   /**
@@ -93,10 +93,10 @@ export class Lock {
     work: ((held: Held) => T | Promise<T>) & Ended<T>,
     options: AcquireOptions = {},
   ): Promise<T> {
-    return this.#backend.works.run(`lock ${this.name}`, async () => {
+    return this.#backend.tasks.run(`lock ${this.name}`, async () => {
       const held = await this.acquire(options);
       try {
-        return await runInside(new Map([[this.place, held]]), () => work(held));
+        return await runInside(new Map([[this.holdKey, held]]), () => work(held));
       } finally {
         await held.release();
       }
@@ -111,15 +111,15 @@ export class Lock {
    * `NAMESPACE_TERMINATING` or `API_ERROR`. Retries while the API server cannot be reached.
    */
   async acquire(options: AcquireOptions = {}): Promise<Held> {
-    return await this.acquireBeside([], options);
+    return await this.acquireWhileHolding([], options);
   }
 
   /**
    * @internal
    * @param acquired - holds that the same call has acquired, and releases if it fails
    */
-  acquireBeside(acquired: readonly Held[], options: AcquireOptions): Promise<Held> {
-    return untilHeld(this.#backend, options, this.#wanted(options, acquired));
+  acquireWhileHolding(acquired: readonly Held[], options: AcquireOptions): Promise<Held> {
+    return untilHeld(this.#backend, options, this.#requestOf(options, acquired));
   }
 
   /**
@@ -129,7 +129,7 @@ export class Lock {
    * @throws LeaseholdError as {@link Lock.acquire}, except `TIMEOUT` and `DEADLOCK`; also `API_UNREACHABLE`
    */
   async tryAcquire(options: TryOptions = {}): Promise<Held | undefined> {
-    return heldNow(this.#backend, options, this.#wanted(options));
+    return tryHold(this.#backend, options, this.#requestOf(options));
   }
 
   /**
@@ -163,19 +163,19 @@ export class Lock {
     return this.#backend.status(options);
   }
 
-  #wanted({ reentrant = false }: TryOptions, acquired: readonly Held[] = []) {
+  #requestOf({ reentrant = false }: TryOptions, acquired: readonly Held[] = []) {
     return { what: `lock ${this.name}`, outer: () => this.#outer(reentrant), acquired };
   }
 
   /** The hold of the `run` call around this one, to be shared; undefined if there is none. */
   #outer(reentrant: boolean): Held | undefined {
-    const around = inside.getStore();
-    const outer = around?.get(this.place);
+    const enclosing = enclosingHolds.getStore();
+    const outer = enclosing?.get(this.holdKey);
     if (!outer?.valid) {
-      this.#refuseDeadlock(around);
+      this.#checkOtherMode(enclosing);
       return undefined;
     }
-    if (reentrant) return shared(outer);
+    if (reentrant) return reentrantHold(outer);
     throw new LeaseholdError(
       'REENTRANT',
       `lock ${this.name} is already held by an enclosing run(), so this call would wait for itself: pass the outer hold along, or set reentrant: true`,
@@ -186,8 +186,8 @@ export class Lock {
    * Throws for a write lock inside a read lock of the same name, or the reverse, because the call would wait for
    * itself.
    */
-  #refuseDeadlock(around: ReadonlyMap<unknown, Held> | undefined): void {
-    if (!around?.get(this.#opposite)?.valid) return;
+  #checkOtherMode(enclosing: ReadonlyMap<unknown, Held> | undefined): void {
+    if (!enclosing?.get(this.#otherModeKey)?.valid) return;
     throw new LeaseholdError(
       'DEADLOCK',
       `lock ${this.name} is held in the other mode by an enclosing run(), so this call would wait for itself: to write, take the write lock from the start or release the read lock first; to read after a write, use downgrade()`,
@@ -196,7 +196,7 @@ export class Lock {
 }
 
 /** The hold of a reentrant call. It mirrors the outer hold, but releasing it does nothing. */
-function shared(outer: Held): Held {
+function reentrantHold(outer: Held): Held {
   const release = (): Promise<void> => Promise.resolve();
   return {
     name: outer.name,

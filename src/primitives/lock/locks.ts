@@ -2,22 +2,22 @@ import { closed, invalid } from '../../util/errors.ts';
 import { leaseName, newMetadata, type LeaseName } from '../../protocol/lease-name.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { checkReason } from '../../protocol/metadata.ts';
-import { askToRelease } from './release-request.ts';
+import { writeReleaseRequests } from './release-request.ts';
 import { findSemaphore, resize } from './resize.ts';
 import { Cohort } from './cohort.ts';
 import type { HoldSpec, LockContext } from './context.ts';
-import { LockAll, type LockOfAll } from './lock-all.ts';
+import { LockAll, type NamedLock } from './lock-all.ts';
 import { Lock } from './lock.ts';
 import { Semaphore } from './semaphore.ts';
 import { removeDead } from './try-once.ts';
 import type { LockBackend } from './until-held.ts';
 
 /** The number of `Locks` instances created. It distinguishes the locks of different clients in one process. */
-let made = 0;
+let instanceCount = 0;
 
 /** The locks of one process in one namespace. */
 export class Locks {
-  readonly #number = (made += 1);
+  readonly #number = (instanceCount += 1);
   readonly #context: LockContext;
   readonly #cohorts = new Map<string, Cohort>();
   #closed = false;
@@ -38,7 +38,7 @@ export class Locks {
       throw invalid('lockAll needs the name of at least one lock');
     }
     const names = [...new Set(originals)];
-    const byLease = new Map<string, LockOfAll<N>>();
+    const byLease = new Map<string, NamedLock<N>>();
     for (const name of names) {
       const { lease } = leaseName(name);
       const { lock, names: others } = byLease.get(lease) ?? {
@@ -55,17 +55,17 @@ export class Locks {
   semaphore(original: string, permits: number, lockDelay?: number): Semaphore {
     const name = leaseName(original);
     const backend = this.#backend(name, { mode: 'permit', of: permits, lockDelay });
-    const { api, parts } = this.#context;
-    const workshop = { api, clock: parts.clock };
-    const toSize = async (limit: number): Promise<void> => {
+    const { api, deps } = this.#context;
+    const casContext = { api, clock: deps.clock };
+    const resizeTo = async (limit: number): Promise<void> => {
       this.#checkOpen();
       // Retry if the semaphore was resized concurrently: the last write wins.
       for (;;) {
-        const shown = await findSemaphore(workshop, original, permits);
-        if (!shown || (await resize(workshop, shown, limit)).kind !== 'changed') return;
+        const snapshot = await findSemaphore(casContext, original, permits);
+        if (!snapshot || (await resize(casContext, snapshot, limit)).kind !== 'changed') return;
       }
     };
-    return new Semaphore(name.original, backend, permits, toSize);
+    return new Semaphore(name.original, backend, permits, resizeTo);
   }
 
   removeDead(name: string, signal: AbortSignal): Promise<void> {
@@ -83,15 +83,15 @@ export class Locks {
 
   #backend(name: LeaseName, spec: HoldSpec): LockBackend {
     const context = this.#context;
-    const { api, parts, works, status } = context;
+    const { api, deps, tasks, status } = context;
     return {
-      parts,
-      works,
+      deps,
+      tasks,
       granter: this.#cohortOf(name, spec),
       requestRelease: async (reason = '') => {
         this.#checkOpen();
         checkReason(reason);
-        return (await askToRelease({ api, clock: parts.clock }, name.lease, reason)).length;
+        return (await writeReleaseRequests({ api, clock: deps.clock }, name.lease, reason)).length;
       },
       status: (options) =>
         status.ofLease({ metadata: newMetadata('lock', name, api.namespace) }, options),
@@ -107,7 +107,7 @@ export class Locks {
       const known = this.#cohorts.get(key);
       if (known) return known;
       const context = this.#context;
-      const view = new LeaseView(context.api, name.lease, context.parts);
+      const view = new LeaseView(context.api, name.lease, context.deps);
       const cohort = new Cohort(
         { context, name, spec, view },
         () => void this.#cohorts.delete(key),

@@ -1,12 +1,12 @@
-import { Sighting } from '../../util/sighting.ts';
+import { Observation } from '../../util/sighting.ts';
 import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
 import type { LockRecord } from '../../protocol/record.ts';
 import { settle, type RecordChange } from '../../protocol/settle.ts';
 import type { LeaseView } from '../../kube/lease/lease-view.ts';
 import { FollowedSessions } from '../../session/followed-sessions.ts';
 import type { Attempt, LockTarget } from './context.ts';
-import { LongWait } from './held-by.ts';
-import type { Place } from './place.ts';
+import { LongWaitReporter } from './held-by.ts';
+import type { AttemptPosition } from './place.ts';
 
 /** The number of entries at the head of the queue whose sessions are watched, in addition to the holders. */
 const OBSERVED_WAITERS = 3;
@@ -17,31 +17,31 @@ const OBSERVED_WAITERS = 3;
 const OBSERVE_AFTER_MS = 1_000;
 /** The first waiter settles immediately. The others are fallbacks, staggered by this delay per queue position. */
 const SETTLE_STAGGER_MS = 20;
-const MOST_SETTLE_STAGGER_MS = 500;
+const MAX_SETTLE_STAGGER_MS = 500;
 /** The interval between challenges doubles up to this many TTLs. */
-const MOST_CHALLENGE_TTLS = 64;
+const MAX_CHALLENGE_TTLS = 64;
 
-type Seen = Place & { kind: 'absent' | 'waiting' };
+type WaitingPosition = AttemptPosition & { kind: 'absent' | 'waiting' };
 
 /**
  * The duties of a waiter: watches the sessions ahead of it, decides when the record must be settled, and challenges a
  * live holder that may not know that it holds the lock.
  */
-export class Observation {
+export class WaitMonitor {
   readonly #target: LockTarget;
   readonly #attempt: Attempt;
   readonly #followed: FollowedSessions;
   /** For each holder: when it was first seen, when it was last challenged, and the delay until the next challenge. */
-  readonly #challenges = new Map<string, { since: number; asked?: number; wait: number }>();
-  readonly #longWait: LongWait;
+  readonly #challenges = new Map<string, { since: number; challenged?: number; wait: number }>();
+  readonly #longWait: LongWaitReporter;
   #changed = false;
   #dueSince: number | undefined;
-  #nextLook = Number.POSITIVE_INFINITY;
+  #nextCheckAt = Number.POSITIVE_INFINITY;
 
   constructor(target: LockTarget, attempt: Attempt, wake: () => void) {
     this.#target = target;
     this.#attempt = attempt;
-    this.#longWait = new LongWait(target, attempt.id);
+    this.#longWait = new LongWaitReporter(target, attempt.id);
     this.#followed = new FollowedSessions(target.context.deaths, target.name.original, () => {
       this.#changed = true;
       wake();
@@ -58,23 +58,23 @@ export class Observation {
   }
 
   /** Milliseconds until the record must be checked again, even without an event. */
-  untilNextLook(most: number): number {
-    return Math.min(most, Math.max(0, this.#nextLook - this.#now));
+  untilNextCheck(maxMs: number): number {
+    return Math.min(maxMs, Math.max(0, this.#nextCheckAt - this.#now));
   }
 
-  look(found: Place): void {
+  check(found: AttemptPosition): void {
     this.#changed = false;
-    this.#nextLook = Number.POSITIVE_INFINITY;
+    this.#nextCheckAt = Number.POSITIVE_INFINITY;
     if (found.kind !== 'absent' && found.kind !== 'waiting') return;
-    this.#target.context.sessions.disownStrays([...found.record.holders, ...found.record.queue]);
+    this.#target.context.sessions.abandonStaleEntries([...found.record.holders, ...found.record.queue]);
     for (const entry of found.record.holders) {
       const left = this.#target.context.deaths.delayLeft(entry);
-      if (left > 0) this.#lookAt(this.#now + left);
+      if (left > 0) this.#scheduleCheck(this.#now + left);
     }
     const index = found.kind === 'waiting' ? found.index : found.record.queue.length;
     this.#follow(found.record, index);
     // Wait at least 1 ms, because a delay below the clock's precision would never elapse.
-    this.#lookAt(this.#now + Math.max(1, this.#longWait.look(found.record)));
+    this.#scheduleCheck(this.#now + Math.max(1, this.#longWait.check(found.record)));
     // Waiters ahead of us challenge first. Count only live ones, because a restore may have brought back stale entries.
     const { isDead } = this.#target.context.deaths;
     const living = found.record.queue.slice(0, index).filter((entry) => !isDead(entry));
@@ -82,7 +82,7 @@ export class Observation {
   }
 
   /** Returns the settlement to write now, if a holder is dead or abandoned, or capacity is free. */
-  due(found: Seen): RecordChange | undefined {
+  dueSettlement(found: WaitingPosition): RecordChange | undefined {
     const settlement = this.#settlement(found.record);
     if (!settlement) {
       this.#dueSince = undefined;
@@ -91,9 +91,9 @@ export class Observation {
     const now = this.#now;
     this.#dueSince ??= now;
     const index = found.kind === 'waiting' ? found.index : found.record.queue.length;
-    const turn = Math.min(MOST_SETTLE_STAGGER_MS, index * SETTLE_STAGGER_MS);
+    const turn = Math.min(MAX_SETTLE_STAGGER_MS, index * SETTLE_STAGGER_MS);
     if (now >= this.#dueSince + turn) return settlement;
-    this.#lookAt(this.#dueSince + turn);
+    this.#scheduleCheck(this.#dueSince + turn);
     return undefined;
   }
 
@@ -111,13 +111,13 @@ export class Observation {
     const { deaths, sessions } = this.#target.context;
     const shortest = Math.min(...[...record.holders, ...record.queue].map((entry) => entry.ttl));
     const ttl = Number.isFinite(shortest) ? shortest * 1_000 : 0;
-    const patience = Math.min(OBSERVE_AFTER_MS, ttl / 10) * (1 + index);
-    const progress = progressOf(this.#target.view);
-    const least = Math.min(patience, ttl / 2);
-    const from = progress.see(record, this.#now) + least;
-    if (this.#now < from) this.#lookAt(from);
+    const delay = Math.min(OBSERVE_AFTER_MS, ttl / 10) * (1 + index);
+    const history = holderHistoryOf(this.#target.view);
+    const cappedDelay = Math.min(delay, ttl / 2);
+    const from = history.update(record, this.#now) + cappedDelay;
+    if (this.#now < from) this.#scheduleCheck(from);
     // Track each holder separately, because the set of holders of a busy semaphore never stays the same for long.
-    const holders = record.holders.filter(({ id }) => this.#now >= progress.sinceOf(id) + least);
+    const holders = record.holders.filter(({ id }) => this.#now >= history.sinceOf(id) + cappedDelay);
     if (this.#now < from && holders.length === 0) {
       this.#followed.keep([...record.holders, ...record.queue]);
       return;
@@ -127,7 +127,7 @@ export class Observation {
     const others = [...holders, ...(this.#now < from ? [] : waiters)].filter(
       // Skip only our own current entries. Entries that this process has given up need the same proof of death as any
       // other.
-      (entry) => entry.version <= FORMAT_VERSION && !sessions.standsFor(entry),
+      (entry) => entry.version <= FORMAT_VERSION && !sessions.isCurrentEntry(entry),
     );
     this.#followed.follow(others, index);
   }
@@ -137,9 +137,9 @@ export class Observation {
    * their entry back.
    */
   #challenge(record: LockRecord, index: number): void {
-    const { deaths, parts } = this.#target.context;
-    const asked = new Set<string>();
-    const challengedAt = ({ id }: Entry): number => this.#challenges.get(id)?.asked ?? -1;
+    const { deaths, deps } = this.#target.context;
+    const challenged = new Set<string>();
+    const challengedAt = ({ id }: Entry): number => this.#challenges.get(id)?.challenged ?? -1;
     for (const entry of [...record.holders].sort((a, b) => challengedAt(a) - challengedAt(b))) {
       if (deaths.isDead(entry) || entry.version > FORMAT_VERSION) continue;
       // The holder is dead and in its lock-delay, so it cannot respond to a challenge.
@@ -149,46 +149,46 @@ export class Observation {
       const challenge = this.#challenges.get(entry.id) ?? { since: this.#now, wait: 2 * ttl };
       this.#challenges.set(entry.id, challenge);
       // Recomputed on each check, because waiters ahead of us may have left.
-      const due = (challenge.asked ?? challenge.since) + challenge.wait * (1 + index);
-      if (this.#now < due) {
-        this.#lookAt(due);
+      const dueSettlement = (challenge.challenged ?? challenge.since) + challenge.wait * (1 + index);
+      if (this.#now < dueSettlement) {
+        this.#scheduleCheck(dueSettlement);
         continue;
       }
       // A session can hold only one challenge, so postpone the next one until the first has been processed.
-      if (asked.has(entry.session)) {
-        this.#lookAt(this.#now + ttl);
+      if (challenged.has(entry.session)) {
+        this.#scheduleCheck(this.#now + ttl);
         continue;
       }
-      asked.add(entry.session);
-      challenge.wait = Math.min(challenge.wait * 2, ttl * MOST_CHALLENGE_TTLS);
-      challenge.asked = this.#now;
+      challenged.add(entry.session);
+      challenge.wait = Math.min(challenge.wait * 2, ttl * MAX_CHALLENGE_TTLS);
+      challenge.challenged = this.#now;
       const lock = this.#target.name.original;
-      parts.observe({ type: 'challenge', lock, session: entry.session, attempt: entry.id });
+      deps.observe({ type: 'challenge', lock, session: entry.session, attempt: entry.id });
       void deaths.challenge(entry);
-      this.#lookAt(this.#now + challenge.wait * (1 + index));
+      this.#scheduleCheck(this.#now + challenge.wait * (1 + index));
     }
     for (const id of this.#challenges.keys()) {
       if (!record.holders.some((entry) => entry.id === id)) this.#challenges.delete(id);
     }
   }
 
-  #lookAt(moment: number): void {
-    this.#nextLook = Math.min(this.#nextLook, moment);
+  #scheduleCheck(moment: number): void {
+    this.#nextCheckAt = Math.min(this.#nextCheckAt, moment);
   }
 
   get #now(): number {
-    return this.#target.context.parts.clock.now();
+    return this.#target.context.deps.clock.now();
   }
 }
 
 /** Tracks how long a lock has had the same holders, as seen by this process. */
-class Progress {
-  readonly #all = new Sighting();
+class HolderHistory {
+  readonly #all = new Observation();
   #each = new Map<string, number>();
 
   /** Records the holders as seen at `now`. Returns the time since which the set of holders has been unchanged. */
-  see({ holders }: LockRecord, now: number): number {
-    const since = this.#all.see(holders.map(({ id }) => id).join(' '), now);
+  update({ holders }: LockRecord, now: number): number {
+    const since = this.#all.observe(holders.map(({ id }) => id).join(' '), now);
     if (since === now) {
       this.#each = new Map(holders.map(({ id }) => [id, this.#each.get(id) ?? now]));
     }
@@ -201,17 +201,17 @@ class Progress {
   }
 }
 
-const progresses = new WeakMap<LeaseView, Progress>();
+const histories = new WeakMap<LeaseView, HolderHistory>();
 
 /**
  * Returns the holder history of the lock behind this view. It outlives attempts, so that many short waits add up to a
  * long one.
  */
-function progressOf(view: LeaseView): Progress {
-  let progress = progresses.get(view);
-  if (!progress) {
-    progress = new Progress();
-    progresses.set(view, progress);
+function holderHistoryOf(view: LeaseView): HolderHistory {
+  let history = histories.get(view);
+  if (!history) {
+    history = new HolderHistory();
+    histories.set(view, history);
   }
-  return progress;
+  return history;
 }

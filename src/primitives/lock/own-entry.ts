@@ -3,17 +3,17 @@ import { pause } from '../../util/clock.ts';
 import { withField, type Entry } from '../../protocol/entry.ts';
 import { HOLDER_PREFIX, parseRecord, type LockRecord } from '../../protocol/record.ts';
 import { holderIdentityOf, settle, type Settlement } from '../../protocol/settle.ts';
-import { compareAndSwap, type Workshop } from '../../kube/lease/compare-and-swap.ts';
-import { Trouble } from '../../kube/lease/trouble.ts';
+import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-swap.ts';
+import { RetryPolicy } from '../../kube/lease/trouble.ts';
 import type { Attempt, LockTarget } from './context.ts';
 import { writeSettlement } from './writes.ts';
 
 /**
  * When callers take turns on one entry, a caller's metadata is written only after it has held the lock for this long.
  */
-const TELL_AFTER_MS = 1_000;
+const METADATA_DELAY_MS = 1_000;
 /** A short timeout, because the metadata is only informational. */
-const TELL_PATIENCE_MS = 5_000;
+const METADATA_TIMEOUT_MS = 5_000;
 
 type Write = Extract<Settlement, { action: 'write' }>;
 
@@ -25,32 +25,32 @@ type Write = Extract<Settlement, { action: 'write' }>;
  */
 export function downgrade(target: LockTarget, { id, session }: Attempt): Promise<boolean> {
   const { view, context, name } = target;
-  const trouble = new Trouble(context, name.lease, { what: `lock ${name.lease}` });
-  const how = { trouble, signal: session.signal };
-  return rewrite(target, id, view.state(), how, (record, holder) => {
+  const retryPolicy = new RetryPolicy(context, name.lease, { what: `lock ${name.lease}` });
+  const options = { retryPolicy, signal: session.signal };
+  return rewrite(target, id, view.state(), options, (record, holder) => {
     if (!session.valid) return false;
     return holder.mode === 'shared' || downgraded(record, holder, context.deaths.isDead);
   });
 }
 
 /** Changes the metadata of a holder's entry after a second, unless `signal` aborts. Best effort. */
-export async function retell(
+export async function updateMetadata(
   target: LockTarget,
   id: string,
   data: string | undefined,
   signal: AbortSignal,
 ): Promise<void> {
   const { view, context } = target;
-  await pause(context.parts.clock, TELL_AFTER_MS, signal);
+  await pause(context.deps.clock, METADATA_DELAY_MS, signal);
   if (isAborted(signal)) return;
   const pair = data === undefined ? undefined : `data=${data}`;
   const known = view.synced ? view.state() : undefined;
-  const how = { patience: TELL_PATIENCE_MS, signal };
-  const telling = rewrite(target, id, known, how, ({ holders }, { text }) => {
-    const isTold = text.split(' ').find((one) => one.startsWith('data=')) === pair;
-    return isTold || withText(holders, id, withField(text, 'data', data));
+  const options = { timeoutMs: METADATA_TIMEOUT_MS, signal };
+  const updating = rewrite(target, id, known, options, ({ holders }, { text }) => {
+    const isUpToDate = text.split(' ').find((one) => one.startsWith('data=')) === pair;
+    return isUpToDate || withText(holders, id, withField(text, 'data', data));
   });
-  await telling.catch(() => undefined);
+  await updating.catch(() => undefined);
 }
 
 /**
@@ -63,13 +63,13 @@ async function rewrite(
   target: LockTarget,
   id: string,
   known: ReturnType<LockTarget['view']['state']>,
-  how: Omit<Workshop, 'api' | 'clock'> & { readonly signal: AbortSignal },
+  options: Omit<CasContext, 'api' | 'clock'> & { readonly signal: AbortSignal },
   change: (record: LockRecord, holder: Entry) => Write | boolean,
 ): Promise<boolean> {
   const { view, context, name } = target;
   const api = { ...context.api, get: () => view.read() };
-  const workshop = { ...how, api, clock: context.parts.clock };
-  const isWritten = await compareAndSwap(workshop, name.lease, known, (lease) => {
+  const casContext = { ...options, api, clock: context.deps.clock };
+  const isWritten = await compareAndSwap(casContext, name.lease, known, (lease) => {
     const record = lease && parseRecord(lease);
     const holder = record?.holders.find((entry) => entry.id === id);
     const write = record && holder ? change(record, holder) : false;

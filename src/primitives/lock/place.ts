@@ -9,7 +9,7 @@ import type { LeaseView } from '../../kube/lease/lease-view.ts';
 import type { Attempt, LockTarget } from './context.ts';
 
 /** Where an attempt is in the record as it was last seen. */
-export type Place =
+export type AttemptPosition =
   | { readonly kind: 'missing' }
   | { readonly kind: 'holding'; readonly version: bigint }
   | { readonly kind: 'absent'; readonly record: LockRecord; readonly version: bigint }
@@ -25,7 +25,7 @@ export type Place =
  * @throws LeaseholdError `FOREIGN_LEASE`; `UNREADABLE_RECORD` if a holder's annotation cannot be parsed, so that it is
  *   unknown whether that holder is alive
  */
-export function place(view: LeaseView, attempt: Attempt): Place {
+export function locateAttempt(view: LeaseView, attempt: Attempt): AttemptPosition {
   const lease = view.state()?.lease;
   if (!lease) return { kind: 'missing' };
   const record = parseRecord(lease);
@@ -56,7 +56,7 @@ function checkReadable(record: LockRecord): void {
  * Whether the last watch event may affect this waiter. Avoids parsing the event, because most events of a busy lock
  * affect only others.
  */
-export function concerns({ view, spec }: LockTarget, id: string): boolean {
+export function mayAffectWaiter({ view, spec }: LockTarget, id: string): boolean {
   // If the lock can have several holders, any change may admit this waiter, such as an earlier waiter leaving.
   if (!view.known || spec.mode !== 'exclusive') return true;
   if (view.mentions(`${HOLDER_PREFIX}${id}"`)) return true;

@@ -1,17 +1,17 @@
 import type { Clock } from '../../util/clock.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import type { LeaseholdEvent, Observer } from '../../util/events.ts';
-import type { Parts } from '../../util/parts.ts';
+import type { Deps } from '../../util/parts.ts';
 import type { Mode } from '../../protocol/mode.ts';
 import { withUntil } from '../../protocol/metadata.ts';
 import type { Attempt } from './context.ts';
 import { Hold, type HoldOwner } from './held.ts';
 import type { Caller } from './until-held.ts';
 
-export type How = Extract<LeaseholdEvent, { type: 'acquired' }>['how'];
+export type AcquiredHow = Extract<LeaseholdEvent, { type: 'acquired' }>['how'];
 
 /** How a loss is reported: to observers, and in the error of each caller. */
-export interface Loss {
+export interface LossReport {
   readonly event: LeaseholdEvent;
   readonly message: string;
 }
@@ -32,7 +32,7 @@ export abstract class ProcessHold {
   /** Created lazily, because most callers never read the signal. */
   #requested: AbortController | undefined;
 
-  constructor({ clock, observe }: Parts, name: string, server?: string) {
+  constructor({ clock, observe }: Deps, name: string, server?: string) {
     this.name = name;
     this.server = server;
     this.clock = clock;
@@ -48,7 +48,7 @@ export abstract class ProcessHold {
   abstract get validUntil(): number;
   abstract nextFence(): bigint;
   /** Publishes the metadata of the first of {@link holds}. Called whenever that may have changed. */
-  abstract tell(): void;
+  abstract publishMetadata(): void;
 
   /** The attempt under which the record lists this process. Undefined for a lock on a lock server. */
   get attempt(): Attempt | undefined {
@@ -56,39 +56,39 @@ export abstract class ProcessHold {
   }
 
   /** The fields that identify this lock and attempt in events. */
-  get about(): { lock: string; server?: string; attempt: string } {
+  get eventFields(): { lock: string; server?: string; attempt: string } {
     const { name: lock, server, id: attempt } = this;
     return server === undefined ? { lock, attempt } : { lock, server, attempt };
   }
 
   /** Creates a hold for a caller. The hold `before`, if given, ends when the new one begins. */
-  give<S extends ProcessHold>(
+  createHold<S extends ProcessHold>(
     this: S,
     owner: HoldOwner<S>,
     caller: Caller,
-    how: How,
+    how: AcquiredHow,
     before?: Hold<S>,
   ): Hold<S> {
     if (before) this.holds.delete(before);
     const hold = new Hold(this, owner);
     this.holds.set(hold, caller.data);
-    this.tell();
+    this.publishMetadata();
     // Report the release only after the new hold is registered, because a listener may request the lock immediately.
-    before?.released(true);
+    before?.reportReleased(true);
     const { fence, acquiredAt } = hold;
     const waitedMs = acquiredAt - caller.since;
-    caller.observe({ type: 'acquired', ...this.about, fence, waitedMs, how });
+    caller.observe({ type: 'acquired', ...this.eventFields, fence, waitedMs, how });
     caller.context.forget();
     return hold;
   }
 
   /** Adds the hold's expiry time to its metadata. */
-  showEnd(hold: Hold, inMs: number): void {
+  publishExpiry(hold: Hold, inMs: number): void {
     this.holds.set(hold, withUntil(this.holds.get(hold), this.clock.wall() + inMs));
-    this.tell();
+    this.publishMetadata();
   }
 
-  get isAskedFor(): boolean {
+  get isReleaseRequested(): boolean {
     return this.#request !== undefined;
   }
 
@@ -100,11 +100,11 @@ export abstract class ProcessHold {
   }
 
   /** Handles a release request. Only the first request counts. */
-  askedFor(reason: string): void {
+  onReleaseRequested(reason: string): void {
     if (this.#request) return;
     const why = reason === '' ? '' : `: ${reason}`;
     this.#request = new LeaseholdError('ABORTED', `somebody asks for lock ${this.name}${why}`);
-    this.observe({ type: 'release-requested', ...this.about, reason });
+    this.observe({ type: 'release-requested', ...this.eventFields, reason });
     this.#requested?.abort(this.#request);
   }
 
@@ -112,13 +112,13 @@ export abstract class ProcessHold {
   lost(reason: string, { event, message } = this.#lossOfLock(reason)): void {
     const holds = [...this.holds.keys()];
     this.holds.clear();
-    holds[0]?.inWork(() => this.observe(event));
+    holds[0]?.inWorkContext(() => this.observe(event));
     for (const hold of holds) hold.lose(new LeaseholdError('LOST', message));
   }
 
-  #lossOfLock(reason: string): Loss {
+  #lossOfLock(reason: string): LossReport {
     return {
-      event: { type: 'lost', ...this.about, reason },
+      event: { type: 'lost', ...this.eventFields, reason },
       message: `lock ${this.name} was lost: ${reason}; stop the work that it protects`,
     };
   }

@@ -1,7 +1,7 @@
 import { annotated } from '../../protocol/lease.ts';
 import { RELEASE_PREFIX, parseRecord } from '../../protocol/record.ts';
-import { ASKER } from '../../kube/lease/lease-api.ts';
-import { compareAndSwap, type Workshop } from '../../kube/lease/compare-and-swap.ts';
+import { REQUEST_FIELD_MANAGER } from '../../kube/lease/lease-api.ts';
+import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-swap.ts';
 import { foundBy } from '../../kube/status-error.ts';
 
 /**
@@ -11,15 +11,15 @@ import { foundBy } from '../../kube/status-error.ts';
  * @param attempts - the holders to send the request to; all if undefined
  * @returns the attempt ids of the holders that have a request, from this call or an earlier one
  */
-export async function askToRelease(
-  workshop: Workshop,
+export async function writeReleaseRequests(
+  casContext: CasContext,
   lock: string,
   reason: string,
   attempts?: readonly string[],
 ): Promise<readonly string[]> {
-  const read = foundBy(await workshop.api.get(lock), `lock ${lock}`);
+  const read = foundBy(await casContext.api.get(lock), `lock ${lock}`);
   if (!read) return [];
-  return compareAndSwap<readonly string[]>(workshop, lock, { lease: read.body }, (lease) => {
+  return compareAndSwap<readonly string[]>(casContext, lock, { lease: read.body }, (lease) => {
     if (!lease) return { result: [] };
     const { holders, releaseRequests } = parseRecord(lease);
     const ids = holders.map(({ id }) => id).filter((id) => attempts?.includes(id) ?? true);
@@ -27,7 +27,7 @@ export async function askToRelease(
     if (missing.length === 0) return { result: ids };
     const requests = Object.fromEntries(missing.map((id) => [RELEASE_PREFIX + id, reason]));
     return {
-      write: () => workshop.api.replace(annotated(lease, requests), { fieldManager: ASKER }),
+      write: () => casContext.api.replace(annotated(lease, requests), { fieldManager: REQUEST_FIELD_MANAGER }),
       done: () => ids,
     };
   });

@@ -1,23 +1,23 @@
 import { pause } from '../../util/clock.ts';
 import { isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import type { Failure, Outcome } from '../../kube/outcome.ts';
-import { guardRefuses } from '../../kube/principal.ts';
+import { isGuardDenial } from '../../kube/principal.ts';
 import { isTemporary } from '../../kube/status-error.ts';
-import { change, type Pace } from '../../kube/lease/compare-and-swap.ts';
+import { change, type Backoff } from '../../kube/lease/compare-and-swap.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { HOLDER_PREFIX, QUEUE_PREFIX, recordIn, type LockRecord } from '../../protocol/record.ts';
 import { settle } from '../../protocol/settle.ts';
 import type { Attempt, LockTarget } from './context.ts';
-import { patchOut, writeSettlement } from './writes.ts';
+import { removeEntries, writeSettlement } from './writes.ts';
 
 /**
  * This many rejections suggest that the record is being edited in a loop, or that the guard denies the settlement. The
  * release then only patches out its own entry, which needs no resourceVersion and which the guard always allows. After
  * twice as many, the session lists the attempt as abandoned.
  */
-const MOST_REFUSALS = 5;
+const MAX_REJECTIONS = 5;
 const FIRST_RETRY_MS = 20;
-const MOST_RETRY_MS = 1_000;
+const MAX_RETRY_MS = 1_000;
 
 /**
  * Releases an attempt that holds or may hold the lock, and grants the lock to the next waiters in the same write. The
@@ -38,25 +38,25 @@ export async function release(
 ): Promise<boolean> {
   const { context, view } = target;
   const { session, id } = attempt;
-  const pace = new ReleasePace(stop ? session.ttl * 1_000 : MOST_RETRY_MS);
+  const backoff = new ReleaseBackoff(stop ? session.ttl * 1_000 : MAX_RETRY_MS);
   attempt.leave();
-  const { clock } = context.parts;
+  const { clock } = context.deps;
   const leave = (
-    limit: { readonly signal: AbortSignal } | { readonly patience: number },
+    limit: { readonly signal: AbortSignal } | { readonly timeoutMs: number },
   ): Promise<'gone' | 'absent' | undefined> =>
-    change<'gone' | 'absent' | undefined>({ view, clock, pace, ...limit }, (lease) => {
+    change<'gone' | 'absent' | undefined>({ view, clock, backoff, ...limit }, (lease) => {
       if (!stop && !session.valid && !session.isDeleted) return { result: undefined };
       // If the Lease is missing or is no longer a lock, the entry is gone too.
       const record = recordIn(lease);
       if (!record) return { result: 'gone' };
-      if (!mentions(record, id)) return { result: 'absent' };
-      const isOrderly = pace.refusals < MOST_REFUSALS;
-      return { write: () => writeRelease(target, attempt, record, isOrderly), done: () => 'gone' };
+      if (!hasEntry(record, id)) return { result: 'absent' };
+      const maySettle = backoff.rejections < MAX_REJECTIONS;
+      return { write: () => writeRelease(target, attempt, record, maySettle), done: () => 'gone' };
     });
   try {
     let end = await leave({ signal: stop ?? session.signal });
     if (end === undefined && !stop && session.isDeleted) {
-      end = await leave({ patience: session.validUntil - clock.now() });
+      end = await leave({ timeoutMs: session.validUntil - clock.now() });
     }
     if (end === undefined) return false;
     attempt.gone();
@@ -64,7 +64,7 @@ export async function release(
     if (end === 'absent') await settleEmpty(target);
     return true;
   } catch (error) {
-    if (!session.isDeleted) attempt.disown('its release is refused');
+    if (!session.isDeleted) attempt.abandon('its release is refused');
     if (isLeaseholdError(error)) return false;
     throw error;
   }
@@ -79,50 +79,50 @@ export function mayRemain(attempt: Attempt | undefined): attempt is Attempt {
  * Removes the entry of a lost session after two TTLs plus the lock-delay, unless a waiter has already done so.
  * Otherwise the next process that wants the lock would wait a full TTL.
  */
-export async function expire(
+export async function removeStaleEntry(
   target: LockTarget,
   attempt: Attempt,
   stop: AbortSignal,
 ): Promise<void> {
   const { context, spec, name } = target;
   const delay = 2 * attempt.session.ttl + (spec.lockDelay ?? 0);
-  await pause(context.parts.clock, delay * 1_000, stop);
+  await pause(context.deps.clock, delay * 1_000, stop);
   if (!mayRemain(attempt) || stop.aborted) return;
   // A session that is still alive has already published the attempt as abandoned.
   if (attempt.state === 'void' && !attempt.session.signal.aborted) return;
   // Use a new view, because the cached record may be from before the entry was written.
-  const view = new LeaseView(context.api, name.lease, context.parts);
+  const view = new LeaseView(context.api, name.lease, context.deps);
   await release({ ...target, view }, attempt, stop);
 }
 
 /** The backoff of a release. Unlike that of other writes, it also retries after rejections. */
-class ReleasePace implements Pace {
-  refusals = 0;
+class ReleaseBackoff implements Backoff {
+  rejections = 0;
   #retry = FIRST_RETRY_MS;
-  readonly #mostRetry: number;
+  readonly #maxRetryMs: number;
 
-  constructor(mostRetry: number) {
-    this.#mostRetry = mostRetry;
+  constructor(maxRetryMs: number) {
+    this.#maxRetryMs = maxRetryMs;
   }
 
-  met(failure: Failure): number {
+  onFailure(failure: Failure): number {
     // The guard may not yet see that the other entries we remove are dead. Count its denial, so that we fall back to
     // removing only our own entry.
-    const isGuard = failure.kind === 'refused' && guardRefuses(failure.message);
-    if (isGuard || !isTemporary(failure)) this.conflict();
+    const isGuard = failure.kind === 'refused' && isGuardDenial(failure.message);
+    if (isGuard || !isTemporary(failure)) this.onConflict();
     const delay = Math.max(this.#retry, failure.retryAfter ?? 0);
-    this.#retry = Math.min(this.#mostRetry, this.#retry * 2);
+    this.#retry = Math.min(this.#maxRetryMs, this.#retry * 2);
     return delay;
   }
 
   /** @throws LeaseholdError after too many rejections */
-  conflict(): number {
-    this.refusals += 1;
-    if (this.refusals < 2 * MOST_REFUSALS) return 0;
+  onConflict(): number {
+    this.rejections += 1;
+    if (this.rejections < 2 * MAX_REJECTIONS) return 0;
     throw new LeaseholdError('API_ERROR', 'the release is refused');
   }
 
-  over(): void {
+  reset(): void {
     // Nothing to reset: each instance is used for one release.
   }
 }
@@ -131,26 +131,26 @@ async function writeRelease(
   target: LockTarget,
   attempt: Attempt,
   record: LockRecord,
-  isOrderly: boolean,
+  maySettle: boolean,
 ): Promise<Outcome<unknown>> {
-  const { deaths, parts } = target.context;
+  const { deaths, deps } = target.context;
   const lock = target.name.original;
   const holds = record.holders.some((entry) => entry.id === attempt.id);
   // While other readers remain, there is nothing to grant. Use a patch, so that concurrent releases do not conflict.
   const isShared = target.spec.mode === 'shared' && record.holders.length > 1;
-  if (isOrderly && holds && !isShared) {
+  if (maySettle && holds && !isShared) {
     const settlement = settle(record, deaths.isDead, attempt.id);
     // A holder that leaves always changes the record.
     if (settlement.action === 'none') throw new Error('a release that changes nothing');
     const outcome = await writeSettlement(target, record, settlement);
     if (outcome.kind === 'done' && settlement.action === 'write') {
       for (const { id } of settlement.granted) {
-        parts.observe({ type: 'granted', lock, to: id });
+        deps.observe({ type: 'granted', lock, to: id });
       }
     }
     return outcome;
   }
-  const outcome = await patchOut(target, attempt, record.uid);
+  const outcome = await removeEntries(target, attempt, record.uid);
   if (outcome.kind !== 'done') return outcome;
   target.view.wrote(outcome.body);
   await settleEmpty(target);
@@ -169,7 +169,7 @@ async function settleEmpty(target: LockTarget): Promise<void> {
  * Whether the record has an entry for this attempt. Includes an entry that an edit made unparsable, because it blocks
  * the lock until it is removed.
  */
-function mentions({ lease }: LockRecord, id: string): boolean {
+function hasEntry({ lease }: LockRecord, id: string): boolean {
   const { annotations = {} } = lease.metadata;
   return HOLDER_PREFIX + id in annotations || QUEUE_PREFIX + id in annotations;
 }

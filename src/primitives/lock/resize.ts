@@ -13,12 +13,12 @@ import {
 import { parseRecord, type LockRecord } from '../../protocol/record.ts';
 import { lockSpec } from '../../protocol/settle.ts';
 import { writeRecord } from '../../kube/lease/write-record.ts';
-import { compareAndSwap, type Workshop } from '../../kube/lease/compare-and-swap.ts';
+import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-swap.ts';
 import { foundBy } from '../../kube/status-error.ts';
 import { isKnownDead, readSession } from '../../session/session-state.ts';
 
 /** A snapshot of a semaphore, as shown to the user before a resize. */
-export interface ShownSemaphore {
+export interface SemaphoreSnapshot {
   readonly name: LeaseName;
   /** Undefined if the Lease does not exist, because there are no holders or waiters. */
   readonly record: LockRecord | undefined;
@@ -28,7 +28,7 @@ export interface ShownSemaphore {
   readonly limit: number;
 }
 
-export type Resized =
+export type ResizeResult =
   | {
       readonly kind: 'resized';
       /** The Lease after the change. If it was deleted, the last state. */
@@ -53,22 +53,22 @@ const RESIZER = 'leasehold-resize';
  * @param stated - the declared number, needed if the record does not show it or its entries disagree
  */
 export async function findSemaphore(
-  workshop: Pick<Workshop, 'api'>,
+  casContext: Pick<CasContext, 'api'>,
   name: string,
   stated?: number,
-): Promise<ShownSemaphore | undefined> {
+): Promise<SemaphoreSnapshot | undefined> {
   if (stated !== undefined && !isPermits(stated)) {
     throw outOfRange('the number of permits that its programs state', 1, stated);
   }
   const named = leaseName(name);
-  const read = foundBy(await workshop.api.get(named.lease), `semaphore ${name}`);
+  const read = foundBy(await casContext.api.get(named.lease), `semaphore ${name}`);
   if (!read) {
     return stated === undefined
       ? undefined
       : { name: named, record: undefined, stated, limit: stated };
   }
   const record = semaphoreOf(read.body, name);
-  const of = stated ?? (await statedIn(workshop, record, name));
+  const of = stated ?? (await statedIn(casContext, record, name));
   return { name: named, record, stated: of, limit: limitOf({ of }, record.resized) };
 }
 
@@ -81,26 +81,26 @@ export async function findSemaphore(
  * @param permits - from 0, which blocks all waiters, to 1,000,000; the declared number undoes the resize
  */
 export async function resize(
-  workshop: Workshop,
-  shown: ShownSemaphore,
+  casContext: CasContext,
+  snapshot: SemaphoreSnapshot,
   permits: number,
-): Promise<Resized> {
+): Promise<ResizeResult> {
   if (!isLimit(permits)) throw outOfRange('the number of permits', 0, permits);
-  const { name, stated } = shown;
+  const { name, stated } = snapshot;
   const wanted = permits === stated ? undefined : { limit: permits, stated };
-  const known = { lease: shown.record?.lease };
-  return compareAndSwap<Resized>(workshop, name.lease, known, (lease, inDoubt) => {
+  const known = { lease: snapshot.record?.lease };
+  return compareAndSwap<ResizeResult>(casContext, name.lease, known, (lease, inDoubt) => {
     const record = lease && semaphoreOf(lease, name.original);
     if (hasPermits(record, stated, permits)) {
       if (!inDoubt) return { result: { kind: 'already' } };
-      return { result: outcomeOf(shown.record, lease, false) };
+      return { result: outcomeOf(snapshot.record, lease, false) };
     }
-    if (!isSameResizing(record?.resized, shown.record?.resized)) {
+    if (!isSameResizing(record?.resized, snapshot.record?.resized)) {
       return { result: { kind: 'changed', resized: record?.resized } };
     }
     return {
-      write: () => write(workshop, name, record, wanted),
-      done: (answer) => outcomeOf(record, isVanishing(record, wanted) ? undefined : answer, true),
+      write: () => write(casContext, name, record, wanted),
+      done: (response) => outcomeOf(record, shouldDelete(record, wanted) ? undefined : response, true),
     };
   });
 }
@@ -120,12 +120,12 @@ export function hasPermits(
 }
 
 function write(
-  workshop: Workshop,
+  casContext: CasContext,
   name: LeaseName,
   record: LockRecord | undefined,
   wanted: Resizing | undefined,
 ) {
-  const { api, clock } = workshop;
+  const { api, clock } = casContext;
   const limits = { fieldManager: RESIZER };
   const permits = { [PERMITS_ANNOTATION]: wanted && formatResizing(wanted) };
   if (!record) {
@@ -133,8 +133,8 @@ function write(
     const lease = { metadata, spec: lockSpec('', microTime(clock.wall())) };
     return api.create(annotated(lease, permits), limits);
   }
-  if (isVanishing(record, wanted)) {
-    return writeRecord(workshop, record, { action: 'delete' }, RESIZER).then(
+  if (shouldDelete(record, wanted)) {
+    return writeRecord(casContext, record, { action: 'delete' }, RESIZER).then(
       ({ outcome }) => outcome,
     );
   }
@@ -142,14 +142,14 @@ function write(
 }
 
 /** Whether the record is not needed any more. */
-function isVanishing(record: LockRecord | undefined, wanted: Resizing | undefined): boolean {
+function shouldDelete(record: LockRecord | undefined, wanted: Resizing | undefined): boolean {
   if (!record || wanted) return false;
   return record.holders.length + record.queue.length + record.unreadableHolders.length === 0;
 }
 
 /** @param response - the Lease after the write; undefined if it was deleted */
-function outcomeOf(before: LockRecord | undefined, answer: unknown, confirmed: boolean): Resized {
-  const now = answer as Lease | undefined;
+function outcomeOf(before: LockRecord | undefined, response: unknown, confirmed: boolean): ResizeResult {
+  const now = response as Lease | undefined;
   const lease = now ?? before?.lease;
   // There was no Lease before, and there is none after, so nothing has changed.
   if (!lease) return { kind: 'already' };
@@ -171,7 +171,7 @@ function semaphoreOf(lease: Lease, name: string): LockRecord {
 
 /** Determines the declared number of permits from the record. */
 async function statedIn(
-  workshop: Pick<Workshop, 'api'>,
+  casContext: Pick<CasContext, 'api'>,
   record: LockRecord,
   name: string,
 ): Promise<number> {
@@ -189,24 +189,24 @@ async function statedIn(
   }
   const living: { readonly of: number; readonly entry: Entry }[] = [];
   for (const [of, entries] of numbers) {
-    const entry = await firstLiving(workshop, entries);
+    const entry = await firstLiveEntry(casContext, entries);
     if (entry) living.push({ of, entry });
   }
   const [only, another] = living;
   if (only && !another) return only.of;
-  const told = living.map(({ of, entry }) => `${String(of)} (${entry.session})`);
-  const known = told.length > 0 ? told : [...numbers.keys()].map(String);
+  const descriptions = living.map(({ of, entry }) => `${String(of)} (${entry.session})`);
+  const known = descriptions.length > 0 ? descriptions : [...numbers.keys()].map(String);
   throw invalid(
     `the programs of semaphore ${name} state different numbers of permits, ${known.join(' and ')}: choose one of them (--stated)`,
   );
 }
 
-async function firstLiving(
-  workshop: Pick<Workshop, 'api'>,
+async function firstLiveEntry(
+  casContext: Pick<CasContext, 'api'>,
   entries: readonly Entry[],
 ): Promise<Entry | undefined> {
   for (const entry of entries) {
-    const session = await readSession(workshop, entry.session, entry.sessionUid);
+    const session = await readSession(casContext, entry.session, entry.sessionUid);
     if (session.state === 'present' && !isKnownDead(session, entry.id)) return entry;
   }
   return undefined;
@@ -216,8 +216,8 @@ function entriesOf({ holders, queue }: LockRecord): Entry[] {
   return [...holders, ...queue];
 }
 
-function outOfRange(what: string, least: number, value: number): LeaseholdError {
+function outOfRange(what: string, min: number, value: number): LeaseholdError {
   return invalid(
-    `${what} has to be a whole number from ${String(least)} to 1,000,000: it is ${String(value)}`,
+    `${what} has to be a whole number from ${String(min)} to 1,000,000: it is ${String(value)}`,
   );
 }

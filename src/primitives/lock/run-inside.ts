@@ -7,7 +7,7 @@ import { Hold, type Held } from './held.ts';
  * The holds of the `run` calls that enclose the current code. A lock's hold is keyed by `Lock.holdKey`, a semaphore's
  * by the hold itself.
  */
-export const inside = new AsyncLocalStorage<ReadonlyMap<unknown, Held>>();
+export const enclosingHolds = new AsyncLocalStorage<ReadonlyMap<unknown, Held>>();
 
 /**
  * Runs the work of a `run` call. Nested code finds the holds in {@link enclosingHolds}, and closing the client waits
@@ -24,9 +24,9 @@ export async function runInside<T>(
     if (!held.valid) throw held.loss ?? closed();
   }
   // Drop holds that have ended. Otherwise a chain of runs, each started by the previous one, would leak memory.
-  const around = [...(inside.getStore() ?? [])].filter(([, held]) => held.valid);
-  const working = inside.run(new Map([...around, ...own]), () => resultOf(work));
-  for (const held of own.values()) held.occupy(working);
+  const enclosing = [...(enclosingHolds.getStore() ?? [])].filter(([, held]) => held.valid);
+  const working = enclosingHolds.run(new Map([...enclosing, ...own]), () => resultOf(work));
+  for (const held of own.values()) held.attachWork(working);
   const result = await working;
   for (const held of own.values()) {
     // Check validity before the release, because a stalled event loop may not have noticed the loss yet.

@@ -6,7 +6,7 @@ import type { Ended } from '../../util/work-result.ts';
 import type { Held } from './held.ts';
 import type { ReleaseRequest } from './lock.ts';
 import { runInside } from './run-inside.ts';
-import { heldNow, untilHeld, type DetectDeadlock, type LockBackend } from './until-held.ts';
+import { tryHold, untilHeld, type DetectDeadlock, type LockBackend } from './until-held.ts';
 
 export interface SemaphoreOptions {
   /**
@@ -68,7 +68,7 @@ export class Semaphore {
     work: ((held: Held) => T | Promise<T>) & Ended<T>,
     options: PermitOptions = {},
   ): Promise<T> {
-    return this.#backend.works.run(`semaphore ${this.name}`, async () => {
+    return this.#backend.tasks.run(`semaphore ${this.name}`, async () => {
       const held = await this.acquire(options);
       try {
         return await runInside(new Map([[held, held]]), () => work(held));
@@ -84,7 +84,7 @@ export class Semaphore {
    * @throws LeaseholdError as {@link Lock.acquire}
    */
   async acquire(options: PermitOptions = {}): Promise<Held> {
-    return untilHeld(this.#backend, options, this.#wanted(options));
+    return untilHeld(this.#backend, options, this.#requestOf(options));
   }
 
   /**
@@ -93,7 +93,7 @@ export class Semaphore {
    * @throws LeaseholdError as {@link Lock.tryAcquire}
    */
   async tryAcquire(options: TryPermitOptions = {}): Promise<Held | undefined> {
-    return heldNow(this.#backend, options, this.#wanted(options));
+    return tryHold(this.#backend, options, this.#requestOf(options));
   }
 
   /**
@@ -125,7 +125,7 @@ export class Semaphore {
     return { ...status, permits: status.permits ?? { held: 0, limit: this.permits } };
   }
 
-  #wanted({ permits = 1 }: TryPermitOptions): { what: string; weight: number } {
+  #requestOf({ permits = 1 }: TryPermitOptions): { what: string; weight: number } {
     if (Number.isSafeInteger(permits) && permits >= 1 && permits <= this.permits) {
       return { what: `a permit of ${this.name}`, weight: permits };
     }

@@ -7,21 +7,21 @@ import { parseRecord, type LockRecord } from '../../protocol/record.ts';
 import { settle } from '../../protocol/settle.ts';
 import { change, type Decision } from '../../kube/lease/compare-and-swap.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
-import { Trouble } from '../../kube/lease/trouble.ts';
+import { RetryPolicy } from '../../kube/lease/trouble.ts';
 import { isConflict, type Outcome } from '../../kube/outcome.ts';
 import { errorOf, foundBy } from '../../kube/status-error.ts';
-import { checkUndisputed, isDisputed } from './disagreement.ts';
+import { checkNoConflictingSpec, hasConflictingSpec } from './disagreement.ts';
 import type { Attempt, Grant, LockContext, LockTarget } from './context.ts';
-import { place } from './place.ts';
+import { locateAttempt } from './place.ts';
 import { release } from './release.ts';
-import { TryPace } from './try-pace.ts';
-import { create, entering, writeSettlement } from './writes.ts';
+import { TryBackoff } from './try-pace.ts';
+import { create, directGrant, writeSettlement } from './writes.ts';
 
 /**
  * The round limit for an exclusive lock. Each round removes the entries that are proven dead, so needing more rounds
  * means that the lock is contended.
  */
-const MOST_ROUNDS = 4;
+const MAX_ROUNDS = 4;
 
 /**
  * Takes the lock if it is free, without joining the queue. A lock whose holder is dead counts as free, so a client that
@@ -33,16 +33,16 @@ export async function tryOnce(
   target: LockTarget,
   signal: AbortSignal | undefined,
   data: string | undefined,
-  begins: (attempt: Attempt) => void,
+  onAttempt: (attempt: Attempt) => void,
 ): Promise<Grant | undefined> {
   const session = await unlessAborted(target.context.sessions.currentNow(), signal);
   if (!session) throw aborted();
   const attempt = session.newAttempt(target.name.lease, data);
-  begins(attempt);
+  onAttempt(attempt);
   // Shared locks and semaphores have no round limit, because conflicts do not mean that there is no capacity.
-  const most = target.spec.mode === 'exclusive' ? MOST_ROUNDS : Number.POSITIVE_INFINITY;
+  const maxRounds = target.spec.mode === 'exclusive' ? MAX_ROUNDS : Number.POSITIVE_INFINITY;
   try {
-    for (let round = 0; round < most && !signal?.aborted; round += 1) {
+    for (let round = 0; round < maxRounds && !signal?.aborted; round += 1) {
       const found = (await createOnce(target, attempt)) ?? (await contend(target, attempt, signal));
       if (found === 'taken') break;
       if (found === 'again') continue;
@@ -76,7 +76,7 @@ async function createOnce(target: LockTarget, attempt: Attempt): Promise<Grant |
     throw errorOf(failure, `create lock ${target.name.lease}`);
   }
   foundBy(await target.view.read(), `lock ${target.name.lease}`);
-  const found = place(target.view, attempt);
+  const found = locateAttempt(target.view, attempt);
   if (found.kind === 'holding') return { attempt, version: found.version, how: 'created' };
   // The lock is free, but the CREATE failed, so report the error.
   if (failure.kind === 'unknown' && found.kind === 'missing') {
@@ -86,39 +86,39 @@ async function createOnce(target: LockTarget, attempt: Attempt): Promise<Grant |
 }
 
 /** `again` if the lock may be free now: it was released meanwhile, or its holders were dead. */
-type Found = Grant | 'again' | 'taken';
+type RoundResult = Grant | 'again' | 'taken';
 
 /** Joins the current holders if the mode allows it, or removes dead entries. */
 async function contend(
   target: LockTarget,
   attempt: Attempt,
   signal: AbortSignal | undefined,
-): Promise<Found> {
+): Promise<RoundResult> {
   const { context, spec, view } = target;
-  const pace = new TryPace(target);
+  const backoff = new TryBackoff(target);
   let hasSettled = false;
   const granted = (): Grant | undefined => {
-    const found = place(view, attempt);
+    const found = locateAttempt(view, attempt);
     if (found.kind !== 'holding') return undefined;
     return { attempt, version: found.version, how: 'granted' };
   };
-  const decide = async (lease: Lease | undefined): Promise<Decision<Found>> => {
-    pace.looks();
+  const decide = async (lease: Lease | undefined): Promise<Decision<RoundResult>> => {
+    backoff.checkProgress();
     const grant = granted();
     // Try again instead of reporting `taken`: losing a race does not mean that there is no capacity.
     if (grant || !lease || hasSettled || signal?.aborted) return { result: grant ?? 'again' };
     const record = parseRecord(lease);
-    const beside = entering(target, attempt, record);
-    if (beside) {
+    const joining = directGrant(target, attempt, record);
+    if (joining) {
       const write = async (): Promise<Outcome<unknown>> => {
-        const outcome = await writeSettlement(target, record, beside);
+        const outcome = await writeSettlement(target, record, joining);
         if (outcome.kind === 'unknown' && outcome.sent) attempt.doubtful = true;
         return outcome;
       };
       // Check the result, because the new entry may already have been removed.
       return { write, done: () => granted() ?? 'again' };
     }
-    if (await isKeptByHolders(target, record, signal)) return { result: 'taken' };
+    if (await isHeldByLiveHolders(target, record, signal)) return { result: 'taken' };
     const settlement = settle(record, context.deaths.isDead, attempt.id);
     if (settlement.action === 'none') return { result: 'taken' };
     hasSettled = true;
@@ -126,27 +126,27 @@ async function contend(
     const result = settlement.action === 'delete' || spec.mode !== 'exclusive' ? 'again' : 'taken';
     return { write: () => writeSettlement(target, record, settlement), done: () => result };
   };
-  const { clock } = context.parts;
+  const { clock } = context.deps;
   try {
-    return await change({ view, clock, pace, patience: Infinity, hurry: signal }, decide);
+    return await change({ view, clock, backoff, timeoutMs: Infinity, shutdownSignal: signal }, decide);
   } catch (error) {
-    if (pace.isHeldOff) return 'taken';
+    if (backoff.isDeniedByGuard) return 'taken';
     throw error;
   }
 }
 
 /** Whether live holders have the lock. If not, also checks which waiters are dead, for the next settlement. */
-async function isKeptByHolders(
+async function isHeldByLiveHolders(
   target: LockTarget,
   record: LockRecord,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
   const { deaths, sessions } = target.context;
-  if (isDisputed(target, record)) await checkUndisputed(target, record, signal);
+  if (hasConflictingSpec(target, record)) await checkNoConflictingSpec(target, record, signal);
   // There may be hundreds of readers, and one live reader is enough to know that the lock is taken.
   const reader = record.holders.find((one) => one.mode === 'shared' && !sessions.ownerOf(one));
-  const isRead = reader && record.holders.length > 1 && (await deaths.seemsAlive(reader, signal));
-  if (isRead) return true;
+  const hasLiveReader = reader && record.holders.length > 1 && (await deaths.seemsAlive(reader, signal));
+  if (hasLiveReader) return true;
   const isDead = (entry: Entry): Promise<boolean> => isProvenDead(target, entry, signal);
   const dead = await Promise.all(record.holders.map(isDead));
   if (dead.length > 0 && !dead.includes(true)) return true;
@@ -160,8 +160,8 @@ async function isProvenDead(
   entry: Entry,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
-  if (entry.version > FORMAT_VERSION || context.sessions.standsFor(entry)) return false;
-  context.sessions.disownStrays([entry]);
+  if (entry.version > FORMAT_VERSION || context.sessions.isCurrentEntry(entry)) return false;
+  context.sessions.abandonStaleEntries([entry]);
   return context.deaths.provenDeadNow(entry, name.original, signal);
 }
 
@@ -171,7 +171,7 @@ async function giveUp(target: LockTarget, attempt: Attempt): Promise<void> {
 }
 
 /** A long timeout, because proving that a process is dead may take a full TTL. */
-const REMOVE_PATIENCE_MS = 60_000;
+const REMOVE_TIMEOUT_MS = 60_000;
 
 /**
  * Removes the entries of dead processes from a lock. Waiters normally do this, but a lock that is only held in shared
@@ -183,13 +183,13 @@ export async function removeDead(
   name: LeaseName,
   signal: AbortSignal,
 ): Promise<void> {
-  const { api, parts } = context;
-  const { clock } = parts;
-  const view = new LeaseView(api, name.lease, parts);
+  const { api, deps } = context;
+  const { clock } = deps;
+  const view = new LeaseView(api, name.lease, deps);
   const target = { context, name, spec: { mode: 'exclusive' }, view } as const;
-  const pace = Trouble.silent({ api, clock }, name.lease);
+  const backoff = RetryPolicy.silent({ api, clock }, name.lease);
   await change<undefined>(
-    { view, clock, pace, signal, patience: REMOVE_PATIENCE_MS },
+    { view, clock, backoff, signal, timeoutMs: REMOVE_TIMEOUT_MS },
     async (lease) => {
       const record = lease && parseRecord(lease);
       const entries = [...(record?.holders ?? []), ...(record?.queue ?? [])];

@@ -1,55 +1,55 @@
 import type { Failure } from '../../kube/outcome.ts';
-import { guardSaysWait } from '../../kube/principal.ts';
+import { isTemporaryGuardDenial } from '../../kube/principal.ts';
 import { errorOf } from '../../kube/status-error.ts';
-import type { Pace } from '../../kube/lease/compare-and-swap.ts';
+import type { Backoff } from '../../kube/lease/compare-and-swap.ts';
 import type { LockTarget } from './context.ts';
 
 /** The initial backoff after a conflict. It doubles on each retry, with full jitter. */
-const FIRST_REST_MS = 20;
-const MOST_REST_MS = 1_000;
+const INITIAL_BACKOFF_MS = 20;
+const MAX_BACKOFF_MS = 1_000;
 
 /** The backoff of `tryAcquire`. Retries only while the record keeps changing, and fails immediately on other errors. */
-export class TryPace implements Pace {
+export class TryBackoff implements Backoff {
   /**
    * Whether the guard denied a write because it does not yet see that the holders are dead. The lock then counts as
    * taken.
    */
-  isHeldOff = false;
+  isDeniedByGuard = false;
   readonly #target: LockTarget;
-  #rest = FIRST_REST_MS;
-  #seen: bigint | undefined;
-  #unanswered: Failure | undefined;
+  #backoffMs = INITIAL_BACKOFF_MS;
+  #lastVersion: bigint | undefined;
+  #unconfirmedWrite: Failure | undefined;
 
   constructor(target: LockTarget) {
     this.#target = target;
   }
 
   /** Call this before each decision. Throws if a write got no response and the record is unchanged. */
-  looks(): void {
+  checkProgress(): void {
     const { view, name } = this.#target;
-    if (this.#unanswered && view.version === this.#seen) {
-      throw errorOf(this.#unanswered, `write lock ${name.lease}`);
+    if (this.#unconfirmedWrite && view.version === this.#lastVersion) {
+      throw errorOf(this.#unconfirmedWrite, `write lock ${name.lease}`);
     }
-    this.#unanswered = undefined;
-    this.#seen = view.version;
+    this.#unconfirmedWrite = undefined;
+    this.#lastVersion = view.version;
   }
 
-  met(failure: Failure, action: string): number {
+  onFailure(failure: Failure, action: string): number {
     if (action === 'write' && failure.kind === 'unknown') {
-      this.#unanswered = failure;
-      return this.conflict();
+      this.#unconfirmedWrite = failure;
+      return this.onConflict();
     }
-    this.isHeldOff = failure.kind === 'refused' && guardSaysWait(failure.message);
+    this.isDeniedByGuard = failure.kind === 'refused' && isTemporaryGuardDenial(failure.message);
     throw errorOf(failure, `${action} lock ${this.#target.name.lease}`);
   }
 
-  conflict(): number {
-    const delay = this.#rest * this.#target.context.parts.random();
-    this.#rest = Math.min(MOST_REST_MS, this.#rest * 2);
+  onConflict(): number {
+    const delay = this.#backoffMs * this.#target.context.deps.random();
+    this.#backoffMs = Math.min(MAX_BACKOFF_MS, this.#backoffMs * 2);
     return delay;
   }
 
-  over(): void {
+  reset(): void {
     // Nothing to reset: each instance is used for one `tryAcquire`.
   }
 }

@@ -1,18 +1,18 @@
 import { AsyncResource } from 'node:async_hooks';
 import { isAborted, unlessAborted } from '../../util/abort.ts';
 import { pause, type Clock } from '../../util/clock.ts';
-import { atMostOf, hintOfSeconds, limitOf } from '../../util/duration.ts';
+import { atMostOf, secondsHintSuffix, limitOf } from '../../util/duration.ts';
 import { invalid, isError, LeaseholdError } from '../../util/errors.ts';
 import type { Observer } from '../../util/events.ts';
-import type { Parts } from '../../util/parts.ts';
+import type { Deps } from '../../util/parts.ts';
 import { soon } from '../../util/soon.ts';
-import type { Works } from '../../util/works.ts';
+import type { TaskTracker } from '../../util/works.ts';
 import { formatMetadata } from '../../protocol/metadata.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
 import type { WaitKind } from '../../protocol/waits.ts';
 import { HoldAll, type HeldAll } from './held-all.ts';
 import { Hold, heldAtMost, type Held } from './held.ts';
-import { inside } from './run-inside.ts';
+import { enclosingHolds } from './run-inside.ts';
 import type { AcquireOptions } from './lock.ts';
 
 /** A caller that gives up waits at most this long for the API server to confirm that its entry is gone. */
@@ -45,8 +45,8 @@ export interface Caller {
 }
 
 /** Creates a `Caller` that captures the current async context. */
-export function callerHere(
-  { clock, observe }: Parts,
+export function currentCaller(
+  { clock, observe }: Deps,
   data: string | undefined,
   weight?: number,
 ): Caller {
@@ -59,7 +59,7 @@ export function callerHere(
  * Cancels a wait. If the process must leave the record's queue as a result, returns a promise that resolves when it has
  * left.
  */
-export type Leave = () => Promise<unknown> | undefined;
+export type CancelWait = () => Promise<unknown> | undefined;
 
 /** Whether a wait ends when it is found in a deadlock; see `docs/deadlocks.md`. */
 export type DetectDeadlock =
@@ -77,8 +77,8 @@ export interface KeptHolds {
 
 /** The implementation behind a lock: a Lease or a lock server. */
 export interface LockBackend {
-  readonly parts: Parts;
-  readonly works: Works;
+  readonly deps: Deps;
+  readonly tasks: TaskTracker;
   /** Returns the granter of the lock, creating it if necessary. */
   granter(): Granter;
   requestRelease(reason: string | undefined): Promise<number>;
@@ -90,24 +90,24 @@ export interface Granter {
   /** The name of the granting server, for error messages. */
   readonly grantedBy: string;
   /** Waits for the lock. Returns a function that cancels the wait. */
-  wait(caller: Caller, resolve: (held: Held) => void, reject: (error: unknown) => void): Leave;
+  wait(caller: Caller, resolve: (held: Held) => void, reject: (error: unknown) => void): CancelWait;
   /** One try without waiting for other processes. */
   tryAcquire(caller: Caller, signal: AbortSignal | undefined): Promise<Held | undefined>;
   /** The error that has prevented a grant since `moment`, if any. */
-  troubleSince(moment: number): LeaseholdError | undefined;
+  errorSince(moment: number): LeaseholdError | undefined;
   /** Describes the holder, for error messages. Undefined if this process does not know it. */
   heldBy(): string | undefined;
   /** Scans for deadlocks while a caller that has other holds waits. `refuse` is never called synchronously. */
   watchDeadlocks?(
     kept: readonly KeptHolds[],
-    refuse: (error: LeaseholdError) => void,
+    fail: (error: LeaseholdError) => void,
   ): { stop(): void };
 }
 
 /** The options of `acquire` and `tryAcquire`, without `reentrant`. */
 type WaitOptions = Omit<AcquireOptions, 'reentrant'>;
 
-interface Wanted {
+interface AcquireRequest {
   /** Describes the lock in error messages. */
   readonly what: string;
   /** The number of semaphore permits to take. */
@@ -127,25 +127,25 @@ interface Wanted {
 export function untilHeld(
   backend: LockBackend,
   options: WaitOptions,
-  wanted: Wanted,
+  request: AcquireRequest,
 ): Promise<Held> {
   const { timeout, signal, detectDeadlock } = options;
-  const { what, acquired } = wanted;
+  const { what, acquired } = request;
   const limit = limitOf(timeout);
-  const { caller, atMost, outer } = begin(backend, options, wanted);
+  const { caller, atMost, outer } = prepareCall(backend, options, request);
   if (outer) return Promise.resolve(outer);
   const granted = new Promise<Held>((resolve, reject) => {
     if (signal?.aborted) throw aborted(what, signal);
     const kept = keptHolds(detectDeadlock, acquired);
     const granter = backend.granter();
-    const { clock } = backend.parts;
+    const { clock } = backend.deps;
     if (detectDeadlock && !granter.watchDeadlocks) {
       throw invalid(
         `${granter.grantedBy} does not detect deadlocks: remove detectDeadlock, and set a timeout instead`,
       );
     }
     let cancelTimer = (): void => undefined;
-    let leave: Leave = () => undefined;
+    let leave: CancelWait = () => undefined;
     let watch: { stop(): void } | undefined;
     let isSettled = false;
     const settle = (): void => {
@@ -154,25 +154,25 @@ export function untilHeld(
       watch?.stop();
       signal?.removeEventListener('abort', onAbort);
     };
-    const refuse = (error: LeaseholdError): void => {
+    const fail = (error: LeaseholdError): void => {
       settle();
       const leaving = leave();
-      if (leaving) void untilGivenBack(clock, leaving).then(() => reject(error));
+      if (leaving) void waitForCleanup(clock, leaving).then(() => reject(error));
       else reject(error);
     };
-    const onAbort = (): void => refuse(aborted(what, signal));
+    const onAbort = (): void => fail(aborted(what, signal));
     const onTimeout = (): void => {
-      const cause = granter.troubleSince(caller.since);
+      const cause = granter.errorSince(caller.since);
       const why =
         cause?.message ??
         granter.heldBy() ??
         `another process holds it, a dead holder has not expired yet, or ${granter.grantedBy} cannot be reached`;
-      const message = `${what} was not granted within ${String(limit)} ms: ${why}${hintOfSeconds(timeout)}`;
-      refuse(new LeaseholdError('TIMEOUT', message, cause && { cause }));
+      const message = `${what} was not granted within ${String(limit)} ms: ${why}${secondsHintSuffix(timeout)}`;
+      fail(new LeaseholdError('TIMEOUT', message, cause && { cause }));
     };
     signal?.addEventListener('abort', onAbort, { once: true });
     if (limit !== undefined) cancelTimer = clock.schedule(limit, onTimeout);
-    if (kept.length > 0) watch = granter.watchDeadlocks?.(kept, refuse);
+    if (kept.length > 0) watch = granter.watchDeadlocks?.(kept, fail);
     // This must be the last step, because a closed client rejects synchronously.
     leave = granter.wait(
       caller,
@@ -195,15 +195,15 @@ export function untilHeld(
 }
 
 /** Tries once to acquire the lock. If the lock is granted after the caller has aborted, releases it. */
-export async function heldNow(
+export async function tryHold(
   backend: LockBackend,
   options: WaitOptions,
-  wanted: Wanted,
+  request: AcquireRequest,
 ): Promise<Held | undefined> {
   const { signal } = options;
-  const { caller, atMost, outer } = begin(backend, options, wanted);
+  const { caller, atMost, outer } = prepareCall(backend, options, request);
   if (outer) return outer;
-  if (signal?.aborted) throw aborted(wanted.what, signal);
+  if (signal?.aborted) throw aborted(request.what, signal);
   const trying = backend.granter().tryAcquire(caller, signal);
   const held = await unlessAborted(trying, signal);
   if (held || !isAborted(signal)) return heldAtMost(held, atMost);
@@ -211,20 +211,20 @@ export async function heldNow(
     (late) => late?.release(),
     () => undefined,
   );
-  throw aborted(wanted.what, signal);
+  throw aborted(request.what, signal);
 }
 
 /** Validates the options and describes the current call. If `outer` is defined, the call shares that hold. */
-function begin({ parts }: LockBackend, options: WaitOptions, { weight, outer }: Wanted) {
+function prepareCall({ deps }: LockBackend, options: WaitOptions, { weight, outer }: AcquireRequest) {
   const atMost = atMostOf(options.atMost);
   const data = formatMetadata(options.metadata);
-  return { atMost, outer: outer?.(), caller: callerHere(parts, data, weight) };
+  return { atMost, outer: outer?.(), caller: currentCaller(deps, data, weight) };
 }
 
 /** Waits for a release or cancellation to finish, but for at most `LEAVE_MS`. */
-export async function untilGivenBack(clock: Clock, giving: Promise<unknown>): Promise<void> {
+export async function waitForCleanup(clock: Clock, cleanup: Promise<unknown>): Promise<void> {
   const over = new AbortController();
-  void giving.finally(() => over.abort());
+  void cleanup.finally(() => over.abort());
   await pause(clock, LEAVE_MS, over.signal);
 }
 
@@ -237,14 +237,14 @@ function keptHolds(
   detectDeadlock: DetectDeadlock = false,
   acquired: readonly Held[] = [],
 ): readonly KeptHolds[] {
-  const outer = inside.getStore();
+  const outer = enclosingHolds.getStore();
   if (!outer && !detectDeadlock && acquired.length === 0) return [];
-  const around = [...(outer?.values() ?? [])];
+  const enclosing = [...(outer?.values() ?? [])];
   const named = typeof detectDeadlock === 'object' ? detectDeadlock.holding : [];
   const all: readonly KeptHolds[] = detectDeadlock
-    ? [{ kind: 'yields', holds: holdsOf([...around, ...named, ...acquired]) }]
+    ? [{ kind: 'yields', holds: holdsOf([...enclosing, ...named, ...acquired]) }]
     : [
-        { kind: 'inside', holds: holdsOf(around) },
+        { kind: 'inside', holds: holdsOf(enclosing) },
         { kind: 'awaited', holds: holdsOf(acquired) },
       ];
   return all.filter(({ holds }) => holds.length > 0);

@@ -13,18 +13,18 @@ import { writeRecord } from '../../kube/lease/write-record.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
 
 /** A CREATE of the lock that was rejected, or whose outcome is unknown. */
-export interface NotCreated {
+export interface CreateFailure {
   readonly failure: Failure;
   /** The value of `view.changes` when the CREATE was sent. */
   readonly changes: number;
 }
 
-export async function create(target: LockTarget, attempt: Attempt): Promise<Grant | NotCreated> {
+export async function create(target: LockTarget, attempt: Attempt): Promise<Grant | CreateFailure> {
   const { context, name, view } = target;
-  const { api, parts } = context;
+  const { api, deps } = context;
   const { changes } = view;
-  const now = microTime(parts.clock.wall());
-  const entry = formatEntry({ ...asked(target, attempt), since: now });
+  const now = microTime(deps.clock.wall());
+  const entry = formatEntry({ ...entryFields(target, attempt), since: now });
   const outcome = await api.create({
     metadata: newMetadata('lock', name, api.namespace, { [HOLDER_PREFIX + attempt.id]: entry }),
     spec: lockSpec(attempt.session.name, now),
@@ -35,7 +35,7 @@ export async function create(target: LockTarget, attempt: Attempt): Promise<Gran
 }
 
 /** The fields of an attempt's entry that are the same for a holder and a waiter. */
-function asked({ spec }: LockTarget, { session, data }: Attempt) {
+function entryFields({ spec }: LockTarget, { session, data }: Attempt) {
   const { name, uid: sessionUid, ttl, principal } = session;
   return { session: name, sessionUid, ttl, ...spec, data, principal };
 }
@@ -44,16 +44,16 @@ function asked({ spec }: LockTarget, { session, data }: Attempt) {
  * Returns the write that makes this attempt a holder immediately, if it is compatible with the holders and no waiter is
  * ahead of it.
  */
-export function entering(
+export function directGrant(
   target: LockTarget,
   attempt: Attempt,
   record: LockRecord,
 ): RecordChange | undefined {
   // The guard does not allow overtaking a queue entry, even one that cannot be parsed.
   if (target.spec.mode === 'exclusive' || record.unreadableQueue.length > 0) return undefined;
-  const { deaths, parts } = target.context;
-  const since = microTime(parts.clock.wall());
-  const text = formatEntry({ ...asked(target, attempt), seen: record.version, since });
+  const { deaths, deps } = target.context;
+  const since = microTime(deps.clock.wall());
+  const text = formatEntry({ ...entryFields(target, attempt), seen: record.version, since });
   const entry = parseEntry(attempt.id, text);
   if (!entry) return undefined;
   const queue = [...record.queue, entry];
@@ -69,8 +69,8 @@ export function join(
   uid: string,
   seen: bigint,
 ): Promise<LeaseOutcome> {
-  const since = microTime(target.context.parts.clock.wall());
-  const entry = formatEntry({ ...asked(target, attempt), seen, since });
+  const since = microTime(target.context.deps.clock.wall());
+  const entry = formatEntry({ ...entryFields(target, attempt), seen, since });
   return target.context.api.patch(target.name.lease, {
     metadata: { uid, annotations: { [QUEUE_PREFIX + attempt.id]: entry } },
   });
@@ -90,7 +90,7 @@ export async function leaveQueue(
 }
 
 /** Removes the entries of an ended attempt from the record, without a resourceVersion precondition. */
-export function patchOut(target: LockTarget, attempt: Attempt, uid: string): Promise<LeaseOutcome> {
+export function removeEntries(target: LockTarget, attempt: Attempt, uid: string): Promise<LeaseOutcome> {
   return target.context.api.patch(target.name.lease, {
     metadata: {
       uid,
@@ -112,7 +112,7 @@ export async function settleNow(
   const outcome = await writeSettlement(target, record, settlement);
   if (outcome.kind === 'done' && settlement.action === 'write') {
     const [dropped, granted] = [settlement.dropped, settlement.granted];
-    target.context.parts.observe({
+    target.context.deps.observe({
       type: 'settled',
       lock: target.name.original,
       dropped: dropped.map(({ id }) => id),
@@ -129,8 +129,8 @@ export async function writeSettlement(
   settlement: RecordChange,
 ): Promise<Outcome<unknown>> {
   const { view, context } = target;
-  const { api, parts } = context;
-  const { outcome, lease } = await writeRecord({ api, clock: parts.clock }, record, settlement);
+  const { api, deps } = context;
+  const { outcome, lease } = await writeRecord({ api, clock: deps.clock }, record, settlement);
   if (lease) view.wrote(lease);
   if (outcome.kind === 'done' && settlement.action === 'delete') {
     view.removed(lease ? versionOf(lease) : record.version);

@@ -1,5 +1,5 @@
 import { unlessAborted } from '../../util/abort.ts';
-import type { Occasion } from '../../protocol/occasion.ts';
+import type { PendingRun } from '../../protocol/occasion.ts';
 import {
   entryOf,
   isSkipped,
@@ -18,8 +18,8 @@ import type { Attempt, Session } from '../../session/session.ts';
 const FENCE_SCALE = 65_536n;
 
 /** The result of an attempt to begin a run. */
-export type Beginning =
-  | { readonly kind: 'begun'; readonly begun: Begun }
+export type StartResult =
+  | { readonly kind: 'begun'; readonly begun: StartedRun }
   /** Nothing to run: another process has started the run of this tick or of a later one. */
   | { readonly kind: 'taken' }
   /** The job is paused, or was paused at the time of this tick. */
@@ -31,7 +31,7 @@ export type Beginning =
   /** The state has changed, or the signal has aborted. The caller should check again. */
   | { readonly kind: 'again' };
 
-const AGAIN: Beginning = { kind: 'again' };
+const AGAIN: StartResult = { kind: 'again' };
 
 /**
  * Starts a run if the record shows that one is due.
@@ -42,37 +42,37 @@ const AGAIN: Beginning = { kind: 'again' };
  * @param choose - picks the due run from the record, given the current time on the schedule's clock
  * @throws LeaseholdError if the API server rejects a request
  */
-export async function begin(
+export async function tryStartRun(
   target: ScheduleTarget,
-  choose: (record: ScheduleRecord, now: number) => Occasion | undefined,
+  choose: (record: ScheduleRecord, now: number) => PendingRun | undefined,
   signal: AbortSignal,
-): Promise<Beginning> {
+): Promise<StartResult> {
   const { clock, context } = target;
   const record = await readSchedule(target, signal);
   if (!record) return AGAIN;
   if (record.isNewer) return { kind: 'taken' };
   // Read the time only now, because the response may have corrected the clock.
-  const occasion = choose(record, clock.now());
-  if (!occasion) return { kind: 'taken' };
-  if (!isDue(target, occasion)) return AGAIN;
+  const pendingRun = choose(record, clock.now());
+  if (!pendingRun) return { kind: 'taken' };
+  if (!isDue(target, pendingRun)) return AGAIN;
   // Check the pause only for a first scheduled try. Retries have their own check, and a manual trigger runs even while
   // the job is paused.
-  const isOfSchedule = occasion.tryNumber === 1 && occasion.request === undefined;
-  if (isOfSchedule && isSkipped(record, occasion.tick)) return { kind: 'paused' };
+  const isScheduledTick = pendingRun.tryNumber === 1 && pendingRun.request === undefined;
+  if (isScheduledTick && isSkipped(record, pendingRun.tick)) return { kind: 'paused' };
   if (record.run && !(await isOver(target, record.run, signal))) {
     return { kind: 'running', run: record.run };
   }
-  const delay = occasion.notBefore - clock.now();
+  const delay = pendingRun.notBefore - clock.now();
   if (delay > 0) return { kind: 'too-soon', delay };
   const session = await unlessAborted(context.sessions.current(), signal);
   // Check again that the run is due, because the requests above may have been slow.
-  if (!session || !isDue(target, occasion)) return AGAIN;
-  const begun = await enter(target, record, session, occasion, signal);
+  if (!session || !isDue(target, pendingRun)) return AGAIN;
+  const begun = await writeRunStart(target, record, session, pendingRun, signal);
   return begun ? { kind: 'begun', begun } : AGAIN;
 }
 
 /** Whether it is neither too early nor too late for the run, and no later tick is due. */
-function isDue({ clock, ticks }: ScheduleTarget, { tick, until }: Occasion): boolean {
+function isDue({ clock, ticks }: ScheduleTarget, { tick, until }: PendingRun): boolean {
   const now = clock.now();
   return tick <= now && now <= until && (ticks.latest(now) ?? -Infinity) <= tick;
 }
@@ -85,8 +85,8 @@ async function isOver(
 ): Promise<boolean> {
   const { sessions, deaths } = target.context;
   const entry = entryOf(run);
-  if (sessions.standsFor(entry)) return false;
-  sessions.disownStrays([entry]);
+  if (sessions.isCurrentEntry(entry)) return false;
+  sessions.abandonStaleEntries([entry]);
   if (isOverdue(target, run)) return true;
   return deaths.provenDeadNow(entry, target.name.original, signal);
 }
@@ -95,14 +95,14 @@ async function isOver(
  * Whether the run has been in the record for longer than it may last. If so, no process is executing it, even if its
  * session is alive: an edit or an etcd restore has brought it back.
  */
-function isOverdue({ sighting, context }: ScheduleTarget, run: RunEntry): boolean {
-  const now = context.parts.clock.now();
+function isOverdue({ observation, context }: ScheduleTarget, run: RunEntry): boolean {
+  const now = context.deps.clock.now();
   // The owner started its timer before we first saw the run, but its clock may be slower by up to the margin.
-  return now - sighting.see(run.id, now) > (run.atMost + GRACE_MS) / (1 - MARGIN);
+  return now - observation.observe(run.id, now) > (run.atMost + GRACE_MS) / (1 - MARGIN);
 }
 
 /** A run that this process has started, and that is confirmed to be in the record. */
-export interface Begun {
+export interface StartedRun {
   readonly attempt: Attempt;
   readonly run: RunEntry;
   readonly record: ScheduleRecord;
@@ -119,18 +119,18 @@ export interface Begun {
  * @returns undefined if another process was faster, or if the run was rolled back
  * @throws LeaseholdError if the API server rejects a request
  */
-async function enter(
+async function writeRunStart(
   target: ScheduleTarget,
   record: ScheduleRecord,
   session: Session,
-  occasion: Occasion,
+  pendingRun: PendingRun,
   signal: AbortSignal,
-): Promise<Begun | undefined> {
+): Promise<StartedRun | undefined> {
   const { context, plan, clock, name } = target;
-  const { api, parts, identity } = context;
+  const { api, deps, identity } = context;
   const attempt = session.newAttempt(name.lease);
   const { id } = attempt;
-  const { tick, tryNumber, retries, firstBegan, request, ends } = occasion;
+  const { tick, tryNumber, retries, firstBegan, request, ends } = pendingRun;
   const fence = (record.version + 1n) * FENCE_SCALE;
   const runFrom = (began: number): RunEntry => ({
     id,
@@ -153,17 +153,17 @@ async function enter(
   // Whether the API server may have stored a write that names the run, or may still do so.
   let isDoubtful = false;
   try {
-    while (!entered && !signal.aborted && session.valid && isDue(target, occasion)) {
-      if (!isDoubtful) sentAt = parts.clock.now();
+    while (!entered && !signal.aborted && session.valid && isDue(target, pendingRun)) {
+      if (!isDoubtful) sentAt = deps.clock.now();
       run = runFrom(clock.now());
-      const outcome = await api.replace(withRun(record, plan, run, parts.clock.wall()));
+      const outcome = await api.replace(withRun(record, plan, run, deps.clock.wall()));
       isDoubtful ||= outcome.kind === 'done' || (outcome.kind === 'unknown' && outcome.sent);
       if (outcome.kind === 'done') {
         entered = parseSchedule(outcome.body);
       } else if (isDoubtful) {
-        const readAt = parts.clock.now();
+        const readAt = deps.clock.now();
         const read = await api.get(name.lease);
-        const found = whatBecame(read, record, id);
+        const found = outcomeOfWrite(read, record, id);
         if (found === 'impossible') {
           isDoubtful = false;
           break;
@@ -174,23 +174,23 @@ async function enter(
         // If a write conflicts although the record has not changed, its outcome is unknown, too.
         const isUnclear = read.kind !== 'done' || !isConflict(outcome);
         if (!entered && isUnclear) {
-          await target.trouble.wait(read.kind === 'done' ? outcome : read, 'write', signal);
+          await target.retryPolicy.wait(read.kind === 'done' ? outcome : read, 'write', signal);
         }
       } else if (isConflict(outcome) || isMissing(outcome)) {
         break;
       } else {
-        await target.trouble.wait(outcome, 'write', signal);
+        await target.retryPolicy.wait(outcome, 'write', signal);
       }
     }
-    if (entered) target.trouble.over();
+    if (entered) target.retryPolicy.reset();
     // The run must not start any more. Another process or session may begin it again.
-    const isOver = parts.clock.now() - sentAt >= run.atMost;
+    const isOver = deps.clock.now() - sentAt >= run.atMost;
     if (signal.aborted || !session.valid || isOver) entered = undefined;
   } finally {
     if (!entered) {
       attempt.leave();
-      if (!isDoubtful || (await takeBack(target, record, attempt, signal))) attempt.gone();
-      else attempt.disown('it is unknown whether its run has begun');
+      if (!isDoubtful || (await rollBack(target, record, attempt, signal))) attempt.gone();
+      else attempt.abandon('it is unknown whether its run has begun');
     }
   }
   return entered && { attempt, run, record: entered, sentAt };
@@ -200,7 +200,7 @@ async function enter(
  * Determines whether a write that got no response was stored. Returns the record if so, undefined if the write may
  * still be stored, and `impossible` if another write was stored instead.
  */
-function whatBecame(
+function outcomeOfWrite(
   read: LeaseOutcome,
   { lease }: ScheduleRecord,
   id: string,
@@ -221,26 +221,26 @@ function whatBecame(
  * @param before - the record before the run
  * @returns whether the run can no longer start; never rejects
  */
-async function takeBack(
+async function rollBack(
   target: ScheduleTarget,
   before: ScheduleRecord,
   { session, id }: Attempt,
   stop: AbortSignal,
 ): Promise<boolean> {
-  const { api, parts } = target.context;
+  const { api, deps } = target.context;
   const { uid, resourceVersion } = before.lease.metadata;
   try {
-    const isOut = await writeOutcome(target, session, undefined, stop, (lease) => {
+    const isRolledBack = await writeOutcome(target, session, undefined, stop, (lease) => {
       if (!lease || lease.metadata.uid !== uid) return { result: true };
       const record = parseSchedule(lease);
       const isSame = lease.metadata.resourceVersion === resourceVersion;
       if (!isSame && record.run?.id !== id) return { result: true };
       return {
-        write: () => api.replace(withoutRun(record, before, parts.clock.wall())),
+        write: () => api.replace(withoutRun(record, before, deps.clock.wall())),
         done: () => true,
       };
     });
-    return isOut ?? false;
+    return isRolledBack ?? false;
   } catch {
     // The write was rejected or the record was edited. The caller then marks the attempt as abandoned instead.
     return false;

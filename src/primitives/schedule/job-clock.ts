@@ -13,7 +13,7 @@ export class JobClock {
   readonly #clock: Clock;
   #offset = 0;
   /** The wall clock minus the monotonic clock, at the last response from the API server. */
-  #lead: number | undefined;
+  #wallOffset: number | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -22,15 +22,15 @@ export class JobClock {
   /** Milliseconds since the epoch. */
   now(): number {
     const wall = this.#clock.wall();
-    return wall + this.#offset - this.#step(wall);
+    return wall + this.#offset - this.#jump(wall);
   }
 
   /**
    * Whether the machine's wall clock has jumped since the last response from the API server. The new time is not used
    * yet, but it may be correct: after a virtual machine was paused, only the jump shows how much time has passed.
    */
-  get wasSet(): boolean {
-    return this.#step(this.#clock.wall()) !== 0;
+  get hasJumped(): boolean {
+    return this.#jump(this.#clock.wall()) !== 0;
   }
 
   /**
@@ -38,7 +38,7 @@ export class JobClock {
    *
    * @param sentAt - when the request was sent, on the monotonic clock
    */
-  learn(serverTime: number | undefined, sentAt: number): void {
+  sync(serverTime: number | undefined, sentAt: number): void {
     if (serverTime === undefined) return;
     const before = this.#clock.now();
     const wall = this.#clock.wall();
@@ -51,13 +51,13 @@ export class JobClock {
     // that range. Otherwise each response would set the clock back to the start of the server's second.
     const isWrong = ahead > TOLERANCE_MS || behind < -TOLERANCE_MS;
     this.#offset = isWrong ? Math.min(behind, Math.max(ahead, this.now() - wall)) : 0;
-    this.#lead = wall - now;
+    this.#wallOffset = wall - now;
   }
 
   /** How far the wall clock has jumped since the last response, or 0 if that is within the tolerance. */
-  #step(wall: number): number {
+  #jump(wall: number): number {
     const lead = wall - this.#clock.now();
-    const step = lead - (this.#lead ?? lead);
+    const step = lead - (this.#wallOffset ?? lead);
     return Math.abs(step) > TOLERANCE_MS ? step : 0;
   }
 }

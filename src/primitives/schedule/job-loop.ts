@@ -5,7 +5,7 @@ import {
   LATE_MS,
   nextTry,
   requestedRun,
-  type Occasion,
+  type PendingRun,
 } from '../../protocol/occasion.ts';
 import {
   lastTick,
@@ -13,17 +13,17 @@ import {
   type RunEntry,
   type ScheduleRecord,
 } from '../../protocol/schedule.ts';
-import { begin, type Begun } from './begin.ts';
+import { tryStartRun, type StartedRun } from './begin.ts';
 import { readSchedule, type ScheduleTarget } from './target.ts';
 import type { ScheduledRun } from './live-run.ts';
 import { perform } from './perform.ts';
 
 /** The maximum jitter after a tick. With it, most processes find the tick already taken and need not write. */
-const SPREAD_MS = 100;
+const JITTER_MS = 100;
 /** The minimum delay when the API server's clock shows that it is too early to run. */
 const CLOCK_PAUSE_MS = 500;
 /** The longest sleep between checks, because the wall clock may jump. */
-const LONGEST_SLEEP_MS = 60_000;
+const MAX_SLEEP_MS = 60_000;
 
 /**
  * Runs a job at each tick, unless another process does. Between ticks it starts the extra runs that the record calls
@@ -44,7 +44,7 @@ export class JobLoop {
   async run(): Promise<void> {
     const { ticks, clock, context, view } = this.#target;
     try {
-      let handled = await this.#before();
+      let handled = await this.#initialTick();
       if (!this.#stop.aborted) view.startWatch();
       while (!this.#stop.aborted) {
         const now = clock.now();
@@ -55,7 +55,7 @@ export class JobLoop {
           handled = Math.max(handled, (await this.#runExtra()) ?? handled);
         } else {
           await this.#sleepUntil(ticks.next(Math.max(handled, now)));
-          await pause(context.parts.clock, context.parts.random() * SPREAD_MS, this.#stop);
+          await pause(context.deps.clock, context.deps.random() * JITTER_MS, this.#stop);
         }
       }
     } finally {
@@ -64,13 +64,13 @@ export class JobLoop {
   }
 
   /** Returns the time up to which ticks count as already handled when this process starts. */
-  async #before(): Promise<number> {
+  async #initialTick(): Promise<number> {
     const record = await readSchedule(this.#target, this.#stop);
     const now = this.#target.clock.now();
     if (!record) return now;
     // Nothing was missed before the schedule was created.
-    const made = Date.parse(record.lease.metadata.creationTimestamp ?? '');
-    const handled = lastTick(record) ?? (Number.isNaN(made) ? now : made);
+    const createdAt = Date.parse(record.lease.metadata.creationTimestamp ?? '');
+    const handled = lastTick(record) ?? (Number.isNaN(createdAt) ? now : createdAt);
     // Skip ticks that passed while no process was running, so that not every starting process reports them as missed.
     return this.#target.plan.catchUp === 'skip' ? Math.max(handled, now - LATE_MS) : handled;
   }
@@ -82,28 +82,28 @@ export class JobLoop {
       // Another process may have run it in time, or our clock was wrong.
       const record = await readSchedule(this.#target, this.#stop);
       if (!this.#isLate(due)) return undefined;
-      if (record && due > (lastTick(record) ?? -Infinity)) this.#missed(due, 'late');
+      if (record && due > (lastTick(record) ?? -Infinity)) this.#reportMissed(due, 'late');
       return due;
     }
     const choose = (record: ScheduleRecord, now: number) => firstTry(record, plan, due, now);
-    const beginning = await begin(this.#target, choose, this.#stop);
-    switch (beginning.kind) {
+    const result = await tryStartRun(this.#target, choose, this.#stop);
+    switch (result.kind) {
       case 'begun':
-        return this.#perform(beginning.begun);
+        return this.#perform(result.begun);
       case 'taken':
         return due;
       case 'paused':
-        this.#missed(due);
+        this.#reportMissed(due);
         return due;
       case 'running':
         if (plan.catchUp === 'last') {
-          await this.#whileRunning(beginning.run);
+          await this.#whileRunning(result.run);
           return undefined;
         }
-        this.#missed(due, 'running');
+        this.#reportMissed(due, 'running');
         return due;
       case 'too-soon':
-        await this.#pauseAtLeast(Math.min(beginning.delay, plan.atLeast));
+        await this.#pauseAtLeast(Math.min(result.delay, plan.atLeast));
         return undefined;
       case 'again':
         return undefined;
@@ -113,16 +113,16 @@ export class JobLoop {
   /** Like {@link #handle}, for a retry or a triggered run. */
   async #runExtra(): Promise<number | undefined> {
     const choose = (record: ScheduleRecord, now: number) => this.#extraIn(record, now);
-    const beginning = await begin(this.#target, choose, this.#stop);
-    if (beginning.kind === 'begun') return this.#perform(beginning.begun);
-    if (beginning.kind === 'running') await this.#whileRunning(beginning.run);
+    const result = await tryStartRun(this.#target, choose, this.#stop);
+    if (result.kind === 'begun') return this.#perform(result.begun);
+    if (result.kind === 'running') await this.#whileRunning(result.run);
     // Pause only briefly. The main loop sleeps for the remaining time, and can still react to a trigger meanwhile.
-    if (beginning.kind === 'too-soon') await this.#pauseAtLeast(0);
+    if (result.kind === 'too-soon') await this.#pauseAtLeast(0);
     return undefined;
   }
 
   /** The pending retry or triggered run, according to the cached record. */
-  #extra(): Occasion | undefined {
+  #extra(): PendingRun | undefined {
     const { view, ticks, clock } = this.#target;
     const lease = view.state()?.lease;
     if (!lease) return undefined;
@@ -137,20 +137,20 @@ export class JobLoop {
     }
   }
 
-  #extraIn(record: ScheduleRecord, now: number): Occasion | undefined {
+  #extraIn(record: ScheduleRecord, now: number): PendingRun | undefined {
     const { plan } = this.#target;
     if (record.isNewer) return undefined;
     return requestedRun(record, plan, now) ?? nextTry(record, plan);
   }
 
   /** Runs the work. A tick that became due during the run counts as missed, as it does in the other processes. */
-  async #perform(begun: Begun): Promise<number> {
+  async #perform(begun: StartedRun): Promise<number> {
     const { ticks, clock, plan } = this.#target;
     const { tick } = begun.run;
     await perform(this.#target, begun, this.#work, this.#stop);
     const latest = ticks.latest(clock.now()) ?? tick;
     if (plan.catchUp === 'last' || latest <= tick) return tick;
-    this.#missed(latest, 'running');
+    this.#reportMissed(latest, 'running');
     return latest;
   }
 
@@ -169,9 +169,9 @@ export class JobLoop {
       const at = this.#extra()?.notBefore ?? Infinity;
       const left = Math.min(tick ?? Infinity, at) - clock.now();
       if (left <= 0 || this.#stop.aborted) return;
-      const isNews = (): boolean => (this.#extra()?.notBefore ?? Infinity) !== at;
-      await this.#pauseUntil(isNews, Math.min(left, LONGEST_SLEEP_MS));
-      if (!clock.wasSet) continue;
+      const hasChanged = (): boolean => (this.#extra()?.notBefore ?? Infinity) !== at;
+      await this.#pauseUntil(hasChanged, Math.min(left, MAX_SLEEP_MS));
+      if (!clock.hasJumped) continue;
       // The wall clock has jumped, so get the time from the API server.
       await readSchedule(this.#target, this.#stop);
       return;
@@ -195,12 +195,12 @@ export class JobLoop {
     const { view, context } = this.#target;
     const over = new AbortController();
     const { signal, unlink } = linked([this.#stop, over.signal]);
-    const look = (): void => {
+    const check = (): void => {
       if (isOver()) over.abort();
     };
-    const unsubscribe = view.subscribe(look);
-    look();
-    await pause(context.parts.clock, delay, signal);
+    const unsubscribe = view.subscribe(check);
+    check();
+    await pause(context.deps.clock, delay, signal);
     unsubscribe();
     unlink();
   }
@@ -210,15 +210,15 @@ export class JobLoop {
    * would keep repeating.
    */
   #pauseAtLeast(delay: number): Promise<void> {
-    const { clock } = this.#target.context.parts;
+    const { clock } = this.#target.context.deps;
     return pause(clock, Math.max(CLOCK_PAUSE_MS, delay), this.#stop);
   }
 
   /** Reports a tick that is not run. No `reason` means that the job is paused. */
-  #missed(due: number, reason?: 'late' | 'running'): void {
+  #reportMissed(due: number, reason?: 'late' | 'running'): void {
     const { name, context } = this.#target;
     const tick = { schedule: name.original, tick: new Date(due).toISOString() };
-    if (reason) context.parts.observe({ type: 'tick-missed', reason, ...tick });
-    else context.parts.observe({ type: 'tick-paused', ...tick });
+    if (reason) context.deps.observe({ type: 'tick-missed', reason, ...tick });
+    else context.deps.observe({ type: 'tick-paused', ...tick });
   }
 }

@@ -1,27 +1,27 @@
 import { linked } from '../../util/abort.ts';
 import { closed, isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import { checkReason } from '../../protocol/metadata.ts';
-import { firstTry, nextTry, type Occasion } from '../../protocol/occasion.ts';
+import { firstTry, nextTry, type PendingRun } from '../../protocol/occasion.ts';
 import type { ScheduleRecord } from '../../protocol/schedule.ts';
 import { newSchedule } from '../../protocol/schedule-writes.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
 import type { Ended } from '../../util/work-result.ts';
-import type { Workshop } from '../../kube/lease/compare-and-swap.ts';
+import type { CasContext } from '../../kube/lease/compare-and-swap.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { requestRun, setPaused } from './pause-and-trigger.ts';
-import { begin, type Begun } from './begin.ts';
-import { Sighting } from '../../util/sighting.ts';
+import { tryStartRun, type StartedRun } from './begin.ts';
+import { Observation } from '../../util/sighting.ts';
 import { readSchedule, type ScheduleContext, type ScheduleTarget } from './target.ts';
 import { JobLoop } from './job-loop.ts';
 import type { ScheduledRun } from './live-run.ts';
 import { perform } from './perform.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
-import { Trouble } from '../../kube/lease/trouble.ts';
+import { RetryPolicy } from '../../kube/lease/trouble.ts';
 import { JobClock } from './job-clock.ts';
 import { planOf, type OnceOptions } from './options.ts';
 
 /** How long an update of the schedule is retried after the first read. `close()` waits for it. */
-const PATIENCE_MS = 10_000;
+const UPDATE_TIMEOUT_MS = 10_000;
 
 export interface RunOptions {
   /** Stops the job. The call then waits until the running work has ended. */
@@ -44,7 +44,7 @@ export interface RunResult<T> {
 interface JobClient {
   readonly closing: AbortSignal;
   /** Calls that `close()` waits for. */
-  readonly alive: Set<Promise<unknown>>;
+  readonly activeCalls: Set<Promise<unknown>>;
 }
 
 /**
@@ -83,9 +83,9 @@ export class ScheduledJob {
     work: ((run: ScheduledRun) => T | Promise<T>) & Ended<T>,
     options: RunOptions = {},
   ): Promise<void> {
-    return this.#alive(options, async (stop) => {
-      const letRest = this.#target.context.sessions.keep();
-      await new JobLoop(this.#withView(), work, stop).run().finally(letRest);
+    return this.#track(options, async (stop) => {
+      const releaseSession = this.#target.context.sessions.keep();
+      await new JobLoop(this.#withView(), work, stop).run().finally(releaseSession);
     });
   }
 
@@ -102,7 +102,7 @@ export class ScheduledJob {
     work: ((run: ScheduledRun) => T | Promise<T>) & Ended<T>,
     options: RunOptions = {},
   ): Promise<RunResult<T> | undefined> {
-    return this.#alive(options, async (stop) => {
+    return this.#track(options, async (stop) => {
       const target = this.#withView();
       const begun = await this.#beginLatest(target, stop);
       if (!begun) return undefined;
@@ -141,10 +141,10 @@ export class ScheduledJob {
    * @throws as {@link ScheduledJob.pause}
    */
   trigger(options: RunOptions = {}): Promise<void> {
-    const { random } = this.#target.context.parts;
+    const { random } = this.#target.context.deps;
     const id = Math.floor(random() * 2 ** 48).toString(36);
-    return this.#change(options, async (workshop, lease, now) => {
-      return (await requestRun(workshop, lease, { id, at: now })) !== undefined;
+    return this.#change(options, async (casContext, lease, now) => {
+      return (await requestRun(casContext, lease, { id, at: now })) !== undefined;
     });
   }
 
@@ -156,8 +156,8 @@ export class ScheduledJob {
   }
 
   #setPaused(options: RunOptions, wanted: Parameters<typeof setPaused>[3]): Promise<void> {
-    return this.#change(options, async (workshop, lease, now) => {
-      return (await setPaused(workshop, lease, now, wanted)) !== 'missing';
+    return this.#change(options, async (casContext, lease, now) => {
+      return (await setPaused(casContext, lease, now, wanted)) !== 'missing';
     });
   }
 
@@ -168,53 +168,53 @@ export class ScheduledJob {
    */
   #change(
     options: RunOptions,
-    change: (workshop: Workshop, lease: string, now: number) => Promise<boolean>,
+    change: (casContext: CasContext, lease: string, now: number) => Promise<boolean>,
   ): Promise<void> {
-    return this.#alive(options, async (stop) => {
+    return this.#track(options, async (stop) => {
       const { context, name, clock } = this.#target;
-      const workshop = { api: context.api, clock: context.parts.clock, patience: PATIENCE_MS };
+      const casContext = { api: context.api, clock: context.deps.clock, timeoutMs: UPDATE_TIMEOUT_MS };
       do {
-        if (!(await readSchedule(this.#withView(), stop))) throw this.#givenUp(stop);
-      } while (!(await change(workshop, name.lease, clock.now())));
+        if (!(await readSchedule(this.#withView(), stop))) throw this.#abortedError(stop);
+      } while (!(await change(casContext, name.lease, clock.now())));
     });
   }
 
-  async #alive<T>({ signal }: RunOptions, life: (stop: AbortSignal) => Promise<T>): Promise<T> {
-    const { closing, alive } = this.#client;
+  async #track<T>({ signal }: RunOptions, task: (stop: AbortSignal) => Promise<T>): Promise<T> {
+    const { closing, activeCalls } = this.#client;
     if (closing.aborted) throw closed();
     const { signal: stop, unlink } = linked([signal, closing]);
-    const living = this.#target.context.works.run(`job ${this.name}`, () => life(stop));
-    alive.add(living);
+    const running = this.#target.context.tasks.run(`job ${this.name}`, () => task(stop));
+    activeCalls.add(running);
     try {
-      return await living;
+      return await running;
     } finally {
-      alive.delete(living);
+      activeCalls.delete(running);
       unlink();
     }
   }
 
-  async #beginLatest(target: ScheduleTarget, stop: AbortSignal): Promise<Begun | undefined> {
+  async #beginLatest(target: ScheduleTarget, stop: AbortSignal): Promise<StartedRun | undefined> {
     const { ticks, plan } = target;
-    const choose = (record: ScheduleRecord, now: number): Occasion | undefined => {
+    const choose = (record: ScheduleRecord, now: number): PendingRun | undefined => {
       const due = ticks.latest(now);
       const first = due === undefined ? undefined : firstTry(record, plan, due, now);
       // The caller controls the timing, so neither the deadline for a late start nor the retry backoff applies.
       return first ? { ...first, until: Infinity } : nextTry(record, { ...plan, backoff: 0 });
     };
     for (;;) {
-      if (stop.aborted) throw this.#givenUp(stop);
-      const beginning = await begin(target, choose, stop);
-      if (beginning.kind === 'begun') return beginning.begun;
-      if (beginning.kind !== 'again') return undefined;
+      if (stop.aborted) throw this.#abortedError(stop);
+      const result = await tryStartRun(target, choose, stop);
+      if (result.kind === 'begun') return result.begun;
+      if (result.kind !== 'again') return undefined;
     }
   }
 
   #withView(): ScheduleTarget {
     const { context, name } = this.#target;
-    return { ...this.#target, view: new LeaseView(context.api, name.lease, context.parts) };
+    return { ...this.#target, view: new LeaseView(context.api, name.lease, context.deps) };
   }
 
-  #givenUp(stop: AbortSignal): LeaseholdError {
+  #abortedError(stop: AbortSignal): LeaseholdError {
     const cause: unknown = stop.reason;
     if (isLeaseholdError(cause, 'CLOSED')) return cause;
     return new LeaseholdError('ABORTED', `the call for job ${this.name} was aborted`, { cause });
@@ -224,7 +224,7 @@ export class ScheduledJob {
 export class Schedules {
   readonly #context: ScheduleContext;
   readonly #closing = new AbortController();
-  readonly #alive = new Set<Promise<unknown>>();
+  readonly #activeCalls = new Set<Promise<unknown>>();
 
   constructor(context: ScheduleContext) {
     this.#context = context;
@@ -233,7 +233,7 @@ export class Schedules {
   /** @throws LeaseholdError `INVALID_ARGUMENT` */
   job(original: string, options: OnceOptions): ScheduledJob {
     const name = leaseName(original);
-    const { clock } = this.#context.parts;
+    const { clock } = this.#context.deps;
     const { plan, ticks } = planOf(original, options, clock.wall());
     const context = this.#context;
     const target = {
@@ -242,15 +242,15 @@ export class Schedules {
       plan,
       ticks,
       clock: new JobClock(clock),
-      sighting: new Sighting(),
-      trouble: new Trouble(context, name.lease, { what: `schedule ${name.lease}` }),
+      observation: new Observation(),
+      retryPolicy: new RetryPolicy(context, name.lease, { what: `schedule ${name.lease}` }),
     };
-    return new ScheduledJob(target, { closing: this.#closing.signal, alive: this.#alive });
+    return new ScheduledJob(target, { closing: this.#closing.signal, activeCalls: this.#activeCalls });
   }
 
   /** Stops all jobs. Resolves when their work has ended and the outcomes are stored. */
   async close(): Promise<void> {
     this.#closing.abort(closed());
-    await Promise.allSettled(this.#alive);
+    await Promise.allSettled(this.#activeCalls);
   }
 }

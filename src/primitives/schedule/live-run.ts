@@ -3,7 +3,7 @@ import { isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import type { Clock } from '../../util/clock.ts';
 import type { RunOutcome } from '../../protocol/schedule.ts';
 import { resultOf } from '../../util/work-result.ts';
-import type { Begun } from './begin.ts';
+import type { StartedRun } from './begin.ts';
 
 /** The grace period after `atMost`, in which the work can still stop cleanly. */
 export const GRACE_MS = 5_000;
@@ -27,7 +27,7 @@ export interface ScheduledRun {
   readonly signal: AbortSignal;
 }
 
-export interface End<T> {
+export interface RunEnd<T> {
   readonly outcome: RunOutcome;
   /** The error of the work, or why it had to stop. */
   readonly error: unknown;
@@ -39,13 +39,13 @@ export class LiveRun implements ScheduledRun {
   readonly tick: Date;
   readonly fence: bigint;
   readonly tryNumber: number;
-  readonly #begun: Begun;
+  readonly #begun: StartedRun;
   readonly #clock: Clock;
   readonly #until: number;
   readonly #controller = new AbortController();
   #isOver = false;
 
-  constructor(name: string, begun: Begun, clock: Clock) {
+  constructor(name: string, begun: StartedRun, clock: Clock) {
     this.name = name;
     this.tick = new Date(begun.run.tick);
     this.fence = begun.run.fence;
@@ -57,7 +57,7 @@ export class LiveRun implements ScheduledRun {
   }
 
   get valid(): boolean {
-    return !this.#isOver && this.#whyNot() === undefined;
+    return !this.#isOver && this.#invalidReason() === undefined;
   }
 
   /** Milliseconds until the run has to stop if no further renewal succeeds. 0 when it is not valid. */
@@ -78,20 +78,20 @@ export class LiveRun implements ScheduledRun {
   async perform<T>(
     work: (run: ScheduledRun) => T | Promise<T>,
     stop: AbortSignal,
-  ): Promise<End<T>> {
+  ): Promise<RunEnd<T>> {
     const { session } = this.#begun.attempt;
     // Bound to the async context of the work, because abort listeners may close the client.
-    const look = AsyncResource.bind((): void => this.#look(stop));
+    const check = AsyncResource.bind((): void => this.#abortIfNeeded(stop));
     const left = this.#until - this.#clock.now();
     const outOfTime: PromiseWithResolvers<void> = Promise.withResolvers();
     const cancels = [
-      this.#clock.schedule(Math.max(0, left), look),
+      this.#clock.schedule(Math.max(0, left), check),
       this.#clock.schedule(Math.max(0, left + GRACE_MS), outOfTime.resolve),
     ];
     const signals = [stop, session.signal];
-    for (const signal of signals) signal.addEventListener('abort', look, { once: true });
+    for (const signal of signals) signal.addEventListener('abort', check, { once: true });
     try {
-      look();
+      check();
       // The run may have timed out or been stopped before the work could start.
       if (this.signal.aborted) return this.#end<T>(undefined, undefined);
       const working = resultOf(() => work(this));
@@ -104,16 +104,16 @@ export class LiveRun implements ScheduledRun {
     } finally {
       this.#isOver = true;
       for (const cancel of cancels) cancel();
-      for (const signal of signals) signal.removeEventListener('abort', look);
+      for (const signal of signals) signal.removeEventListener('abort', check);
     }
   }
 
-  #look(stop: AbortSignal): void {
-    const why = this.#whyNot() ?? (stop.aborted ? stoppedBy(stop, this.name) : undefined);
+  #abortIfNeeded(stop: AbortSignal): void {
+    const why = this.#invalidReason() ?? (stop.aborted ? stoppedBy(stop, this.name) : undefined);
     if (why) this.#controller.abort(why);
   }
 
-  #whyNot(): LeaseholdError | undefined {
+  #invalidReason(): LeaseholdError | undefined {
     if (!this.#begun.attempt.session.valid) {
       return new LeaseholdError(
         'LOST',
@@ -132,18 +132,18 @@ export class LiveRun implements ScheduledRun {
     return `${String(atMost)} ms${tryNumber === 1 ? '' : ', which earlier tries have left'}`;
   }
 
-  #end<T>(value: T | undefined, thrown: { readonly error: unknown } | undefined): End<T> {
-    const told: unknown = this.signal.aborted ? this.signal.reason : this.#whyNot();
+  #end<T>(value: T | undefined, thrown: { readonly error: unknown } | undefined): RunEnd<T> {
+    const stopReason: unknown = this.signal.aborted ? this.signal.reason : this.#invalidReason();
     this.#isOver = true;
-    if (told === undefined) {
+    if (stopReason === undefined) {
       return { outcome: thrown ? 'failed' : 'done', error: thrown?.error, value };
     }
-    const outcome = isLeaseholdError(told, 'LOST')
+    const outcome = isLeaseholdError(stopReason, 'LOST')
       ? 'lost'
-      : isLeaseholdError(told, 'TIMEOUT')
+      : isLeaseholdError(stopReason, 'TIMEOUT')
         ? 'timed-out'
         : 'stopped';
-    return { outcome, error: thrown?.error ?? told, value };
+    return { outcome, error: thrown?.error ?? stopReason, value };
   }
 }
 

@@ -1,5 +1,5 @@
-import { foreignCron, hasDoubtfulDays } from '../../protocol/cron-dialects.ts';
-import { meantSeconds, milliseconds, textOfDuration, type Duration } from '../../util/duration.ts';
+import { foreignCron, hasAmbiguousWeekdays } from '../../protocol/cron-dialects.ts';
+import { secondsHint, milliseconds, textOfDuration, type Duration } from '../../util/duration.ts';
 import { invalid } from '../../util/errors.ts';
 import type { Plan } from '../../protocol/schedule.ts';
 import { ticksOf, type Ticks } from '../../protocol/ticks.ts';
@@ -29,15 +29,15 @@ export interface OnceOptions {
   readonly backoff?: Duration;
 }
 
-const SHORTEST_MS = 1_000;
-const LONGEST_RUN_MS = 168 * 3_600_000;
-const MOST_RETRIES = 100;
-const BACKOFF = '10s';
+const MIN_DURATION_MS = 1_000;
+const MAX_RUN_MS = 168 * 3_600_000;
+const MAX_RETRIES = 100;
+const DEFAULT_BACKOFF = '10s';
 /** How many ticks are sampled to find the shortest interval, because the intervals of a cron expression can vary. */
-const SAMPLE = 20;
+const SAMPLED_TICKS = 20;
 
 /** The cron expressions for which a warning has already been emitted. */
-const told = new Set<string>();
+const warnedCrons = new Set<string>();
 
 /**
  * @param now - milliseconds since the epoch
@@ -49,55 +49,55 @@ export function planOf(
   now: number,
 ): { plan: Plan; ticks: Ticks } {
   const { cron, timeZone, catchUp = 'skip', retries = 0 } = options;
-  const refuse = (why: string): never => {
+  const fail = (why: string): never => {
     throw invalid(`job ${name}: ${why}`);
   };
   if ((options.every === undefined) === (cron === undefined)) {
-    refuse('set either every or cron: exactly one of them');
+    fail('set either every or cron: exactly one of them');
   }
   if (timeZone !== undefined && cron === undefined) {
-    refuse('timeZone works only with cron: every counts from 1970 in UTC');
+    fail('timeZone works only with cron: every counts from 1970 in UTC');
   }
   const foreign = cron === undefined ? undefined : foreignCron(cron);
   if (foreign) {
-    refuse(`${JSON.stringify(cron)} is written as for ${foreign.of}: write ${foreign.options}`);
+    fail(`${JSON.stringify(cron)} is written as for ${foreign.of}: write ${foreign.options}`);
   }
-  if (cron !== undefined && hasDoubtfulDays(cron) && !told.has(cron)) {
-    told.add(cron);
+  if (cron !== undefined && hasAmbiguousWeekdays(cron) && !warnedCrons.has(cron)) {
+    warnedCrons.add(cron);
     process.emitWarning(
       `leasehold: job ${name}: 1 is Monday in ${JSON.stringify(cron)}, and Sunday in Quartz: write names, such as MON`,
     );
   }
   // Validate at run time, because JavaScript callers have no type checks.
-  if (!['skip', 'last'].includes(catchUp)) refuse(`catchUp is 'skip' or 'last'`);
+  if (!['skip', 'last'].includes(catchUp)) fail(`catchUp is 'skip' or 'last'`);
   const every = options.every === undefined ? undefined : milliseconds(options.every, 'every');
-  if (every !== undefined && (every < SHORTEST_MS || !Number.isInteger(every))) {
-    const wanted = meantSeconds(options.every) ?? "give '1s' or more, in whole milliseconds";
-    refuse(`every is ${textOfDuration(options.every)}: ${wanted}`);
+  if (every !== undefined && (every < MIN_DURATION_MS || !Number.isInteger(every))) {
+    const hint = secondsHint(options.every) ?? "give '1s' or more, in whole milliseconds";
+    fail(`every is ${textOfDuration(options.every)}: ${hint}`);
   }
   const atMost = Math.ceil(milliseconds(options.atMost, 'atMost'));
-  if (atMost < SHORTEST_MS || atMost > LONGEST_RUN_MS) {
-    const wanted = meantSeconds(options.atMost) ?? "give '1s' to '168h'";
-    refuse(`atMost is ${textOfDuration(options.atMost)}: ${wanted}`);
+  if (atMost < MIN_DURATION_MS || atMost > MAX_RUN_MS) {
+    const hint = secondsHint(options.atMost) ?? "give '1s' to '168h'";
+    fail(`atMost is ${textOfDuration(options.atMost)}: ${hint}`);
   }
   const atLeast = Math.ceil(milliseconds(options.atLeast ?? 0, 'atLeast'));
-  if (!Number.isInteger(retries) || retries < 0 || retries > MOST_RETRIES) {
-    refuse(`retries is a whole number from 0 to ${String(MOST_RETRIES)}`);
+  if (!Number.isInteger(retries) || retries < 0 || retries > MAX_RETRIES) {
+    fail(`retries is a whole number from 0 to ${String(MAX_RETRIES)}`);
   }
-  const backoff = Math.ceil(milliseconds(options.backoff ?? BACKOFF, 'backoff'));
+  const backoff = Math.ceil(milliseconds(options.backoff ?? DEFAULT_BACKOFF, 'backoff'));
   const plan = { every, cron, timeZone, atMost, atLeast, catchUp, retries, backoff };
   const ticks = ticksOf(plan);
   const shortest = shortestGap(ticks, now);
-  if (shortest === undefined) refuse(`the moment of cron ${JSON.stringify(cron)} never comes`);
+  if (shortest === undefined) fail(`the moment of cron ${JSON.stringify(cron)} never comes`);
   else if (atLeast >= shortest) {
-    refuse(
+    fail(
       `atLeast is ${String(atLeast)} ms, and there are ticks ${String(shortest)} ms apart: give a shorter one, or ticks would be skipped`,
     );
   }
-  const room = Math.min(atMost, shortest ?? Infinity);
-  if (retries > 0 && backoff >= room) {
-    refuse(
-      `backoff is ${String(backoff)} ms, but a retry has to start within ${String(room)} ms, before ${room === atMost ? 'atMost is over' : 'the next tick'}: give a shorter one`,
+  const retryWindow = Math.min(atMost, shortest ?? Infinity);
+  if (retries > 0 && backoff >= retryWindow) {
+    fail(
+      `backoff is ${String(backoff)} ms, but a retry has to start within ${String(retryWindow)} ms, before ${retryWindow === atMost ? 'atMost is over' : 'the next tick'}: give a shorter one`,
     );
   }
   return { plan, ticks };
@@ -107,7 +107,7 @@ export function planOf(
 function shortestGap(ticks: Ticks, now: number): number | undefined {
   let last = ticks.next(now);
   let shortest = last === undefined ? undefined : Infinity;
-  for (let count = 1; count < SAMPLE && last !== undefined; count += 1) {
+  for (let count = 1; count < SAMPLED_TICKS && last !== undefined; count += 1) {
     const next = ticks.next(last);
     if (next !== undefined) shortest = Math.min(shortest ?? Infinity, next - last);
     last = next;

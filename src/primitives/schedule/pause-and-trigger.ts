@@ -10,11 +10,11 @@ import {
   type ScheduleRecord,
 } from '../../protocol/schedule.ts';
 import { withPausing, withRequest } from '../../protocol/schedule-writes.ts';
-import { compareAndSwap, type Workshop } from '../../kube/lease/compare-and-swap.ts';
+import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-swap.ts';
 import { foundBy } from '../../kube/status-error.ts';
 
 /** A snapshot of a scheduled job, as shown to the user. */
-export interface ShownJob {
+export interface JobSnapshot {
   readonly record: ScheduleRecord;
   /** The API server's clock: milliseconds since the epoch. */
   readonly now: () => number;
@@ -29,7 +29,7 @@ export type RequestOutcome =
   /** No process started the run in time, and none will, because the request was withdrawn. */
   | { readonly kind: 'not-begun' };
 
-const LOOK_EVERY_MS = 200;
+const POLL_MS = 200;
 
 /**
  * Reads the schedule of a job. Sends one GET.
@@ -39,9 +39,9 @@ const LOOK_EVERY_MS = 200;
  * @throws LeaseholdError `FOREIGN_LEASE` or `UNREADABLE_RECORD`, or if the read fails
  */
 export async function findJob(
-  { api, clock }: Pick<Workshop, 'api' | 'clock'>,
+  { api, clock }: Pick<CasContext, 'api' | 'clock'>,
   name: string,
-): Promise<ShownJob | undefined> {
+): Promise<JobSnapshot | undefined> {
   const read = foundBy(await api.get(name), `job ${name}`);
   if (!read) return undefined;
   const readAt = clock.now();
@@ -59,21 +59,21 @@ export async function findJob(
  * @throws LeaseholdError if the write fails, or its outcome is unknown
  */
 export function setPaused(
-  workshop: Workshop,
+  casContext: CasContext,
   name: string,
   at: number,
   wanted: Pick<Pausing, 'by' | 'reason'> | undefined,
 ): Promise<JobChange> {
-  return compareAndSwap<JobChange>(workshop, name, undefined, (lease, inDoubt) => {
+  return compareAndSwap<JobChange>(casContext, name, undefined, (lease, inDoubt) => {
     if (!lease) return { result: 'missing' };
-    const record = known(parseSchedule(lease));
+    const record = checkKnownVersion(parseSchedule(lease));
     if (isPaused(record) === (wanted !== undefined))
       return { result: inDoubt ? 'changed' : 'already' };
     const pausing = wanted
       ? { since: at, until: undefined, ...wanted }
       : { since: record.pausing?.since, until: at };
     return {
-      write: () => workshop.api.replace(withPausing(record, pausing)),
+      write: () => casContext.api.replace(withPausing(record, pausing)),
       done: () => 'changed',
     };
   });
@@ -88,19 +88,19 @@ export function setPaused(
  * @throws LeaseholdError if the write fails, or its outcome is unknown
  */
 export function requestRun(
-  workshop: Workshop,
+  casContext: CasContext,
   name: string,
   request: RunRequest,
 ): Promise<RunRequest | undefined> {
-  return compareAndSwap<RunRequest | undefined>(workshop, name, undefined, (lease, inDoubt) => {
+  return compareAndSwap<RunRequest | undefined>(casContext, name, undefined, (lease, inDoubt) => {
     if (!lease) return { result: undefined };
-    const record = known(parseSchedule(lease));
+    const record = checkKnownVersion(parseSchedule(lease));
     const isOpen = record.request && request.at - record.request.at <= LATE_MS;
     if (isOpen) return { result: record.request };
     // The response was lost, but the request was stored and a process has already started the run.
     if (inDoubt && runOf(record, request)) return { result: request };
     return {
-      write: () => workshop.api.replace(withRequest(record, request)),
+      write: () => casContext.api.replace(withRequest(record, request)),
       done: () => request,
     };
   });
@@ -113,19 +113,19 @@ export function requestRun(
  * @throws LeaseholdError if the Lease cannot be read or written
  */
 export async function awaitRun(
-  workshop: Workshop,
+  casContext: CasContext,
   name: string,
   request: RunRequest,
 ): Promise<RequestOutcome> {
-  const { api, clock } = workshop;
+  const { api, clock } = casContext;
   const until = clock.now() + LATE_MS;
   while (clock.now() < until) {
     const found = foundBy(await api.get(name), `job ${name}`);
     const record = found && parseSchedule(found.body);
     if (record?.request?.id !== request.id) return { kind: 'began', run: runOf(record, request) };
-    await pause(clock, LOOK_EVERY_MS);
+    await pause(clock, POLL_MS);
   }
-  return compareAndSwap<RequestOutcome>(workshop, name, undefined, (lease, inDoubt) => {
+  return compareAndSwap<RequestOutcome>(casContext, name, undefined, (lease, inDoubt) => {
     const record = lease && parseSchedule(lease);
     if (record?.request?.id !== request.id) {
       const run = runOf(record, request);
@@ -147,7 +147,7 @@ function runOf(record: ScheduleRecord | undefined, { id }: RunRequest) {
  * @throws LeaseholdError `UNREADABLE_RECORD` if a newer version of leasehold wrote the record; this version must not
  *   change it
  */
-function known(record: ScheduleRecord): ScheduleRecord {
+function checkKnownVersion(record: ScheduleRecord): ScheduleRecord {
   if (!record.isNewer) return record;
   throw new LeaseholdError(
     'UNREADABLE_RECORD',

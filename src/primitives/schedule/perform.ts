@@ -1,12 +1,12 @@
 import { textOf } from '../../util/errors.ts';
 import { writeOutcome, type ScheduleTarget } from './target.ts';
-import type { Begun } from './begin.ts';
-import { LiveRun, type End, type ScheduledRun } from './live-run.ts';
+import type { StartedRun } from './begin.ts';
+import { LiveRun, type RunEnd, type ScheduledRun } from './live-run.ts';
 import { parseSchedule, startOf, type LastRun } from '../../protocol/schedule.ts';
 import { withEnd } from '../../protocol/schedule-writes.ts';
 
 /** The maximum length of an error message stored in the record. Logs have the full message. */
-const MOST_MESSAGE_CHARACTERS = 512;
+const MAX_MESSAGE_LENGTH = 512;
 
 /**
  * Runs the work, stores its outcome, and emits events for its start and end.
@@ -15,20 +15,20 @@ const MOST_MESSAGE_CHARACTERS = 512;
  */
 export async function perform<T>(
   target: ScheduleTarget,
-  begun: Begun,
+  begun: StartedRun,
   work: (run: ScheduledRun) => T | Promise<T>,
   stop: AbortSignal,
-): Promise<End<T>> {
+): Promise<RunEnd<T>> {
   const { run } = begun;
-  const { parts } = target.context;
+  const { deps } = target.context;
   const schedule = target.name.original;
   const [tick, attempt] = [new Date(run.tick).toISOString(), run.id];
   const { fence, tryNumber } = run;
   const lateMs = Math.round(run.began - run.tick);
-  parts.observe({ type: 'run-began', schedule, tick, attempt, fence, lateMs, tryNumber });
-  const live = new LiveRun(schedule, begun, parts.clock);
+  deps.observe({ type: 'run-began', schedule, tick, attempt, fence, lateMs, tryNumber });
+  const live = new LiveRun(schedule, begun, deps.clock);
   const end = await live.perform(work, stop);
-  const ranMs = Math.round(parts.clock.now() - begun.sentAt);
+  const ranMs = Math.round(deps.clock.now() - begun.sentAt);
   let confirmed = false;
   try {
     confirmed = await finish(target, begun, end, stop);
@@ -36,9 +36,9 @@ export async function perform<T>(
     const { outcome } = end;
     const ended = { schedule, tick, attempt, outcome, ranMs, confirmed };
     if (outcome === 'done' || outcome === 'stopped') {
-      parts.observe({ type: 'run-ended', ...ended });
+      deps.observe({ type: 'run-ended', ...ended });
     } else {
-      parts.observe({ type: 'run-failed', ...ended, error: textOf(end.error) });
+      deps.observe({ type: 'run-failed', ...ended, error: textOf(end.error) });
     }
   }
   return end;
@@ -52,11 +52,11 @@ export async function perform<T>(
  */
 async function finish(
   target: ScheduleTarget,
-  { attempt, run, record: begun }: Begun,
-  end: End<unknown>,
+  { attempt, run, record: begun }: StartedRun,
+  end: RunEnd<unknown>,
   stop: AbortSignal,
 ): Promise<boolean> {
-  const { api, parts } = target.context;
+  const { api, deps } = target.context;
   const last: LastRun = {
     ...startOf(run),
     ended: target.clock.now(),
@@ -76,7 +76,7 @@ async function finish(
         return { result: [record.last, ...record.earlier].some(isOurs) };
       }
       return {
-        write: () => api.replace(withEnd(record, last, parts.clock.wall())),
+        write: () => api.replace(withEnd(record, last, deps.clock.wall())),
         done: () => true,
       };
     });
@@ -84,12 +84,12 @@ async function finish(
   } finally {
     // If the record may still list the run, mark the attempt as abandoned, so that other processes can start the next
     // run.
-    if (isWritten === undefined) attempt.disown('its end could not be written down');
+    if (isWritten === undefined) attempt.abandon('its end could not be written down');
     else attempt.gone();
   }
 }
 
 function messageOf(error: unknown): string | undefined {
   const text = textOf(error);
-  return text === '' ? undefined : text.slice(0, MOST_MESSAGE_CHARACTERS);
+  return text === '' ? undefined : text.slice(0, MAX_MESSAGE_LENGTH);
 }

@@ -1,16 +1,16 @@
 import type { LeaseName } from '../../protocol/lease-name.ts';
-import type { Parts } from '../../util/parts.ts';
+import type { Deps } from '../../util/parts.ts';
 import { type Plan, parseSchedule, type ScheduleRecord } from '../../protocol/schedule.ts';
 import type { StatusReader } from '../../protocol/status.ts';
 import type { Ticks } from '../../protocol/ticks.ts';
-import type { Works } from '../../util/works.ts';
+import type { TaskTracker } from '../../util/works.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import type { LeaseView } from '../../kube/lease/lease-view.ts';
-import type { Trouble } from '../../kube/lease/trouble.ts';
-import type { Deaths } from '../../session/deaths.ts';
+import type { RetryPolicy } from '../../kube/lease/trouble.ts';
+import type { DeathDetector } from '../../session/deaths.ts';
 import type { Sessions } from '../../session/sessions.ts';
 import type { JobClock } from './job-clock.ts';
-import type { Sighting } from '../../util/sighting.ts';
+import type { Observation } from '../../util/sighting.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import { compareAndSwap, type Decision } from '../../kube/lease/compare-and-swap.ts';
 import { isAborted } from '../../util/abort.ts';
@@ -20,10 +20,10 @@ import type { Session } from '../../session/session.ts';
 
 export interface ScheduleContext {
   readonly api: LeaseApi;
-  readonly parts: Parts;
+  readonly deps: Deps;
   readonly sessions: Sessions;
-  readonly deaths: Deaths;
-  readonly works: Works;
+  readonly deaths: DeathDetector;
+  readonly tasks: TaskTracker;
   readonly status: StatusReader;
   /** The display name of this process. */
   readonly identity: string;
@@ -36,8 +36,8 @@ export interface ScheduleTarget {
   readonly ticks: Ticks;
   readonly clock: JobClock;
   /** Tracks how long this process has seen the same run in the record. */
-  readonly sighting: Sighting;
-  readonly trouble: Trouble;
+  readonly observation: Observation;
+  readonly retryPolicy: RetryPolicy;
   /** The cached view of the record, which is watched while the job loop runs. */
   readonly view: LeaseView;
 }
@@ -54,19 +54,19 @@ export async function readSchedule(
   signal: AbortSignal,
 ): Promise<ScheduleRecord | undefined> {
   while (!isAborted(signal)) {
-    const read = await timed(target, () => target.view.read({ signal }));
+    const read = await withClockSync(target, () => target.view.read({ signal }));
     if (read.kind === 'done') {
-      target.trouble.over();
+      target.retryPolicy.reset();
       return parseSchedule(read.body);
     }
     if (!isMissing(read)) {
-      if (!isAborted(signal)) await target.trouble.wait(read, 'read', signal);
+      if (!isAborted(signal)) await target.retryPolicy.wait(read, 'read', signal);
       continue;
     }
     const created = await create(target);
     if (created.kind === 'done') return parseSchedule(created.body);
     // The next read shows whether the schedule exists now, created by another process or by this request after all.
-    if (!isConflict(created)) await target.trouble.wait(created, 'create', signal);
+    if (!isConflict(created)) await target.retryPolicy.wait(created, 'create', signal);
   }
   return undefined;
 }
@@ -74,19 +74,19 @@ export async function readSchedule(
 /** Creates the schedule. It lists no run, so it does no harm if the CREATE takes effect late. */
 function create(target: ScheduleTarget): Promise<LeaseOutcome> {
   const { name, plan, context } = target;
-  const { api, parts } = context;
-  const lease = newSchedule(name, api.namespace, plan, parts.clock.wall());
-  return timed(target, () => api.create(lease));
+  const { api, deps } = context;
+  const lease = newSchedule(name, api.namespace, plan, deps.clock.wall());
+  return withClockSync(target, () => api.create(lease));
 }
 
 /** Sends a request, and passes the server time of the response to the job clock. */
-async function timed(
+async function withClockSync(
   { clock, context }: ScheduleTarget,
   send: () => Promise<LeaseOutcome>,
 ): Promise<LeaseOutcome> {
-  const sentAt = context.parts.clock.now();
+  const sentAt = context.deps.clock.now();
   const outcome = await send();
-  if (outcome.kind === 'done') clock.learn(outcome.serverTime, sentAt);
+  if (outcome.kind === 'done') clock.sync(outcome.serverTime, sentAt);
   return outcome;
 }
 
@@ -94,7 +94,7 @@ async function timed(
  * A short timeout is enough without a valid session, because other processes then detect on their own that the run has
  * ended.
  */
-const LONGEST_WITHOUT_SESSION_MS = 1_000;
+const TIMEOUT_WITHOUT_SESSION_MS = 1_000;
 
 /**
  * Writes the outcome of a run by compare-and-swap. Retries while the API server cannot be reached. After `stop` has
@@ -105,27 +105,27 @@ const LONGEST_WITHOUT_SESSION_MS = 1_000;
  * @throws LeaseholdError if the API server rejects a request
  */
 export async function writeOutcome(
-  { context, name, trouble }: ScheduleTarget,
+  { context, name, retryPolicy }: ScheduleTarget,
   session: Session,
   known: ScheduleRecord | undefined,
   stop: AbortSignal,
   decide: (lease: Lease | undefined) => Decision<boolean>,
 ): Promise<boolean | undefined> {
-  const { api, parts } = context;
-  const { clock } = parts;
-  const late = new AbortController();
+  const { api, deps } = context;
+  const { clock } = deps;
+  const timeout = new AbortController();
   let cancel = (): void => undefined;
-  const begin = (): void => {
-    const left = session.valid ? session.ttl * 1_000 : LONGEST_WITHOUT_SESSION_MS;
-    cancel = clock.schedule(left, () => late.abort());
+  const startTimeout = (): void => {
+    const left = session.valid ? session.ttl * 1_000 : TIMEOUT_WITHOUT_SESSION_MS;
+    cancel = clock.schedule(left, () => timeout.abort());
   };
-  if (stop.aborted) begin();
-  else stop.addEventListener('abort', begin, { once: true });
+  if (stop.aborted) startTimeout();
+  else stop.addEventListener('abort', startTimeout, { once: true });
   try {
-    const workshop = { api, clock, trouble, signal: late.signal };
-    return await compareAndSwap(workshop, name.lease, known, decide);
+    const casContext = { api, clock, retryPolicy, signal: timeout.signal };
+    return await compareAndSwap(casContext, name.lease, known, decide);
   } finally {
-    stop.removeEventListener('abort', begin);
+    stop.removeEventListener('abort', startTimeout);
     cancel();
   }
 }

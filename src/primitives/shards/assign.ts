@@ -1,7 +1,7 @@
 import { builtins } from '../../util/builtins.ts';
 
 /** No member gets more than 1.2 times the mean, unless that is less than one shard. */
-const MOST_OF_MEAN = 1.2;
+const MAX_LOAD_FACTOR = 1.2;
 
 /**
  * Assigns each shard to a member. The result depends only on the set of members, not on their order, so processes that
@@ -24,43 +24,43 @@ export function assign(members: readonly string[], count: number): readonly stri
   if (members.length === 0) return [];
   const ids = [...members].sort();
   const ranks = ids.map((id) => ranksOf(id, count));
-  const most = mostPerMember(ids.length, count);
+  const maxShards = maxPerMember(ids.length, count);
   const held = ids.map((): number[] => []);
   const rankOf = (member: number, shard: number): number => ranks[member]?.[shard] ?? 0;
   // Shards without a member yet, each with the members that had no room for it.
-  const looking = Array.from({ length: count }, (_, shard) => ({
+  const unassigned = Array.from({ length: count }, (_, shard) => ({
     shard,
     refused: new Set<number>(),
   }));
-  const refusals = looking.map(({ refused }) => refused);
-  for (let next = looking.pop(); next; next = looking.pop()) {
-    const { shard, refused } = next;
+  const rejections = unassigned.map(({ refused: rejected }) => rejected);
+  for (let next = unassigned.pop(); next; next = unassigned.pop()) {
+    const { shard, refused: rejected } = next;
     let best = -1;
     for (let member = 0; member < ids.length; member += 1) {
-      if (refused.has(member)) continue;
+      if (rejected.has(member)) continue;
       if (best === -1 || rankOf(member, shard) > rankOf(best, shard)) best = member;
     }
-    const its = held[best];
+    const memberShards = held[best];
     // The bounds leave room for all shards, so this cannot happen.
-    if (!its) throw new Error('no member has room for a shard');
-    its.push(shard);
-    if (its.length <= most) continue;
-    const worst = its.reduce((a, b) => (rankOf(best, a) < rankOf(best, b) ? a : b));
-    its.splice(its.indexOf(worst), 1);
-    const refusedBy = refusals[worst] ?? new Set();
-    refusedBy.add(best);
-    looking.push({ shard: worst, refused: refusedBy });
+    if (!memberShards) throw new Error('no member has room for a shard');
+    memberShards.push(shard);
+    if (memberShards.length <= maxShards) continue;
+    const worst = memberShards.reduce((a, b) => (rankOf(best, a) < rankOf(best, b) ? a : b));
+    memberShards.splice(memberShards.indexOf(worst), 1);
+    const rejectedBy = rejections[worst] ?? new Set();
+    rejectedBy.add(best);
+    unassigned.push({ shard: worst, refused: rejectedBy });
   }
   const owners = new Array<string>(count);
-  for (const [member, its] of held.entries()) {
-    for (const shard of its) owners[shard] = ids[member] ?? '';
+  for (const [member, memberShards] of held.entries()) {
+    for (const shard of memberShards) owners[shard] = ids[member] ?? '';
   }
   return owners;
 }
 
 /** The maximum number of shards per member: 1.2 times the mean, but at least enough to assign all shards. */
-export function mostPerMember(members: number, count: number): number {
-  return Math.max(Math.ceil(count / members), Math.floor((MOST_OF_MEAN * count) / members));
+export function maxPerMember(members: number, count: number): number {
+  return Math.max(Math.ceil(count / members), Math.floor((MAX_LOAD_FACTOR * count) / members));
 }
 
 /**

@@ -1,10 +1,10 @@
 import { firstAbort, isAborted, linked } from '../../util/abort.ts';
 import { pause } from '../../util/clock.ts';
 import { isLeaseholdError, textOf, type LeaseholdError } from '../../util/errors.ts';
-import type { Parts } from '../../util/parts.ts';
+import type { Deps } from '../../util/parts.ts';
 import { Wakeup } from '../../util/wakeup.ts';
 import { resultOf } from '../../util/work-result.ts';
-import type { Turns } from '../../kube/transport/turns.ts';
+import type { RequestSemaphore } from '../../kube/transport/turns.ts';
 import type { Held } from '../lock/held.ts';
 import type { Lock } from '../lock/lock.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
@@ -28,14 +28,14 @@ export interface OwnedShard {
 
 export type ShardWork = (owned: OwnedShard) => unknown;
 
-export interface TendingContext {
+export interface ShardWorkerContext {
   readonly name: string;
   readonly api: LeaseApi;
-  readonly parts: Parts;
+  readonly deps: Deps;
   /** Limits how fast shards start, to spread the load on the API server. */
-  readonly starts: Turns;
+  readonly starts: RequestSemaphore;
   /** Limits how many locks are watched at a time, to see whether the next owner waits. */
-  readonly handovers: Turns;
+  readonly handovers: RequestSemaphore;
   readonly work: ShardWork;
   readonly lockOf: (shard: number) => Lock;
 }
@@ -43,14 +43,14 @@ export interface TendingContext {
 /**
  * How long one lock is watched at a time, so that a shard whose next owner never queues does not delay other handovers.
  */
-const LOOK_MS = 5_000;
+const WATCH_SLICE_MS = 5_000;
 /** The interval between shard starts, which limits a member to 100 starts per second. */
-const APART_MS = 10;
+const START_INTERVAL_MS = 10;
 /** The initial backoff before failed work is restarted. It doubles each time. */
 const FIRST_RETRY_MS = 1_000;
-const MOST_RETRY_MS = 60_000;
+const MAX_RETRY_MS = 60_000;
 /** If the work ran for this long before it failed, the backoff is reset. */
-const STEADY_MS = 60_000;
+const BACKOFF_RESET_MS = 60_000;
 
 /**
  * Runs one shard that is assigned to this member.
@@ -60,23 +60,23 @@ const STEADY_MS = 60_000;
  * 3. Runs the work while it holds the lock. `end()` stops the work and releases the lock.
  * 4. After `move()`, keeps working until the next owner queues for the lock, and then ends. `keep()` cancels the move.
  */
-export class Tending {
+export class ShardWorker {
   readonly shard: number;
-  holds = false;
+  isOwner = false;
   /** Resolves when the work has ended and the lock is released. */
-  readonly over: Promise<void>;
-  readonly #context: TendingContext;
-  readonly #rest: AbortSignal;
+  readonly done: Promise<void>;
+  readonly #context: ShardWorkerContext;
+  readonly #startupDelay: AbortSignal;
   readonly #stop = new AbortController();
   #moving: AbortController | undefined;
   #retry = FIRST_RETRY_MS;
 
   /** @param startupDelay - until this aborts, the shard is taken only if it is free */
-  constructor(context: TendingContext, shard: number, rest: AbortSignal) {
+  constructor(context: ShardWorkerContext, shard: number, startupDelay: AbortSignal) {
     this.shard = shard;
     this.#context = context;
-    this.#rest = rest;
-    this.over = this.#tend();
+    this.#startupDelay = startupDelay;
+    this.done = this.#run();
   }
 
   /** Cancels a pending move, because the shard is assigned to this member again. */
@@ -93,7 +93,7 @@ export class Tending {
    *   be dead, and the next owner would need another TTL to detect it.
    */
   move(reason: LeaseholdError, isMember?: (session: string) => boolean): void {
-    if (!this.holds && !isMember) {
+    if (!this.isOwner && !isMember) {
       this.end(reason);
       return;
     }
@@ -102,9 +102,9 @@ export class Tending {
     this.#moving = moving;
     const { signal } = moving;
     const until =
-      isMember && !this.holds
-        ? untilNoStrangerHolds(this.#context, this.#lock.name, isMember, signal)
-        : untilAwaited(this.#context, this.#lock.name, signal);
+      isMember && !this.isOwner
+        ? untilFreeOrOwnedByMember(this.#context, this.#lock.name, isMember, signal)
+        : untilNextOwnerQueues(this.#context, this.#lock.name, signal);
     void until.then(() => {
       if (!signal.aborted) this.end(reason);
     });
@@ -119,32 +119,32 @@ export class Tending {
     return this.#context.lockOf(this.shard);
   }
 
-  async #tend(): Promise<void> {
+  async #run(): Promise<void> {
     const { signal } = this.#stop;
-    const { starts, parts } = this.#context;
-    if (await starts.take(Infinity, signal)) parts.clock.schedule(APART_MS, () => starts.end());
-    await untilFree(this.#context, this.#lock.name, [signal, this.#rest]);
+    const { starts, deps } = this.#context;
+    if (await starts.acquire(Infinity, signal)) deps.clock.schedule(START_INTERVAL_MS, () => starts.release());
+    await untilFree(this.#context, this.#lock.name, [signal, this.#startupDelay]);
     while (!signal.aborted) {
       try {
-        await this.#lock.run((held) => this.#own(held), { signal });
+        await this.#lock.run((held) => this.#runWhileHeld(held), { signal });
         break;
       } catch (error) {
         // After a loss, `ShardsRun` starts a new worker if the shard is still assigned to this member.
         if (isLeaseholdError(error, 'LOST') || isLeaseholdError(error, 'CLOSED')) break;
         if (isAborted(signal)) break;
-        await this.#failed(error, signal);
+        await this.#backOff(error, signal);
       }
     }
     this.#moving?.abort();
   }
 
   /** Runs the work while the lock is held. Never rejects. */
-  async #own(held: Held): Promise<void> {
-    const { name, parts } = this.#context;
+  async #runWhileHeld(held: Held): Promise<void> {
+    const { name, deps } = this.#context;
     const { shard } = this;
     const { signal, unlink } = linked([held.signal, this.#stop.signal]);
-    this.holds = true;
-    parts.observe({ type: 'shard-started', shards: name, shard, fence: held.fence });
+    this.isOwner = true;
+    deps.observe({ type: 'shard-started', shards: name, shard, fence: held.fence });
     const owned = {
       shard,
       signal,
@@ -155,13 +155,13 @@ export class Tending {
     };
     while (!signal.aborted) await this.#work(owned, signal);
     unlink();
-    this.holds = false;
+    this.isOwner = false;
     const { reason } = signal as { reason: unknown };
-    parts.observe({ type: 'shard-ended', shards: name, shard, reason: textOf(reason) });
+    deps.observe({ type: 'shard-ended', shards: name, shard, reason: textOf(reason) });
   }
 
   async #work(owned: OwnedShard, signal: AbortSignal): Promise<void> {
-    const { clock } = this.#context.parts;
+    const { clock } = this.#context.deps;
     const startedAt = clock.now();
     try {
       await resultOf(() => this.#context.work(owned));
@@ -170,29 +170,29 @@ export class Tending {
     } catch (error) {
       // An error is expected once the work has been told to stop.
       if (signal.aborted) return;
-      if (clock.now() - startedAt >= STEADY_MS) this.#retry = FIRST_RETRY_MS;
-      await this.#failed(error, signal);
+      if (clock.now() - startedAt >= BACKOFF_RESET_MS) this.#retry = FIRST_RETRY_MS;
+      await this.#backOff(error, signal);
     }
   }
 
-  async #failed(failure: unknown, signal: AbortSignal): Promise<void> {
-    const { name, parts } = this.#context;
-    const retryInMs = Math.round(this.#retry * (0.5 + parts.random()));
-    this.#retry = Math.min(MOST_RETRY_MS, this.#retry * 2);
+  async #backOff(failure: unknown, signal: AbortSignal): Promise<void> {
+    const { name, deps } = this.#context;
+    const retryInMs = Math.round(this.#retry * (0.5 + deps.random()));
+    this.#retry = Math.min(MAX_RETRY_MS, this.#retry * 2);
     const error = textOf(failure);
-    parts.observe({ type: 'shard-failed', shards: name, shard: this.shard, error, retryInMs });
-    await pause(parts.clock, retryInMs, signal);
+    deps.observe({ type: 'shard-failed', shards: name, shard: this.shard, error, retryInMs });
+    await pause(deps.clock, retryInMs, signal);
   }
 }
 
 /** Resolves when the shard has no owner, or when one of the signals aborts. */
 async function untilFree(
-  { api, parts }: TendingContext,
+  { api, deps }: ShardWorkerContext,
   lock: string,
   signals: readonly AbortSignal[],
 ): Promise<void> {
   if (signals.some(isAborted)) return;
-  const view = new LeaseView(api, leaseName(lock).lease, parts);
+  const view = new LeaseView(api, leaseName(lock).lease, deps);
   const free = new AbortController();
   view.subscribe(() => {
     const state = view.state();
@@ -204,24 +204,24 @@ async function untilFree(
 }
 
 /** Resolves when a shard is free or a member owns it, or when `signal` aborts. */
-async function untilNoStrangerHolds(
-  { api, parts }: TendingContext,
+async function untilFreeOrOwnedByMember(
+  { api, deps }: ShardWorkerContext,
   lock: string,
   isMember: (session: string) => boolean,
   signal: AbortSignal,
 ): Promise<void> {
-  const view = new LeaseView(api, leaseName(lock).lease, parts);
+  const view = new LeaseView(api, leaseName(lock).lease, deps);
   const wakeup = new Wakeup();
   view.subscribe(wakeup.wake);
   signal.addEventListener('abort', wakeup.wake);
   view.startWatch();
-  const mayBeStranger = (): boolean => {
+  const mayBeHeldByNonMember = (): boolean => {
     const state = view.state();
     const holders = recordIn(state?.lease)?.holders ?? [];
     return !state || holders.some(({ session }) => !isMember(session));
   };
   // Poll as well, because the holder may rejoin the group without any change to the lock.
-  while (!signal.aborted && mayBeStranger()) await wakeup.sleep(parts.clock, LOOK_MS);
+  while (!signal.aborted && mayBeHeldByNonMember()) await wakeup.sleep(deps.clock, WATCH_SLICE_MS);
   view.stopWatch();
 }
 
@@ -229,25 +229,25 @@ async function untilNoStrangerHolds(
  * Resolves when the next owner of a shard has queued for its lock, or when `signal` aborts. Waiting for that keeps the
  * handover free of gaps.
  */
-async function untilAwaited(
-  { api, parts, handovers }: TendingContext,
+async function untilNextOwnerQueues(
+  { api, deps, handovers }: ShardWorkerContext,
   lock: string,
   signal: AbortSignal,
 ): Promise<void> {
-  let isAwaited = false;
-  while (!isAwaited && !signal.aborted) {
-    if (!(await handovers.take(LOOK_MS, signal))) continue;
-    const view = new LeaseView(api, leaseName(lock).lease, parts);
+  let hasWaiter = false;
+  while (!hasWaiter && !signal.aborted) {
+    if (!(await handovers.acquire(WATCH_SLICE_MS, signal))) continue;
+    const view = new LeaseView(api, leaseName(lock).lease, deps);
     const over = new AbortController();
     const { signal: end, unlink } = linked([signal, over.signal]);
     view.subscribe(() => {
       if (view.mentions(`"${QUEUE_PREFIX}`)) over.abort();
     });
     view.startWatch();
-    await pause(parts.clock, LOOK_MS, end);
+    await pause(deps.clock, WATCH_SLICE_MS, end);
     view.stopWatch();
     unlink();
-    isAwaited = view.mentions(`"${QUEUE_PREFIX}`);
-    handovers.end();
+    hasWaiter = view.mentions(`"${QUEUE_PREFIX}`);
+    handovers.release();
   }
 }

@@ -5,43 +5,43 @@ import type { Group } from '../group/group.ts';
 import type { Member, Membership } from '../group/member.ts';
 import { assign } from './assign.ts';
 import type { MemberOptions } from './shards.ts';
-import { Tending, type TendingContext } from './shard-worker.ts';
+import { ShardWorker, type ShardWorkerContext } from './shard-worker.ts';
 
 /** The startup delay of a member, so that the first of several members that start together does not take all shards. */
-const FIRST_REST_MS = 1_000;
+const STARTUP_DELAY_MS = 1_000;
 /** The startup delay of a member that has clients. It is long enough for a thousand clients to connect. */
-const CLIENTS_MS = 2_000;
+const STARTUP_DELAY_WITH_CLIENTS_MS = 2_000;
 /**
  * The delay before rejoining after the session was deleted. If the Pod was force-deleted, the process is killed within
  * this time.
  */
 const AFTER_DELETION_MS = 2_000;
 /** How long a leaving member keeps a shard if the next owner does not queue for it. */
-const PATIENCE_MS = 10_000;
+const HANDOVER_TIMEOUT_MS = 10_000;
 /**
  * The same timeout for members with clients, where the next owner takes a free shard immediately. It is short because
  * the kubelet kills a force-deleted Pod after 2 s, and even a busy machine must have released all shards by then.
  */
-const PATIENCE_WITH_CLIENTS_MS = 500;
+const HANDOVER_TIMEOUT_WITH_CLIENTS_MS = 500;
 
 /**
  * One running member. It joins the group, recomputes its shards whenever the members change, and runs a worker for
  * each. A late membership update only delays the start of a shard: exclusivity depends only on the locks.
  */
 export class ShardsRun {
-  readonly #context: TendingContext;
+  readonly #context: ShardWorkerContext;
   readonly #group: Group;
   readonly #count: number;
-  readonly #tended = new Map<number, Tending>();
+  readonly #workers = new Map<number, ShardWorker>();
   readonly #wakeup = new Wakeup();
   readonly #options: MemberOptions;
   #membership: Membership | undefined;
   /** Aborts when the startup delay has ended, so that this member may take over shards from others. */
-  #rest = new AbortController();
-  #cancelRest: () => void = () => undefined;
+  #startupDelay = new AbortController();
+  #cancelStartupDelay: () => void = () => undefined;
   #assigned: { readonly members: string; readonly mine: ReadonlySet<number> } | undefined;
 
-  constructor(context: TendingContext, group: Group, count: number, options: MemberOptions) {
+  constructor(context: ShardWorkerContext, group: Group, count: number, options: MemberOptions) {
     this.#context = context;
     this.#group = group;
     this.#count = count;
@@ -60,11 +60,11 @@ export class ShardsRun {
       while (!stop.aborted) {
         this.#membership = await this.#join(stop);
         if (!this.#membership) break;
-        await this.#tendWhile(this.#membership, stop);
+        await this.#reconcileWhileMember(this.#membership, stop);
         // The session was deleted, so this process may be killed soon. Delay rejoining, or others would hand shards to
         // it.
-        if ((await this.#membership.withdraw()) && this.#isAnybodyElse) {
-          await pause(this.#context.parts.clock, AFTER_DELETION_MS, stop);
+        if ((await this.#membership.withdraw()) && this.#hasOtherMembers) {
+          await pause(this.#context.deps.clock, AFTER_DELETION_MS, stop);
         }
       }
     } finally {
@@ -79,13 +79,13 @@ export class ShardsRun {
       const metadata = { ...this.#options.metadata, shards: this.#count };
       const membership = await this.#group.join({ metadata, signal: stop });
       membership.signal.addEventListener('abort', this.#wakeup.wake);
-      const { clock } = this.#context.parts;
-      const rest = new AbortController();
-      rest.signal.addEventListener('abort', this.#wakeup.wake);
-      this.#rest = rest;
-      this.#cancelRest();
-      const delay = this.#options.hasClients ? CLIENTS_MS : FIRST_REST_MS;
-      this.#cancelRest = clock.schedule(delay, () => rest.abort());
+      const { clock } = this.#context.deps;
+      const startupDelay = new AbortController();
+      startupDelay.signal.addEventListener('abort', this.#wakeup.wake);
+      this.#startupDelay = startupDelay;
+      this.#cancelStartupDelay();
+      const delay = this.#options.hasClients ? STARTUP_DELAY_WITH_CLIENTS_MS : STARTUP_DELAY_MS;
+      this.#cancelStartupDelay = clock.schedule(delay, () => startupDelay.abort());
       return membership;
     } catch (error) {
       if (stop.aborted || isLeaseholdError(error, 'CLOSED')) return undefined;
@@ -93,31 +93,31 @@ export class ShardsRun {
     }
   }
 
-  async #tendWhile(membership: Membership, stop: AbortSignal): Promise<void> {
+  async #reconcileWhileMember(membership: Membership, stop: AbortSignal): Promise<void> {
     while (!stop.aborted && membership.valid) {
-      const mine = this.#mine(membership.id);
-      if (mine) this.#tend(mine);
+      const mine = this.#assignedShards(membership.id);
+      if (mine) this.#reconcile(mine);
       await this.#wakeup.wait();
     }
     if (stop.aborted) return;
     // The membership was lost. Keep the held shards and rejoin, but cancel pending waits, because those shards may be
     // reassigned.
     const reason = this.#aborted('the membership of its owner was lost');
-    for (const tending of this.#tended.values()) if (!tending.holds) tending.end(reason);
+    for (const worker of this.#workers.values()) if (!worker.isOwner) worker.end(reason);
   }
 
   /** The shards assigned to this member. Undefined until the group is known and includes this member. */
-  #mine(me: string): ReadonlySet<number> | undefined {
+  #assignedShards(memberId: string): ReadonlySet<number> | undefined {
     const { takesPart = () => true } = this.#options;
-    const members = this.#group.known?.filter(takesPart);
-    if (!members?.some(({ id }) => id === me)) return undefined;
+    const members = this.#group.knownMembers?.filter(takesPart);
+    if (!members?.some(({ id }) => id === memberId)) return undefined;
     const ids = idsOf(members, this.#count);
     const key = ids.join(' ');
     if (this.#assigned?.members === key) return this.#assigned.mine;
     const owners = assign(ids, this.#count);
-    const mine = new Set([...owners.keys()].filter((shard) => owners[shard] === me));
+    const mine = new Set([...owners.keys()].filter((shard) => owners[shard] === memberId));
     this.#assigned = { members: key, mine };
-    this.#context.parts.observe({
+    this.#context.deps.observe({
       type: 'shards-assigned',
       shards: this.#context.name,
       members: ids.length,
@@ -127,29 +127,29 @@ export class ShardsRun {
     return mine;
   }
 
-  #tend(mine: ReadonlySet<number>): void {
+  #reconcile(mine: ReadonlySet<number>): void {
     // False if the group uses a different shard count. No next owner would ever queue then, so stop instead of handing
     // over.
-    const isOursToCount = this.#assigned?.members !== '';
+    const isCountAgreed = this.#assigned?.members !== '';
     const isMember = this.#options.hasClients ? this.#isMember : undefined;
-    for (const [shard, tending] of this.#tended) {
-      if (mine.has(shard)) tending.keep();
-      else if (!isOursToCount)
-        tending.end(this.#aborted('an older member uses a different shard count'));
-      else tending.move(this.#aborted(`shard ${String(shard)} goes to another member`), isMember);
+    for (const [shard, worker] of this.#workers) {
+      if (mine.has(shard)) worker.keep();
+      else if (!isCountAgreed)
+        worker.end(this.#aborted('an older member uses a different shard count'));
+      else worker.move(this.#aborted(`shard ${String(shard)} goes to another member`), isMember);
     }
     const isAlone = mine.size === this.#count;
-    if (this.#options.hasClients && isAlone) this.#rest.abort();
+    if (this.#options.hasClients && isAlone) this.#startupDelay.abort();
     // During the startup delay, only members with clients start workers, which take only free shards.
-    if (!this.#options.hasClients && !this.#rest.signal.aborted) return;
-    for (const shard of mine) if (!this.#tended.has(shard)) this.#begin(shard);
+    if (!this.#options.hasClients && !this.#startupDelay.signal.aborted) return;
+    for (const shard of mine) if (!this.#workers.has(shard)) this.#startWorker(shard);
   }
 
-  #begin(shard: number): void {
-    const tending = new Tending(this.#context, shard, this.#rest.signal);
-    this.#tended.set(shard, tending);
-    void tending.over.then(() => {
-      this.#tended.delete(shard);
+  #startWorker(shard: number): void {
+    const worker = new ShardWorker(this.#context, shard, this.#startupDelay.signal);
+    this.#workers.set(shard, worker);
+    void worker.done.then(() => {
+      this.#workers.delete(shard);
       // The shard may have been lost, or it may belong to this member again.
       this.#wakeup.wake();
     });
@@ -160,21 +160,21 @@ export class ShardsRun {
    * has queued.
    */
   async #leave(stop: AbortSignal): Promise<void> {
-    this.#cancelRest();
-    const reason = this.#endOf(stop);
-    for (const tending of this.#tended.values()) tending.move(reason);
-    const leaving = [...this.#tended.values()].map(({ over }) => over);
-    const over = new AbortController();
-    over.signal.addEventListener('abort', this.#wakeup.wake);
-    const { clock } = this.#context.parts;
-    const patience = this.#options.hasClients ? PATIENCE_WITH_CLIENTS_MS : PATIENCE_MS;
-    const until = clock.now() + patience;
-    const cancel = clock.schedule(patience, this.#wakeup.wake);
-    void Promise.all([this.#membership?.leave(), ...leaving]).then(() => over.abort());
-    while (!over.signal.aborted) {
+    this.#cancelStartupDelay();
+    const reason = this.#stopReason(stop);
+    for (const worker of this.#workers.values()) worker.move(reason);
+    const leaving = [...this.#workers.values()].map(({ done }) => done);
+    const done = new AbortController();
+    done.signal.addEventListener('abort', this.#wakeup.wake);
+    const { clock } = this.#context.deps;
+    const timeoutMs = this.#options.hasClients ? HANDOVER_TIMEOUT_WITH_CLIENTS_MS : HANDOVER_TIMEOUT_MS;
+    const until = clock.now() + timeoutMs;
+    const cancel = clock.schedule(timeoutMs, this.#wakeup.wake);
+    void Promise.all([this.#membership?.leave(), ...leaving]).then(() => done.abort());
+    while (!done.signal.aborted) {
       // If all members leave at once, there is no next owner.
-      if (!this.#isAnybodyElse || clock.now() >= until) {
-        for (const tending of this.#tended.values()) tending.end(reason);
+      if (!this.#hasOtherMembers || clock.now() >= until) {
+        for (const worker of this.#workers.values()) worker.end(reason);
       }
       await this.#wakeup.wait();
     }
@@ -182,14 +182,14 @@ export class ShardsRun {
   }
 
   readonly #isMember = (session: string): boolean =>
-    this.#group.known?.some((member) => member.session === session) ?? false;
+    this.#group.knownMembers?.some((member) => member.session === session) ?? false;
 
-  get #isAnybodyElse(): boolean {
-    const others = this.#group.known?.filter(({ id }) => id !== this.#membership?.id) ?? [];
+  get #hasOtherMembers(): boolean {
+    const others = this.#group.knownMembers?.filter(({ id }) => id !== this.#membership?.id) ?? [];
     return others.some(({ metadata }) => metadata.shards === this.#count);
   }
 
-  #endOf({ reason }: AbortSignal): LeaseholdError {
+  #stopReason({ reason }: AbortSignal): LeaseholdError {
     if (isLeaseholdError(reason)) return reason;
     return this.#aborted('the run ends', reason);
   }

@@ -1,14 +1,14 @@
-import { mapSome } from '../../util/map-some.ts';
+import { mapConcurrently } from '../../util/map-some.ts';
 import { linked } from '../../util/abort.ts';
 import { closed, LeaseholdError, invalid } from '../../util/errors.ts';
 import type { Metadata } from '../../protocol/metadata.ts';
-import type { Parts } from '../../util/parts.ts';
+import type { Deps } from '../../util/parts.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
 import type { Ended } from '../../util/work-result.ts';
 import { type Group, Groups } from '../group/group.ts';
 import type { Member } from '../group/member.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
-import { Turns } from '../../kube/transport/turns.ts';
+import { RequestSemaphore } from '../../kube/transport/turns.ts';
 import type { Lock } from '../lock/lock.ts';
 import type { OwnedShard, ShardWork } from './shard-worker.ts';
 import { ShardsRun } from './shards-run.ts';
@@ -42,16 +42,16 @@ export interface MemberOptions extends ShardsRunOptions {
 
 interface ShardsContext {
   readonly api: LeaseApi;
-  readonly parts: Parts;
+  readonly deps: Deps;
   readonly group: (name: string) => Group;
   readonly lock: (name: string) => Lock;
 }
 
-const MOST_SHARDS = 10_000;
+const MAX_SHARDS = 10_000;
 /** How many shards `status` reads concurrently. */
-const AT_ONCE = 8;
+const STATUS_CONCURRENCY = 8;
 /** How many shard locks are watched concurrently to see whether the next owner has queued. */
-const MOST_HANDOVERS = 32;
+const MAX_HANDOVERS = 32;
 
 /**
  * Divides work into a fixed number of shards. Each shard is run by one live member at a time. Create it with
@@ -100,7 +100,7 @@ export class Shards {
    */
   async status(options: StatusOptions = {}): Promise<readonly Status[]> {
     const shards = Array.from({ length: this.count }, (_, shard) => shard);
-    return mapSome(shards, AT_ONCE, (shard) =>
+    return mapConcurrently(shards, STATUS_CONCURRENCY, (shard) =>
       this.#context.lock(shardName(this.name, shard)).status(options),
     );
   }
@@ -124,21 +124,21 @@ export class Shards {
   }
 
   /** @internal Resolves when the run has ended. */
-  async over(): Promise<void> {
+  async stopped(): Promise<void> {
     await this.#running;
   }
 
   async #run(work: ShardWork, options: MemberOptions): Promise<void> {
     const { signal, hasClients } = options;
-    const { api, parts, group, lock } = this.#context;
+    const { api, deps, group, lock } = this.#context;
     const { signal: stop, unlink } = linked([signal, this.#closing]);
     const context = {
       name: this.name,
       api,
-      parts,
+      deps,
       work,
-      starts: new Turns(hasClients ? Infinity : 1, parts.clock),
-      handovers: new Turns(MOST_HANDOVERS, parts.clock),
+      starts: new RequestSemaphore(hasClients ? Infinity : 1, deps.clock),
+      handovers: new RequestSemaphore(MAX_HANDOVERS, deps.clock),
       lockOf: (shard: number): Lock => lock(shardName(this.name, shard)),
     };
     const members = group(`${this.name}.members`);
@@ -157,8 +157,8 @@ function shardName(name: string, shard: number): string {
 
 /** @throws LeaseholdError `INVALID_ARGUMENT` */
 function checkCount(count: number): void {
-  if (Number.isSafeInteger(count) && count >= 1 && count <= MOST_SHARDS) return;
-  throw invalid(`there are from 1 to ${String(MOST_SHARDS)} shards: count is ${String(count)}`);
+  if (Number.isSafeInteger(count) && count >= 1 && count <= MAX_SHARDS) return;
+  throw invalid(`there are from 1 to ${String(MAX_SHARDS)} shards: count is ${String(count)}`);
 }
 
 /** All shards of one process in one namespace. */
@@ -178,7 +178,7 @@ export class AllShards {
     this.#groups = new Groups(context);
     this.#context = {
       api: context.api,
-      parts: context.parts,
+      deps: context.deps,
       group: (name) => this.#groups.group(name),
       lock: (name) => this.#locks.lock(name),
     };
@@ -207,7 +207,7 @@ export class AllShards {
       'the client was closed: stop the work on this shard',
     );
     this.#closing.abort(reason);
-    await Promise.all([...this.#shards.values()].map((shards) => shards.over()));
+    await Promise.all([...this.#shards.values()].map((shards) => shards.stopped()));
     await Promise.all([this.#locks.close(), this.#groups.close()]);
   }
 }

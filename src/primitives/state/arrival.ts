@@ -1,31 +1,31 @@
-import { linked, reasonOf, untilOver } from '../../util/abort.ts';
+import { linked, reasonOf, rejectOnAbort } from '../../util/abort.ts';
 import { formatEntry } from '../../protocol/entry.ts';
 import { isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import { microTime } from '../../protocol/lease.ts';
-import type { Parts } from '../../util/parts.ts';
-import type { Deaths } from '../../session/deaths.ts';
+import type { Deps } from '../../util/parts.ts';
+import type { DeathDetector } from '../../session/deaths.ts';
 import type { Session } from '../../session/session.ts';
 import type { Sessions } from '../../session/sessions.ts';
 import { unknownOutcome } from './batch.ts';
-import type { Patience } from './patience.ts';
+import type { Deadline } from './patience.ts';
 import type { StateCell } from './state-cell.ts';
 import {
   brokenBarrier,
-  fateOf,
+  outcomeFor,
   type BarrierOperation,
   type BarrierState,
-  type Fate,
-  type Joined,
-  type Outcome,
+  type PartyOutcome,
+  type GenerationId,
+  type BarrierResult,
 } from './barrier-kind.ts';
-import { findDead, Witness } from './witness.ts';
+import { findDead, PeerMonitor } from './witness.ts';
 
-export type BarrierCell = StateCell<BarrierState, BarrierOperation, Outcome>;
+export type BarrierCell = StateCell<BarrierState, BarrierOperation, BarrierResult>;
 
 export interface BarrierContext {
-  readonly parts: Parts;
+  readonly deps: Deps;
   readonly sessions: Sessions;
-  readonly deaths: Deaths;
+  readonly deaths: DeathDetector;
 }
 
 /**
@@ -36,15 +36,15 @@ export class Arrival {
   readonly #context: BarrierContext;
   readonly #name: string;
   readonly #cell: BarrierCell;
-  readonly #patience: Patience;
+  readonly #deadline: Deadline;
   /** Whether the record may contain this party. Then it has to be removed if this party gives up. */
-  #mayBeIn = false;
+  #mayBeRecorded = false;
 
-  constructor(context: BarrierContext, name: string, cell: BarrierCell, patience: Patience) {
+  constructor(context: BarrierContext, name: string, cell: BarrierCell, deadline: Deadline) {
     this.#context = context;
     this.#name = name;
     this.#cell = cell;
-    this.#patience = patience;
+    this.#deadline = deadline;
   }
 
   /**
@@ -59,12 +59,12 @@ export class Arrival {
 
   /** @returns false if the session was lost before this party arrived, so that it must try again */
   async #attempt(): Promise<boolean> {
-    const { signal } = this.#patience;
-    const session = await untilOver(this.#context.sessions.current(), signal);
+    const { signal } = this.#deadline;
+    const session = await rejectOnAbort(this.#context.sessions.current(), signal);
     const attempt = session.newAttempt(this.#cell.name.lease);
     const { id } = attempt;
     const onLost = (): void => {
-      this.#patience.giveUp(
+      this.#deadline.giveUp(
         new LeaseholdError(
           'LOST',
           `the session of this process was lost while it waited at barrier ${this.#name}: the generation is broken`,
@@ -81,7 +81,7 @@ export class Arrival {
       attempt.gone();
       return joined !== undefined;
     } catch (error) {
-      if (this.#mayBeIn) attempt.disown('it is unknown whether it has arrived');
+      if (this.#mayBeRecorded) attempt.abandon('it is unknown whether it has arrived');
       else attempt.gone();
       throw error;
     } finally {
@@ -89,11 +89,11 @@ export class Arrival {
     }
   }
 
-  async #pass(session: Session, id: string, joined: Joined): Promise<void> {
-    this.#mayBeIn = true;
-    const fate = await this.#fate(session, id, joined);
-    this.#mayBeIn = false;
-    if (fate === 'broken') throw brokenBarrier(this.#name);
+  async #pass(session: Session, id: string, joined: GenerationId): Promise<void> {
+    this.#mayBeRecorded = true;
+    const outcome = await this.#awaitOutcome(session, id, joined);
+    this.#mayBeRecorded = false;
+    if (outcome === 'broken') throw brokenBarrier(this.#name);
   }
 
   /**
@@ -102,9 +102,9 @@ export class Arrival {
    *
    * @returns undefined if the session was lost before the arrival
    */
-  async #join(session: Session, id: string): Promise<Joined | undefined> {
-    const { signal } = this.#patience;
-    const { clock } = this.#context.parts;
+  async #join(session: Session, id: string): Promise<GenerationId | undefined> {
+    const { signal } = this.#deadline;
+    const { clock } = this.#context.deps;
     const text = formatEntry({
       session: session.name,
       sessionUid: session.uid,
@@ -131,7 +131,7 @@ export class Arrival {
         if (dead !== undefined) await this.#break(dead, joined, signal);
         living = new Set([...living, ...joined.unseen.keys()]);
       } catch (error) {
-        this.#mayBeIn = isLeaseholdError(error, 'UNKNOWN_OUTCOME');
+        this.#mayBeRecorded = isLeaseholdError(error, 'UNKNOWN_OUTCOME');
         if (error !== outdated.signal.reason) throw error;
         if (signal.aborted) throw reasonOf(signal);
         if (session.signal.aborted) return undefined;
@@ -144,37 +144,37 @@ export class Arrival {
     }
   }
 
-  async #fate(session: Session, id: string, joined: Joined): Promise<Fate> {
-    const witness = new Witness(this.#context, this.#name, { id, session }, (dead) => {
+  async #awaitOutcome(session: Session, id: string, joined: GenerationId): Promise<PartyOutcome> {
+    const monitor = new PeerMonitor(this.#context, this.#name, { id, session }, (dead) => {
       // Ignore a failed write here: the waiting party detects the cause on its own.
       this.#break(dead, joined).catch(() => undefined);
     });
     try {
       return await this.#cell.follow(
         ({ state }) => {
-          const fate = fateOf(state, id, joined);
-          if (fate !== 'waiting') return fate;
-          witness.see(state.arrived);
+          const outcome = outcomeFor(state, id, joined);
+          if (outcome !== 'waiting') return outcome;
+          monitor.update(state.arrived);
           return undefined;
         },
-        this.#patience.signal,
-        (fate) => fate === 'broken',
+        this.#deadline.signal,
+        (outcome) => outcome === 'broken',
       );
     } catch (error) {
       // This party gives up, so break the generation. That has no effect if all parties have already arrived.
       await this.#break(id, joined).catch((cause: unknown) => {
         throw unknownOutcome(this.#name, 'the arrival could not be withdrawn', cause);
       });
-      this.#mayBeIn = false;
+      this.#mayBeRecorded = false;
       const { state } = await this.#cell.read(new AbortController().signal);
-      if (fateOf(state, id, joined) === 'passed') return 'passed';
+      if (outcomeFor(state, id, joined) === 'passed') return 'passed';
       throw error;
     } finally {
-      witness.stop();
+      monitor.stop();
     }
   }
 
-  async #break(id: string, { era, generation }: Joined, signal?: AbortSignal): Promise<void> {
+  async #break(id: string, { era, generation }: GenerationId, signal?: AbortSignal): Promise<void> {
     const operation = { do: 'break', id, era, generation } as const;
     await this.#cell.submit(operation, signal, true);
   }

@@ -20,17 +20,17 @@ export interface BarrierState {
   readonly arrived: ReadonlyMap<string, string>;
 }
 
-export interface Joined {
+export interface GenerationId {
   readonly era: string;
   readonly generation: number;
 }
 
-export interface Outcome extends Joined {
+export interface BarrierResult extends GenerationId {
   /** The parties whose liveness the last party must check before it can arrive. If set, the state was not changed. */
   readonly unseen?: ReadonlyMap<string, string>;
 }
 
-export type Fate = 'passed' | 'broken' | 'waiting';
+export type PartyOutcome = 'passed' | 'broken' | 'waiting';
 
 export type BarrierOperation =
   | {
@@ -41,7 +41,7 @@ export type BarrierOperation =
       readonly living: ReadonlySet<string>;
     }
   /** Breaks the generation if it is still the current one. */
-  | ({ readonly do: 'break'; readonly id: string } & Joined)
+  | ({ readonly do: 'break'; readonly id: string } & GenerationId)
   /** @param era - a new id */
   | { readonly do: 'reset'; readonly era: string };
 
@@ -49,7 +49,7 @@ export type BarrierOperation =
 export function barrierKind(
   name: string,
   parties: number,
-): StateKind<BarrierState, BarrierOperation, Outcome> {
+): StateKind<BarrierState, BarrierOperation, BarrierResult> {
   return {
     name: 'barrier',
     initial: {
@@ -61,7 +61,7 @@ export function barrierKind(
       abandoned: 0,
       arrived: new Map(),
     },
-    isAlone: true,
+    needsOwnWrite: true,
     read: ({ lease, fields }) => {
       const arrived = new Map<string, string>();
       for (const [key, text] of Object.entries(lease.metadata.annotations ?? {})) {
@@ -92,16 +92,16 @@ export function barrierKind(
       const texts = note.split(':');
       // Only the number of earlier arrivals affects the result, so placeholders are enough.
       const size = whole(texts[6]) ?? 0;
-      const anybody = Array.from(
+      const placeholders = Array.from(
         { length: size },
         (_, index) => [`#${String(index)}`, ''] as const,
       );
-      return barrierOf(texts, new Map(anybody));
+      return barrierOf(texts, new Map(placeholders));
     },
   };
 }
 
-export function fateOf(state: BarrierState, id: string, { era, generation }: Joined): Fate {
+export function outcomeFor(state: BarrierState, id: string, { era, generation }: GenerationId): PartyOutcome {
   if (state.era === era) {
     if (state.generation > generation) return 'passed';
     const isWaiting = state.generation === generation && !state.isBroken && state.arrived.has(id);
@@ -122,7 +122,7 @@ function arrive(
   parties: number,
   state: BarrierState,
   { id, text, living }: BarrierOperation & { do: 'arrive' },
-): { state: BarrierState; result: Outcome } {
+): { state: BarrierState; result: BarrierResult } {
   if (state.parties !== parties) {
     throw new LeaseholdError(
       'STATE_DISAGREES',
@@ -142,7 +142,7 @@ function arrive(
   return { state: { ...state, era, generation: generation + 1, arrived: new Map() }, result };
 }
 
-function broken(state: BarrierState, { id, era, generation }: Joined & { id: string }) {
+function broken(state: BarrierState, { id, era, generation }: GenerationId & { id: string }) {
   const isIn = state.era === era && state.generation === generation && state.arrived.has(id);
   return isIn ? { ...state, isBroken: true, arrived: new Map<string, string>() } : state;
 }

@@ -1,8 +1,8 @@
-import { isAborted, reasonOf, unlessAborted, untilOver } from '../../util/abort.ts';
+import { isAborted, reasonOf, unlessAborted, rejectOnAbort } from '../../util/abort.ts';
 import { closed } from '../../util/errors.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
 import { unknownOutcome } from './batch.ts';
-import { Patience, type WaitOptions } from './patience.ts';
+import { Deadline, type WaitOptions } from './patience.ts';
 import { Arrival, type BarrierCell, type BarrierContext } from './arrival.ts';
 
 export interface BarrierOptions {
@@ -23,7 +23,7 @@ export class Barrier {
   readonly parties: number;
   readonly #context: BarrierContext;
   readonly #cell: () => BarrierCell;
-  readonly #waiting: Map<Patience, Promise<void>>;
+  readonly #waiting: Map<Deadline, Promise<void>>;
 
   /**
    * @internal
@@ -34,7 +34,7 @@ export class Barrier {
     parties: number,
     context: BarrierContext,
     cell: () => BarrierCell,
-    waiting: Map<Patience, Promise<void>>,
+    waiting: Map<Deadline, Promise<void>>,
   ) {
     this.name = name;
     this.parties = parties;
@@ -61,14 +61,14 @@ export class Barrier {
    */
   async arrive(options: WaitOptions = {}): Promise<void> {
     const cell = this.#cell();
-    const patience = new Patience(cell.subject, options);
-    const arriving = this.#arrive(cell, patience);
-    this.#waiting.set(patience, arriving);
+    const deadline = new Deadline(cell.subject, options);
+    const arriving = this.#arrive(cell, deadline);
+    this.#waiting.set(deadline, arriving);
     try {
       await arriving;
     } finally {
-      patience.end();
-      this.#waiting.delete(patience);
+      deadline.end();
+      this.#waiting.delete(deadline);
     }
   }
 
@@ -79,7 +79,7 @@ export class Barrier {
    * @throws LeaseholdError as {@link Counter.add}
    */
   async reset(options: WaitOptions = {}): Promise<void> {
-    const { random } = this.#context.parts;
+    const { random } = this.#context.deps;
     const era = `reset-${String(Math.floor(random() * 2 ** 48))}`;
     await this.#cell().change({ do: 'reset', era }, options);
   }
@@ -91,18 +91,18 @@ export class Barrier {
     return this.#cell().status(options);
   }
 
-  async #arrive(cell: BarrierCell, patience: Patience): Promise<void> {
-    if (patience.signal.aborted) throw reasonOf(patience.signal);
-    const arriving = new Arrival(this.#context, this.name, cell, patience).run();
-    await unlessAborted(arriving, patience.signal);
-    if (!isAborted(patience.signal)) return;
+  async #arrive(cell: BarrierCell, deadline: Deadline): Promise<void> {
+    if (deadline.signal.aborted) throw reasonOf(deadline.signal);
+    const arriving = new Arrival(this.#context, this.name, cell, deadline).run();
+    await unlessAborted(arriving, deadline.signal);
+    if (!isAborted(deadline.signal)) return;
     const grace = new AbortController();
-    const cancel = this.#context.parts.clock.schedule(GRACE_MS, () => {
-      const reason = reasonOf(patience.signal);
+    const cancel = this.#context.deps.clock.schedule(GRACE_MS, () => {
+      const reason = reasonOf(deadline.signal);
       grace.abort(unknownOutcome(this.name, 'the API server did not respond in time', reason));
     });
     try {
-      await untilOver(arriving, grace.signal);
+      await rejectOnAbort(arriving, grace.signal);
     } finally {
       cancel();
     }
@@ -110,7 +110,7 @@ export class Barrier {
 }
 
 /** Cancels all waiting parties because the client is closing. Resolves when the other parties have been notified. */
-export async function leaveAll(waiting: ReadonlyMap<Patience, Promise<void>>): Promise<void> {
-  for (const patience of waiting.keys()) patience.giveUp(closed());
+export async function leaveAll(waiting: ReadonlyMap<Deadline, Promise<void>>): Promise<void> {
+  for (const deadline of waiting.keys()) deadline.giveUp(closed());
   await Promise.allSettled(waiting.values());
 }

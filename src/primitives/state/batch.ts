@@ -4,16 +4,16 @@ import type { StateRecord } from '../../protocol/state.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import type { StateKind } from './state-lease.ts';
 
-export interface Pending<Operation, Result> {
+export interface PendingOperation<Operation, Result> {
   readonly operation: Operation;
   /** The async context of the caller. */
   readonly context: AsyncResource;
   /** Whether a caller that gives up after the operation was sent still waits for its outcome. */
-  readonly isSeenThrough: boolean;
+  readonly awaitsOutcome: boolean;
   /** Whether the API server may have stored a write that contains this operation, or may still do so. */
   isSent: boolean;
   /** The reason why the caller gave up. If set, the operation is not sent again. */
-  givenUp: Error | undefined;
+  cancelReason: Error | undefined;
   isOver: boolean;
   resolve(result: Result): void;
   reject(error: unknown): void;
@@ -25,11 +25,11 @@ interface Applied<State> {
   readonly settle: readonly (() => void)[];
 }
 
-interface Doubt<Operation, Result> {
+interface UnconfirmedWrite<Operation, Result> {
   readonly sequence: number;
   /** The record that the write replaces. The write can only be stored on top of this version. */
   readonly on: StateRecord;
-  readonly members: readonly Pending<Operation, Result>[];
+  readonly members: readonly PendingOperation<Operation, Result>[];
 }
 
 /**
@@ -39,15 +39,15 @@ interface Doubt<Operation, Result> {
  */
 export class Batch<State, Operation, Result> {
   readonly #kind: StateKind<State, Operation, Result>;
-  #members: Pending<Operation, Result>[] = [];
-  #doubts: Doubt<Operation, Result>[] = [];
+  #members: PendingOperation<Operation, Result>[] = [];
+  #unconfirmed: UnconfirmedWrite<Operation, Result>[] = [];
 
   constructor(kind: StateKind<State, Operation, Result>) {
     this.#kind = kind;
   }
 
   get isInDoubt(): boolean {
-    return this.#doubts.length > 0;
+    return this.#unconfirmed.length > 0;
   }
 
   /** Whether all callers have their results, and no write can still take effect. */
@@ -60,16 +60,16 @@ export class Batch<State, Operation, Result> {
    *
    * @returns whether any operation was added
    */
-  take(waiting: Pending<Operation, Result>[]): boolean {
+  take(waiting: PendingOperation<Operation, Result>[]): boolean {
     this.#members = this.#members.filter(({ isOver }) => !isOver);
-    const most = this.#kind.isAlone ? 1 : Number.POSITIVE_INFINITY;
-    const added = waiting.splice(0, most - this.#members.length).filter(({ isOver }) => !isOver);
+    const limit = this.#kind.needsOwnWrite ? 1 : Number.POSITIVE_INFINITY;
+    const added = waiting.splice(0, limit - this.#members.length).filter(({ isOver }) => !isOver);
     this.#members.push(...added);
     return added.length > 0;
   }
 
-  get wanted(): readonly Pending<Operation, Result>[] {
-    return this.#members.filter(({ isOver, givenUp }) => !isOver && !givenUp);
+  get wanted(): readonly PendingOperation<Operation, Result>[] {
+    return this.#members.filter(({ isOver, cancelReason }) => !isOver && !cancelReason);
   }
 
   applyTo(before: State, members = this.wanted): Applied<State> {
@@ -93,19 +93,19 @@ export class Batch<State, Operation, Result> {
   sending(sequence: number, on: StateRecord): void {
     const members = this.wanted;
     for (const member of members) member.isSent = true;
-    this.#doubts.push({ sequence, on, members });
+    this.#unconfirmed.push({ sequence, on, members });
   }
 
   /** Records that the last write was stored, which means that no earlier one can be. */
   written(): void {
-    this.#doubts = [];
-    this.#answerUnsent();
+    this.#unconfirmed = [];
+    this.#rejectCanceled();
   }
 
   /** Records that the write with this sequence number was not stored, and never will be. */
   notWritten(sequence: number): void {
-    this.#doubts = this.#doubts.filter((doubt) => doubt.sequence !== sequence);
-    this.#answerUnsent();
+    this.#unconfirmed = this.#unconfirmed.filter((write) => write.sequence !== sequence);
+    this.#rejectCanceled();
   }
 
   /**
@@ -115,25 +115,25 @@ export class Batch<State, Operation, Result> {
    */
   learn(record: StateRecord | undefined, writer: string, name: string): void {
     const own = record?.applied.get(writer);
-    for (const doubt of this.#doubts) {
-      const isDone = own?.sequence === doubt.sequence;
+    for (const write of this.#unconfirmed) {
+      const isDone = own?.sequence === write.sequence;
       const from = isDone ? this.#kind.recall(own.from) : undefined;
       if (from !== undefined) {
-        for (const tell of this.applyTo(from, doubt.members).settle) tell();
+        for (const notify of this.applyTo(from, write.members).settle) notify();
         this.written();
         return;
       }
       const why = isDone
         ? 'the stored result of the write cannot be parsed'
-        : lostTrack(doubt.on, record);
+        : whyUnknown(write.on, record);
       if (why === undefined) continue;
-      for (const member of doubt.members) member.reject(unknownOutcome(name, why));
+      for (const member of write.members) member.reject(unknownOutcome(name, why));
     }
     // Keep the write in doubt if the version is older too, because an API server with a stale cache may return one.
-    this.#doubts = this.#doubts.filter(
+    this.#unconfirmed = this.#unconfirmed.filter(
       ({ on }) => record?.uid === on.uid && versionOf(record.lease) <= versionOf(on.lease),
     );
-    this.#answerUnsent();
+    this.#rejectCanceled();
   }
 
   reject(name: string, error: unknown): void {
@@ -145,10 +145,10 @@ export class Batch<State, Operation, Result> {
   }
 
   /** Rejects callers that have given up, once no write with their operation can still be stored. */
-  #answerUnsent(): void {
+  #rejectCanceled(): void {
     for (const member of this.#members) {
-      member.isSent = this.#doubts.some(({ members }) => members.includes(member));
-      if (member.givenUp && !member.isSent) member.reject(member.givenUp);
+      member.isSent = this.#unconfirmed.some(({ members }) => members.includes(member));
+      if (member.cancelReason && !member.isSent) member.reject(member.cancelReason);
     }
   }
 }
@@ -166,7 +166,7 @@ export function unknownOutcome(name: string, why: string, cause?: unknown): Leas
  * The reason why it is impossible to tell whether a write on top of `on` was stored. Undefined if the record shows the
  * outcome.
  */
-function lostTrack(on: StateRecord, record: StateRecord | undefined): string | undefined {
+function whyUnknown(on: StateRecord, record: StateRecord | undefined): string | undefined {
   if (record?.uid !== on.uid) return 'it was deleted while a write was in flight';
   if (record.forgotten <= on.writes) return undefined;
   return 'too many other clients have written since the response was lost';

@@ -1,6 +1,6 @@
 import { LeaseholdError, invalid } from '../../util/errors.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
-import { patiently, type WaitOptions } from './patience.ts';
+import { withDeadline, type WaitOptions } from './patience.ts';
 import { count as whole } from '../../protocol/state.ts';
 import type { StateCell } from './state-cell.ts';
 import type { StateKind } from './state-lease.ts';
@@ -68,7 +68,7 @@ export class Latch {
    */
   async wait(options: WaitOptions = {}): Promise<void> {
     const cell = this.#cell();
-    await patiently(cell.subject, options, (signal) => this.#untilOpen(cell, signal));
+    await withDeadline(cell.subject, options, (signal) => this.#untilOpen(cell, signal));
   }
 
   /**
@@ -137,8 +137,8 @@ export function latchKind(
     apply: (state, operation) => {
       if (operation.do === 'reset') {
         const isUntouched = state.left === count && state.count === count;
-        const anew = { ...state, count, left: count, round: state.round + 1 };
-        return { state: isUntouched ? state : anew, result: count };
+        const restarted = { ...state, count, left: count, round: state.round + 1 };
+        return { state: isUntouched ? state : restarted, result: count };
       }
       checkAgreed(name, count, state);
       const left = Math.max(0, state.left - operation.n);

@@ -1,5 +1,5 @@
 import type { Clock } from '../../util/clock.ts';
-import { hintOfSeconds, limitOf, type Duration } from '../../util/duration.ts';
+import { secondsHintSuffix, limitOf, type Duration } from '../../util/duration.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 
 /** How long a call waits. */
@@ -10,21 +10,21 @@ export interface WaitOptions {
   readonly signal?: AbortSignal;
 }
 
-export interface Subject {
+export interface WaitSubject {
   readonly clock: Clock;
   /** Describes the object in error messages, such as `counter orders`. */
   readonly what: string;
   /** The last API error since `moment`, if any. */
-  readonly troubleSince: (moment: number) => LeaseholdError | undefined;
+  readonly errorSince: (moment: number) => LeaseholdError | undefined;
 }
 
 /** Applies `timeout` and `signal` to one call. When either ends the wait, `signal` aborts with the error to throw. */
-export class Patience {
+export class Deadline {
   readonly #controller = new AbortController();
   readonly #end: () => void;
 
   /** @throws LeaseholdError `INVALID_ARGUMENT` if `timeout` is not a valid duration */
-  constructor({ clock, what, troubleSince }: Subject, { timeout, signal }: WaitOptions) {
+  constructor({ clock, what, errorSince }: WaitSubject, { timeout, signal }: WaitOptions) {
     const since = clock.now();
     const limit = limitOf(timeout);
     const onAbort = (): void => {
@@ -35,10 +35,10 @@ export class Patience {
       limit === undefined
         ? undefined
         : clock.schedule(limit, () => {
-            const cause = troubleSince(since);
+            const cause = errorSince(since);
             const why =
               cause?.message ?? 'wait longer, or see whether the API server can be reached';
-            const message = `the wait for ${what} took longer than ${String(limit)} ms: ${why}${hintOfSeconds(timeout)}`;
+            const message = `the wait for ${what} took longer than ${String(limit)} ms: ${why}${secondsHintSuffix(timeout)}`;
             this.giveUp(new LeaseholdError('TIMEOUT', message, cause && { cause }));
           });
     signal?.addEventListener('abort', onAbort, { once: true });
@@ -64,15 +64,15 @@ export class Patience {
 }
 
 /** Runs `work` with a signal that aborts on `options.timeout` or `options.signal`. */
-export async function patiently<T>(
-  subject: Subject,
+export async function withDeadline<T>(
+  subject: WaitSubject,
   options: WaitOptions,
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const patience = new Patience(subject, options);
+  const deadline = new Deadline(subject, options);
   try {
-    return await work(patience.signal);
+    return await work(deadline.signal);
   } finally {
-    patience.end();
+    deadline.end();
   }
 }

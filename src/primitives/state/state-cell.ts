@@ -1,10 +1,10 @@
 import { AsyncResource } from 'node:async_hooks';
-import { linked, reasonOf, untilOver } from '../../util/abort.ts';
+import { linked, reasonOf, rejectOnAbort } from '../../util/abort.ts';
 import { inBackground } from '../../util/clock.ts';
 import { closed, isError } from '../../util/errors.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import { randomHex, type LeaseName } from '../../protocol/lease-name.ts';
-import type { Parts } from '../../util/parts.ts';
+import type { Deps } from '../../util/parts.ts';
 import type { Status, StatusOptions, StatusReader } from '../../protocol/status.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import { change } from '../../kube/lease/compare-and-swap.ts';
@@ -12,14 +12,14 @@ import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { isConflict, type LeaseOutcome } from '../../kube/outcome.ts';
 import { foundBy } from '../../kube/status-error.ts';
 import { Wakeup } from '../../util/wakeup.ts';
-import { Trouble, troubleOf } from '../../kube/lease/trouble.ts';
-import { Batch, unknownOutcome, type Pending } from './batch.ts';
-import { patiently, type Subject, type WaitOptions } from './patience.ts';
+import { RetryPolicy, recentErrorOf } from '../../kube/lease/trouble.ts';
+import { Batch, unknownOutcome, type PendingOperation } from './batch.ts';
+import { withDeadline, type WaitSubject, type WaitOptions } from './patience.ts';
 import {
   changedStateLease,
   newStateLease,
-  readingOf,
-  type Reading,
+  parseStateLease,
+  type ParsedState,
   type StateKind,
 } from './state-lease.ts';
 
@@ -28,18 +28,18 @@ const POLL_MS = 60_000;
 
 export interface StateContext {
   readonly api: LeaseApi;
-  readonly parts: Parts;
+  readonly deps: Deps;
   readonly status: StatusReader;
 }
 
 /** A state and the uid of its Lease. The uid is undefined if the Lease does not exist. */
-interface Now<State> {
+interface StateSnapshot<State> {
   readonly state: State;
   readonly uid: string | undefined;
 }
 
 /** Returns the result that the caller waits for, or undefined to keep waiting. */
-type Look<State, T> = (now: Now<State>) => T | undefined;
+type StateCheck<State, T> = (now: StateSnapshot<State>) => T | undefined;
 
 /**
  * Reads and updates one shared state. Sends one write at a time: a compare-and-swap that contains all waiting
@@ -61,7 +61,7 @@ export class StateCell<State, Operation, Result> {
   readonly #closing = new AbortController();
   /** The number of calls that are watching the state. */
   #followers = 0;
-  readonly #waiting: Pending<Operation, Result>[] = [];
+  readonly #waiting: PendingOperation<Operation, Result>[] = [];
   #sequence = 0;
   /** Whether other processes write this state, too, as far as the last write has shown. */
   #isShared = false;
@@ -71,14 +71,14 @@ export class StateCell<State, Operation, Result> {
   /** Whether a caller got `UNKNOWN_OUTCOME`, and the outcome is still unknown. */
   #hasUnknown = false;
   /** Readers that wait until no outcome is unknown. */
-  readonly #whenSure: (() => void)[] = [];
+  readonly #pendingReaders: (() => void)[] = [];
 
   constructor(context: StateContext, name: LeaseName, kind: StateKind<State, Operation, Result>) {
     this.name = name;
     this.#context = context;
     this.#kind = kind;
-    this.#view = new LeaseView(context.api, name.lease, context.parts);
-    const { random } = context.parts;
+    this.#view = new LeaseView(context.api, name.lease, context.deps);
+    const { random } = context.deps;
     this.#writer = randomHex(random) + randomHex(random);
   }
 
@@ -101,7 +101,7 @@ export class StateCell<State, Operation, Result> {
    * @throws LeaseholdError `CLOSED`, `UNKNOWN_OUTCOME`, `FOREIGN_LEASE`, `UNREADABLE_RECORD`, or a rejection by the API
    *   server
    */
-  submit(operation: Operation, signal?: AbortSignal, isSeenThrough = false): Promise<Result> {
+  submit(operation: Operation, signal?: AbortSignal, awaitsOutcome = false): Promise<Result> {
     return new Promise((resolve, reject) => {
       if (this.#closing.signal.aborted) throw closed();
       if (signal?.aborted) throw reasonOf(signal);
@@ -109,12 +109,12 @@ export class StateCell<State, Operation, Result> {
         pending.isOver = true;
         signal?.removeEventListener('abort', onAbort);
       };
-      const pending: Pending<Operation, Result> = {
+      const pending: PendingOperation<Operation, Result> = {
         operation,
         context: new AsyncResource('leasehold'),
-        isSeenThrough,
+        awaitsOutcome,
         isSent: false,
-        givenUp: undefined,
+        cancelReason: undefined,
         isOver: false,
         resolve: (result) => {
           settle();
@@ -130,7 +130,7 @@ export class StateCell<State, Operation, Result> {
       };
       signal?.addEventListener('abort', onAbort, { once: true });
       this.#waiting.push(pending);
-      this.#writing ??= inBackground(this.#context.parts.clock, () => this.#write());
+      this.#writing ??= inBackground(this.#context.deps.clock, () => this.#write());
     });
   }
 
@@ -140,9 +140,9 @@ export class StateCell<State, Operation, Result> {
    *
    * @throws LeaseholdError as {@link submit} does
    */
-  async read(signal: AbortSignal): Promise<Now<State>> {
+  async read(signal: AbortSignal): Promise<StateSnapshot<State>> {
     if (this.#hasUnknown && !signal.aborted) {
-      await untilOver(new Promise<void>((resolve) => this.#whenSure.push(resolve)), signal);
+      await rejectOnAbort(new Promise<void>((resolve) => this.#pendingReaders.push(resolve)), signal);
     }
     return this.#readNow(signal);
   }
@@ -156,14 +156,14 @@ export class StateCell<State, Operation, Result> {
    *   by the API server
    */
   async follow<T>(
-    look: Look<State, T>,
+    check: StateCheck<State, T>,
     signal: AbortSignal,
     isDoubtful: (found: T) => boolean,
   ): Promise<T> {
-    const { clock } = this.#context.parts;
+    const { clock } = this.#context.deps;
     const wakeup = new Wakeup();
     const over = linked([signal, this.#closing.signal]);
-    const trouble = new Trouble(this.#context, this.name.lease);
+    const retryPolicy = new RetryPolicy(this.#context, this.name.lease);
     over.signal.addEventListener('abort', wakeup.wake);
     const unsubscribe = this.#view.subscribe(wakeup.wake);
     this.#followers += 1;
@@ -172,15 +172,15 @@ export class StateCell<State, Operation, Result> {
     try {
       for (;;) {
         this.#checkOpen(signal);
-        const found = await this.#look(look);
+        const found = await this.#checkCached(check);
         if (found !== undefined) {
           if (!isDoubtful(found)) return found;
-          const sure = look(await this.#readNow(signal));
-          if (sure !== undefined) return sure;
+          const confirmed = check(await this.#readNow(signal));
+          if (confirmed !== undefined) return confirmed;
         }
         // Fail if the watch is rejected, because this call would otherwise wait forever.
-        const refusal = trouble.ofWatch(this.#view);
-        if (refusal) throw refusal;
+        const watchError = retryPolicy.checkWatch(this.#view);
+        if (watchError) throw watchError;
         await wakeup.sleep(clock, pollAt - clock.now());
         if (clock.now() < pollAt) continue;
         await this.#view.read({ signal: over.signal });
@@ -196,20 +196,20 @@ export class StateCell<State, Operation, Result> {
 
   /** Like {@link submit}, with the caller's timeout and signal. */
   change(operation: Operation, options: WaitOptions): Promise<Result> {
-    return patiently(this.subject, options, (signal) => this.submit(operation, signal));
+    return withDeadline(this.subject, options, (signal) => this.submit(operation, signal));
   }
 
   /** Like {@link read}, with the caller's timeout and signal. */
   async look(options: WaitOptions): Promise<State> {
-    return (await patiently(this.subject, options, (signal) => this.read(signal))).state;
+    return (await withDeadline(this.subject, options, (signal) => this.read(signal))).state;
   }
 
   /** Describes this state for timeout and abort errors. */
-  get subject(): Subject {
+  get subject(): WaitSubject {
     return {
-      clock: this.#context.parts.clock,
+      clock: this.#context.deps.clock,
       what: `${this.#kind.name} ${this.name.original}`,
-      troubleSince: (moment) => troubleOf(this.#context, this.name.lease, moment),
+      errorSince: (moment) => recentErrorOf(this.#context, this.name.lease, moment),
     };
   }
 
@@ -220,29 +220,29 @@ export class StateCell<State, Operation, Result> {
   }
 
   #newLease(): Lease {
-    const { api, parts } = this.#context;
-    return newStateLease(this.#kind, this.name, api.namespace, parts.clock.wall());
+    const { api, deps } = this.#context;
+    return newStateLease(this.#kind, this.name, api.namespace, deps.clock.wall());
   }
 
-  async #readNow(signal: AbortSignal): Promise<Now<State>> {
+  async #readNow(signal: AbortSignal): Promise<StateSnapshot<State>> {
     const over = linked([signal, this.#closing.signal]);
-    const trouble = new Trouble(this.#context, this.name.lease);
+    const retryPolicy = new RetryPolicy(this.#context, this.name.lease);
     try {
       this.#checkOpen(signal);
       const send = (): Promise<LeaseOutcome> => this.#view.read({ signal: over.signal });
-      const outcome = await trouble.retry(send, 'read', over.signal);
+      const outcome = await retryPolicy.retry(send, 'read', over.signal);
       this.#checkOpen(signal);
       const found = foundBy(outcome, `Lease ${this.name.lease}`);
-      trouble.over();
+      retryPolicy.reset();
       return this.#stateIn(found?.body);
     } finally {
       over.unlink();
     }
   }
 
-  #stateIn(lease: Lease | undefined): Now<State> {
+  #stateIn(lease: Lease | undefined): StateSnapshot<State> {
     if (!lease) return { state: this.#kind.initial, uid: undefined };
-    const { state, record } = readingOf(this.#kind, lease);
+    const { state, record } = parseStateLease(this.#kind, lease);
     return { state, uid: record.uid };
   }
 
@@ -255,27 +255,27 @@ export class StateCell<State, Operation, Result> {
    * Checks the cached state. On an error, retries after a fresh read, because the cache may hold an earlier object with
    * the same name.
    */
-  async #look<T>(look: Look<State, T>): Promise<T | undefined> {
+  async #checkCached<T>(check: StateCheck<State, T>): Promise<T | undefined> {
     try {
-      return this.#lookNow(look);
+      return this.#checkNow(check);
     } catch {
       const read = await this.#view.read({ signal: this.#closing.signal });
-      return read.kind === 'unknown' ? undefined : this.#lookNow(look);
+      return read.kind === 'unknown' ? undefined : this.#checkNow(check);
     }
   }
 
-  #lookNow<T>(look: Look<State, T>): T | undefined {
+  #checkNow<T>(check: StateCheck<State, T>): T | undefined {
     const known = this.#view.state();
-    return known && look(this.#stateIn(known.lease));
+    return known && check(this.#stateIn(known.lease));
   }
 
-  #giveUp(pending: Pending<Operation, Result>, reason: Error): void {
+  #giveUp(pending: PendingOperation<Operation, Result>, reason: Error): void {
     if (!pending.isSent) {
       pending.reject(reason);
       return;
     }
-    if (pending.isSeenThrough) {
-      pending.givenUp = reason;
+    if (pending.awaitsOutcome) {
+      pending.cancelReason = reason;
       return;
     }
     this.#hasUnknown = true;
@@ -294,22 +294,22 @@ export class StateCell<State, Operation, Result> {
       } catch (error) {
         batch.reject(this.name.lease, error);
       }
-      this.#nothingUnknown();
+      this.#clearUnknown();
     }
     this.#writing = undefined;
   }
 
-  #nothingUnknown(): void {
+  #clearUnknown(): void {
     this.#hasUnknown = false;
-    for (const tell of this.#whenSure.splice(0)) tell();
+    for (const notify of this.#pendingReaders.splice(0)) notify();
   }
 
   /** Resolves when all callers have their results, and no write of the batch can take effect later. */
   async #settle(batch: Batch<State, Operation, Result>): Promise<void> {
     const view = this.#view;
     const { signal } = this.#closing;
-    const trouble = new Trouble(this.#context, this.name.lease);
-    const how = { view, clock: this.#context.parts.clock, pace: trouble, signal };
+    const retryPolicy = new RetryPolicy(this.#context, this.name.lease);
+    const options = { view, clock: this.#context.deps.clock, backoff: retryPolicy, signal };
     const over = { result: true };
     // If other processes write too, read first: that is cheaper than a conflict followed by a read.
     let isReadFirst = this.#isShared && !this.#hasJustRead && !view.synced;
@@ -317,7 +317,7 @@ export class StateCell<State, Operation, Result> {
     this.#hasJustRead = false;
     // Take the operations even if the cell is closing, so that they are rejected.
     batch.take(this.#waiting);
-    const isSettled = await change<boolean>(how, (lease, look) => {
+    const isSettled = await change<boolean>(options, (lease, look) => {
       const isMore = batch.take(this.#waiting);
       if (batch.isOver) return over;
       if (isReadFirst && !look.isFresh) return 'read';
@@ -328,11 +328,11 @@ export class StateCell<State, Operation, Result> {
       const reading = this.#reading(lease, isFresh);
       if (reading === 'doubtful') return 'read';
       batch.learn(reading?.record, this.#writer, this.name.lease);
-      if (!batch.isInDoubt) this.#nothingUnknown();
+      if (!batch.isInDoubt) this.#clearUnknown();
       const before = reading?.state ?? this.#kind.initial;
       const { state, settle } = batch.applyTo(before);
       if (settle.length === 0 && !batch.isInDoubt) return over;
-      const tell = (): boolean => {
+      const notify = (): boolean => {
         for (const one of settle) one();
         return true;
       };
@@ -340,11 +340,11 @@ export class StateCell<State, Operation, Result> {
       // take effect later.
       if (state === before && !batch.isInDoubt) {
         this.#hasJustRead = isFresh;
-        return isFresh ? { result: tell() } : 'read';
+        return isFresh ? { result: notify() } : 'read';
       }
       if (!reading) return { write: () => this.#create() };
       const done = (): boolean => {
-        tell();
+        notify();
         batch.written();
         return true;
       };
@@ -357,10 +357,10 @@ export class StateCell<State, Operation, Result> {
    * Parses the Lease. Throws only if the Lease was just read, because a cached one may be an earlier object with the
    * same name.
    */
-  #reading(lease: Lease | undefined, isFresh: boolean): Reading<State> | undefined | 'doubtful' {
+  #reading(lease: Lease | undefined, isFresh: boolean): ParsedState<State> | undefined | 'doubtful' {
     if (!lease) return undefined;
     try {
-      return readingOf(this.#kind, lease);
+      return parseStateLease(this.#kind, lease);
     } catch (error) {
       if (isFresh) throw error;
       return 'doubtful';
@@ -369,14 +369,14 @@ export class StateCell<State, Operation, Result> {
 
   async #replace(
     batch: Batch<State, Operation, Result>,
-    reading: Reading<State>,
+    reading: ParsedState<State>,
     next: State,
   ): Promise<LeaseOutcome> {
     const { changes } = this.#view;
     this.#sequence += 1;
     const sequence = this.#sequence;
     const write = { sequence, from: this.#kind.note(reading.state) };
-    const wall = this.#context.parts.clock.wall();
+    const wall = this.#context.deps.clock.wall();
     const lease = changedStateLease(this.#kind, reading, next, this.#writer, write, wall);
     batch.sending(sequence, reading.record);
     const outcome = await this.#context.api.replace(lease);

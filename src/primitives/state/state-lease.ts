@@ -20,7 +20,7 @@ export interface StateKind<State, Operation, Result> {
   readonly name: string;
   readonly initial: State;
   /** Whether each operation needs its own write, because the summary from `note` is not enough to replay several. */
-  readonly isAlone?: boolean;
+  readonly needsOwnWrite?: boolean;
   /** Returns undefined if the record cannot be parsed. */
   read(record: StateRecord): State | undefined;
   fields(state: State): Record<string, string>;
@@ -34,16 +34,16 @@ export interface StateKind<State, Operation, Result> {
   recall(note: string): State | undefined;
 }
 
-export interface Reading<State> {
+export interface ParsedState<State> {
   readonly record: StateRecord;
   readonly state: State;
 }
 
 /** @throws LeaseholdError `FOREIGN_LEASE`, `UNREADABLE_RECORD` */
-export function readingOf<State>(
+export function parseStateLease<State>(
   kind: Pick<StateKind<State, never, unknown>, 'name' | 'read'>,
   lease: Lease,
-): Reading<State> {
+): ParsedState<State> {
   const record = parseState(lease);
   const { name } = lease.metadata;
   if (record.kind !== kind.name) {
@@ -75,7 +75,7 @@ export function newStateLease<State>(
 /** The Lease for the next write. It has the version that was read, so that the write is a compare-and-swap. */
 export function changedStateLease<State>(
   kind: Pick<StateKind<State, never, unknown>, 'fields' | 'entries'>,
-  { record }: Reading<State>,
+  { record }: ParsedState<State>,
   next: State,
   writer: string,
   write: Omit<Applied, 'at'>,

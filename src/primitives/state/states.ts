@@ -3,7 +3,7 @@ import { StateCell, type StateContext } from './state-cell.ts';
 import type { StateKind } from './state-lease.ts';
 
 /** The size of the LRU cache of states. An evicted state costs a read when it is used again. */
-const MOST_REMEMBERED = 1_000;
+const MAX_CACHED_STATES = 1_000;
 
 export class States {
   readonly #context: StateContext;
@@ -33,7 +33,7 @@ export class States {
       // The map is ordered by last use.
       this.#cells.delete(id);
       this.#cells.set(id, cell as unknown as StateCell<never, never, never>);
-      this.#forget();
+      this.#evict();
       return cell;
     };
   }
@@ -44,8 +44,8 @@ export class States {
     await Promise.all([...this.#cells.values()].map((cell) => cell.close()));
   }
 
-  #forget(): void {
-    if (this.#cells.size <= MOST_REMEMBERED) return;
+  #evict(): void {
+    if (this.#cells.size <= MAX_CACHED_STATES) return;
     for (const [key, cell] of this.#cells) {
       if (!cell.isIdle) continue;
       this.#cells.delete(key);

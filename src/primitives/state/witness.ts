@@ -1,5 +1,5 @@
 import { parseEntry, type Entry } from '../../protocol/entry.ts';
-import type { Deaths } from '../../session/deaths.ts';
+import type { DeathDetector } from '../../session/deaths.ts';
 import { FollowedSessions } from '../../session/followed-sessions.ts';
 import type { Session } from '../../session/session.ts';
 import type { BarrierContext } from './arrival.ts';
@@ -10,32 +10,32 @@ const OBSERVE_AFTER_MS = 1_000;
  * Each party watches the next two in a ring. So every dead party has a living one that watches it,
  * and the cost does not grow with the number of parties.
  */
-const OBSERVED = 2;
+const WATCHED_PEERS = 2;
 
 /** Watches the sessions of other parties while this party waits, to detect their death. */
-export class Witness {
-  readonly #deaths: Deaths;
+export class PeerMonitor {
+  readonly #deaths: DeathDetector;
   readonly #id: string;
   readonly #session: Session;
-  readonly #died: (id: string) => void;
+  readonly #onDeath: (id: string) => void;
   readonly #cancelTimer: () => void;
   readonly #followed: FollowedSessions;
-  readonly #told = new Set<string>();
+  readonly #reported = new Set<string>();
   #others: readonly Entry[] = [];
   #isWatching = false;
 
   constructor(
-    { deaths, parts }: BarrierContext,
+    { deaths, deps }: BarrierContext,
     barrier: string,
     own: { readonly id: string; readonly session: Session },
-    died: (id: string) => void,
+    onDeath: (id: string) => void,
   ) {
     this.#deaths = deaths;
     this.#id = own.id;
     this.#session = own.session;
-    this.#died = died;
-    this.#followed = new FollowedSessions(deaths, barrier, () => this.#tell());
-    this.#cancelTimer = parts.clock.schedule(
+    this.#onDeath = onDeath;
+    this.#followed = new FollowedSessions(deaths, barrier, () => this.#reportDeaths());
+    this.#cancelTimer = deps.clock.schedule(
       Math.min(OBSERVE_AFTER_MS, own.session.ttl * 100),
       () => {
         this.#isWatching = true;
@@ -44,11 +44,11 @@ export class Witness {
     );
   }
 
-  see(arrived: ReadonlyMap<string, string>): void {
+  update(arrived: ReadonlyMap<string, string>): void {
     const others = [...arrived].flatMap(([id, text]) => parseEntry(id, text) ?? []);
     // Skip the parties of this process, which cannot die without it.
     this.#others = others.filter(({ session }) => session !== this.#session.name);
-    this.#tell();
+    this.#reportDeaths();
     if (this.#isWatching) this.#followed.follow(this.#next());
   }
 
@@ -57,11 +57,11 @@ export class Witness {
     this.#followed.stop();
   }
 
-  #tell(): void {
+  #reportDeaths(): void {
     for (const entry of this.#others) {
-      if (this.#told.has(entry.id) || !this.#deaths.isDead(entry)) continue;
-      this.#told.add(entry.id);
-      this.#died(entry.id);
+      if (this.#reported.has(entry.id) || !this.#deaths.isDead(entry)) continue;
+      this.#reported.add(entry.id);
+      this.#onDeath(entry.id);
     }
   }
 
@@ -74,7 +74,7 @@ export class Witness {
     for (const entry of ring) {
       if (!bySession.has(entry.session)) bySession.set(entry.session, entry);
     }
-    return [...bySession.values()].slice(0, OBSERVED);
+    return [...bySession.values()].slice(0, WATCHED_PEERS);
   }
 }
 
@@ -97,8 +97,8 @@ export async function findDead(
       // An entry that was edited and cannot be parsed cannot be checked.
       if (!entry) return undefined;
       const lives = sessions.ownerOf(entry)
-        ? sessions.standsFor(entry)
-        : await deaths.lives(entry, barrier, signal);
+        ? sessions.isCurrentEntry(entry)
+        : await deaths.isAlive(entry, barrier, signal);
       return lives ? undefined : id;
     }),
   );

@@ -4,7 +4,7 @@ import { CommandProcesses, groupsMarked, ownMark, watchdogVariables } from './co
 import { notStarted, reasonOf } from '../../cli-runtime/exit-code-of.ts';
 import { EXIT, exitCodeOfSignal } from '../../cli-runtime/exit-codes.ts';
 import { WATCHDOG } from '../../cli-runtime/programs.ts';
-import { say } from '../../cli-runtime/stderr.ts';
+import { printMessage } from '../../cli-runtime/stderr.ts';
 import {
   machineNow,
   type Deadline,
@@ -21,7 +21,7 @@ interface Protection {
 }
 
 /** `unwatched`: the command was terminated because the watchdog died. */
-type Ending =
+type CommandOutcome =
   | Extract<FromWatchdog, { type: 'failed' | 'ended' | 'terminated' }>
   | { readonly type: 'unwatched' };
 
@@ -31,22 +31,22 @@ type Ending =
 const SHARE_OF_SIGTERM = 0.5;
 /** If the command still runs this fraction of the margin after SIGKILL was due, the watchdog is considered stuck. */
 const SHARE_OF_SIGKILL = 0.1;
-const SHORTEST_POLL_MS = 10;
+const MIN_POLL_MS = 10;
 /** How long after the watchdog's death to search for a command that it started but could not report. */
-const UNTOLD_MS = 500;
-const LONGEST_POLL_MS = 1_000;
+const UNREPORTED_START_MS = 500;
+const MAX_POLL_MS = 1_000;
 
 /**
  * Runs one command under a watchdog process (`watchdog.ts`), and sends the watchdog the deadline until which the
  * command may run. It is created while waiting for the lock, so that the command starts without delay.
  */
-export class Guard implements SignalReceiver {
+export class CommandGuard implements SignalReceiver {
   readonly #margin: number;
   /** The environment variable that marks the processes of the command, and those of nested commands. */
   readonly #mark = ownMark();
   readonly #ownsTerminal: boolean;
   readonly #watchdog: ChildProcess;
-  readonly #ended = Promise.withResolvers<Ending>();
+  readonly #ended = Promise.withResolvers<CommandOutcome>();
   #group: number | undefined;
   /** Whether the watchdog has received `start` and has not responded yet. */
   #starting = false;
@@ -72,9 +72,9 @@ export class Guard implements SignalReceiver {
       detached: !this.#ownsTerminal,
     });
     this.#watchdog.on('message', (message: FromWatchdog) => this.#receive(message));
-    this.#watchdog.on('error', () => void this.#unwatched());
+    this.#watchdog.on('error', () => void this.#onWatchdogExit());
     // Unlike `exit`, `disconnect` is emitted after all messages.
-    this.#watchdog.on('disconnect', () => void this.#unwatched());
+    this.#watchdog.on('disconnect', () => void this.#onWatchdogExit());
   }
 
   /**
@@ -97,7 +97,7 @@ export class Guard implements SignalReceiver {
     this.#sent = this.#deadline();
     this.#starting = true;
     this.#send({ type: 'start', line, deadline: this.#sent });
-    signals.handTo(this);
+    signals.forwardTo(this);
     const stop = (): void => this.#stop(signals.isTerminating);
     protection.signal.addEventListener('abort', stop, { once: true });
     if (protection.signal.aborted) stop();
@@ -108,7 +108,7 @@ export class Guard implements SignalReceiver {
       this.#protection = undefined;
       clearTimeout(this.#timer);
       protection.signal.removeEventListener('abort', stop);
-      signals.handTo(undefined);
+      signals.forwardTo(undefined);
     }
   }
 
@@ -170,7 +170,7 @@ export class Guard implements SignalReceiver {
       this.#send({ type: 'extend', deadline });
     }
     // Poll more often towards the end, so that the watchdog learns of a late renewal in time.
-    const pollMs = Math.min(LONGEST_POLL_MS, Math.max(SHORTEST_POLL_MS, validFor / 8));
+    const pollMs = Math.min(MAX_POLL_MS, Math.max(MIN_POLL_MS, validFor / 8));
     this.#timer = setTimeout(() => this.#extend(), pollMs);
   }
 
@@ -195,7 +195,7 @@ export class Guard implements SignalReceiver {
   }
 
   #end(): void {
-    const killAt = (this.#killAt ??= this.#latest);
+    const killAt = (this.#killAt ??= this.#latestKillAt);
     this.#send({ type: 'end', killAt });
     // If the watchdog does not kill the command in time, for example because it is stopped, kill the watchdog.
     // {@link #onWatchdogExit} then kills the command.
@@ -203,21 +203,21 @@ export class Guard implements SignalReceiver {
     setTimeout(() => this.#watchdog.kill('SIGKILL'), Math.max(0, backstop)).unref();
   }
 
-  async #unwatched(): Promise<void> {
-    const killAt = this.#killAt ?? this.#latest;
+  async #onWatchdogExit(): Promise<void> {
+    const killAt = this.#killAt ?? this.#latestKillAt;
     const end = (group: number): Promise<void> =>
       new CommandProcesses(group, this.#mark).end(() => machineNow() >= killAt);
     if (this.#group !== undefined) await end(this.#group);
     // The watchdog may have started the command and died before it could report that.
-    for (const until = machineNow() + UNTOLD_MS; this.#starting && machineNow() < until;) {
+    for (const until = machineNow() + UNREPORTED_START_MS; this.#starting && machineNow() < until;) {
       await Promise.all(groupsMarked(this.#mark).map(end));
-      await delay(SHORTEST_POLL_MS);
+      await delay(MIN_POLL_MS);
     }
     this.#ended.resolve({ type: this.#killAt === undefined ? 'unwatched' : 'terminated' });
   }
 
   /** The time by which the command must be dead if its termination starts now. */
-  get #latest(): number {
+  get #latestKillAt(): number {
     return Math.min(this.#sent.killAt, machineNow() + this.#margin * SHARE_OF_SIGTERM);
   }
 
@@ -227,20 +227,20 @@ export class Guard implements SignalReceiver {
   }
 }
 
-function exitCodeOf(ending: Ending, command: string, protectedBy: AbortSignal): number | undefined {
+function exitCodeOf(ending: CommandOutcome, command: string, protectedBy: AbortSignal): number | undefined {
   switch (ending.type) {
     case 'failed':
       return notStarted(command, ending);
     case 'ended':
       if (ending.leftovers) {
-        say('ended what the command had left running, before releasing the lock');
+        printMessage('ended what the command had left running, before releasing the lock');
       }
       return ending.signal === null ? (ending.code ?? 0) : exitCodeOfSignal(ending.signal);
     case 'terminated':
-      say(`${reasonOf(protectedBy)}; the command was ended`);
+      printMessage(`${reasonOf(protectedBy)}; the command was ended`);
       return undefined;
     case 'unwatched':
-      say('the watchdog was killed, so the command was ended');
+      printMessage('the watchdog was killed, so the command was ended');
       return EXIT.internal;
   }
 }

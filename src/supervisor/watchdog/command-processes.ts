@@ -6,11 +6,11 @@ const POLL_MS = 10;
 /**
  * Prefix of the environment variable that marks the processes of a command. The suffix is the PID of `leasehold exec`.
  */
-const UNDER = 'LEASEHOLD_UNDER_';
+const MARK_PREFIX = 'LEASEHOLD_UNDER_';
 /** Environment variable of the watchdog, but not of its command: the Unix session ID of its `leasehold exec`. */
 const WATCHES_IN = 'LEASEHOLD_WATCHES_IN';
 
-interface Living {
+interface LiveProcess {
   readonly group: number;
   readonly session: number;
 }
@@ -39,7 +39,7 @@ export class CommandProcesses {
   }
 
   /** Whether the command's first process is still running, as opposed to only its leftover children. */
-  get isLed(): boolean {
+  get isMainProcessAlive(): boolean {
     return stateOf(this.#group) !== 'gone';
   }
 
@@ -81,8 +81,8 @@ export class CommandProcesses {
     const state = stateOf(-this.#group);
     const ids = processIds();
     if (ids.length === 0) return state === 'gone' ? [] : [this.#group];
-    const own = living(process.pid);
-    const isOne = (id: number, { group, session }: Living): boolean => {
+    const own = liveProcess(process.pid);
+    const belongsToCommand = (id: number, { group, session }: LiveProcess): boolean => {
       if (group === this.#group || session === this.#group) return true;
       // In a terminal, the session belongs to the user's shell, which may have other jobs.
       if (session === own?.session) return group !== own.group && isMarked(id, this.#mark);
@@ -92,8 +92,8 @@ export class CommandProcesses {
       return watched !== undefined && (watched === this.#group || watched === own?.session);
     };
     const found = ids.flatMap((id) => {
-      const process = living(id);
-      return process && isOne(id, process) ? process.group : [];
+      const process = liveProcess(id);
+      return process && belongsToCommand(id, process) ? process.group : [];
     });
     // The group may now belong to another user, and be hidden in `/proc`.
     if (state === 'foreign') found.push(this.#group);
@@ -103,23 +103,23 @@ export class CommandProcesses {
 
 /** The name of the environment variable that marks the processes of our command. Its value is 1. */
 export function ownMark(): string {
-  return `${UNDER}${String(process.pid)}`;
+  return `${MARK_PREFIX}${String(process.pid)}`;
 }
 
 /**
  * Whether this watchdog and its `leasehold exec` run inside another `leasehold exec`, whose mark they have inherited.
  */
-export function isInner(): boolean {
-  return Object.keys(process.env).some((name) => name.startsWith(UNDER));
+export function isNested(): boolean {
+  return Object.keys(process.env).some((name) => name.startsWith(MARK_PREFIX));
 }
 
 export function watchdogVariables(): Record<string, string> {
-  return { [WATCHES_IN]: String(living(process.pid)?.session) };
+  return { [WATCHES_IN]: String(liveProcess(process.pid)?.session) };
 }
 
 /** The groups whose first process has this mark; none without `/proc`. */
 export function groupsMarked(mark: string): number[] {
-  return processIds().filter((id) => living(id)?.group === id && isMarked(id, mark));
+  return processIds().filter((id) => liveProcess(id)?.group === id && isMarked(id, mark));
 }
 
 function signalGroup(group: number, signal: NodeJS.Signals): void {
@@ -155,7 +155,7 @@ function processIds(): number[] {
  * Returns the group and session of a live process. Zombies count as dead, because they may remain forever in a
  * container whose PID 1 does not reap orphans.
  */
-function living(id: number): Living | undefined {
+function liveProcess(id: number): LiveProcess | undefined {
   const [state, , group, session] = statusOf(String(id));
   if (state === undefined || state === 'Z' || state === 'X') return undefined;
   return { group: Number(group), session: Number(session) };

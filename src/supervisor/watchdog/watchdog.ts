@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
 import { systemClock } from '../../kube/system-clock.ts';
-import { CommandProcesses, isInner } from './command-processes.ts';
+import { CommandProcesses, isNested } from './command-processes.ts';
 import {
   machineNow,
   type CommandLine,
@@ -10,7 +10,7 @@ import {
   type ToWatchdog,
 } from './watchdog-messages.ts';
 import { FORWARDED_SIGNALS } from '../../cli-runtime/signal-receiver.ts';
-import { say } from '../../cli-runtime/stderr.ts';
+import { printMessage } from '../../cli-runtime/stderr.ts';
 import { SHELL, TERMINAL_SCRIPT, untilForeground } from '../terminal.ts';
 
 /**
@@ -36,7 +36,7 @@ const clock = systemClock();
 let command: Command | undefined;
 let deadline: Deadline = { validUntil: 0, killAt: 0 };
 /** Whether `leasehold exec` has requested the command's termination. */
-let isAsked = false;
+let isEndRequested = false;
 
 function receive(message: ToWatchdog): void {
   switch (message.type) {
@@ -48,7 +48,7 @@ function receive(message: ToWatchdog): void {
       if (mayTakeLonger()) deadline = toOwnClock(message.deadline);
       break;
     case 'end':
-      isAsked ||= command?.ending === false;
+      isEndRequested ||= command?.ending === false;
       terminate(toOwnClock({ validUntil: 0, killAt: message.killAt }).killAt);
       break;
     case 'signal':
@@ -68,12 +68,12 @@ function start(line: CommandLine): void {
   try {
     command = new Command(line);
   } catch (error) {
-    tellFailure(error as NodeJS.ErrnoException);
+    reportFailure(error as NodeJS.ErrnoException);
   }
   watch();
 }
 
-function tellFailure({ code = '', message }: NodeJS.ErrnoException): void {
+function reportFailure({ code = '', message }: NodeJS.ErrnoException): void {
   send({ type: 'failed', code, message });
 }
 
@@ -87,7 +87,7 @@ function isLate(): boolean {
 function watch(): void {
   if (!command || command.ending) return;
   const left = deadline.validUntil - clock.now();
-  if (left <= 0) terminateUnasked();
+  if (left <= 0) terminateWithoutRequest();
   else setTimeout(watch, Math.min(left, TICK_MS));
 }
 
@@ -96,7 +96,7 @@ function watch(): void {
  * renewed. Its leftover processes do not.
  */
 function mayTakeLonger(): boolean {
-  return !command?.ending || (isAsked && command.isLed);
+  return !command?.ending || (isEndRequested && command.isMainProcessAlive);
 }
 
 function terminate(killAt: number): void {
@@ -105,7 +105,7 @@ function terminate(killAt: number): void {
 }
 
 /** Terminates the command without a request from `leasehold exec`, which may be dead or stopped. */
-function terminateUnasked(killAt = deadline.killAt): void {
+function terminateWithoutRequest(killAt = deadline.killAt): void {
   command?.abandonTerminal();
   terminate(killAt);
 }
@@ -142,7 +142,7 @@ class Command {
   readonly #reaped: Promise<unknown>;
   #processes: CommandProcesses | undefined;
   /** Signals to forward as soon as the command runs. */
-  #early: NodeJS.Signals[] = [];
+  #pendingSignals: NodeJS.Signals[] = [];
   #ending = false;
 
   /** @throws Error for the failures that `spawn` throws synchronously: not an executable, or too many arguments */
@@ -159,7 +159,7 @@ class Command {
     }
     this.#child.on('error', (error: NodeJS.ErrnoException) => {
       if (this.#child.pid !== undefined) return;
-      tellFailure(error);
+      reportFailure(error);
     });
     this.#reaped = new Promise((resolve) => this.#child.once('exit', resolve));
     this.#child.on('exit', (code, signal) => void this.#exited(code, signal));
@@ -170,13 +170,13 @@ class Command {
   }
 
   /** Whether the command's first process is still running, as opposed to only its leftover children. */
-  get isLed(): boolean {
-    return this.#processes?.isLed ?? false;
+  get isMainProcessAlive(): boolean {
+    return this.#processes?.isMainProcessAlive ?? false;
   }
 
   signal(signal: NodeJS.Signals): void {
     if (this.#processes) this.#processes.signal(signal);
-    else this.#early.push(signal);
+    else this.#pendingSignals.push(signal);
   }
 
   /** Continues a command in the terminal after it was stopped. */
@@ -246,7 +246,7 @@ class Command {
           void untilForeground(line).then(() => {
             if (this.#ending) return;
             shellInput.write('go\n');
-            for (const signal of this.#early.splice(0)) this.signal(signal);
+            for (const signal of this.#pendingSignals.splice(0)) this.signal(signal);
           });
         }
       }
@@ -273,10 +273,10 @@ function startInTerminal(line: CommandLine): ChildProcess {
 process.on('message', receive);
 process.on('disconnect', () => {
   if (!command) process.exit();
-  if (!command.ending) say('leasehold itself is gone: ending the command that the lock protects');
+  if (!command.ending) printMessage('leasehold itself is gone: ending the command that the lock protects');
   // An outer `leasehold exec` may have killed the inner one because the outer lock is lost. So a nested command gets no
   // grace period.
-  terminateUnasked(isInner() ? clock.now() : undefined);
+  terminateWithoutRequest(isNested() ? clock.now() : undefined);
 });
 // `leasehold exec` forwards these signals to the command. They may also be sent to a whole process
 // group or container, and must not end the watchdog.

@@ -38,7 +38,7 @@ export interface WatchAnswer {
 export type ApiAnswer = WholeAnswer | WatchAnswer;
 
 /** A parsed request with its authenticated user. */
-export interface Call {
+export interface ParsedRequest {
   readonly method: string;
   readonly path: string;
   readonly query: URLSearchParams;

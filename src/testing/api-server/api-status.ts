@@ -19,8 +19,8 @@ export function required(field: string, why?: string): Cause {
   return { reason: 'FieldValueRequired', message, field };
 }
 
-export function tooLong(field: string, most: number): Cause {
-  const message = `Too long: may not be more than ${String(most)} bytes`;
+export function tooLong(field: string, maxBytes: number): Cause {
+  const message = `Too long: may not be more than ${String(maxBytes)} bytes`;
   return { reason: 'FieldValueTooLong', message, field };
 }
 
@@ -137,8 +137,8 @@ export function invalid(
   causes: readonly Cause[],
   of: 'plural' | 'kind' = 'kind',
 ): StatusError {
-  const told = [...new Set(causes.map(({ field, message }) => `${field ?? ''}: ${message}`))];
-  const why = told.length === 1 ? (told[0] ?? '') : `[${told.join(', ')}]`;
+  const messages = [...new Set(causes.map(({ field, message }) => `${field ?? ''}: ${message}`))];
+  const why = messages.length === 1 ? (messages[0] ?? '') : `[${messages.join(', ')}]`;
   return new StatusError(422, 'Invalid', `${qualified(names, of)} "${name}" is invalid: ${why}`, {
     ...details(names, name, names[of]),
     causes,
@@ -159,8 +159,8 @@ export function expired(message: string): StatusError {
   return new StatusError(410, 'Expired', message);
 }
 
-export function versionTooLarge(asked: bigint, current: bigint): StatusError {
-  const message = `Timeout: Too large resource version: ${String(asked)}, current: ${String(current)}`;
+export function versionTooLarge(requested: bigint, current: bigint): StatusError {
+  const message = `Timeout: Too large resource version: ${String(requested)}, current: ${String(current)}`;
   return new StatusError(504, 'Timeout', message, {
     causes: [{ reason: 'ResourceVersionTooLarge', message: 'Too large resource version' }],
     retryAfterSeconds: 1,

@@ -106,11 +106,11 @@ function readConfig(body: string, resource: Resource): Json {
 }
 
 /** Removes fields that the decoder has added, as the manager owns only those that it sent. */
-function declared(said: Json, decoded: Json): Json {
-  const entries = Object.entries(decoded).filter(([key]) => said[key] !== undefined);
+function declared(sent: Json, decoded: Json): Json {
+  const entries = Object.entries(decoded).filter(([key]) => sent[key] !== undefined);
   return Object.fromEntries(
     entries.map(([key, value]) => {
-      const inner = said[key];
+      const inner = sent[key];
       return [key, isJsonObject(value) && isJsonObject(inner) ? declared(inner, value) : value];
     }),
   );
@@ -192,13 +192,13 @@ function without(value: unknown, keys: readonly string[], schema: Schema): unkno
   const [key = '', ...rest] = keys;
   const text = key.slice(2);
   if (Array.isArray(value)) {
-    const isMeant = (item: unknown): boolean =>
+    const isTarget = (item: unknown): boolean =>
       key.startsWith('v:')
         ? JSON.stringify(item) === text
         : isJsonObject(item) && itemKey(item, listKeys(schema)) === text;
     const list = value as unknown[];
-    if (rest.length === 0) return list.filter((item) => !isMeant(item));
-    return list.map((item) => (isMeant(item) ? without(item, rest, schema.items ?? {}) : item));
+    if (rest.length === 0) return list.filter((item) => !isTarget(item));
+    return list.map((item) => (isTarget(item) ? without(item, rest, schema.items ?? {}) : item));
   }
   if (!isJsonObject(value) || !(text in value)) return value;
   const { [text]: inner, ...others } = value;

@@ -5,11 +5,11 @@ import type { FieldValidation } from './options.ts';
 import { groupVersion, RESOURCES, toStored, type Resource } from './resources.ts';
 import { badRequest, StatusError } from './api-status.ts';
 
-const MOST_BODY_BYTES = 3 * 1024 * 1024;
+const MAX_BODY_BYTES = 3 * 1024 * 1024;
 const SUMMARY_LENGTH = 30;
 
 /** The object in a request, in the stored form. */
-export interface Sent {
+export interface DecodedBody {
   readonly object: KubeObject;
   readonly warnings: readonly string[];
 }
@@ -24,7 +24,7 @@ export function readBody(
   contentType: string | undefined,
   resource: Resource,
   validation: FieldValidation,
-): Sent {
+): DecodedBody {
   const type = contentType?.split(';')[0]?.trim();
   if (type !== undefined && type !== 'application/json' && type !== '*/*') {
     throw new StatusError(
@@ -73,8 +73,8 @@ export function emptyObject(resource: Resource): KubeObject {
 }
 
 export function checkSize(text: string): void {
-  if (Buffer.byteLength(text) <= MOST_BODY_BYTES) return;
-  const message = `Request entity too large: limit is ${String(MOST_BODY_BYTES)}`;
+  if (Buffer.byteLength(text) <= MAX_BODY_BYTES) return;
+  const message = `Request entity too large: limit is ${String(MAX_BODY_BYTES)}`;
   throw new StatusError(413, 'RequestEntityTooLarge', message);
 }
 
@@ -154,15 +154,15 @@ function pathOf({ path, key, index }: Frame): string {
   return index === undefined ? joined(path, key) : `${path}[${String(index)}]`;
 }
 
-const MOST_DEPTH = 10_000;
+const MAX_DEPTH = 10_000;
 
 function isTooDeep(text: string): boolean {
-  if (text.length <= MOST_DEPTH) return false;
+  if (text.length <= MAX_DEPTH) return false;
   let depth = 0;
   for (const [token] of text.matchAll(/"(?:[^"\\]|\\.)*"|[{}[\]]/gs)) {
     if (token === '{' || token === '[') depth += 1;
     else if (token === '}' || token === ']') depth -= 1;
-    if (depth > MOST_DEPTH) return true;
+    if (depth > MAX_DEPTH) return true;
   }
   return false;
 }

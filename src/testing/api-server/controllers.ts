@@ -13,7 +13,7 @@ const INITIAL_NAMESPACES = ['default', 'kube-node-lease', 'kube-public', 'kube-s
 
 const STORAGES = new Set(RESOURCES.map(({ storage }) => storage));
 
-const IN_TIME: DeleteOptions = {
+const DEFAULT_DELETE_OPTIONS: DeleteOptions = {
   dryRun: false,
   gracePeriod: undefined,
   uid: undefined,
@@ -22,7 +22,7 @@ const IN_TIME: DeleteOptions = {
 };
 
 /** Where an object is stored. */
-interface Place {
+interface ObjectLocation {
   readonly storage: string;
   readonly key: string;
 }
@@ -34,7 +34,7 @@ interface Place {
 export class Controllers {
   readonly #context: Context;
   /** The dependents of each owner, indexed by the owner's uid and then by `<storage> <key>`. */
-  readonly #owned = new Map<string, Map<string, Place>>();
+  readonly #owned = new Map<string, Map<string, ObjectLocation>>();
   readonly #cancels = new Set<() => void>();
   #unsubscribe = (): void => undefined;
 
@@ -45,15 +45,15 @@ export class Controllers {
   start(): void {
     const { store } = this.#context;
     for (const storage of STORAGES) {
-      for (const object of store.list(storage)) this.#noteOwners(storage, object);
+      for (const object of store.list(storage)) this.#indexOwners(storage, object);
     }
-    this.#unsubscribe = store.subscribe((event) => this.#on(event));
+    this.#unsubscribe = store.subscribe((event) => this.#onEvent(event));
     for (const name of INITIAL_NAMESPACES) {
       if (!store.get('namespaces', name)) this.#create('namespaces', name);
     }
     // Resume namespace deletions that were in progress in the restored state.
     for (const namespace of store.list('namespaces')) {
-      if (namespace.metadata.deletionTimestamp !== undefined) this.#empty(namespace);
+      if (namespace.metadata.deletionTimestamp !== undefined) this.#purgeNamespace(namespace);
     }
   }
 
@@ -62,34 +62,34 @@ export class Controllers {
     for (const cancel of this.#cancels) cancel();
   }
 
-  #on({ type, storage, key, object }: StoreEvent): void {
+  #onEvent({ type, storage, key, object }: StoreEvent): void {
     const { store } = this.#context;
     const { deletionTimestamp, namespace, name = '', uid = '', finalizers = [] } = object.metadata;
     const isBeingDeleted = type !== 'DELETED' && deletionTimestamp !== undefined;
     if (storage === 'namespaces') {
       const hasAccount = store.get('serviceaccounts', `${name}/default`) !== undefined;
       if (type === 'ADDED' && !hasAccount) this.#create('serviceaccounts', 'default', name);
-      if (isBeingDeleted) this.#empty(object);
+      if (isBeingDeleted) this.#purgeNamespace(object);
     } else if (type === 'DELETED' && namespace !== undefined) {
       const inside = store.get('namespaces', namespace);
-      if (inside?.metadata.deletionTimestamp !== undefined) this.#empty(inside);
+      if (inside?.metadata.deletionTimestamp !== undefined) this.#purgeNamespace(inside);
     }
     if (isBeingDeleted && withoutCollector(finalizers).length < finalizers.length) {
       this.#later(() => this.#releaseOwner({ storage, key }, uid));
     }
     if (type === 'DELETED') {
       if (this.#owned.has(uid)) this.#later(() => this.#collectOwned(uid));
-    } else if (this.#noteOwners(storage, object)) {
+    } else if (this.#indexOwners(storage, object)) {
       this.#later(() => this.#collectOrphan({ storage, key }));
     }
   }
 
   /** Indexes the object under its owners. Returns whether any owner is missing. */
-  #noteOwners(storage: string, object: KubeObject): boolean {
+  #indexOwners(storage: string, object: KubeObject): boolean {
     let isOrphan = false;
     const key = keyOf(object);
     for (const { uid } of object.metadata.ownerReferences ?? []) {
-      const owned = this.#owned.get(uid) ?? new Map<string, Place>();
+      const owned = this.#owned.get(uid) ?? new Map<string, ObjectLocation>();
       this.#owned.set(uid, owned.set(`${storage} ${key}`, { storage, key }));
       isOrphan ||= !this.#exists(uid, object);
     }
@@ -99,25 +99,25 @@ export class Controllers {
   #collectOwned(owner: string): void {
     const owned = this.#owned.get(owner)?.values() ?? [];
     this.#owned.delete(owner);
-    for (const place of owned) this.#collectOrphan(place);
+    for (const location of owned) this.#collectOrphan(location);
   }
 
   /** Deletes or releases the dependents of an object that is being deleted, and then removes its finalizer. */
-  #releaseOwner({ storage, key }: Place, uid: string): void {
+  #releaseOwner({ storage, key }: ObjectLocation, uid: string): void {
     const { store } = this.#context;
     const owner = store.get(storage, key);
     if (owner?.metadata.uid !== uid) return;
     const { finalizers = [], deletionGracePeriodSeconds = 0 } = owner.metadata;
-    for (const place of this.#owned.get(uid)?.values() ?? []) {
-      const dependent = store.get(place.storage, place.key);
+    for (const location of this.#owned.get(uid)?.values() ?? []) {
+      const dependent = store.get(location.storage, location.key);
       const { ownerReferences = [], deletionTimestamp } = dependent?.metadata ?? {};
       const others = ownerReferences.filter((owned) => owned.uid !== uid);
       if (!dependent || others.length === ownerReferences.length) continue;
       if (finalizers.includes(COLLECTOR.Orphan)) {
         const released = ordered(withMetadata(dependent, { ownerReferences: others }));
-        store.put(place.storage, released);
+        store.put(location.storage, released);
       } else if (deletionTimestamp === undefined) {
-        remove(this.#context, storageResource(place.storage), dependent, IN_TIME);
+        remove(this.#context, storageResource(location.storage), dependent, DEFAULT_DELETE_OPTIONS);
       }
     }
     const left = withoutCollector(finalizers);
@@ -127,12 +127,12 @@ export class Controllers {
   }
 
   /** Deletes the object if it has owners and none of them exists. */
-  #collectOrphan({ storage, key }: Place): void {
+  #collectOrphan({ storage, key }: ObjectLocation): void {
     const object = this.#context.store.get(storage, key);
     const owners = object?.metadata.ownerReferences ?? [];
     if (!object || owners.length === 0) return;
     if (owners.some(({ uid }) => this.#exists(uid, object))) return;
-    remove(this.#context, storageResource(storage), object, IN_TIME);
+    remove(this.#context, storageResource(storage), object, DEFAULT_DELETE_OPTIONS);
   }
 
   #exists(owner: string, owned: KubeObject): boolean {
@@ -146,7 +146,7 @@ export class Controllers {
   }
 
   /** Deletes the content of a namespace, and then the namespace. */
-  #empty(namespace: KubeObject): void {
+  #purgeNamespace(namespace: KubeObject): void {
     const { name = '', uid } = namespace.metadata;
     this.#later(() => {
       const { store } = this.#context;
@@ -155,7 +155,7 @@ export class Controllers {
       for (const storage of STORAGES) {
         if (storage === 'namespaces') continue;
         for (const object of store.list(storage, `${name}/`)) {
-          const options = { ...IN_TIME, gracePeriod: 0 };
+          const options = { ...DEFAULT_DELETE_OPTIONS, gracePeriod: 0 };
           const { gone } = remove(this.#context, storageResource(storage), object, options);
           isEmpty &&= gone;
         }

@@ -12,7 +12,7 @@ export interface Decoded {
  * The source of error messages: Go's encoding/json, or the converter that reads the result of a
  * strategic merge patch and allows numbers to overflow.
  */
-export type DecoderWords = 'json' | 'converter';
+export type ErrorStyle = 'json' | 'converter';
 
 /**
  * In Go, these structs have pointers to strings, so an empty string is a value. Elsewhere it means
@@ -30,15 +30,15 @@ export function decode(
   value: Json,
   definition: string,
   duplicates: ReadonlySet<string> = new Set(),
-  words: DecoderWords = 'json',
+  errorStyle: ErrorStyle = 'json',
 ): Decoded {
-  const decoder = new Decoder(duplicates, words);
+  const decoder = new Decoder(duplicates, errorStyle);
   const decoded = decoder.struct(value, { ref: definition }, { name: '', go: '' });
   return { value: decoded, problems: decoder.problems };
 }
 
 /** The path of a field. `name` includes list indexes; `go` omits them, as Go's error messages do. */
-interface Place {
+interface FieldPath {
   readonly name: string;
   readonly go: string;
 }
@@ -46,20 +46,20 @@ interface Place {
 class Decoder {
   readonly problems: string[] = [];
   readonly #duplicates: ReadonlySet<string>;
-  readonly #words: DecoderWords;
+  readonly #errorStyle: ErrorStyle;
 
-  constructor(duplicates: ReadonlySet<string>, words: DecoderWords) {
+  constructor(duplicates: ReadonlySet<string>, errorStyle: ErrorStyle) {
     this.#duplicates = duplicates;
-    this.#words = words;
+    this.#errorStyle = errorStyle;
   }
 
-  struct(value: Json, schema: Schema, place: Place): Json {
+  struct(value: Json, schema: Schema, fieldPath: FieldPath): Json {
     const { properties = {} } = resolved(schema);
     const type = structName(schema.ref ?? '');
     // Fields are read in the order of the text and written in the order of the schema.
     const read: Record<string, unknown> = {};
     for (const [key, given] of Object.entries(value)) {
-      const at = { name: joined(place.name, key), go: joined(place.go, key) };
+      const at = { name: joined(fieldPath.name, key), go: joined(fieldPath.go, key) };
       if (this.#duplicates.has(at.name)) this.problems.push(`duplicate field "${at.name}"`);
       const field = properties[key];
       if (!field) this.problems.push(`unknown field "${at.name}"`);
@@ -78,10 +78,10 @@ class Decoder {
     return result;
   }
 
-  #value(value: unknown, schema: Schema, place: Place, owner: string): unknown {
+  #value(value: unknown, schema: Schema, fieldPath: FieldPath, owner: string): unknown {
     if (schema.ref === MICRO_TIME || schema.ref === TIME) {
       if (typeof value !== 'string') {
-        const into = this.#words === 'json' ? `struct field ${owner}.${place.go} of` : 'value of';
+        const into = this.#errorStyle === 'json' ? `struct field ${owner}.${fieldPath.go} of` : 'value of';
         throw new Error(`json: cannot unmarshal ${kindOf(value)} into Go ${into} type string`);
       }
       return parseTime(value, schema.ref === MICRO_TIME);
@@ -90,38 +90,38 @@ class Decoder {
     const { type, properties, items, additionalProperties, format } = resolved(schema);
     const wrong = (literal = ''): Error => {
       const into = goType(schema);
-      if (this.#words === 'converter') return new Error(notConverted(value, into));
+      if (this.#errorStyle === 'converter') return new Error(notConverted(value, into));
       return new Error(
-        `json: cannot unmarshal ${kindOf(value)}${literal} into Go struct field ${owner}.${place.go} of type ${into}`,
+        `json: cannot unmarshal ${kindOf(value)}${literal} into Go struct field ${owner}.${fieldPath.go} of type ${into}`,
       );
     };
     if (!isOfType(value, type)) throw wrong();
     if (typeof value === 'number' && type === 'integer' && !fits(value, format)) {
-      if (this.#words === 'converter' && Number.isInteger(value)) return value | 0;
+      if (this.#errorStyle === 'converter' && Number.isInteger(value)) return value | 0;
       throw wrong(` ${String(value)}`);
     }
     if (Array.isArray(value)) {
       return value.map((item: unknown, index) => {
-        const at = { name: `${place.name}[${String(index)}]`, go: place.go };
+        const at = { name: `${fieldPath.name}[${String(index)}]`, go: fieldPath.go };
         return this.#value(item, items ?? {}, at, owner);
       });
     }
-    if (isJsonObject(value) && properties) return this.struct(value, schema, place);
+    if (isJsonObject(value) && properties) return this.struct(value, schema, fieldPath);
     if (isJsonObject(value) && additionalProperties) {
-      return this.#map(value, additionalProperties, place, owner);
+      return this.#map(value, additionalProperties, fieldPath, owner);
     }
     return value;
   }
 
-  #map(value: Json, schema: Schema, place: Place, owner: string): Json {
+  #map(value: Json, schema: Schema, fieldPath: FieldPath, owner: string): Json {
     const result: Record<string, unknown> = {};
     for (const [key, item] of Object.entries(value)) {
-      const name = joined(place.name, key);
+      const name = joined(fieldPath.name, key);
       if (this.#duplicates.has(name)) this.problems.push(`duplicate field "${name}"`);
       result[key] =
         item === null && schema.type === 'string'
           ? ''
-          : this.#value(item, schema, { name, go: place.go }, owner);
+          : this.#value(item, schema, { name, go: fieldPath.go }, owner);
     }
     // Go sorts the keys of maps.
     return Object.fromEntries(Object.entries(result).sort(([a], [b]) => (a < b ? -1 : 1)));
@@ -199,13 +199,13 @@ function goType(schema: Schema): string {
   }
 }
 
-type Part = readonly [pattern: RegExp, name: string];
+type TimePart = readonly [pattern: RegExp, name: string];
 
 /** The parts of a timestamp in order, with their names in Go's messages. */
-const DATE: readonly Part[] = ['2006', '-', '01', '-', '02', 'T', '15', ':', '04', ':', '05'].map(
+const DATE: readonly TimePart[] = ['2006', '-', '01', '-', '02', 'T', '15', ':', '04', ':', '05'].map(
   (part) => [new RegExp(/\d/.test(part) ? `^\\d{${String(part.length)}}` : `^${part}`), part],
 );
-const ZONE: Part = [/^(Z|[+-]\d{2}:\d{2})/, 'Z07:00'];
+const ZONE: TimePart = [/^(Z|[+-]\d{2}:\d{2})/, 'Z07:00'];
 
 /**
  * Normalizes RFC 3339: a `Time` to whole seconds and UTC, a `MicroTime` to exactly six fraction digits.
@@ -214,7 +214,7 @@ const ZONE: Part = [/^(Z|[+-]\d{2}:\d{2})/, 'Z07:00'];
  */
 function parseTime(text: string, isMicro: boolean): string {
   const what = `parsing time ${JSON.stringify(text)}`;
-  const fraction: Part = isMicro ? [/^[.,]\d{6}/, '.000000'] : [/^([.,]\d+)?/, ''];
+  const fraction: TimePart = isMicro ? [/^[.,]\d{6}/, '.000000'] : [/^([.,]\d+)?/, ''];
   const layout = `2006-01-02T15:04:05${fraction[1]}Z07:00`;
   let rest = text;
   const taken: string[] = [];

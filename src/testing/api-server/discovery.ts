@@ -1,4 +1,4 @@
-import type { Call, Result } from './api-request.ts';
+import type { ParsedRequest, Result } from './api-request.ts';
 import { groupVersion, RESOURCES, type Resource } from './resources.ts';
 import { resolved, type Schema } from './schema.ts';
 import { methodNotAllowed } from './api-status.ts';
@@ -47,7 +47,7 @@ const VERSION = {
 };
 
 /** Handles requests for health, version, discovery and schemas. */
-export function discover(call: Call): Result | undefined {
+export function discover(call: ParsedRequest): Result | undefined {
   const path = call.path.length > 1 ? call.path.replace(/\/$/, '') : call.path;
   if (/^\/(healthz|readyz|livez)(\/ping)?$/.test(path)) return { status: 200, body: 'ok' };
   if (path === '/version' && call.method !== 'GET') throw methodNotAllowed();

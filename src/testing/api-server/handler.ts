@@ -21,7 +21,7 @@ import {
   findRoute,
   type ApiAnswer,
   type ApiRequest,
-  type Call,
+  type ParsedRequest,
   type Result,
   type Route,
   type WatchAnswer,
@@ -112,24 +112,24 @@ export class ApiHandler {
    */
   handle(request: ApiRequest, user = this.authenticate(request)): ApiAnswer {
     try {
-      return this.#answer(request, user);
+      return this.#respond(request, user);
     } catch (error) {
       if (!(error instanceof StatusError)) throw error;
-      return this.#whole(
+      return this.#toResponse(
         { status: error.code, body: error.status },
         error.status.details?.retryAfterSeconds,
       );
     }
   }
 
-  #answer(request: ApiRequest, user: UserInfo | undefined): ApiAnswer {
+  #respond(request: ApiRequest, user: UserInfo | undefined): ApiAnswer {
     if (!user) throw new StatusError(401, 'Unauthorized', 'Unauthorized');
-    const call = callOf(request, user);
+    const call = parseRequest(request, user);
     const found = discover(call) ?? review(this.#context, this.tokens, call);
-    if (found) return this.#whole(found);
+    if (found) return this.#toResponse(found);
     const route = findRoute(call.path);
     if (route === undefined) {
-      return this.#whole({ status: 404, body: '404 page not found\n' });
+      return this.#toResponse({ status: 404, body: '404 page not found\n' });
     }
     if (route === 'unknown') {
       const message = 'the server could not find the requested resource';
@@ -138,7 +138,7 @@ export class ApiHandler {
     return this.#route(call, route);
   }
 
-  #route(call: Call, route: Route): ApiAnswer {
+  #route(call: ParsedRequest, route: Route): ApiAnswer {
     const { query } = call;
     const { resource, name } = route;
     if (!isAllowed(call.method, route)) throw methodNotAllowed();
@@ -148,10 +148,10 @@ export class ApiHandler {
     const as = { resource, form, rowObject: rowObject(query, form) };
     if (isWatch) return this.#watch(call, route, as);
     checkTimeout(query);
-    return this.#whole(this.#result(call, route, as));
+    return this.#toResponse(this.#result(call, route, as));
   }
 
-  #result(call: Call, route: Route, as: Representation): Result {
+  #result(call: ParsedRequest, route: Route, as: Representation): Result {
     const isCollection = route.name === undefined;
     switch (call.method) {
       case 'GET':
@@ -166,20 +166,20 @@ export class ApiHandler {
     }
   }
 
-  #get({ query }: Call, route: Route, as: Representation): Result {
-    const asked = parseVersion(query.get('resourceVersion') ?? '');
-    if (asked > this.store.version) throw versionTooLarge(asked, this.store.version);
-    return { status: 200, body: this.#shown(this.#existing(route), as) };
+  #get({ query }: ParsedRequest, route: Route, as: Representation): Result {
+    const requested = parseVersion(query.get('resourceVersion') ?? '');
+    if (requested > this.store.version) throw versionTooLarge(requested, this.store.version);
+    return { status: 200, body: this.#represent(this.#existing(route), as) };
   }
 
-  #list({ query }: Call, route: Route, as: Representation): Result {
+  #list({ query }: ParsedRequest, route: Route, as: Representation): Result {
     const options = listOptions(query);
     const selection = select(route.resource, route.namespace, undefined, options);
     const part = list(this.#context, selection, options);
     return { status: 200, body: representList(part, as, this.wall()) };
   }
 
-  #watch({ query }: Call, route: Route, as: Representation): WatchAnswer {
+  #watch({ query }: ParsedRequest, route: Route, as: Representation): WatchAnswer {
     const options = listOptions(query, true);
     const { resource, namespace, name } = route;
     const selection = select(resource, namespace, name, options);
@@ -192,7 +192,7 @@ export class ApiHandler {
   }
 
   /** Handles POST and PUT. */
-  #store(call: Call, route: Route, as: Representation): Result {
+  #store(call: ParsedRequest, route: Route, as: Representation): Result {
     const { query, headers, body } = call;
     const { resource, namespace } = route;
     const isNew = call.method === 'POST';
@@ -205,7 +205,7 @@ export class ApiHandler {
     return { ...this.#written(written, as), warnings: sent.warnings };
   }
 
-  #patch(call: Call, route: Route, as: Representation): Result {
+  #patch(call: ParsedRequest, route: Route, as: Representation): Result {
     const type = (call.headers['content-type'] ?? '').split(';')[0]?.trim() ?? '';
     const agent = call.headers['user-agent'] ?? '';
     const options = patchOptions(call.query, agent, type === APPLY_PATCH);
@@ -217,24 +217,24 @@ export class ApiHandler {
   }
 
   #written({ object, created }: Updated, as: Representation): Result {
-    return { status: created ? 201 : 200, body: this.#shown(object, as) };
+    return { status: created ? 201 : 200, body: this.#represent(object, as) };
   }
 
-  #delete(call: Call, route: Route, as: Representation): Result {
+  #delete(call: ParsedRequest, route: Route, as: Representation): Result {
     const options = deleteOptions(call.query, call.body);
     const { resource, name = '' } = route;
     const existing = this.#existing(route);
     const { object, gone } = remove(this.#context, resource, existing, options);
     const isObject = !gone || resource.returnsDeleted;
     const { uid = '' } = existing.metadata;
-    return { status: 200, body: isObject ? this.#shown(object, as) : deleted(resource, name, uid) };
+    return { status: 200, body: isObject ? this.#represent(object, as) : deleted(resource, name, uid) };
   }
 
-  #deleteAll(call: Call, route: Route, as: Representation): Result {
+  #deleteAll(call: ParsedRequest, route: Route, as: Representation): Result {
     const options = deleteOptions(call.query, call.body);
-    const asked = listOptions(call.query);
-    const selection = select(route.resource, route.namespace, undefined, asked);
-    const part = list(this.#context, selection, asked);
+    const requested = listOptions(call.query);
+    const selection = select(route.resource, route.namespace, undefined, requested);
+    const part = list(this.#context, selection, requested);
     for (const object of part.objects) remove(this.#context, route.resource, object, options);
     return { status: 200, body: representList(part, as, this.wall()) };
   }
@@ -246,12 +246,12 @@ export class ApiHandler {
     return existing;
   }
 
-  #shown(object: KubeObject, as: Representation): object {
+  #represent(object: KubeObject, as: Representation): object {
     return represent(object, as, this.wall());
   }
 
   /** @param retryAfter - seconds until the client may retry */
-  #whole({ status, body, type, warnings = [] }: Result, retryAfter?: number): ApiAnswer {
+  #toResponse({ status, body, type, warnings = [] }: Result, retryAfter?: number): ApiAnswer {
     const isText = typeof body === 'string';
     const text = isText ? body : `${JSON.stringify(body)}\n`;
     const usual = isText ? 'text/plain; charset=utf-8' : 'application/json';
@@ -294,7 +294,7 @@ function isAllowed(method: string, { resource, namespace, name, subresource }: R
   }
 }
 
-function callOf(request: ApiRequest, user: UserInfo): Call {
+function parseRequest(request: ApiRequest, user: UserInfo): ParsedRequest {
   const { method, body = '' } = request;
   const url = new URL(request.url, 'https://localhost');
   const isProtobuf = request.headers['content-type'] === PROTOBUF;

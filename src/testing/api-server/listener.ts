@@ -9,7 +9,7 @@ import type { ApiAnswer, ApiRequest, WatchAnswer } from './api-request.ts';
 import { StatusError } from './api-status.ts';
 
 /** A watch is closed when its client has this much unread data, as kube-apiserver does. */
-const MOST_UNREAD_BYTES = 16 * 1024 * 1024;
+const MAX_UNREAD_BYTES = 16 * 1024 * 1024;
 
 /** A completed request: its response was sent, or its watch has ended. */
 export interface Served {
@@ -84,15 +84,15 @@ export class Listener {
         headers: request.headers as ApiRequest['headers'],
         body: Buffer.concat(chunks),
       };
-      this.interruptions.pass(exchange, () => this.#answer(received, response, exchange));
+      this.interruptions.pass(exchange, () => this.#respond(received, response, exchange));
     });
   }
 
-  #answer(request: ApiRequest, response: ServerResponse, exchange: Interruptible): void {
-    const answer = this.#handled(request);
+  #respond(request: ApiRequest, response: ServerResponse, exchange: Interruptible): void {
+    const apiResponse = this.#handleSafely(request);
     const { method, url } = request;
     response.sendDate = false;
-    const served = (): void => this.#onServed?.({ method, url, status: answer.status });
+    const served = (): void => this.#onServed?.({ method, url, status: apiResponse.status });
     // The client has already disconnected. A watch opened now would stay open until its timeout.
     if (response.destroyed) {
       served();
@@ -102,13 +102,13 @@ export class Listener {
     // An interruption may delay the response, although the request has already been processed.
     this.interruptions.pass(exchange, () => {
       if (response.destroyed) return;
-      response.writeHead(answer.status, answer.headers as Record<string, string | string[]>);
-      if ('open' in answer) this.#stream(answer, response, exchange);
-      else response.end(answer.body);
+      response.writeHead(apiResponse.status, apiResponse.headers as Record<string, string | string[]>);
+      if ('open' in apiResponse) this.#stream(apiResponse, response, exchange);
+      else response.end(apiResponse.body);
     });
   }
 
-  #handled(request: ApiRequest): ApiAnswer {
+  #handleSafely(request: ApiRequest): ApiAnswer {
     try {
       return this.#handler.handle(request);
     } catch (error) {
@@ -119,14 +119,14 @@ export class Listener {
     }
   }
 
-  #stream(answer: WatchAnswer, response: ServerResponse, exchange: Interruptible): void {
+  #stream(apiResponse: WatchAnswer, response: ServerResponse, exchange: Interruptible): void {
     response.flushHeaders();
-    const close = answer.open({
+    const close = apiResponse.open({
       write: (line) => {
         this.interruptions.pass(exchange, () => {
           if (response.destroyed) return;
           response.write(line);
-          if (response.writableLength > MOST_UNREAD_BYTES) response.destroy();
+          if (response.writableLength > MAX_UNREAD_BYTES) response.destroy();
         });
       },
       end: () => this.interruptions.pass(exchange, () => response.end()),
@@ -167,7 +167,7 @@ class Interruptions {
     const interruption: Interruption = { ...options, held: [] };
     this.#current.add(interruption);
     if (options.kind === 'reset') {
-      for (const exchange of [...this.#open]) if (concerns(options, exchange)) exchange.reset();
+      for (const exchange of [...this.#open]) if (appliesTo(options, exchange)) exchange.reset();
     }
     return () => this.#end(interruption);
   }
@@ -184,9 +184,9 @@ class Interruptions {
 
   /** Runs `task` at once, or after the end of a stall, or never if the exchange is reset. */
   pass(exchange: Interruptible, task: () => void): void {
-    const concerning = [...this.#current].filter((one) => concerns(one, exchange));
-    const stall = concerning.find(({ kind }) => kind === 'stall');
-    if (concerning.some(({ kind }) => kind === 'reset')) exchange.reset();
+    const applicable = [...this.#current].filter((one) => appliesTo(one, exchange));
+    const stall = applicable.find(({ kind }) => kind === 'stall');
+    if (applicable.some(({ kind }) => kind === 'reset')) exchange.reset();
     else if (stall) stall.held.push(() => this.pass(exchange, task));
     else task();
   }
@@ -198,6 +198,6 @@ class Interruptions {
   }
 }
 
-function concerns({ token }: InterruptionOptions, exchange: Interruptible): boolean {
+function appliesTo({ token }: InterruptionOptions, exchange: Interruptible): boolean {
   return token === undefined || token === exchange.token;
 }

@@ -1,7 +1,7 @@
 import { jsonProblem } from './body.ts';
 import { isJsonObject, type KubeObject } from './object.ts';
 import type { ListOptions } from './options.ts';
-import type { ListPart } from './representation.ts';
+import type { ListPage } from './representation.ts';
 import type { Resource } from './resources.ts';
 import { parseFieldSelector, parseLabelSelector } from './selectors.ts';
 import { badRequest, expired, StatusError, versionTooLarge } from './api-status.ts';
@@ -67,7 +67,7 @@ interface Continuation {
 }
 
 /** The selected objects, or the next page of them. */
-export function list({ store }: Context, selection: Selection, options: ListOptions): ListPart {
+export function list({ store }: Context, selection: Selection, options: ListOptions): ListPage {
   const from = options.continueFrom === '' ? undefined : readToken(options.continueFrom);
   if (from && options.resourceVersion !== '' && options.resourceVersion !== '0') {
     throw badRequest('specifying resource version is not allowed when using continue');
@@ -102,18 +102,18 @@ export function list({ store }: Context, selection: Selection, options: ListOpti
 }
 
 function wantedRevision(store: Store, options: ListOptions): bigint {
-  const asked = parseVersion(options.resourceVersion, (why) =>
+  const requested = parseVersion(options.resourceVersion, (why) =>
     badRequest(`invalid resource version: ${why}`),
   );
-  if (asked > store.version) throw versionTooLarge(asked, store.version);
+  if (requested > store.version) throw versionTooLarge(requested, store.version);
   const isExact =
     options.resourceVersionMatch === 'Exact' ||
-    (options.resourceVersionMatch === '' && options.limit > 0 && asked > 0);
+    (options.resourceVersionMatch === '' && options.limit > 0 && requested > 0);
   if (!isExact) return store.version;
-  if (asked < store.compactedVersion) {
+  if (requested < store.compactedVersion) {
     throw expired('The resourceVersion for the provided list is too old.');
   }
-  return asked;
+  return requested;
 }
 
 /** Parses a resourceVersion; 0 if there is none. */

@@ -13,7 +13,7 @@ import {
 
 export type FieldValidation = 'Ignore' | 'Warn' | 'Strict';
 
-const MOST_MANAGER_BYTES = 128;
+const MAX_MANAGER_BYTES = 128;
 
 export interface WriteOptions {
   readonly dryRun: boolean;
@@ -65,14 +65,14 @@ export function writeOptions(
     throw optionProblem(kind, unsupported('fieldValidation', validation, known));
   }
   const fieldManager = query.get('fieldManager') ?? '';
-  if (Buffer.byteLength(fieldManager) > MOST_MANAGER_BYTES) {
-    throw optionProblem(kind, tooLong('fieldManager', MOST_MANAGER_BYTES));
+  if (Buffer.byteLength(fieldManager) > MAX_MANAGER_BYTES) {
+    throw optionProblem(kind, tooLong('fieldManager', MAX_MANAGER_BYTES));
   }
   return {
     dryRun: readDryRun(query.getAll('dryRun'), kind),
     fieldValidation: validation === '' ? 'Warn' : (validation as FieldValidation),
     fieldManager:
-      fieldManager === '' ? (agent.split('/')[0] ?? '').slice(0, MOST_MANAGER_BYTES) : fieldManager,
+      fieldManager === '' ? (agent.split('/')[0] ?? '').slice(0, MAX_MANAGER_BYTES) : fieldManager,
     force: query.get('force') === 'true',
   };
 }

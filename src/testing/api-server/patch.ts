@@ -1,7 +1,7 @@
 import { isError, unlessThrown } from '../../util/errors.ts';
-import { checkSize, duplicateKeys, jsonProblem, notRegistered, typed, type Sent } from './body.ts';
+import { checkSize, duplicateKeys, jsonProblem, notRegistered, typed, type DecodedBody } from './body.ts';
 import { withNamespace } from './create.ts';
-import { decode, type DecoderWords } from './decode.ts';
+import { decode, type ErrorStyle } from './decode.ts';
 import { isJsonObject, isSameJson, type Json } from './object.ts';
 import type { WriteOptions } from './options.ts';
 import type { Route } from './api-request.ts';
@@ -22,7 +22,7 @@ export function patch(
   body: string,
   contentType: string,
   options: WriteOptions,
-): Sent {
+): DecodedBody {
   const { resource, name = '' } = route;
   checkSize(body);
   if (![JSON_PATCH, MERGE_PATCH, STRATEGIC_PATCH].includes(contentType)) {
@@ -33,8 +33,8 @@ export function patch(
   const value = parse(body, contentType);
   const current = toVersion(existing, resource);
   const result = apply(current, value, contentType, resource);
-  const words = contentType === STRATEGIC_PATCH ? 'converter' : 'json';
-  const { object, warnings } = read(result, body, resource, options, words);
+  const errorStyle = contentType === STRATEGIC_PATCH ? 'converter' : 'json';
+  const { object, warnings } = read(result, body, resource, options, errorStyle);
   checkName(object, name);
   withNamespace(object, route.namespace, resource);
   return { object: update(context, route, existing, object, options), warnings };
@@ -63,8 +63,8 @@ function read(
   body: string,
   resource: Resource,
   { fieldValidation }: WriteOptions,
-  words: DecoderWords,
-): Sent {
+  errorStyle: ErrorStyle,
+): DecodedBody {
   if (!isJsonObject(result)) throw badRequest('the result of the patch is no object');
   /** As in kube-apiserver, the error message includes the whole patched object. */
   const invalidResult = (why: string): StatusError => {
@@ -79,7 +79,7 @@ function read(
   }
   let decoded;
   try {
-    decoded = decode(result, resource.definition, duplicateKeys(body), words);
+    decoded = decode(result, resource.definition, duplicateKeys(body), errorStyle);
   } catch (error) {
     throw invalidResult(isError(error) ? error.message : '');
   }
@@ -176,10 +176,10 @@ function valueAt(document: Json, keys: readonly string[]): unknown {
   return found;
 }
 
-function indexIn(list: readonly unknown[], key: string, most: number): number {
+function indexIn(list: readonly unknown[], key: string, maxIndex: number): number {
   const index = /^-?\d+$/.test(key) ? Number(key) : Number.NaN;
   const counted = index < 0 ? index + list.length : index;
-  if (!(counted >= 0 && counted <= most)) throw rejected();
+  if (!(counted >= 0 && counted <= maxIndex)) throw rejected();
   return counted;
 }
 
@@ -199,8 +199,8 @@ function change(
   const last = keys.pop() ?? '';
   const container = valueAt(document, keys);
   if (Array.isArray(container)) {
-    const most = how === 'add' ? container.length : container.length - 1;
-    const index = how === 'add' && last === '-' ? most : indexIn(container, last, most);
+    const maxIndex = how === 'add' ? container.length : container.length - 1;
+    const index = how === 'add' && last === '-' ? maxIndex : indexIn(container, last, maxIndex);
     container.splice(index, how === 'add' ? 0 : 1, ...(how === 'remove' ? [] : [value]));
   } else if (!isJsonObject(container)) {
     throw rejected();

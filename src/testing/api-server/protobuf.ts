@@ -17,7 +17,7 @@ export const PROTOBUF = 'application/vnd.kubernetes.protobuf';
 const MAGIC = Buffer.from('k8s\0');
 
 /** The schema names of kinds that are not stored. */
-const OTHERS: Readonly<Record<string, string>> = {
+const UNSTORED_KINDS: Readonly<Record<string, string>> = {
   SelfSubjectReview: 'io.k8s.api.authentication.v1.SelfSubjectReview',
   TokenRequest: 'io.k8s.api.authentication.v1.TokenRequest',
   SelfSubjectAccessReview: 'io.k8s.api.authorization.v1.SelfSubjectAccessReview',
@@ -26,7 +26,7 @@ const OTHERS: Readonly<Record<string, string>> = {
 };
 
 /** These fields are not pointers in Go, so a missing value is sent as zero. */
-const ZERO_IS_NOTHING = new Set(['generation', 'nodePort', 'hostPort', 'count', 'deprecatedCount']);
+const ZERO_MEANS_UNSET = new Set(['generation', 'nodePort', 'hostPort', 'count', 'deprecatedCount']);
 
 /**
  * Converts an object from protobuf to JSON.
@@ -46,7 +46,7 @@ export function protobufToJson(bytes: Buffer): string {
   const resource = RESOURCES.find(
     (known) => known.kind === kind && groupVersion(known) === apiVersion,
   );
-  const definition = resource?.definition ?? OTHERS[kind];
+  const definition = resource?.definition ?? UNSTORED_KINDS[kind];
   if (definition === undefined) {
     throw badRequest(
       `no kind "${kind}" is registered for version "${apiVersion}" in scheme "pkg/api/legacyscheme/scheme.go:30"`,
@@ -114,7 +114,7 @@ function message(bytes: Buffer, schema: Schema): Json {
     const within = embeddedIn === undefined ? fields : readFields(bytesAt(fields, embeddedIn));
     const values = within.get(number);
     const value = values && field(values, property);
-    if (value !== undefined && !(value === 0 && ZERO_IS_NOTHING.has(name))) result[name] = value;
+    if (value !== undefined && !(value === 0 && ZERO_MEANS_UNSET.has(name))) result[name] = value;
   }
   return result;
 }

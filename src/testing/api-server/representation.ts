@@ -94,14 +94,14 @@ export function representChange(
   return as.form === 'table' && !isFirst ? { ...shown, columnDefinitions: null } : shown;
 }
 
-export interface ListPart {
+export interface ListPage {
   readonly objects: readonly KubeObject[];
   readonly resourceVersion: string;
   readonly continueFrom?: string | undefined;
   readonly remaining?: number | undefined;
 }
 
-export function representList(part: ListPart, as: Representation, now: number): object {
+export function representList(part: ListPage, as: Representation, now: number): object {
   const metadata = {
     resourceVersion: part.resourceVersion,
     ...(part.continueFrom === undefined ? {} : { continue: part.continueFrom }),

@@ -170,14 +170,14 @@ const TO_CORE = new Map(RENAMED.map(([core, events]) => [events, core]));
 const TO_EVENTS = new Map(RENAMED);
 
 /** Fields of Events that Go writes even if they are empty. */
-const ALWAYS_THERE = {
+const ALWAYS_PRESENT = {
   involvedObject: {},
   source: {},
   firstTimestamp: null,
   lastTimestamp: null,
   eventTime: null,
 };
-const ALWAYS_IN_CORE = { ...ALWAYS_THERE, reportingComponent: '', reportingInstance: '' };
+const ALWAYS_IN_CORE = { ...ALWAYS_PRESENT, reportingComponent: '', reportingInstance: '' };
 
 /** Converts an object to the stored form. */
 export function toStored(object: KubeObject, { group }: Resource): KubeObject {
@@ -193,7 +193,7 @@ export function inVersion(object: KubeObject, { group }: Resource): KubeObject {
 /** Converts a stored object to this resource's version. */
 export function toVersion(object: KubeObject, { storage, group }: Resource): KubeObject {
   if (storage !== 'events') return object;
-  const always = Object.entries(group === '' ? ALWAYS_IN_CORE : ALWAYS_THERE);
+  const always = Object.entries(group === '' ? ALWAYS_IN_CORE : ALWAYS_PRESENT);
   const missing: object = Object.fromEntries(always.filter(([key]) => object[key] === undefined));
   const full = { ...object, ...missing };
   if (group === '') return full;

@@ -1,7 +1,7 @@
 import { unlessThrown } from '../../util/errors.ts';
 import { randomUuid } from './create.ts';
 import { formatTime, isJsonObject, objectAt, textAt, type Json } from './object.ts';
-import type { Call, Result } from './api-request.ts';
+import type { ParsedRequest, Result } from './api-request.ts';
 import { storageResource } from './resources.ts';
 import {
   badRequest,
@@ -17,11 +17,11 @@ import { podBinding, type PodBinding, type Tokens } from './tokens.ts';
 const DEFAULT_TOKEN_SECONDS = 3_600;
 
 /** Handles POST requests that store nothing: self-subject reviews and token requests. */
-export function review(context: Context, tokens: Tokens, call: Call): Result | undefined {
+export function review(context: Context, tokens: Tokens, call: ParsedRequest): Result | undefined {
   const match = /^\/apis\/(authorization|authentication)\.k8s\.io\/v1\/(selfsubject[a-z]+)$/.exec(
     call.path,
   );
-  if (match) return answerReview(match[2] ?? '', call, context);
+  if (match) return handleReview(match[2] ?? '', call, context);
   const account = /^\/api\/v1\/namespaces\/([^/]+)\/serviceaccounts\/([^/]+)\/token$/.exec(
     call.path,
   );
@@ -36,8 +36,8 @@ function parse(body: string): Json {
   throw badRequest('the body of the request is no JSON object');
 }
 
-function answerReview(plural: string, call: Call, { clock }: Context): Result | undefined {
-  const answer = (kind: string, group: string, rest: object): Result => ({
+function handleReview(plural: string, call: ParsedRequest, { clock }: Context): Result | undefined {
+  const respond = (kind: string, group: string, rest: object): Result => ({
     status: 201,
     body: { kind, apiVersion: `${group}.k8s.io/v1`, metadata: {}, ...rest },
   });
@@ -46,12 +46,12 @@ function answerReview(plural: string, call: Call, { clock }: Context): Result | 
   switch (plural) {
     case 'selfsubjectaccessreviews':
       checkAttributes(objectAt(spec));
-      return answer('SelfSubjectAccessReview', 'authorization', {
+      return respond('SelfSubjectAccessReview', 'authorization', {
         spec,
         status: { allowed: true },
       });
     case 'selfsubjectrulesreviews':
-      return answer('SelfSubjectRulesReview', 'authorization', {
+      return respond('SelfSubjectRulesReview', 'authorization', {
         spec: {},
         status: {
           resourceRules: [{ verbs: ['*'], apiGroups: ['*'], resources: ['*'] }],
@@ -60,7 +60,7 @@ function answerReview(plural: string, call: Call, { clock }: Context): Result | 
         },
       });
     case 'selfsubjectreviews':
-      return answer('SelfSubjectReview', 'authentication', {
+      return respond('SelfSubjectReview', 'authentication', {
         metadata: { creationTimestamp: formatTime(clock.wall()) },
         status: { userInfo: call.user },
       });

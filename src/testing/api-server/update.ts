@@ -110,7 +110,7 @@ export function update(
   if (causes.length > 0) throw invalid(storageResource(resource.storage), name, causes);
   const managed = ordered(withMetadata(next, { managedFields }));
   if (options.dryRun) return managed;
-  if (isReadyToGo(managed, resource)) {
+  if (isRemovable(managed, resource)) {
     // Watchers receive the old object, while the response has the object without its last finalizer.
     context.store.delete(resource.storage, existing);
     return managed;
@@ -204,7 +204,7 @@ function hasSameWriters(
 }
 
 /** Whether a terminating object has no finalizer or grace period left, so that it can be removed. */
-function isReadyToGo(object: KubeObject, { storage }: Resource): boolean {
+function isRemovable(object: KubeObject, { storage }: Resource): boolean {
   const { deletionTimestamp, finalizers = [], deletionGracePeriodSeconds = 0 } = object.metadata;
   if (deletionTimestamp === undefined || finalizers.length > 0) return false;
   if (deletionGracePeriodSeconds > 0) return false;
@@ -293,7 +293,7 @@ export function remove(
   if (deletionTimestamp !== undefined && seconds > 0 && seconds >= (known ?? 0)) {
     return { object: existing, gone: false };
   }
-  const marked = marking(withMetadata(existing, { finalizers }), seconds, now);
+  const marked = markedForDeletion(withMetadata(existing, { finalizers }), seconds, now);
   if (seconds > 0) return put(marked);
   if (finalizers.length > 0) {
     return deletionTimestamp !== undefined &&
@@ -342,7 +342,7 @@ function hasOwnFinalizers(namespace: KubeObject): boolean {
   return listAt(namespace, 'spec', 'finalizers').length > 0;
 }
 
-function marking(existing: KubeObject, seconds: number, now: number): KubeObject {
+function markedForDeletion(existing: KubeObject, seconds: number, now: number): KubeObject {
   const { generation } = existing.metadata;
   const isFirst = existing.metadata.deletionTimestamp === undefined;
   return ordered(
@@ -355,11 +355,11 @@ function marking(existing: KubeObject, seconds: number, now: number): KubeObject
 }
 
 /** The grace period of a Pod in seconds: 0 if it has no node or has ended. */
-function gracePeriod(pod: KubeObject, { gracePeriod: asked }: DeleteOptions): number {
+function gracePeriod(pod: KubeObject, { gracePeriod: requested }: DeleteOptions): number {
   const phase = textAt(pod, 'status', 'phase');
   if (textAt(pod, 'spec', 'nodeName') === '' || phase === 'Succeeded' || phase === 'Failed') {
     return 0;
   }
   const { terminationGracePeriodSeconds: own } = objectAt(pod, 'spec');
-  return asked ?? (typeof own === 'number' ? own : DEFAULT_GRACE_SECONDS);
+  return requested ?? (typeof own === 'number' ? own : DEFAULT_GRACE_SECONDS);
 }

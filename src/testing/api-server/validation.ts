@@ -9,7 +9,7 @@ import {
 import type { Resource } from './resources.ts';
 import { forbiddenValue, invalidValue, required, tooLong, type Cause } from './api-status.ts';
 
-const MOST_ANNOTATION_BYTES = 262_144;
+const MAX_ANNOTATION_BYTES = 262_144;
 
 /** One cause for each problem with a value. */
 function causesOf(field: string, value: unknown, problems: readonly string[]): Cause[] {
@@ -70,7 +70,7 @@ function validateAnnotations(annotations: readonly (readonly [string, string])[]
     causesOf(field, key, qualifiedNameProblems(key.toLowerCase())),
   );
   const bytes = annotations.flat().reduce((sum, text) => sum + Buffer.byteLength(text), 0);
-  if (bytes > MOST_ANNOTATION_BYTES) causes.push(tooLong(field, MOST_ANNOTATION_BYTES));
+  if (bytes > MAX_ANNOTATION_BYTES) causes.push(tooLong(field, MAX_ANNOTATION_BYTES));
   return causes;
 }
 
@@ -187,25 +187,25 @@ function validateEvent(event: KubeObject): Cause[] {
 }
 
 interface NameRule {
-  readonly most: number;
+  readonly maxLength: number;
   readonly pattern: RegExp;
   readonly problem: string;
 }
 
 const SUBDOMAIN: NameRule = {
-  most: 253,
+  maxLength: 253,
   pattern: /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/,
   problem:
     "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.', and must start and end with an alphanumeric character (e.g. 'example.com', regex used for validation is '[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*')",
 };
 const LABEL: NameRule = {
-  most: 63,
+  maxLength: 63,
   pattern: /^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/,
   problem:
     "a lowercase RFC 1123 label must consist of lower case alphanumeric characters or '-', and must start and end with an alphanumeric character (e.g. 'my-name',  or '123-abc', regex used for validation is '[a-z0-9]([-a-z0-9]*[a-z0-9])?')",
 };
 const LABEL_VALUE: NameRule = {
-  most: 63,
+  maxLength: 63,
   pattern: /^(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?$/,
   problem:
     "a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyValue',  or 'my_value',  or '12345', regex used for validation is '(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?')",
@@ -231,10 +231,10 @@ function configKeyProblems(key: string): string[] {
 
 function nameProblems(
   name: string,
-  { pattern, most, problem }: NameRule,
+  { pattern, maxLength, problem }: NameRule,
   unit: 'bytes' | 'characters',
 ): string[] {
-  const problems = name.length > most ? [`must be no more than ${String(most)} ${unit}`] : [];
+  const problems = name.length > maxLength ? [`must be no more than ${String(maxLength)} ${unit}`] : [];
   return pattern.test(name) ? problems : [...problems, problem];
 }
 

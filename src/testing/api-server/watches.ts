@@ -27,11 +27,11 @@ const NO_WATCH_LIST =
 const NO_PROGRESS =
   'a watch stream was requested by the client but the required storage feature RequestWatchProgress is disabled';
 
-const BOOKMARK_EVERY_MS = 60_000;
+const BOOKMARK_INTERVAL_MS = 60_000;
 /** The last bookmark is sent this long before the server ends the watch. */
 const LAST_BOOKMARK_MS = 2_000;
 /** A watch without `timeoutSeconds` ends after a random time between this value and twice this value. */
-const SHORTEST_LIFETIME_SECONDS = 1_800;
+const MIN_LIFETIME_SECONDS = 1_800;
 
 interface WatchRequest {
   readonly selection: Selection;
@@ -80,10 +80,10 @@ class Watch {
   /** Changes up to this version have already been sent, or precede the start of the watch. */
   #seen = 0n;
   /** The version from which the watch streams changes. */
-  #began = 0n;
+  #startVersion = 0n;
   #isFirst = true;
-  #over = false;
-  readonly #endings: (() => void)[] = [];
+  #closed = false;
+  readonly #cleanups: (() => void)[] = [];
   #cancelBookmark = (): void => undefined;
 
   constructor(context: Context, hub: WatchHub, request: WatchRequest, sink: WatchSink) {
@@ -96,45 +96,45 @@ class Watch {
   open(from: bigint): void {
     const { store, clock, random } = this.#context;
     const { selection, options } = this.#request;
-    const tellsInitialState = options.sendInitialEvents ?? from === 0n;
-    const error = this.#problem(tellsInitialState, from);
+    const sendsInitialState = options.sendInitialEvents ?? from === 0n;
+    const error = this.#startError(sendsInitialState, from);
     if (error) {
       // The response has already started, so the error is sent as an event.
       this.#sink.write(lineOf('ERROR', error.status));
       this.#end();
       return;
     }
-    this.#seen = tellsInitialState || from === 0n ? store.version : from;
-    if (tellsInitialState) this.#tellInitialState();
+    this.#seen = sendsInitialState || from === 0n ? store.version : from;
+    if (sendsInitialState) this.#sendInitialState();
     else if (from > 0) this.#replay(from);
-    const lifetime = (options.timeoutSeconds ?? SHORTEST_LIFETIME_SECONDS * (1 + random())) * 1_000;
+    const lifetime = (options.timeoutSeconds ?? MIN_LIFETIME_SECONDS * (1 + random())) * 1_000;
     const endsAt = clock.now() + lifetime;
-    this.#endings.push(
+    this.#cleanups.push(
       clock.schedule(lifetime, () => this.#end()),
-      this.#hub.add({ selection, tell: (event, lines) => this.#tell(event, lines) }),
+      this.#hub.add({ selection, notify: (event, lines) => this.#dispatch(event, lines) }),
     );
-    this.#began = this.#seen;
+    this.#startVersion = this.#seen;
     if (options.allowWatchBookmarks) this.#scheduleBookmark(endsAt);
   }
 
   close(): void {
-    if (this.#over) return;
-    this.#over = true;
+    if (this.#closed) return;
+    this.#closed = true;
     this.#cancelBookmark();
-    for (const end of this.#endings) end();
+    for (const end of this.#cleanups) end();
   }
 
   #end(): void {
-    if (this.#over) return;
+    if (this.#closed) return;
     this.close();
     this.#sink.end();
   }
 
   /** Returns the error that prevents the watch from starting, if any. */
-  #problem(tellsInitialState: boolean, from: bigint): StatusError | undefined {
+  #startError(sendsInitialState: boolean, from: bigint): StatusError | undefined {
     const { version: revision, compactedVersion: compacted } = this.#context.store;
     const { dialect, options } = this.#request;
-    if (tellsInitialState) {
+    if (sendsInitialState) {
       const isRefused = dialect === 'no-watch-progress' && options.allowWatchBookmarks;
       if (isRefused) return new StatusError(500, 'InternalError', NO_PROGRESS);
       return from > revision ? versionTooLarge(from, revision) : undefined;
@@ -145,7 +145,7 @@ class Watch {
     return expired(`too old resource version: ${String(from)} (${String(oldest)})`);
   }
 
-  #tellInitialState(): void {
+  #sendInitialState(): void {
     const { store } = this.#context;
     const { selection, options, dialect } = this.#request;
     for (const object of selected(store, selection, store.version)) {
@@ -169,8 +169,8 @@ class Watch {
   }
 
   /** @param lines - cache of this event's serialized forms, shared with the other watches */
-  #tell(event: StoreEvent, lines: Lines): void {
-    if (this.#over || event.version <= this.#seen) return;
+  #dispatch(event: StoreEvent, lines: Lines): void {
+    if (this.#closed || event.version <= this.#seen) return;
     const { selection, as } = this.#request;
     const change = changeFor(event, selection);
     if (!change) return;
@@ -202,10 +202,10 @@ class Watch {
     const { clock } = this.#context;
     const left = endsAt - LAST_BOOKMARK_MS - clock.now();
     if (left <= 0) return;
-    this.#cancelBookmark = clock.schedule(Math.min(left, BOOKMARK_EVERY_MS), () => {
+    this.#cancelBookmark = clock.schedule(Math.min(left, BOOKMARK_INTERVAL_MS), () => {
       // Without a change of this resource there is no newer version to send.
       const { storage } = this.#request.selection.resource;
-      if (this.#context.store.latest(storage) > this.#began) this.#bookmark();
+      if (this.#context.store.latest(storage) > this.#startVersion) this.#bookmark();
       this.#scheduleBookmark(endsAt);
     });
   }
@@ -216,7 +216,7 @@ type Lines = Map<string, string>;
 
 interface Watcher {
   readonly selection: Selection;
-  tell(event: StoreEvent, lines: Lines): void;
+  notify(event: StoreEvent, lines: Lines): void;
 }
 
 /** Dispatches store events to the matching watches, which are indexed by name, namespace and resource. */
@@ -225,7 +225,7 @@ export class WatchHub {
   #count = 0;
 
   constructor(store: Store) {
-    store.subscribe((event) => this.#tell(event));
+    store.subscribe((event) => this.#dispatch(event));
   }
 
   /** The number of open watches. */
@@ -250,13 +250,13 @@ export class WatchHub {
     };
   }
 
-  #tell(event: StoreEvent): void {
+  #dispatch(event: StoreEvent): void {
     const { storage, key } = event;
     const namespace = key.slice(0, key.indexOf('/') + 1);
     const lines: Lines = new Map();
     for (const topic of new Set([key, namespace, ''])) {
       const watchers = this.#watchers.get(`${storage} ${topic}`) ?? [];
-      for (const watcher of [...watchers]) watcher.tell(event, lines);
+      for (const watcher of [...watchers]) watcher.notify(event, lines);
     }
   }
 }

@@ -1,9 +1,9 @@
 import { soon } from '../../util/soon.ts';
 import type { Channel, ChannelListener, Network } from '../../lock-server/server/network.ts';
-import type { Host } from './host.ts';
+import type { VirtualHost } from './host.ts';
 
 interface End {
-  readonly host: Host;
+  readonly host: VirtualHost;
   listener: ChannelListener | undefined;
 }
 
@@ -11,13 +11,13 @@ interface End {
 export class DirectNetwork {
   readonly #servers = new Map<
     string,
-    { readonly host: Host; accept(channel: Channel): ChannelListener }
+    { readonly host: VirtualHost; accept(channel: Channel): ChannelListener }
   >();
   readonly #pipes = new Set<readonly [End, End]>();
-  #made = 0;
+  #listenCount = 0;
 
   /** The network as one process sees it. */
-  of(host: Host): Network {
+  of(host: VirtualHost): Network {
     return {
       dial: ({ address, key }, listener) => {
         const server = this.#servers.get(`${address} ${key}`);
@@ -39,8 +39,8 @@ export class DirectNetwork {
         return channel;
       },
       listen: (accept) => {
-        this.#made += 1;
-        const endpoint = { address: `server-${String(this.#made)}:1`, key: String(this.#made) };
+        this.#listenCount += 1;
+        const endpoint = { address: `server-${String(this.#listenCount)}:1`, key: String(this.#listenCount) };
         const id = `${endpoint.address} ${endpoint.key}`;
         this.#servers.set(id, { host, accept });
         return Promise.resolve({ ...endpoint, close: () => void this.#servers.delete(id) });
@@ -49,7 +49,7 @@ export class DirectNetwork {
   }
 
   /** Breaks all connections of a process. */
-  breakAll(host: Host): void {
+  breakAll(host: VirtualHost): void {
     for (const pipe of [...this.#pipes]) {
       if (pipe.some((end) => end.host === host)) this.#end(pipe, 'the connection was reset');
     }

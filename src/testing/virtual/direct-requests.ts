@@ -1,11 +1,11 @@
 import { soon } from '../../util/soon.ts';
-import { readAnswer } from '../../kube/transport/response.ts';
+import { parseResponse } from '../../kube/transport/response.ts';
 import type { Outcome } from '../../kube/outcome.ts';
 import type { KubeRequest, Requests } from '../../kube/transport/transport.ts';
 import type { WatchStream } from '../../kube/informer/watch-stream.ts';
 import type { ApiHandler } from '../api-server/handler.ts';
 import type { ApiAnswer, WatchAnswer } from '../api-server/api-request.ts';
-import type { Host } from './host.ts';
+import type { VirtualHost } from './host.ts';
 import { renew } from './renewal.ts';
 import { VirtualStream } from './stream.ts';
 
@@ -16,19 +16,19 @@ const DEFAULT_DEADLINE_MS = 10_000;
  * disconnected, a request times out at its deadline.
  */
 export class DirectRequests implements Requests {
-  readonly #answers: DirectAnswers;
-  readonly #host: Host;
+  readonly #client: DirectClient;
+  readonly #host: VirtualHost;
   readonly #watches = new Set<VirtualStream>();
 
-  constructor(handler: ApiHandler, host: Host, token: string) {
-    this.#answers = new DirectAnswers(handler, token);
+  constructor(handler: ApiHandler, host: VirtualHost, token: string) {
+    this.#client = new DirectClient(handler, token);
     this.#host = host;
   }
 
   request<T>(request: KubeRequest): Promise<Outcome<T>> {
     const { deadline = DEFAULT_DEADLINE_MS, signal, query } = request;
     const limited = { ...request, query: { ...query, timeout: `${String(deadline)}ms` } };
-    return this.#exchange(deadline, signal, () => this.#answers.request<T>(limited));
+    return this.#exchange(deadline, signal, () => this.#client.request<T>(limited));
   }
 
   openWatch(
@@ -38,8 +38,8 @@ export class DirectRequests implements Requests {
     signal: AbortSignal,
   ): Promise<Outcome<WatchStream>> {
     return this.#exchange(deadline, signal, () =>
-      this.#answers.watch<WatchStream>(path, query, (answer) => {
-        return { kind: 'done', body: this.#follow(answer), status: 200, serverTime: undefined };
+      this.#client.watch<WatchStream>(path, query, (response) => {
+        return { kind: 'done', body: this.#follow(response), status: 200, serverTime: undefined };
       }),
     );
   }
@@ -80,7 +80,7 @@ export class DirectRequests implements Requests {
     });
   }
 
-  #follow(answer: WatchAnswer): WatchStream {
+  #follow(response: WatchAnswer): WatchStream {
     const stream = new VirtualStream(() => {
       this.#watches.delete(stream);
       end();
@@ -92,7 +92,7 @@ export class DirectRequests implements Requests {
       });
     };
     this.#watches.add(stream);
-    const end = answer.open({
+    const end = response.open({
       write: (line) => deliver(() => stream.push(line)),
       end: () => deliver(() => stream.finish()),
     });
@@ -105,7 +105,7 @@ function unknown(message: string): Outcome<never> {
 }
 
 /** Passes requests of one user to an API server in the same process. */
-export class DirectAnswers {
+export class DirectClient {
   readonly #handler: ApiHandler;
   readonly #token: string;
 
@@ -122,24 +122,24 @@ export class DirectAnswers {
       const serverTime = wall - (wall % 1_000);
       return { kind: 'done', body: renewed as T, status: 200, serverTime };
     }
-    const answer = this.#handler.handle({
+    const response = this.#handler.handle({
       method,
       url: `${path}?${new URLSearchParams({ ...query }).toString()}`,
       headers: this.#headers(contentType),
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     });
-    return outcomeOf<T>(answer);
+    return outcomeOf<T>(response);
   }
 
   /** @param follow - creates the stream of an opened watch */
   watch<T>(
     path: string,
     query: Readonly<Record<string, string>>,
-    follow: (answer: WatchAnswer) => Outcome<T>,
+    follow: (response: WatchAnswer) => Outcome<T>,
   ): Outcome<T> {
     const url = `${path}?${new URLSearchParams(query).toString()}`;
-    const answer = this.#handler.handle({ method: 'GET', url, headers: this.#headers() });
-    return 'open' in answer ? follow(answer) : outcomeOf<T>(answer);
+    const response = this.#handler.handle({ method: 'GET', url, headers: this.#headers() });
+    return 'open' in response ? follow(response) : outcomeOf<T>(response);
   }
 
   #headers(contentType = 'application/json'): Record<string, string> {
@@ -152,7 +152,7 @@ export class DirectAnswers {
   }
 }
 
-function outcomeOf<T>(answer: ApiAnswer): Outcome<T> {
-  const body = 'body' in answer ? answer.body : '';
-  return readAnswer<T>(answer.status, { date: String(answer.headers.date) }, Buffer.from(body));
+function outcomeOf<T>(response: ApiAnswer): Outcome<T> {
+  const body = 'body' in response ? response.body : '';
+  return parseResponse<T>(response.status, { date: String(response.headers.date) }, Buffer.from(body));
 }

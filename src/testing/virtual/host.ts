@@ -7,7 +7,7 @@ const EPOCH = Date.UTC(2026, 0, 1);
 const ROUNDING_MS = 1e-6;
 
 /** The machine of one simulated process. It can be paused, crashed or disconnected. */
-export class Host implements Clock {
+export class VirtualHost implements Clock {
   readonly #time: VirtualTime;
   /** The active timers, each with the stack trace of its creation if tracing is on. */
   readonly #timers = new Set<{ source: Error | undefined }>();
@@ -16,7 +16,7 @@ export class Host implements Clock {
   /** The virtual time until which the process is stalled. */
   #busyUntil = 0;
   /** True during `peek`, while a test inspects the process. */
-  #watched = false;
+  #peeking = false;
   /** The offset of the wall clock, in milliseconds. */
   skew = 0;
   /** The speed of the clocks: at 1.1 they gain six seconds a minute. */
@@ -27,7 +27,7 @@ export class Host implements Clock {
    * Called whenever the process reads its clock or sends something. Returns how many milliseconds it stalls at that
    * point.
    */
-  hesitation: (() => number) | undefined;
+  stallHook: (() => number) | undefined;
 
   constructor(time: VirtualTime) {
     this.#time = time;
@@ -51,7 +51,7 @@ export class Host implements Clock {
   static tracing = false;
 
   now(): number {
-    this.hesitate();
+    this.maybeStall();
     return this.localOf(this.reached);
   }
 
@@ -66,7 +66,7 @@ export class Host implements Clock {
 
   /** The global virtual time as seen by the running code. After a stall, it is ahead of the simulation's time. */
   get reached(): number {
-    return this.#watched ? this.#time.now : Math.max(this.#time.now, this.#busyUntil);
+    return this.#peeking ? this.#time.now : Math.max(this.#time.now, this.#busyUntil);
   }
 
   /** Whether the process is running and not stalled. */
@@ -75,12 +75,12 @@ export class Host implements Clock {
   }
 
   /** Inspects the process at the current virtual time, ignoring stalls and causing none. */
-  peek<T>(look: () => T): T {
-    this.#watched = true;
+  peek<T>(read: () => T): T {
+    this.#peeking = true;
     try {
-      return look();
+      return read();
     } finally {
-      this.#watched = false;
+      this.#peeking = false;
     }
   }
 
@@ -93,14 +93,14 @@ export class Host implements Clock {
   }
 
   /** A point at which the process may stall, see `hesitation`. */
-  hesitate(): void {
-    if (this.#watched || !this.hesitation) return;
-    const duration = this.hesitation();
+  maybeStall(): void {
+    if (this.#peeking || !this.stallHook) return;
+    const duration = this.stallHook();
     if (duration > 0) this.stall(duration);
   }
 
   schedule(delay: number, task: () => void): () => void {
-    const timer = { source: Host.tracing ? new Error('set here') : undefined };
+    const timer = { source: VirtualHost.tracing ? new Error('set here') : undefined };
     this.#timers.add(timer);
     const cancel = this.#time.schedule(this.#trueDelay(delay), () => {
       this.run(() => {

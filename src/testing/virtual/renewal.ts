@@ -36,7 +36,7 @@ export function renew(
     writer?.manager === 'leasehold' &&
     others.length === 0 &&
     'f:renewTime' in objectAt(writer.fieldsV1, 'f:spec');
-  if (!isOwn || isSameJson(renewed, stored) || !isSameJson(sendable(renewed), sendable(body))) {
+  if (!isOwn || isSameJson(renewed, stored) || !isSameJson(normalized(renewed), normalized(body))) {
     return undefined;
   }
   const managedFields = [{ ...writer, time: formatTime(wall) }];
@@ -44,7 +44,7 @@ export function renew(
 }
 
 /** Normalizes a Lease for comparison by removing the fields that clients omit or send empty. */
-function sendable(lease: unknown): Json {
+function normalized(lease: unknown): Json {
   const { managedFields: _, annotations, ...metadata } = objectAt(lease, 'metadata');
   const hasAnnotations = Object.keys(objectAt(annotations)).length > 0;
   const given = { ...metadata, annotations: hasAnnotations ? annotations : undefined };

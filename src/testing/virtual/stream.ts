@@ -2,7 +2,7 @@ import type { WatchStream } from '../../kube/informer/watch-stream.ts';
 
 /** The response body of a watch. */
 export class VirtualStream implements WatchStream {
-  #kept: Buffer[] = [];
+  #buffered: Buffer[] = [];
   #paused = false;
   #end: { error: Error | undefined } | undefined;
   #onBytes: ((bytes: Buffer) => void) | undefined;
@@ -16,7 +16,7 @@ export class VirtualStream implements WatchStream {
   read(onBytes: (bytes: Buffer) => void, onEnd: (error?: Error) => void): void {
     this.#onBytes = onBytes;
     this.#onEnd = onEnd;
-    this.#flow();
+    this.#flush();
   }
 
   pause(): void {
@@ -25,7 +25,7 @@ export class VirtualStream implements WatchStream {
 
   resume(): void {
     this.#paused = false;
-    this.#flow();
+    this.#flush();
   }
 
   close(): void {
@@ -34,33 +34,33 @@ export class VirtualStream implements WatchStream {
 
   push(text: string): void {
     if (this.#end) return;
-    this.#kept.push(Buffer.from(text));
-    this.#flow();
+    this.#buffered.push(Buffer.from(text));
+    this.#flush();
   }
 
   /** Called when the server ends the watch gracefully. */
   finish(): void {
-    this.#over(undefined);
+    this.#terminate(undefined);
   }
 
   destroy(error: Error): void {
-    this.#kept = [];
+    this.#buffered = [];
     this.#paused = false;
-    this.#over(error);
+    this.#terminate(error);
   }
 
   /** Delivers the buffered data, unless the stream is paused. */
-  #flow(): void {
+  #flush(): void {
     if (this.#paused || !this.#onBytes) return;
-    const bytes = Buffer.concat(this.#kept.splice(0));
+    const bytes = Buffer.concat(this.#buffered.splice(0));
     if (bytes.length > 0) this.#onBytes(bytes);
     if (this.#end) this.#onEnd?.(this.#end.error);
   }
 
-  #over(error: Error | undefined): void {
+  #terminate(error: Error | undefined): void {
     if (this.#end) return;
     this.#end = { error };
     this.#onDestroy();
-    this.#flow();
+    this.#flush();
   }
 }

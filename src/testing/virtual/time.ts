@@ -6,8 +6,8 @@ export class NotInTime extends Error {
   /** A description of the condition. */
   readonly what: string;
 
-  constructor(what: string, most: number) {
-    super(`${what}: not so within ${String(most)} ms of virtual time`);
+  constructor(what: string, timeoutMs: number) {
+    super(`${what}: not so within ${String(timeoutMs)} ms of virtual time`);
     this.what = what;
   }
 }
@@ -22,7 +22,7 @@ export class VirtualTime {
   readonly #afterStep: (() => void)[] = [];
   readonly #drain: () => Promise<void>;
   #now = 1_000_000;
-  #stepsAtOnce = 0;
+  #stepsWithoutProgress = 0;
 
   /** @param drain - waits until all pending work is done; by default including that of the event loop */
   constructor(drain = byEventLoop) {
@@ -36,15 +36,15 @@ export class VirtualTime {
   /** Calls `task` once after `delay` milliseconds, unless the returned function is called first. */
   schedule(delay: number, task: () => void): () => void {
     const timer: Timer = { at: this.#now + Math.max(0, delay), task };
-    this.#timers.splice(this.#placeOf(timer.at), 0, timer);
+    this.#timers.splice(this.#indexOf(timer.at), 0, timer);
     return () => {
-      const place = this.#timers.indexOf(timer, this.#placeOf(timer.at));
-      if (place !== -1) this.#timers.splice(place, 1);
+      const index = this.#timers.indexOf(timer, this.#indexOf(timer.at));
+      if (index !== -1) this.#timers.splice(index, 1);
     };
   }
 
   /** The index of the first timer that is due at `at` or earlier. */
-  #placeOf(at: number): number {
+  #indexOf(at: number): number {
     let low = 0;
     let high = this.#timers.length;
     while (low < high) {
@@ -68,22 +68,22 @@ export class VirtualTime {
   }
 
   /** Advances time until `holds` returns `true`. Fails if that takes more than `timeoutMs`. */
-  async runUntil(holds: () => boolean, most: number, what = 'condition'): Promise<void> {
-    const until = this.#now + most;
+  async runUntil(holds: () => boolean, timeoutMs: number, what = 'condition'): Promise<void> {
+    const until = this.#now + timeoutMs;
     await this.#drain();
     while (!holds()) {
       if (!(await this.#step(until))) {
-        throw new NotInTime(what, most);
+        throw new NotInTime(what, timeoutMs);
       }
     }
   }
 
   /** Advances time until the promise is settled. */
-  async settled<T>(promise: Promise<T>, most = 600_000): Promise<T> {
-    let over = false;
-    const finish = (): void => void (over = true);
+  async settled<T>(promise: Promise<T>, timeoutMs = 600_000): Promise<T> {
+    let isSettled = false;
+    const finish = (): void => void (isSettled = true);
     promise.then(finish, finish);
-    await this.runUntil(() => over, most, 'promise settled');
+    await this.runUntil(() => isSettled, timeoutMs, 'promise settled');
     return promise;
   }
 
@@ -91,8 +91,8 @@ export class VirtualTime {
     const timer = this.#timers.at(-1);
     if (!timer || timer.at > until) return false;
     this.#timers.pop();
-    this.#stepsAtOnce = timer.at > this.#now ? 0 : this.#stepsAtOnce + 1;
-    if (this.#stepsAtOnce > 20_000) throw new Error('virtual time stands still: an endless loop');
+    this.#stepsWithoutProgress = timer.at > this.#now ? 0 : this.#stepsWithoutProgress + 1;
+    if (this.#stepsWithoutProgress > 20_000) throw new Error('virtual time stands still: an endless loop');
     this.#now = timer.at;
     timer.task();
     await this.#drain();

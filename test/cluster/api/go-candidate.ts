@@ -2,7 +2,7 @@ import type { ClusterAccess } from '../../../harness/cluster/access.ts';
 import { startElector, type Elector } from '../../../harness/cluster/elector.ts';
 
 /** Leader election timings, in milliseconds. */
-export interface Times {
+export interface ElectionTimings {
   readonly leaseDuration: number;
   readonly renewDeadline: number;
   readonly retryPeriod: number;
@@ -12,7 +12,7 @@ export interface Times {
 export function goCandidate(
   { cluster, namespace }: { readonly cluster: ClusterAccess; readonly namespace: string },
   name: string,
-  times: Times,
+  times: ElectionTimings,
 ): Promise<Elector> {
   return startElector({
     kubeconfigPath: cluster.kubeconfigPath,

@@ -4,12 +4,12 @@ import { useSharedFixture } from '../../support/fixture.ts';
 import { eventually } from '../../../harness/process/program.ts';
 import type { Leadership } from '../../../src/index.ts';
 import { notesOf } from '../../standalone/unit/notes-of.ts';
-import { goCandidate, type Times } from './go-candidate.ts';
-import { seen, stands } from '../../integration/any-server/elections.ts';
+import { goCandidate, type ElectionTimings } from './go-candidate.ts';
+import { waitForLeader, runCandidate } from '../../integration/any-server/elections.ts';
 import { client, leasePath, until, type Client } from '../../../harness/cluster/helpers.ts';
 
 /** Long enough that no Lease expires during a test. */
-const LONG: Times = { leaseDuration: 120_000, renewDeadline: 115_000, retryPeriod: 200 };
+const LONG: ElectionTimings = { leaseDuration: 120_000, renewDeadline: 115_000, retryPeriod: 200 };
 const ROUNDS = 10;
 
 const fixture = useSharedFixture();
@@ -84,14 +84,14 @@ describe('an election shared with client-go', () => {
     const name = 'followed';
     const term = await own.leasehold.election(name, LONG).acquire({ value: 'of the dead' });
     const observing = observer.leasehold.election(name, LONG);
-    await seen(observing, ({ value }) => value === 'of the dead');
+    await waitForLeader(observing, ({ value }) => value === 'of the dead');
     // Simulate a crash of the leader: change the holder to an identity that never renews.
     const go = await goCandidate(fixture(), name, LONG);
     const { cluster, namespace } = fixture();
     const patch = { spec: { holderIdentity: 'dead', leaseDurationSeconds: 1 } };
     await cluster.request('PATCH', leasePath(namespace, name), patch);
     await go.waitFor('started-leading');
-    const leader = await seen(observing, ({ identity }) => identity === 'client-go');
+    const leader = await waitForLeader(observing, ({ identity }) => identity === 'client-go');
     expect(leader).toMatchObject({ value: undefined, priority: undefined });
     const lease = await fixture().lease(name);
     expect(lease?.metadata.annotations?.['leasehold.dev/value']).toBe('of the dead');
@@ -107,7 +107,7 @@ describe('an election shared with client-go', () => {
     const name = 'go-leads';
     const go = await goCandidate(fixture(), name, LONG);
     await go.waitFor('started-leading');
-    const election = stands(own, name, { ...LONG, priority: 9, preemptAfter: '1ms' });
+    const election = runCandidate(own, name, { ...LONG, priority: 9, preemptAfter: '1ms' });
     await until(
       () => election.candidates(),
       ({ length }) => length === 1,
@@ -116,7 +116,7 @@ describe('an election shared with client-go', () => {
     expect(renewed?.spec?.holderIdentity).toBe('client-go');
     expect(renewed?.metadata.annotations).toBeUndefined();
     go.release(60_000);
-    await seen(observer.leasehold.election(name), ({ identity }) => identity === election.identity);
+    await waitForLeader(observer.leasehold.election(name), ({ identity }) => identity === election.identity);
     await go.quit();
   });
 });

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { useFixture } from '../../support/fixture.ts';
-import { goCandidate, type Times } from './go-candidate.ts';
+import { goCandidate, type ElectionTimings } from './go-candidate.ts';
 import { client } from '../../../harness/cluster/helpers.ts';
 
-const SHORT: Times = { leaseDuration: 6_000, renewDeadline: 4_000, retryPeriod: 200 };
+const SHORT: ElectionTimings = { leaseDuration: 6_000, renewDeadline: 4_000, retryPeriod: 200 };
 
 const fixture = useFixture();
 

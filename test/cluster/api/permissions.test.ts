@@ -8,8 +8,8 @@ import { client } from '../../../harness/cluster/helpers.ts';
 
 const fixture = useFixture();
 
-function run(kubeconfig: string, ...words: readonly string[]): Promise<Finished> {
-  return Program.start([...words, '-n', fixture().namespace, '--kubeconfig', kubeconfig], {})
+function run(kubeconfig: string, ...args: readonly string[]): Promise<Finished> {
+  return Program.start([...args, '-n', fixture().namespace, '--kubeconfig', kubeconfig], {})
     .finished;
 }
 
@@ -51,8 +51,8 @@ describe('the documented permissions are sufficient', () => {
     await term.transfer('b');
     expect((await campaign).valid).toBe(true);
     await Promise.all([a.close(), b.close()]);
-    const words = ['exec', 'x', '-n', namespace, '--kubeconfig', kubeconfig, '--', 'true'];
-    expect(await Program.start(words, {}).finished).toMatchObject({ code: 0, errors: '' });
+    const args = ['exec', 'x', '-n', namespace, '--kubeconfig', kubeconfig, '--', 'true'];
+    expect(await Program.start(args, {}).finished).toMatchObject({ code: 0, errors: '' });
   });
 
   test('for read-only commands, with the ClusterRole leasehold-viewer', async () => {
@@ -64,8 +64,8 @@ describe('the documented permissions are sufficient', () => {
     expect(result(await run(kubeconfig, 'ls', '-o', 'json'))).toMatchObject({ kind: 'List' });
     const described = await run(kubeconfig, 'describe', 'seen', '-o', 'json');
     expect(result(described)).toMatchObject({ nodes: { holder: 'test-node' }, events: [] });
-    const words = ['watch', 'seen', '-n', namespace, '--kubeconfig', kubeconfig];
-    const watching = Program.start(words, {});
+    const args = ['watch', 'seen', '-n', namespace, '--kubeconfig', kubeconfig];
+    const watching = Program.start(args, {});
     await eventually('a watch', () => watching.errors.includes('watching'));
     const doctor = await run(kubeconfig, 'doctor', '-o', 'json');
     expect(permitted(doctor)).toEqual(['ls', 'describe, watch']);
@@ -85,8 +85,8 @@ describe('the documented permissions are sufficient', () => {
       await leasehold.lock('taken').acquire(),
       await leasehold.lock('freed').acquire(),
     ];
-    const answered = ['--yes', '-o', 'json'];
-    const released = await run(kubeconfig, 'release', 'taken', '--force', ...answered);
+    const confirmed = ['--yes', '-o', 'json'];
+    const released = await run(kubeconfig, 'release', 'taken', '--force', ...confirmed);
     expect(result(released)).toMatchObject({
       result: 'released',
       holderAsked: true,
@@ -94,13 +94,13 @@ describe('the documented permissions are sufficient', () => {
     });
     await taken.release();
     const session = (await fixture().lease('freed'))?.spec?.holderIdentity ?? '';
-    const revoked = await run(kubeconfig, 'revoke', session, '--now', ...answered);
+    const revoked = await run(kubeconfig, 'revoke', session, '--now', ...confirmed);
     expect(result(revoked)).toMatchObject({
       result: 'revoked',
       settled: [{ lock: 'freed', deleted: true }],
       eventWritten: true,
     });
-    const sizes = ['resize', 'sized', '--stated', '2', ...answered, '--permits'];
+    const sizes = ['resize', 'sized', '--stated', '2', ...confirmed, '--permits'];
     for (const [permits, done] of [
       ['3', { created: true }],
       ['1', { created: false, deleted: false }],
@@ -117,11 +117,11 @@ describe('the documented permissions are sufficient', () => {
       ['trigger', 'began'],
       ['resume', 'resumed'],
     ] as const) {
-      const changed = result(await run(kubeconfig, command, 'yearly', ...answered));
+      const changed = result(await run(kubeconfig, command, 'yearly', ...confirmed));
       expect(changed).toMatchObject({ job: 'yearly', result: done, eventWritten: true });
     }
     const term = await leasehold.election('led', LONG_TERM).acquire();
-    const resigned = run(kubeconfig, 'resign', 'led', ...answered);
+    const resigned = run(kubeconfig, 'resign', 'led', ...confirmed);
     term.signal.addEventListener('abort', () => void term.resign(), { once: true });
     expect(result(await resigned)).toMatchObject({
       result: 'resigned',

@@ -8,7 +8,7 @@ import { startCluster, type Cluster } from '../../../harness/cluster/server.ts';
 import {
   client,
   countLeaseRequests,
-  inTurns,
+  inBatches,
   leaseNames,
   leasePath,
   readLease,
@@ -273,7 +273,7 @@ describe('a process with a thousand locks', () => {
     const connectionsBefore = connections(cluster);
     const many = await client(cluster, namespace, { identity: 'many', ttl: `${String(ttl)}s` });
     const names = Array.from({ length: 1_000 }, (_, index) => `many-${String(index)}`);
-    const holds = await inTurns(names, (name) => many.leasehold.lock(name).acquire());
+    const holds = await inBatches(names, (name) => many.leasehold.lock(name).acquire());
     expect(holds.every((held) => held.valid)).toBe(true);
     const session = (await leaseNames(cluster, namespace)).find((name) =>
       /^many-[0-9a-f]{8}$/.test(name),
@@ -301,7 +301,7 @@ describe('a process with a thousand locks', () => {
       () => Promise.resolve(connections(cluster) - connectionsBefore),
       (opened) => opened <= 40,
     );
-    await inTurns(holds, (held) => held.release());
+    await inBatches(holds, (held) => held.release());
     await many.leasehold.close();
     expect(await leaseNames(cluster, namespace)).toEqual([]);
   });

@@ -7,7 +7,7 @@ import { renderPage } from './report.ts';
  * The number of workers in each successive run. On a busy machine one run may cover too little, and calm periods only
  * occur with fewer workers.
  */
-const CREWS = [6, 4, 3];
+const WORKER_COUNTS = [6, 4, 3];
 
 /** Counts the faults that the test injected, without the stalls of the machine. */
 function faultsOf({ faults }: Figures): number {
@@ -33,24 +33,24 @@ function countsOf(figures: Figures): Record<string, number> {
  * Runs the chaos test until all situations are covered, and expects no violation.
  *
  * @param seen - counts the situations that must each occur at least once
- * @param least - higher minimum counts for some situations
+ * @param minimums - higher minimum counts for some situations
  */
 async function expectSound(
   options: Omit<ChaosOptions, 'seed' | 'workers'>,
   seen: (figures: Figures) => Record<string, number>,
-  least: Readonly<Record<string, number>>,
+  minimums: Readonly<Record<string, number>>,
 ): Promise<void> {
   const total: Record<string, number> = {};
   const unseen = (): string[] =>
-    Object.keys(total).filter((name) => (total[name] ?? 0) < (least[name] ?? 1));
-  for (const workers of CREWS) {
+    Object.keys(total).filter((name) => (total[name] ?? 0) < (minimums[name] ?? 1));
+  for (const workers of WORKER_COUNTS) {
     // Each run uses a new seed, which is printed on failure.
     const seed = Math.floor(Math.random() * 1e9);
     const { locks, ttl } = options;
     const command = `npm run chaos -- --locks ${locks} --workers ${String(workers)} --ttl ${String(ttl)} --seed ${String(seed)}`;
     const result = await runChaos({ ...options, seed, workers });
     process.stdout.write(`${renderPage(result, command, 'of this checkout')}\n`);
-    expect(result.stories, `repeat with: ${command}`).toEqual([]);
+    expect(result.timelines, `repeat with: ${command}`).toEqual([]);
     for (const [name, times] of Object.entries(seen(result.figures))) {
       total[name] = (total[name] ?? 0) + times;
     }
@@ -66,7 +66,7 @@ test(
       handoffs: 300,
       faults: 25,
     }),
-  CREWS.length * 240_000,
+  WORKER_COUNTS.length * 240_000,
 );
 
 test(
@@ -78,5 +78,5 @@ test(
       (figures) => ({ handoffs: figures.handoffs, faults: faultsOf(figures) }),
       { handoffs: 300, faults: 20 },
     ),
-  CREWS.length * 230_000,
+  WORKER_COUNTS.length * 230_000,
 );

@@ -12,7 +12,7 @@ import { FaultScheduler } from './faults.ts';
 import { figuresOf, type Figures } from './figures.ts';
 import { monotonic } from './history.ts';
 import { LockServers } from './lock-servers.ts';
-import { feelPulse } from './pulse.ts';
+import { probeApiServers } from './pulse.ts';
 import { SeededRandom } from '../../../harness/util/seeded-random.ts';
 import { StallWatch } from './stalls.ts';
 import { renderViolation, timeline } from './timeline.ts';
@@ -37,7 +37,7 @@ export interface ChaosResult {
   readonly figures: Figures;
   readonly violations: readonly Violation[];
   /** The first few violations, each with a timeline of the surrounding events. */
-  readonly stories: readonly string[];
+  readonly timelines: readonly string[];
   /** The timeline around the longest period in which a requested lock had no holder. */
   readonly longestGap: readonly string[];
   readonly workers: readonly WorkerTraits[];
@@ -48,7 +48,7 @@ export interface ChaosResult {
 }
 
 /** The settings that differ between locks in Leases and locks on lock servers. */
-interface Setting {
+interface Scenario {
   /** A direct connection to each API server. */
   readonly servers: readonly ClusterAccess[];
   readonly lockServers?: LockServers;
@@ -61,15 +61,15 @@ interface Setting {
 
 const SERVICE = 'chaos';
 /** Every sixth worker uses a sidecar, starting with the third, so that even a small run has one. */
-const SERVED_EVERY = 6;
-const SERVED_FIRST = 2;
+const SIDECAR_EVERY = 6;
+const FIRST_SIDECAR = 2;
 const REPLICAS = 3;
 /** The clients' TTL as a multiple of the servers' TTL. Must match `src/lock-server/server/serve.ts`. */
 const CLIENT_TTLS = 3;
-const STORIES = 5;
+const MAX_TIMELINES = 5;
 const DAY_MS = 86_400_000;
 /** With this drift, two clock rates differ by about 10 % at most. The protocol requires less than 20 %. */
-const MOST_DRIFT = 0.05;
+const MAX_DRIFT = 0.05;
 
 /** Starts a cluster, runs workers on it while injecting faults, and checks their histories. */
 export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
@@ -87,7 +87,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
   const random = new SeededRandom(seed);
   const watch = new StallWatch();
   stack.defer(() => watch.stop());
-  await feelPulse(servers, watch);
+  await probeApiServers(servers, watch);
   const workload: Workload = {
     namespace,
     directory,
@@ -102,13 +102,13 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
   const workers: WorkerSlot[] = [];
   const sidecars: WorkerSlot[] = [];
   for (let index = 0; index < options.workers; index += 1) {
-    const isServed = locks === 'leases' && index % SERVED_EVERY === SERVED_FIRST;
-    const sidecar = isServed ? await freePort() : undefined;
+    const usesSidecar = locks === 'leases' && index % SIDECAR_EVERY === FIRST_SIDECAR;
+    const sidecar = usesSidecar ? await freePort() : undefined;
     const traits = { ...traitsOf(index, ttls, ports, random), sidecar };
     const worker = await WorkerSlot.create(traits, cluster, workload);
     stack.defer(() => worker.close());
     workers.push(worker);
-    if (!isServed) continue;
+    if (!usesSidecar) continue;
     const own = { ...traits, name: `${traits.name}-sidecar`, supervised: false };
     const serving = await WorkerSlot.create(own, cluster, workload, worker);
     stack.defer(() => serving.close());
@@ -146,17 +146,17 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
     ...crashes.map((message): Violation => ({ rule: 'error', message })),
     ...found,
   ];
-  const stories: string[] = [];
-  for (const violation of violations.slice(0, STORIES)) {
-    stories.push(await renderViolation(violation, evidence, slots));
+  const timelines: string[] = [];
+  for (const violation of violations.slice(0, MAX_TIMELINES)) {
+    timelines.push(await renderViolation(violation, evidence, slots));
   }
   const figures = figuresOf(checker);
-  const { longestStandstill: longest } = figures;
+  const { longestGap: longest } = figures;
   return {
     locks,
     figures,
     violations,
-    stories,
+    timelines,
     ports,
     limit: recoveryLimit(silence),
     longestGap: longest ? await timeline(evidence, slots, longest.lock, longest.at) : [],
@@ -165,7 +165,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
 }
 
 /** Sets up a run with locks in Leases, and adds a second API server on the same etcd. */
-async function inLeases(cluster: Cluster): Promise<Setting> {
+async function inLeases(cluster: Cluster): Promise<Scenario> {
   const { port } = await cluster.addApiServer();
   const url = `https://127.0.0.1:${String(port)}`;
   const ttls = [2, 2, 3, 3];
@@ -183,7 +183,7 @@ async function onLockServers(
   namespace: string,
   directory: string,
   ttl: number,
-): Promise<Setting> {
+): Promise<Scenario> {
   const options = { service: SERVICE, namespace, directory, ttl, replicas: REPLICAS };
   const silence = ttl * CLIENT_TTLS * 1_000;
   return {
@@ -213,7 +213,7 @@ function traitsOf(
     ttl: ttls[index % ttls.length] ?? 2,
     supervised: index % 2 === 1,
     clock: {
-      rate: isTrue ? 1 : 1 + random.between(-MOST_DRIFT, MOST_DRIFT),
+      rate: isTrue ? 1 : 1 + random.between(-MAX_DRIFT, MAX_DRIFT),
       offset: isTrue ? 0 : Math.round(random.between(-DAY_MS, DAY_MS)),
     },
     servers: usesOne.length === 0 ? ports : usesOne,

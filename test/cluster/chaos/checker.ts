@@ -5,7 +5,7 @@ import type { Entry } from './history.ts';
 import { merged, type RecordedProcess } from './merge.ts';
 import { Outcomes } from './outcomes.ts';
 import type { Rule } from './rule.ts';
-import { Standstills } from './standstills.ts';
+import { GrantGaps } from './standstills.ts';
 import { Tally } from './tally.ts';
 import { Waits } from './waits.ts';
 
@@ -13,15 +13,15 @@ import { Waits } from './waits.ts';
 export class Checker {
   readonly evidence: Evidence;
   readonly tally = new Tally();
-  readonly standstills: Standstills;
+  readonly gaps: GrantGaps;
   readonly #claims = new Claims();
   readonly #waits = new Waits();
   readonly #rules: readonly Rule[];
 
   constructor(evidence: Evidence) {
     this.evidence = evidence;
-    this.standstills = new Standstills(evidence, this.#waits);
-    this.#rules = [new Exclusion(), new Outcomes(), this.standstills];
+    this.gaps = new GrantGaps(evidence, this.#waits);
+    this.#rules = [new Exclusion(), new Outcomes(), this.gaps];
   }
 
   see(entry: Entry): void {

@@ -1,4 +1,4 @@
-import { workerOf, type Company, type Entry, type Line, type WorkerProcess } from './history.ts';
+import { workerOf, type Sharing, type Entry, type Line, type WorkerProcess } from './history.ts';
 
 /** The interval in which a process believed that it held a lock. */
 export interface Claim {
@@ -6,7 +6,7 @@ export interface Claim {
   readonly call: number;
   readonly lock: string;
   /** How the hold is shared with others. Undefined for an exclusive hold. */
-  readonly beside: Company | undefined;
+  readonly beside: Sharing | undefined;
   readonly fence: bigint;
   /** When the hold was first found valid. For a downgraded hold, when `downgrade` was called. */
   readonly from: number;
@@ -15,7 +15,7 @@ export interface Claim {
   readonly end: 'open' | 'released' | 'lost' | 'unfinished';
 }
 
-type Growing = { -readonly [Key in keyof Claim]: Claim[Key] };
+type MutableClaim = { -readonly [Key in keyof Claim]: Claim[Key] };
 
 type Held = Extract<Line, { type: 'held' }>;
 
@@ -32,19 +32,19 @@ export interface ClaimChange {
 
 /** Extracts claims from history entries, which must arrive in time order. Keeps only the open claims. */
 export class Claims {
-  readonly #processes = new Map<string, { from: WorkerProcess; open: Map<number, Growing> }>();
+  readonly #processes = new Map<string, { from: WorkerProcess; open: Map<number, MutableClaim> }>();
 
   see({ from, line }: Entry): ClaimChange {
     const worker = workerOf(from.process);
     const before = this.#processes.get(worker);
     const isNew = before?.from.process !== from.process;
     const ended = isNew && before ? finishAll(before.from, before.open) : [];
-    const open = isNew ? new Map<number, Growing>() : before.open;
+    const open = isNew ? new Map<number, MutableClaim>() : before.open;
     if (isNew) this.#processes.set(worker, { from, open });
     if (!('call' in line)) return { ended };
     if (line.type === 'wait' && line.how === 'downgrade') {
       const { call, lock, beside, at } = line;
-      const pending: Growing = {
+      const pending: MutableClaim = {
         process: from.process,
         call,
         lock,
@@ -80,7 +80,7 @@ export class Claims {
 }
 
 /** @param pending - the pending claim, if this hold results from a downgrade */
-function begin(process: string, line: Held, pending: Growing | undefined): Growing {
+function begin(process: string, line: Held, pending: MutableClaim | undefined): MutableClaim {
   const { call, lock, beside, at, until } = line;
   const fence = BigInt(line.fence);
   if (pending) return Object.assign(pending, { fence, until });
@@ -91,7 +91,7 @@ function begin(process: string, line: Held, pending: Growing | undefined): Growi
  * Ends the claims of a process that has exited. They last until their validity ends, because other processes cannot
  * know earlier that the holder is dead. The exception is a supervised process, whose supervisor knows immediately.
  */
-function finishAll({ killed }: WorkerProcess, open: Map<number, Growing>): Claim[] {
+function finishAll({ killed }: WorkerProcess, open: Map<number, MutableClaim>): Claim[] {
   const claims = [...open.values()];
   for (const claim of claims) {
     claim.end = 'unfinished';
@@ -101,7 +101,7 @@ function finishAll({ killed }: WorkerProcess, open: Map<number, Growing>): Claim
 }
 
 /** Whether the claim was ever valid. */
-export function isGood({ from, until }: Claim): boolean {
+export function wasValid({ from, until }: Claim): boolean {
   return until > from;
 }
 

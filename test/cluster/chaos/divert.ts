@@ -10,7 +10,7 @@ export type Routes = readonly (readonly [port: number, instead: number])[];
 export function divert(routes: Routes): void {
   const tls = process.getBuiltinModule('node:tls');
   const ports = new Map(routes);
-  const connect = tls.connect as (...words: unknown[]) => TLSSocket;
+  const connect = tls.connect as (...args: unknown[]) => TLSSocket;
   const diverted = (options: unknown, ...more: unknown[]): TLSSocket => {
     if (typeof options !== 'object' || options === null) return connect(options, ...more);
     const instead = 'port' in options ? ports.get(Number(options.port)) : undefined;

@@ -38,12 +38,12 @@ export interface Calm {
 
 /** Returns the calm periods in time order. The last one has no end. */
 export function calmsOf({ storms, faults, ttl }: Evidence): Calm[] {
-  const troubles = [...storms, ...faults.filter(isHarmful)].toSorted((a, b) => a.at - b.at);
+  const disruptions = [...storms, ...faults.filter(isHarmful)].toSorted((a, b) => a.at - b.at);
   const calms: Calm[] = [];
   let from = 0;
-  for (const [index, trouble] of troubles.entries()) {
-    from = Math.max(from, trouble.until);
-    const until = troubles[index + 1]?.at ?? Infinity;
+  for (const [index, disruption] of disruptions.entries()) {
+    from = Math.max(from, disruption.until);
+    const until = disruptions[index + 1]?.at ?? Infinity;
     if (until <= from) continue;
     calms.push({ from, dueAt: dueAfter(faults, from, recoveryLimit(ttl)), until });
   }

@@ -1,9 +1,9 @@
-import { isGood, nameOf, type Claim } from './claims.ts';
+import { wasValid, nameOf, type Claim } from './claims.ts';
 import type { Entry } from './history.ts';
 import { DefaultMap, Rule, type Change } from './rule.ts';
 import type { Wait } from './waits.ts';
 
-class OfLock {
+class LockClaims {
   /** Claims whose end has not been read yet. */
   readonly open = new Set<Claim>();
   /** Ended claims, kept while they may overlap a claim that is not checked yet. */
@@ -14,7 +14,7 @@ class OfLock {
   highest?: Claim;
   highestAlone?: Claim;
   /** Claims that were already expired when first recorded, each with the claim whose token it must exceed. */
-  readonly void = new Map<Claim, Claim | undefined>();
+  readonly expired = new Map<Claim, Claim | undefined>();
 }
 
 /**
@@ -25,18 +25,18 @@ class OfLock {
  * two readers, or of two concurrently requested permits, so their tokens are not compared.
  */
 export class Exclusion extends Rule {
-  readonly #locks = new DefaultMap<string, OfLock>(() => new OfLock());
+  readonly #locks = new DefaultMap<string, LockClaims>(() => new LockClaims());
   /** For each call, the claim with the highest token at the time the call began. */
-  readonly #asked = new WeakMap<Wait, Claim>();
+  readonly #highestAtRequest = new WeakMap<Wait, Claim>();
 
   see({ line }: Entry, { wait, pending, began, ended }: Change): void {
     for (const claim of ended) this.#end(claim, line.at);
     if (wait && line.type === 'wait') {
       const { highest } = this.#locks.of(wait.lock);
-      if (highest) this.#asked.set(wait, highest);
+      if (highest) this.#highestAtRequest.set(wait, highest);
     }
     if (pending) this.#begin(pending);
-    if (began && this.#locks.of(began.lock).open.has(began)) this.#checkVoid(began);
+    if (began && this.#locks.of(began.lock).open.has(began)) this.#checkExpired(began);
     else if (began) this.#begin(began, wait);
   }
 
@@ -48,18 +48,18 @@ export class Exclusion extends Rule {
     const ofLock = this.#locks.of(claim.lock);
     ofLock.open.add(claim);
     let before = claim.beside ? ofLock.highestAlone : ofLock.highest;
-    if (claim.beside?.mode === 'permit') before = wait && this.#asked.get(wait);
+    if (claim.beside?.mode === 'permit') before = wait && this.#highestAtRequest.get(wait);
     // An expired claim is ignored, unless the response to an in-flight request makes it valid later.
-    if (isGood(claim)) this.#compareFence(claim, before);
-    else ofLock.void.set(claim, before);
+    if (wasValid(claim)) this.#compareFence(claim, before);
+    else ofLock.expired.set(claim, before);
   }
 
   /** Checks the token of an initially expired claim if the claim has become valid since. */
-  #checkVoid(claim: Claim): void {
-    const { void: voided } = this.#locks.of(claim.lock);
-    if (!voided.has(claim) || !isGood(claim)) return;
-    this.#compareFence(claim, voided.get(claim));
-    voided.delete(claim);
+  #checkExpired(claim: Claim): void {
+    const { expired: expiredClaims } = this.#locks.of(claim.lock);
+    if (!expiredClaims.has(claim) || !wasValid(claim)) return;
+    this.#compareFence(claim, expiredClaims.get(claim));
+    expiredClaims.delete(claim);
   }
 
   /** @param before - the earlier claim with the highest token, which this claim must exceed */
@@ -75,11 +75,11 @@ export class Exclusion extends Rule {
   }
 
   #end(claim: Claim, now: number): void {
-    this.#checkVoid(claim);
+    this.#checkExpired(claim);
     const ofLock = this.#locks.of(claim.lock);
-    ofLock.void.delete(claim);
+    ofLock.expired.delete(claim);
     ofLock.open.delete(claim);
-    if (isGood(claim)) {
+    if (wasValid(claim)) {
       ofLock.ended.push(claim);
       ofLock.unjudged.push(claim);
     }
@@ -91,17 +91,17 @@ export class Exclusion extends Rule {
   }
 
   /** Checks for overlaps at the start of a claim. That is enough, because an overlap can only begin there. */
-  #judge(claim: Claim, { ended }: OfLock): void {
+  #judge(claim: Claim, { ended }: LockClaims): void {
     const { lock, beside, from: at } = claim;
     const claimed = ended.filter(({ from, until }) => from <= at && at < until);
-    if (!isTooMuch(claimed)) return;
+    if (!isConflict(claimed)) return;
     const message = `${lock} was held at the same time by ${claimed.map(nameOf).join(' and ')}`;
     this.violate(beside?.mode === 'permit' ? 'permits' : 'exclusion', lock, at, message);
   }
 }
 
 /** Whether these simultaneous claims violate an exclusive claim or exceed the number of permits. */
-function isTooMuch(claims: readonly Claim[]): boolean {
+function isConflict(claims: readonly Claim[]): boolean {
   const permits = claims.flatMap(({ beside }) => (beside?.mode === 'permit' ? [beside] : []));
   const weight = permits.reduce((sum, permit) => sum + permit.weight, 0);
   if (weight > (permits[0]?.limit ?? 0)) return true;

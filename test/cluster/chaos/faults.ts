@@ -12,9 +12,9 @@ import type { WorkerSlot } from './workers.ts';
 /** Duration of a single fault, in TTLs: long enough for the target's session to expire. */
 const SINGLE_LENGTH = 1.5;
 /** Maximum time that a single fault waits for some worker to hold a lock. */
-const PATIENCE_MS = 3_000;
+const HOLD_TIMEOUT_MS = 3_000;
 /** Maximum extension of a calm period for machine stalls. A machine that keeps stalling cannot show recovery times. */
-const PATIENCE_WITH_MACHINE_MS = 20_000;
+const MAX_CALM_EXTENSION_MS = 20_000;
 /** Probability of choosing a kind of fault that has not been injected yet. */
 const FRESH = 0.5;
 
@@ -26,7 +26,7 @@ export interface Storm {
   readonly single: boolean;
 }
 
-interface Parts {
+interface FaultSchedulerDeps {
   readonly cluster: Cluster;
   readonly workers: readonly WorkerSlot[];
   readonly random: SeededRandom;
@@ -45,13 +45,13 @@ export class FaultScheduler {
   readonly #lockServers: LockServers | undefined;
   readonly #plan: FaultPlan;
   readonly #kinds: readonly (readonly [FaultKind, number])[];
-  readonly #underWay = new Set<Promise<void>>();
+  readonly #active = new Set<Promise<void>>();
   #over = new AbortController();
   #single = false;
 
   /** @param only - only faults whose kind begins with one of these */
   constructor(
-    { cluster, workers, random, watch, lockServers }: Parts,
+    { cluster, workers, random, watch, lockServers }: FaultSchedulerDeps,
     plan: FaultPlan,
     only?: readonly string[],
   ) {
@@ -74,7 +74,7 @@ export class FaultScheduler {
     const singles = planned.filter((kind) => this.#kinds.some(([allowed]) => allowed === kind));
     let next = 0;
     while (monotonic() < end && this.#kinds.length > 0) {
-      await this.#storm(false, () => this.#rage(Math.min(monotonic() + stormMs, end)));
+      await this.#storm(false, () => this.#injectUntil(Math.min(monotonic() + stormMs, end)));
       await this.#calm(calmAfter('storm'));
       for (let count = 0; count < betweenStorms && monotonic() <= end; count += 1) {
         const single = singles[next % singles.length];
@@ -92,35 +92,35 @@ export class FaultScheduler {
   /** Waits until `length` milliseconds have passed without a fault or a harmful machine stall. */
   async #calm(length: number): Promise<void> {
     const from = monotonic();
-    const patience = from + length + PATIENCE_WITH_MACHINE_MS;
-    for (let end = from + length; monotonic() < Math.min(end, patience);) {
-      await sleep(Math.min(end, patience) - monotonic());
-      const troubles = this.#watch.stalls.filter(isHarmful).map(({ until }) => until);
-      end = Math.max(from, ...troubles) + length;
+    const deadline = from + length + MAX_CALM_EXTENSION_MS;
+    for (let end = from + length; monotonic() < Math.min(end, deadline);) {
+      await sleep(Math.min(end, deadline) - monotonic());
+      const stallEnds = this.#watch.stalls.filter(isHarmful).map(({ until }) => until);
+      end = Math.max(from, ...stallEnds) + length;
     }
   }
 
-  async #storm(single: boolean, blow: () => Promise<void>): Promise<void> {
+  async #storm(single: boolean, inject: () => Promise<void>): Promise<void> {
     const at = monotonic();
     this.#single = single;
     this.#over = new AbortController();
-    await blow();
+    await inject();
     this.storms.push({ at, until: monotonic(), single });
   }
 
   /** Starts random faults until the given time, then ends all of them. */
-  async #rage(until: number): Promise<void> {
+  async #injectUntil(until: number): Promise<void> {
     while (monotonic() < until) {
       await sleep(this.#random.between(50, 500));
-      const fault = this.#begin(this.#kind()).finally(() => this.#underWay.delete(fault));
-      this.#underWay.add(fault);
+      const fault = this.#begin(this.#kind()).finally(() => this.#active.delete(fault));
+      this.#active.add(fault);
     }
     this.#over.abort();
-    await Promise.all(this.#underWay);
+    await Promise.all(this.#active);
   }
 
   async #untilHeld(): Promise<void> {
-    const end = monotonic() + PATIENCE_MS;
+    const end = monotonic() + HOLD_TIMEOUT_MS;
     while (monotonic() < end && !this.#workers.some((worker) => worker.holds)) await sleep(5);
   }
 
@@ -135,7 +135,7 @@ export class FaultScheduler {
     if (family === 'kill') return this.#kill(kind);
     if (kind === 'host-kill-with-client') {
       const ofClient = this.#random.pick(['kill', 'kill-with-supervisor'] as const);
-      await Promise.all([this.#kill(ofClient), this.#hurtLockServer(kind)]);
+      await Promise.all([this.#kill(ofClient), this.#disruptLockServer(kind)]);
       return;
     }
     if (family === 'freeze') return this.#freeze();
@@ -145,20 +145,20 @@ export class FaultScheduler {
     }
     if (family === 'link') {
       const worker = this.#victim();
-      return this.#hurtLink(kind, worker, [worker.proxy]);
+      return this.#disruptLink(kind, worker, [worker.proxy]);
     }
     if (family === 'route') {
       const worker = this.#victim();
       // Affect the routes to all lock servers, or to only one.
       const isAll = this.#random.chance(0.7);
-      return this.#hurtLink(
+      return this.#disruptLink(
         kind,
         worker,
         isAll ? worker.routes : [this.#random.pick(worker.routes)],
       );
     }
-    if (family === 'uplink' || family === 'host') return this.#hurtLockServer(kind);
-    const fault = await this.#servers.hurt(kind, this.#over.signal);
+    if (family === 'uplink' || family === 'host') return this.#disruptLockServer(kind);
+    const fault = await this.#servers.inject(kind, this.#over.signal);
     if (fault) this.faults.push(fault);
   }
 
@@ -208,7 +208,7 @@ export class FaultScheduler {
   }
 
   /** @param of - the worker or server that owns the connections */
-  async #hurtLink(
+  async #disruptLink(
     kind: FaultKind,
     of: { readonly name: string; readonly ttl: number },
     proxies: readonly FaultProxy[],
@@ -249,11 +249,11 @@ export class FaultScheduler {
     this.faults.push({ kind, target: of.name, at, until: monotonic() });
   }
 
-  async #hurtLockServer(kind: FaultKind): Promise<void> {
+  async #disruptLockServer(kind: FaultKind): Promise<void> {
     const servers = this.#lockServers;
     const server = servers?.victim(this.#random);
     if (!servers || !server) return;
-    if (kind.startsWith('uplink')) return this.#hurtLink(kind, server, [server.proxy]);
+    if (kind.startsWith('uplink')) return this.#disruptLink(kind, server, [server.proxy]);
     const target = kind === 'host-update' ? 'lock servers' : server.name;
     const at = monotonic();
     if (kind === 'host-update') await servers.update();
@@ -278,8 +278,8 @@ export class FaultScheduler {
   }
 
   /** Picks the duration of a fault, in milliseconds. The bounds are in TTLs. */
-  #length({ ttl }: { readonly ttl: number }, least: number, most: number): number {
-    return (this.#single ? SINGLE_LENGTH : this.#random.between(least, most)) * ttl * 1_000;
+  #length({ ttl }: { readonly ttl: number }, min: number, max: number): number {
+    return (this.#single ? SINGLE_LENGTH : this.#random.between(min, max)) * ttl * 1_000;
   }
 
   /** Sleeps, but wakes early if the storm ends. */

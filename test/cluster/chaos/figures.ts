@@ -2,7 +2,7 @@ import { median } from '../../../harness/util/statistics.ts';
 import type { Checker } from './checker.ts';
 import { judgedCalms } from './evidence.ts';
 import { isStall, stalledWithin } from './stalls.ts';
-import type { Standstill } from './standstills.ts';
+import type { GrantGap } from './standstills.ts';
 import { countOf, type Mode, type ModeCounts } from './tally.ts';
 
 export interface Figures {
@@ -21,7 +21,7 @@ export interface Figures {
   readonly calms: number;
   /** The longest time from the end of a storm to the next grant of a lock, in milliseconds. */
   readonly slowestRecovery: number;
-  readonly longestStandstill: Standstill | undefined;
+  readonly longestGap: GrantGap | undefined;
   /** The longest wait of any call. */
   readonly longestWait: number;
   /** Number of lost lock server locks, by reason. */
@@ -45,7 +45,7 @@ const BEFORE_MS = 100;
 
 /** @param checker - must have read all histories */
 export function figuresOf(checker: Checker): Figures {
-  const { evidence, tally, standstills } = checker;
+  const { evidence, tally, gaps } = checker;
   const { handoffs, rests, modes, outcomes, longestWait, losses } = tally;
   return {
     handoffs,
@@ -56,18 +56,18 @@ export function figuresOf(checker: Checker): Figures {
     processes: evidence.processes.length,
     calms: judgedCalms(evidence).length,
     faults: countOf(evidence.faults.map(({ kind }) => kind)),
-    slowestRecovery: standstills.slowest,
-    longestStandstill: standstills.found.toSorted((a, b) => lengthOf(b) - lengthOf(a))[0],
+    slowestRecovery: gaps.slowest,
+    longestGap: gaps.found.toSorted((a, b) => lengthOf(b) - lengthOf(a))[0],
     lost: countOf(losses.map(({ reason }) => reason)),
     costs: costsOf(checker),
   };
 }
 
-function lengthOf({ at, until }: Standstill): number {
+function lengthOf({ at, until }: GrantGap): number {
   return until - at;
 }
 
-function costsOf({ evidence, standstills, tally }: Checker): Cost[] {
+function costsOf({ evidence, gaps, tally }: Checker): Cost[] {
   const { faults, storms } = evidence;
   const singles = storms.flatMap(({ at, until, single }, index) => {
     const fault = faults.find((one) => one.at >= at && one.at <= until && !isStall(one));
@@ -76,7 +76,7 @@ function costsOf({ evidence, standstills, tally }: Checker): Cost[] {
   });
   return [...Map.groupBy(singles, ({ fault }) => fault.kind)].map(([kind, group]) => {
     const longest = group.map(({ fault, end }) =>
-      standstills.found
+      gaps.found
         .filter(({ at, until }) => until > fault.at && at >= fault.at - BEFORE_MS && at < end)
         .map(({ at, until }) => until - at - stalledWithin(faults, at, until))
         .reduce((most, length) => Math.max(most, length), 0),

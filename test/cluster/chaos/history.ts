@@ -17,7 +17,7 @@ export type Untimed =
       readonly call: number;
       readonly lock: string;
       readonly how: string;
-      readonly beside?: Company | undefined;
+      readonly beside?: Sharing | undefined;
     }
   /** The hold was found valid before `at`, and the process claims it until `until`. */
   | {
@@ -26,7 +26,7 @@ export type Untimed =
       readonly lock: string;
       readonly until: number;
       readonly fence: string;
-      readonly beside?: Company | undefined;
+      readonly beside?: Sharing | undefined;
     }
   /** The hold is still valid, and the claim now extends to `until`. */
   | { readonly type: 'still'; readonly call: number; readonly until: number }
@@ -35,7 +35,7 @@ export type Untimed =
   | { readonly type: 'released'; readonly call: number }
   | { readonly type: 'lost'; readonly call: number; readonly reason: string }
   /** The call ended without a hold. */
-  | ({ readonly type: 'unheld'; readonly call: number } & Told)
+  | ({ readonly type: 'unheld'; readonly call: number } & CallOutcome)
   /** About to increment the shared counter. */
   | { readonly type: 'add' }
   | { readonly type: 'added'; readonly sum: number }
@@ -45,13 +45,13 @@ export type Untimed =
   | { readonly type: 'closing' | 'closed' };
 
 /** The outcome of a call: `DONE`, or the error code. */
-export interface Told {
+export interface CallOutcome {
   readonly outcome: string;
   readonly detail?: string;
 }
 
 /** How a hold is shared: with other readers, or with other permits. A hold without this value is exclusive. */
-export type Company =
+export type Sharing =
   | { readonly mode: 'shared' }
   | { readonly mode: 'permit'; readonly weight: number; readonly limit: number };
 

@@ -1,21 +1,21 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { monotonic, type Company } from './history.ts';
-import { clock, outcomeOf, record, tell } from './self.ts';
+import { monotonic, type Sharing } from './history.ts';
+import { clock, outcomeOf, record, sendToParent } from './self.ts';
 
 const SAMPLE_MS = 200;
 /** Holds of at least this duration are reported to the test, so that a fault can target the holder. */
 export const LONG_HOLD_MS = 300;
 
 /** The requested lock, and how the call waits for it. */
-interface Ask {
+interface LockRequest {
   readonly lock: string;
   readonly how: string;
   /** How the hold is shared with others. Undefined for an exclusive hold. */
-  readonly beside?: Company | undefined;
+  readonly beside?: Sharing | undefined;
 }
 
 /** A request with its sequence number. */
-export interface Call extends Ask {
+export interface LockCall extends LockRequest {
   readonly call: number;
 }
 
@@ -29,16 +29,16 @@ interface Claim {
 
 let calls = 0;
 
-export function beginCall(ask: Ask): Call {
+export function beginCall(request: LockRequest): LockCall {
   calls += 1;
-  const call = { ...ask, call: calls };
+  const call = { ...request, call: calls };
   record({ type: 'wait', ...call });
   return call;
 }
 
 /** Resolves with the hold. If the call ends without one, records the outcome and resolves with undefined. */
 export async function granted<T>(
-  { call }: Call,
+  { call }: LockCall,
   granting: Promise<T | undefined>,
 ): Promise<T | undefined> {
   const { result, outcome, ...detail } = await outcomeOf(granting);
@@ -48,7 +48,7 @@ export async function granted<T>(
 }
 
 /** Releases a hold. Its claim ends before the release starts. */
-export async function release({ call }: Call, releasing: () => Promise<unknown>): Promise<void> {
+export async function release({ call }: LockCall, releasing: () => Promise<unknown>): Promise<void> {
   record({ type: 'release', call });
   await releasing();
   record({ type: 'released', call });
@@ -60,7 +60,7 @@ export async function release({ call }: Call, releasing: () => Promise<unknown>)
  * @param isOver - returns true to end the hold early
  */
 export async function keep(
-  call: Call,
+  call: LockCall,
   claim: Claim,
   duration: number,
   isOver: () => boolean = () => false,
@@ -70,13 +70,13 @@ export async function keep(
   const until = validUntil(claim) ?? now;
   record({ type: 'held', call: call.call, lock, fence: String(claim.fence), beside, until });
   if (duration === 0) return;
-  if (duration >= LONG_HOLD_MS) tell({ type: 'holds' });
-  await look(call, claim, duration, isOver);
-  if (duration >= LONG_HOLD_MS) tell({ type: 'free' });
+  if (duration >= LONG_HOLD_MS) sendToParent({ type: 'holds' });
+  await sampleValidity(call, claim, duration, isOver);
+  if (duration >= LONG_HOLD_MS) sendToParent({ type: 'free' });
 }
 
-async function look(
-  call: Call,
+async function sampleValidity(
+  call: LockCall,
   claim: Claim,
   duration: number,
   isOver: () => boolean,

@@ -15,7 +15,7 @@ import type { SeededRandom } from '../../../harness/util/seeded-random.ts';
 import { linkTo, type Link } from './workers.ts';
 
 const PROGRAM = join(import.meta.dirname, '../../../src/cli/main.ts');
-const LAST_WORDS = 20;
+const LOG_TAIL_LINES = 20;
 /** As in Kubernetes, a server that has not shut down within this grace period is killed. */
 const GRACE_MS = 30_000;
 const PROBE_MS = 100;
@@ -146,7 +146,7 @@ export class LockServer {
     );
     this.#child = child;
     this.#isEnding = false;
-    const words: string[] = [];
+    const logTail: string[] = [];
     this.#gone = once(child, 'exit').then(async ([code, signal]): Promise<void> => {
       this.#child = undefined;
       // A server that has just started has no signal handler yet, so the signal kills it.
@@ -158,14 +158,14 @@ export class LockServer {
         return this.#isClosed || this.isRunning ? undefined : this.start();
       }
       const how = String(signal ?? `code ${String(code)}`);
-      this.crashes.push(`lock server ${this.name} ended by ${how}: ${words.join('\n')}`);
+      this.crashes.push(`lock server ${this.name} ended by ${how}: ${logTail.join('\n')}`);
     });
     createInterface({ input: child.stderr }).on('line', (line) => {
       writeSync(this.#log, `${monotonic().toFixed(1)} ${line}\n`);
-      words.push(line);
-      if (words.length > LAST_WORDS) words.shift();
+      logTail.push(line);
+      if (logTail.length > LOG_TAIL_LINES) logTail.shift();
       if (/the lock server has crashed/.test(line) && !this.#isKilled) {
-        this.crashes.push(`lock server ${this.name} has crashed: ${words.join('\n')}`);
+        this.crashes.push(`lock server ${this.name} has crashed: ${logTail.join('\n')}`);
       }
       const probes = /metrics at port (\d+)/.exec(line)?.[1];
       if (probes === undefined) return;
@@ -185,8 +185,8 @@ export class LockServer {
   async isReadySoon(): Promise<boolean> {
     const url = `http://127.0.0.1:${String(this.#probes)}/readyz`;
     for (const end = monotonic() + GRACE_MS; this.isRunning && monotonic() < end;) {
-      const answer = await fetch(url).catch(() => undefined);
-      if (answer?.ok) return true;
+      const response = await fetch(url).catch(() => undefined);
+      if (response?.ok) return true;
       await sleep(PROBE_MS);
     }
     return false;

@@ -8,7 +8,7 @@ const EXPECTED = ['TAKEN', 'TIMEOUT', 'ABORTED'];
  * Errors that `tryAcquire` reports instead of retrying. A just-started API server denies all requests of ordinary
  * users.
  */
-const REFUSED_AT_ONCE = ['API_UNREACHABLE', 'FORBIDDEN', 'SERVER_UNREACHABLE'];
+const TRY_ERRORS = ['API_UNREACHABLE', 'FORBIDDEN', 'SERVER_UNREACHABLE'];
 
 /** Checks that calls which do not acquire the lock end with an expected outcome. */
 export class Outcomes extends Rule {
@@ -27,5 +27,5 @@ function isExpected({ outcome, detail }: Unheld, how: string): boolean {
   if (how === 'downgrade') return outcome === 'LOST';
   if (EXPECTED.includes(outcome)) return true;
   const isBusy = outcome === 'API_ERROR' && detail?.includes('(429') === true;
-  return how === 'try' && (isBusy || REFUSED_AT_ONCE.includes(outcome));
+  return how === 'try' && (isBusy || TRY_ERRORS.includes(outcome));
 }

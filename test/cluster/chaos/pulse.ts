@@ -3,11 +3,11 @@ import type { ClusterAccess } from '../../../harness/cluster/access.ts';
 import { monotonic } from './history.ts';
 import type { StallWatch } from './stalls.ts';
 
-const REST_MS = 100;
+const PROBE_INTERVAL_MS = 100;
 /** An API server with enough CPU responds in a tenth of this time. */
 const SLOW_MS = 250;
 /** A request is retried if it gets no response within this time. */
-const PATIENCE_MS = 2_000;
+const PROBE_TIMEOUT_MS = 2_000;
 
 /**
  * Probes the API servers by repeatedly writing to a private Lease. While these writes are slow or fail, workers cannot
@@ -15,7 +15,7 @@ const PATIENCE_MS = 2_000;
  *
  * @param servers - a direct connection to each API server
  */
-export async function feelPulse(
+export async function probeApiServers(
   servers: readonly ClusterAccess[],
   watch: Pick<StallWatch, 'add' | 'stopped'>,
 ): Promise<void> {
@@ -25,15 +25,15 @@ export async function feelPulse(
   const metadata = { name: 'pulse' };
   await first.expect('POST', leases, { metadata });
   const beat = async (server: ClusterAccess): Promise<void> => {
-    const options = { timeoutMilliseconds: PATIENCE_MS };
+    const options = { timeoutMilliseconds: PROBE_TIMEOUT_MS };
     let since = monotonic();
     while (!watch.stopped.aborted) {
       const patch = { metadata: { annotations: { at: String(since) } } };
-      const asking = server.request('PATCH', `${leases}/pulse`, patch, options);
-      const isAlive = (await asking.catch(() => undefined))?.status === 200;
+      const pending = server.request('PATCH', `${leases}/pulse`, patch, options);
+      const isAlive = (await pending.catch(() => undefined))?.status === 200;
       const now = monotonic();
       if (isAlive && now - since >= SLOW_MS) watch.add(since, now);
-      await sleep(REST_MS);
+      await sleep(PROBE_INTERVAL_MS);
       if (isAlive) since = monotonic();
     }
   };

@@ -1,6 +1,6 @@
 import { Checker } from './checker.ts';
 import type { Evidence } from './evidence.ts';
-import type { Company, Entry, Line, WorkerProcess } from './history.ts';
+import type { Sharing, Entry, Line, WorkerProcess } from './history.ts';
 
 const FENCE_SCALE = 65_536;
 
@@ -18,7 +18,7 @@ export function hold(
   from: number,
   until: number,
   release?: number,
-  beside?: Company,
+  beside?: Sharing,
 ): Line[] {
   const fence = fenceOf(version);
   return [

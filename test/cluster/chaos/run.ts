@@ -67,7 +67,7 @@ async function run(locks: ChaosOptions['locks'], workers: string): Promise<void>
   process.stdout.write(`\n${page}\n`);
   if (values.report !== undefined && locks === 'leases') writeFileSync(values.report, page);
   if (values.gap) process.stdout.write(`${result.longestGap.join('\n')}\n`);
-  for (const story of result.stories) process.stdout.write(`\n${story}\n`);
+  for (const story of result.timelines) process.stdout.write(`\n${story}\n`);
   process.stdout.write(`violations: ${String(result.violations.length)}\n`);
   if (result.violations.length > 0) process.exitCode = 1;
 }

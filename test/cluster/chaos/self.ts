@@ -2,9 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, isLeaseholdError, type Leasehold } from '../../../src/index.ts';
 import { joinParent, settingsOfChild } from '../../../harness/process/child.ts';
 import type { Routes } from './divert.ts';
-import { HistoryWriter, identityOf, monotonic, type Told, type Untimed } from './history.ts';
+import { HistoryWriter, identityOf, monotonic, type CallOutcome, type Untimed } from './history.ts';
 import { SeededRandom } from '../../../harness/util/seeded-random.ts';
-import { tellStalls } from './stalls.ts';
+import { reportStalls } from './stalls.ts';
 import { WorkerClock, type ClockSettings } from './worker-clock.ts';
 
 /** The settings of a worker or sidecar process. */
@@ -40,10 +40,10 @@ export const finishing = joinParent();
 process.on('message', (message: ToWorker) => {
   if (message.type === 'jump') clock.jump(message.milliseconds);
 });
-tellStalls((at, until) => tell({ type: 'stalled', at, until }));
+reportStalls((at, until) => sendToParent({ type: 'stalled', at, until }));
 
 /** Node writes the message before this returns, so a SIGKILL right afterwards does not lose it. */
-export function tell(message: FromWorker): void {
+export function sendToParent(message: FromWorker): void {
   process.send?.(message);
 }
 
@@ -53,7 +53,7 @@ export function record(line: Untimed): void {
 }
 
 /** Connects, retrying while the API server is unreachable, and records all events in the history. */
-export async function connectPatiently(): Promise<Leasehold> {
+export async function connectWithRetry(): Promise<Leasehold> {
   const { kubeconfig, namespace, ttl } = settings;
   const identity = identityOf(settings.process);
   for (;;) {
@@ -74,7 +74,7 @@ export async function connectPatiently(): Promise<Leasehold> {
 }
 
 /** Returns the outcome of a call, and its result if it succeeded. */
-export async function outcomeOf<T>(call: Promise<T>): Promise<Told & { readonly result?: T }> {
+export async function outcomeOf<T>(call: Promise<T>): Promise<CallOutcome & { readonly result?: T }> {
   try {
     return { outcome: 'DONE', result: await call };
   } catch (error) {

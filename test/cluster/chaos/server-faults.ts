@@ -5,14 +5,14 @@ import { monotonic, type Fault } from './history.ts';
 import type { SeededRandom } from '../../../harness/util/seeded-random.ts';
 
 /** Minimum time between two server faults, because a starting server occupies a core for seconds. */
-const REST_MS = 5_000;
+const COOLDOWN_MS = 5_000;
 
 /** Injects faults into an API server or etcd, one fault at a time. */
 export class ServerFaults {
   readonly #cluster: Cluster;
   readonly #random: SeededRandom;
-  #isHurt = false;
-  #mayAt = monotonic() + REST_MS;
+  #isActive = false;
+  #nextAllowedAt = monotonic() + COOLDOWN_MS;
 
   constructor(cluster: Cluster, random: SeededRandom) {
     this.#cluster = cluster;
@@ -22,21 +22,21 @@ export class ServerFaults {
   /**
    * Injects a fault and resolves when the servers are ready again. Returns undefined if it is too early for a fault.
    */
-  async hurt(kind: string, storm: AbortSignal): Promise<Fault | undefined> {
-    if (this.#isHurt || monotonic() < this.#mayAt) return undefined;
-    this.#isHurt = true;
+  async inject(kind: string, storm: AbortSignal): Promise<Fault | undefined> {
+    if (this.#isActive || monotonic() < this.#nextAllowedAt) return undefined;
+    this.#isActive = true;
     const servers = this.#cluster.apiServers;
     const index = Math.floor(this.#random.next() * servers.length);
     const server = servers[index];
     if (!server) throw new RangeError('there is no API server');
-    const pause = async (least: number, most: number): Promise<void> => {
-      const length = this.#random.between(least, most);
+    const pause = async (min: number, max: number): Promise<void> => {
+      const length = this.#random.between(min, max);
       await sleep(length, undefined, { signal: storm }).catch(() => undefined);
     };
     const at = monotonic();
     await this.#break(kind, server, pause);
-    this.#mayAt = monotonic() + REST_MS;
-    this.#isHurt = false;
+    this.#nextAllowedAt = monotonic() + COOLDOWN_MS;
+    this.#isActive = false;
     const target = kind.startsWith('etcd') ? 'server:etcd' : `server:${String(index)}`;
     return { kind, target, at, until: monotonic() };
   }
@@ -44,7 +44,7 @@ export class ServerFaults {
   async #break(
     kind: string,
     server: ApiServer,
-    pause: (least: number, most: number) => Promise<void>,
+    pause: (min: number, max: number) => Promise<void>,
   ): Promise<void> {
     const cluster = this.#cluster;
     if (kind === 'server-pause') {

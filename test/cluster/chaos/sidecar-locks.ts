@@ -7,12 +7,12 @@ import type { Held } from '../../../src/index.ts';
 
 /** A program that is dead or frozen for longer than this loses its locks, even if its sidecar is alive. */
 const HOLD = 'hold=3s';
-const PATIENCE = '1h';
+const DEFAULT_WAIT = '1h';
 const RETRY_MS = 100;
 const RELEASE_MS = 3_000;
 
 /** A sidecar response, which describes a hold or an error. */
-interface Answer {
+interface SidecarResponse {
   readonly status: number;
   readonly fence: string;
   /** In seconds. */
@@ -22,7 +22,7 @@ interface Answer {
   readonly message: string;
 }
 
-interface Patience {
+interface WaitOptions {
   /** In milliseconds. */
   readonly timeout?: number;
   readonly signal?: AbortSignal;
@@ -41,8 +41,8 @@ export class SidecarLocks {
    * @param how - `mode` or `permits`, as in the query
    * @throws LeaseholdError `TIMEOUT`, `ABORTED`
    */
-  async acquire(name: string, how: string, { timeout, signal }: Patience = {}): Promise<Held> {
-    const wait = timeout === undefined ? PATIENCE : String(Math.ceil(timeout));
+  async acquire(name: string, how: string, { timeout, signal }: WaitOptions = {}): Promise<Held> {
+    const wait = timeout === undefined ? DEFAULT_WAIT : String(Math.ceil(timeout));
     const limits = timeout === undefined ? [] : [AbortSignal.timeout(Math.ceil(timeout))];
     const over = AbortSignal.any([...(signal ? [signal] : []), ...limits]);
     for (let id = randomUUID(); ;) {
@@ -74,25 +74,25 @@ export class SidecarLocks {
   /** Resolves when the sidecar confirms the release, or after it has been unreachable for `RELEASE_MS`. */
   async release(name: string, id: string): Promise<void> {
     const over = AbortSignal.timeout(RELEASE_MS);
-    while (!over.aborted && !(await this.ask('DELETE', pathOf(name, id), over))) {
+    while (!over.aborted && !(await this.send('DELETE', pathOf(name, id), over))) {
       await pause(RETRY_MS, over);
     }
   }
 
   /** Resolves with undefined if there was no response. */
-  ask(method: string, path: string, signal?: AbortSignal): Promise<Answer | undefined> {
+  send(method: string, path: string, signal?: AbortSignal): Promise<SidecarResponse | undefined> {
     return new Promise((resolve) => {
       const options = { port: this.#port, method, path, agent: this.#agent };
-      const asking = request({ ...options, ...(signal && { signal }) }, (response) => {
-        const told = text(response).then((body) => JSON.parse(body) as Answer);
+      const outgoing = request({ ...options, ...(signal && { signal }) }, (response) => {
+        const parsed = text(response).then((body) => JSON.parse(body) as SidecarResponse);
         const { statusCode: status = 0 } = response;
-        told.then(
-          (answer) => resolve({ ...answer, status }),
+        parsed.then(
+          (reply) => resolve({ ...reply, status }),
           () => resolve(undefined),
         );
       });
-      asking.on('error', () => resolve(undefined));
-      asking.end();
+      outgoing.on('error', () => resolve(undefined));
+      outgoing.end();
     });
   }
 
@@ -104,11 +104,11 @@ export class SidecarLocks {
   ): Promise<{ readonly status: number; readonly held?: Held; readonly error: LeaseholdError }> {
     const sent = performance.now();
     const path = `/locks/${encodeURIComponent(name)}?id=${id}&${HOLD}&${query}`;
-    const answer = await this.ask('POST', path, signal);
-    const { status = 503, code = 'SERVER_UNREACHABLE', message = 'no answer' } = answer ?? {};
+    const reply = await this.send('POST', path, signal);
+    const { status = 503, code = 'SERVER_UNREACHABLE', message = 'no answer' } = reply ?? {};
     const error = new LeaseholdError(code, message);
-    if (answer?.status !== 200) return { status, error };
-    return { status, error, held: new SidecarHold(this, name, id, answer, sent) };
+    if (reply?.status !== 200) return { status, error };
+    return { status, error, held: new SidecarHold(this, name, id, reply, sent) };
   }
 }
 
@@ -123,12 +123,12 @@ class SidecarHold implements Held {
   readonly #released = new AbortController();
   #until = 0;
 
-  constructor(locks: SidecarLocks, name: string, id: string, answer: Answer, sent: number) {
+  constructor(locks: SidecarLocks, name: string, id: string, reply: SidecarResponse, sent: number) {
     this.name = name;
-    this.fence = BigInt(answer.fence);
+    this.fence = BigInt(reply.fence);
     this.#locks = locks;
     this.#id = id;
-    this.#heed(answer, sent);
+    this.#extend(reply, sent);
     void this.#renew();
   }
 
@@ -154,7 +154,7 @@ class SidecarHold implements Held {
     return this.release();
   }
 
-  #heed({ waited, heldFor }: Answer, sent: number): void {
+  #extend({ waited, heldFor }: SidecarResponse, sent: number): void {
     this.#until = sent + (waited + heldFor) * 1_000;
   }
 
@@ -163,9 +163,9 @@ class SidecarHold implements Held {
       await pause(this.validFor / 3, this.#released.signal);
       const sent = performance.now();
       const limit = AbortSignal.timeout(Math.ceil(this.validFor / 2));
-      const answer = await this.#locks.ask('PUT', pathOf(this.name, this.#id), limit);
-      if (answer?.status === 200) this.#heed(answer, sent);
-      if (answer?.status === 410) break;
+      const reply = await this.#locks.send('PUT', pathOf(this.name, this.#id), limit);
+      if (reply?.status === 200) this.#extend(reply, sent);
+      if (reply?.status === 410) break;
     }
     if (this.#released.signal.aborted) return;
     this.#lost.abort(new LeaseholdError('LOST', `${this.name} was lost`));

@@ -2,13 +2,13 @@ import { once } from 'node:events';
 import { PodGate } from '../../../src/sidecar/pod-gate.ts';
 import { HttpServer } from '../../../src/sidecar/http-server.ts';
 import { Sidecar } from '../../../src/sidecar/sidecar.ts';
-import { connectPatiently, end, finishing, record, settings } from './self.ts';
+import { connectWithRetry, end, finishing, record, settings } from './self.ts';
 
 /** The equivalent of `leasehold sidecar`, but with the worker's simulated clock and with a history. */
-const leasehold = await connectPatiently();
+const leasehold = await connectWithRetry();
 const sidecar = new Sidecar(leasehold);
 const gate = new PodGate({}, 'chaos');
-const server = new HttpServer((...asked) => sidecar.handle(...asked), gate, leasehold.clock);
+const server = new HttpServer((...args) => sidecar.handle(...args), gate, leasehold.clock);
 await server.listen(settings.sidecar ?? 0);
 if (!finishing.aborted) await once(finishing, 'abort');
 record({ type: 'closing' });

@@ -6,7 +6,7 @@ const TICK_MS = 100;
 /** A timer that is later than this indicates a stall, not just a busy event loop. */
 const LATE_MS = 200;
 /** A second is treated as a stall if the CPU steal time exceeds this fraction. */
-const MOST_STOLEN = 0.25;
+const MAX_STEAL = 0.25;
 const SECOND_MS = 1_000;
 const STALL = 'machine-stall';
 const SLOW = 'machine-slow';
@@ -36,15 +36,15 @@ export class StallWatch {
   tick(now: number): void {
     if (now - this.#dueAt >= LATE_MS) this.add(this.#dueAt, now);
     this.#dueAt = now + TICK_MS;
-    if (now - this.#second.at >= SECOND_MS) this.look(now, processorTime());
+    if (now - this.#second.at >= SECOND_MS) this.checkSteal(now, processorTime());
   }
 
   /** @param time - the current CPU time, or undefined if the platform does not provide it */
-  look(now: number, time: ProcessorTime | undefined): void {
+  checkSteal(now: number, time: ProcessorTime | undefined): void {
     const { at, time: before } = this.#second;
     this.#second = { at: now, time };
     if (!time || !before) return;
-    if (time.stolen - before.stolen <= MOST_STOLEN * (time.all - before.all)) return;
+    if (time.stolen - before.stolen <= MAX_STEAL * (time.all - before.all)) return;
     this.stalls.push({ kind: SLOW, target: MACHINE, at, until: now });
   }
 
@@ -67,14 +67,14 @@ export class StallWatch {
  * Reports periods in which this process could not run, because it was starved of CPU or frozen. Delays caused by its
  * own computation are not reported.
  */
-export function tellStalls(tell: (at: number, until: number) => void): void {
+export function reportStalls(report: (at: number, until: number) => void): void {
   let dueAt = monotonic() + TICK_MS;
   let used = process.cpuUsage();
   const tick = (): void => {
     const now = monotonic();
     const { user, system } = process.cpuUsage(used);
     const isOwn = (user + system) / 1_000 > (now - dueAt) / 2;
-    if (now - dueAt >= LATE_MS && !isOwn) tell(dueAt, now);
+    if (now - dueAt >= LATE_MS && !isOwn) report(dueAt, now);
     dueAt = now + TICK_MS;
     used = process.cpuUsage();
   };

@@ -6,16 +6,16 @@ import { dueAfter } from './stalls.ts';
 import type { Waits } from './waits.ts';
 
 /** An interval in which a lock had waiters but no holder. */
-export interface Standstill {
+export interface GrantGap {
   readonly lock: string;
   readonly at: number;
   readonly until: number;
 }
 
 /** Shorter gaps occur in every normal handover, and are not recorded. */
-const LEAST_MS = 1;
+const MIN_GAP_MS = 1;
 
-class OfLock {
+class LockState {
   /** The latest end of any finished hold. */
   heldUntil = 0;
   /** The time of the latest normal release. */
@@ -28,11 +28,11 @@ class OfLock {
  * period, every lock must be granted within the recovery limit. This also detects leaked permits: a waiter for all
  * permits of a semaphore cannot be overtaken, so one leaked permit would block every later waiter.
  */
-export class Standstills extends Rule {
-  readonly found: Standstill[] = [];
+export class GrantGaps extends Rule {
+  readonly found: GrantGap[] = [];
   /** The longest gap in a calm period, measured from the end of the preceding storm, in milliseconds. */
   slowest = 0;
-  readonly #locks = new DefaultMap<string, OfLock>(() => new OfLock());
+  readonly #locks = new DefaultMap<string, LockState>(() => new LockState());
   readonly #evidence: Evidence;
   readonly #waits: Waits;
   readonly #calms: readonly Calm[];
@@ -60,7 +60,7 @@ export class Standstills extends Rule {
     const wantedSince = this.#waits.longest(lock, until);
     const at = Math.max(heldUntil, wantedSince, ...[...open].map((other) => other.until));
     open.add(claim);
-    if (until - at < LEAST_MS) return;
+    if (until - at < MIN_GAP_MS) return;
     this.found.push({ lock, at, until });
     // The time in which a dead holder's claim was still valid counts as recovery time.
     this.#judge(lock, Math.max(releasedAt, wantedSince), until);

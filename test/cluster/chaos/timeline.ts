@@ -3,7 +3,7 @@ import type { Line } from './history.ts';
 import { merged, type RecordedProcess } from './merge.ts';
 
 const AROUND_MS = 4_000;
-const MOST_LINES = 80;
+const MAX_LINES = 80;
 
 /** Formats a violation with a timeline of the surrounding events. */
 export async function renderViolation(
@@ -42,12 +42,12 @@ export async function timeline(
   }
   found.sort((a, b) => a.at - b.at);
   const middle = found.findIndex((line) => line.at >= at);
-  const start = Math.max(0, middle - MOST_LINES / 2);
+  const start = Math.max(0, middle - MAX_LINES / 2);
   // Keep all earlier faults in the output, because one of them may be the cause.
   return found
     .filter(
       ({ text }, index) =>
-        index < start + MOST_LINES && (index >= start || text.startsWith('FAULT')),
+        index < start + MAX_LINES && (index >= start || text.startsWith('FAULT')),
     )
     .map((line) => `  ${(line.at - at).toFixed(1).padStart(9)}  ${line.text}`);
 }

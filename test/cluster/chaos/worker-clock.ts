@@ -41,8 +41,8 @@ export class WorkerClock {
     const beginning = TrueDate.now();
     const wall = (): number => beginning + (TrueDate.now() - beginning) * this.#rate + this.#offset;
     globalThis.Date = class extends TrueDate {
-      constructor(...words: [] | [number | string | Date]) {
-        super(words[0] ?? wall());
+      constructor(...args: [] | [number | string | Date]) {
+        super(args[0] ?? wall());
       }
 
       static override now(): number {

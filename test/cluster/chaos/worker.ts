@@ -1,32 +1,32 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Election, Held, Leasehold, ReadWriteLock } from '../../../src/index.ts';
 import { divert } from './divert.ts';
-import { identityOf, workerOf, type Company } from './history.ts';
+import { identityOf, workerOf, type Sharing } from './history.ts';
 import { LONG_HOLD_MS, beginCall, granted, keep, release } from './holds.ts';
-import { connectPatiently, end, finishing, random, record, settings } from './self.ts';
+import { connectWithRetry, end, finishing, random, record, settings } from './self.ts';
 import { SidecarLocks } from './sidecar-locks.ts';
 import { WANTED, type Wanted } from './wanted.ts';
 
 type Locks = Pick<Leasehold, 'lock' | 'readWriteLock' | 'semaphore'>;
 
-const LONGEST_HOLD_MS = 3_000;
+const MAX_HOLD_MS = 3_000;
 /**
  * Workers sleep this many times longer with lock servers, which are so fast that the API server would get no CPU time.
  */
-const SERVED_REST = 8;
+const LOCK_SERVER_SLEEP_FACTOR = 8;
 /** Maximum time for which a worker holds its private, uncontended lock. */
 const KEEP_MS = 20_000;
 const BREAK_MS = 2_500;
 const BREAK_EVERY_MS = 10_000;
 const READS = 0.6;
 const DOWNGRADES = 0.3;
-const READING: Company = { mode: 'shared' };
+const READING: Sharing = { mode: 'shared' };
 
 /** A lock, or a fixed number of permits of a semaphore. */
 interface Grantor {
   readonly name: string;
   /** How the hold is shared with others. Undefined for an exclusive hold. */
-  readonly beside?: Company;
+  readonly beside?: Sharing;
   acquire(options?: { timeout?: number; signal?: AbortSignal }): Promise<Held>;
   tryAcquire(): Promise<Held | undefined>;
 }
@@ -41,11 +41,11 @@ const sidecar = port === undefined ? undefined : new SidecarLocks(port);
 async function run(): Promise<void> {
   if (lockServers) divert(lockServers.routes);
   record({ type: 'begin', pid: process.pid, ttl: ttl * 1_000 });
-  const leasehold = await connectPatiently();
+  const leasehold = await connectWithRetry();
   const locks = lockServers ? leasehold.server(lockServers.name) : leasehold;
   await Promise.all([
     ...Array.from({ length: callers }, () => contend(locks)),
-    lockServers ? keepOwn(locks) : stand(leasehold),
+    lockServers ? keepOwn(locks) : campaignRepeatedly(leasehold),
   ]);
   record({ type: 'closing' });
   await leasehold.close();
@@ -77,7 +77,7 @@ async function contend(locks: Locks): Promise<void> {
       else await use(lock.write, lock);
     }
     const rest = random.chance(0.7) ? random.between(0, 5) : random.between(5, 50);
-    await sleep(lockServers ? SERVED_REST * rest : Math.max(rest, leftOfBreak()));
+    await sleep(lockServers ? LOCK_SERVER_SLEEP_FACTOR * rest : Math.max(rest, leftOfBreak()));
   }
 }
 
@@ -89,7 +89,7 @@ function leftOfBreak(): number {
 /** The sidecar API grants only one permit per request. */
 function ofSidecar(locks: SidecarLocks, wanted: Wanted): Grantor {
   const { kind, name } = wanted;
-  let [how, beside]: [string, Company?] = ['mode=write'];
+  let [how, beside]: [string, Sharing?] = ['mode=write'];
   if (kind === 'semaphore') {
     const limit = wanted.permits;
     [how, beside] = [`permits=${String(limit)}`, { mode: 'permit', weight: 1, limit }];
@@ -107,8 +107,8 @@ function ofSidecar(locks: SidecarLocks, wanted: Wanted): Grantor {
 /** Usually requests one or two permits. Sometimes requests up to all of them, which excludes other holders. */
 function permitsOf(locks: Locks, name: string, limit: number): Grantor {
   const semaphore = locks.semaphore(name, { permits: limit });
-  const most = random.chance(0.3) ? limit : 2;
-  const permits = 1 + Math.floor(random.between(0, most));
+  const max = random.chance(0.3) ? limit : 2;
+  const permits = 1 + Math.floor(random.between(0, max));
   return {
     name,
     beside: { mode: 'permit', weight: permits, limit },
@@ -170,12 +170,12 @@ async function downgrade(lock: ReadWriteLock, held: Held): Promise<void> {
   await release(call, () => reads.release());
 }
 
-async function stand(leasehold: Leasehold): Promise<void> {
+async function campaignRepeatedly(leasehold: Leasehold): Promise<void> {
   const times = { leaseDuration: 3_000, renewDeadline: 2_000, retryPeriod: 400 };
   const election = leasehold.election('chaos-leader', times);
   while (!finishing.aborted) {
-    const patience = random.chance(0.2) ? Math.round(random.between(10, 3_000)) : undefined;
-    await campaign(election, patience);
+    const timeout = random.chance(0.2) ? Math.round(random.between(10, 3_000)) : undefined;
+    await campaign(election, timeout);
     await sleep(random.between(0, 100));
   }
 }
@@ -186,7 +186,7 @@ async function campaign(election: Election, timeout: number | undefined): Promis
   const signal = AbortSignal.any([finishing, ...limits]);
   const term = await granted(call, election.acquire({ signal }));
   if (!term) return;
-  await keep(call, term, random.between(0, random.chance(0.1) ? LONGEST_HOLD_MS : 150));
+  await keep(call, term, random.between(0, random.chance(0.1) ? MAX_HOLD_MS : 150));
   const isPassedOn = random.chance(0.3);
   await release(call, () =>
     isPassedOn ? term.transfer(identityOf(settings.process)) : term.resign(),

@@ -124,14 +124,14 @@ export class WorkerSlot {
     };
     writeFileSync(history, '');
     const program = this.#program ? SIDECAR : WORKER;
-    const hear = (message: FromWorker): void => {
+    const onMessage = (message: FromWorker): void => {
       if (message.type === 'holds') start.holds += 1;
       if (message.type === 'free') start.holds -= 1;
       if (message.type === 'stalled') watch.add(message.at, message.until, this.name);
     };
     const supervisor = supervised ? [process.execPath, CLI, 'run', '--'] : undefined;
     const options = { supervisor, environment: { NODE_OPTIONS: '' } };
-    const child: Start['child'] = new Child(process_, program, settings, hear, options);
+    const child: Start['child'] = new Child(process_, program, settings, onMessage, options);
     const start: Start = { history, child, holds: 0 };
     this.#starts.push(start);
   }
@@ -185,12 +185,12 @@ export class WorkerSlot {
 
   /** Steps the wall clock of the process. */
   jump(milliseconds: number): void {
-    this.#child?.tell({ type: 'jump', milliseconds: Math.round(milliseconds) });
+    this.#child?.send({ type: 'jump', milliseconds: Math.round(milliseconds) });
   }
 
   /** Asks the process to finish its calls and close. Resolves when it has exited. */
   async finish(): Promise<void> {
-    this.#child?.tell({ type: 'finish' });
+    this.#child?.send({ type: 'finish' });
     await this.#child?.died;
   }
 

@@ -5,7 +5,7 @@ import { chart, render, root } from '../../../harness/helm/helm.ts';
 import { evaluate, findPrometheus, type Firing, type Scrape } from './prometheus.ts';
 
 /** Long enough to build Helm and the Prometheus engine on a machine without a cache. */
-const BUILD_MS = 900_000;
+const BUILD_TIMEOUT_MS = 900_000;
 const MINUTE_MS = 60_000;
 
 /** A cluster in virtual time that Prometheus scrapes. */
@@ -18,7 +18,7 @@ interface MonitoredWorld {
 
 interface Case<Scene> {
   /** Causes the condition that must fire the alert. */
-  readonly trouble: (scene: Scene) => Promise<void> | void;
+  readonly fault: (scene: Scene) => Promise<void> | void;
   /** The alert must fire within this many minutes after the fault began. */
   readonly within: number;
   /** Causes a similar but harmless condition, which must not fire the alert. */
@@ -59,7 +59,7 @@ export async function allFirings(scrapes: readonly Scrape[]): Promise<readonly F
  *
  * @param home - the namespace of the scraped Pods
  */
-export function tryAlerts<Scene extends { readonly world: MonitoredWorld }>(
+export function testAlerts<Scene extends { readonly world: MonitoredWorld }>(
   values: string,
   home: string,
   start: () => Promise<Scene>,
@@ -69,7 +69,7 @@ export function tryAlerts<Scene extends { readonly world: MonitoredWorld }>(
     await findPrometheus();
     const manifests = await render('--set', `metrics.prometheusRule.enabled=true,${values}`);
     rules = manifests.find(({ kind }) => kind === 'PrometheusRule')?.spec as typeof rules;
-  }, BUILD_MS);
+  }, BUILD_TIMEOUT_MS);
 
   test('every alert has a test case and a section in docs/alerts.md', async () => {
     const names = rules.groups.flatMap((group) => group.rules.map(({ alert }) => alert));
@@ -78,12 +78,12 @@ export function tryAlerts<Scene extends { readonly world: MonitoredWorld }>(
     for (const name of names) expect(runbook).toContain(`\n### ${name}\n`);
   });
 
-  describe.each(Object.entries(cases))('%s', (name, { trouble, within, harmless, ...expected }) => {
+  describe.each(Object.entries(cases))('%s', (name, { fault, within, harmless, ...expected }) => {
     test('fires on its fault, even if that is the first event after startup', async () => {
       const scene = await start();
       const { world } = scene;
       const began = world.now;
-      await trouble(scene);
+      await fault(scene);
       await world.advance(within - (world.now - began) / MINUTE_MS);
       for (const honorLabels of [true, false]) {
         const found = await firings(world, name, honorLabels);
@@ -119,7 +119,7 @@ export function tryAlerts<Scene extends { readonly world: MonitoredWorld }>(
 export async function expectSeries(
   file: string,
   { scrapes }: MonitoredWorld,
-  isAsked: (panel: Pick<Panel, 'type'>) => boolean = () => true,
+  isSelected: (panel: Pick<Panel, 'type'>) => boolean = () => true,
 ): Promise<void> {
   const text = await readFile(join(root, chart, 'files', file), 'utf8');
   const { panels } = JSON.parse(text) as { panels: Panel[] };
@@ -130,7 +130,7 @@ export async function expectSeries(
       targets: [{ expr: `group by (${label}) (${metric})`, legendFormat: `{{${label}}}` }],
     }),
   );
-  const targets = [...panels, ...variables].filter(isAsked).flatMap((one) => one.targets ?? []);
+  const targets = [...panels, ...variables].filter(isSelected).flatMap((one) => one.targets ?? []);
   // Substitute variables as Grafana does with everything selected and a scrape interval of 15 s.
   const queries = targets.map(({ expr }) =>
     expr.replaceAll('$__rate_interval', '1m').replaceAll(/\$(job|namespace|server)/g, '.*'),

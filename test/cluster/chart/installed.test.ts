@@ -5,7 +5,7 @@ import { reportEnd } from '../../integration/any-server/kubelet.ts';
 import { leaseNames, leasePath } from '../../../harness/cluster/helpers.ts';
 import { useTools } from './fixture.ts';
 import { chart, render } from '../../../harness/helm/helm.ts';
-import { Site, leasehold } from './installed.ts';
+import { ChartCluster, leasehold } from './installed.ts';
 import {
   EVERYTHING,
   FREE,
@@ -35,12 +35,12 @@ const KEPT = [
 const BILLING =
   'rbac.applications[0].namespace=billing,rbac.applications[0].serviceAccounts={worker,cron}';
 
-let site: Site;
+let site: ChartCluster;
 
 useTools();
 
 beforeAll(async () => {
-  site = await Site.open();
+  site = await ChartCluster.open();
   for (const namespace of ['leasehold', 'billing', 'shop', 'restricted', 'locks', 'monitoring']) {
     await site.cluster.createNamespace(namespace);
   }

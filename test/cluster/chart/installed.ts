@@ -18,7 +18,7 @@ const FOREIGN_GROUP = 'monitoring.coreos.com';
  * A dedicated API server, because the chart installs cluster-scoped objects. It has no controllers and no kubelet, so
  * installed objects stay as they were written. The tests run the Pods' programs themselves, with the Pods' tokens.
  */
-export class Site implements AsyncDisposable {
+export class ChartCluster implements AsyncDisposable {
   readonly cluster: Cluster;
   readonly #directory: string;
   /** All resource types that can be listed, separated by commas. */
@@ -29,9 +29,9 @@ export class Site implements AsyncDisposable {
     this.#directory = directory;
   }
 
-  static async open(): Promise<Site> {
+  static async open(): Promise<ChartCluster> {
     const cluster = await startCluster();
-    const site = new Site(cluster, await mkdtemp(join(tmpdir(), 'leasehold-chart-')));
+    const site = new ChartCluster(cluster, await mkdtemp(join(tmpdir(), 'leasehold-chart-')));
     await site.#addForeignKinds();
     const kinds = await site.kubectl('api-resources', '--verbs=list', '-o', 'name');
     site.#kinds = lines(kinds).join();
@@ -39,8 +39,8 @@ export class Site implements AsyncDisposable {
   }
 
   /** Runs Helm, isolated from the user's configuration. */
-  helm(...words: readonly string[]): Promise<string> {
-    return runHelm(words, {
+  helm(...args: readonly string[]): Promise<string> {
+    return runHelm(args, {
       KUBECONFIG: this.cluster.kubeconfigPath,
       HELM_CACHE_HOME: join(this.#directory, 'cache'),
       HELM_CONFIG_HOME: join(this.#directory, 'config'),
@@ -49,14 +49,14 @@ export class Site implements AsyncDisposable {
   }
 
   /** Runs the real kubectl as admin. */
-  kubectl(...words: readonly string[]): Promise<string> {
-    return this.#kubectl(words);
+  kubectl(...args: readonly string[]): Promise<string> {
+    return this.#kubectl(args);
   }
 
   /** @param input - the standard input, which kubectl reads as the file `-` */
-  async #kubectl(words: readonly string[], input = ''): Promise<string> {
+  async #kubectl(args: readonly string[], input = ''): Promise<string> {
     const env = { ...process.env, KUBECONFIG: this.cluster.kubeconfigPath };
-    const running = promisify(execFile)(await findKubectl(), words, { cwd: root, env });
+    const running = promisify(execFile)(await findKubectl(), args, { cwd: root, env });
     running.child.stdin?.end(input);
     return (await running).stdout;
   }
@@ -69,16 +69,16 @@ export class Site implements AsyncDisposable {
   async dryRun(manifests: readonly Manifest[]): Promise<string[]> {
     const how = ['--server-side', '--force-conflicts', '--dry-run=server', '--validate=strict'];
     const list = { apiVersion: 'v1', kind: 'List', items: manifests };
-    const words = ['apply', ...how, '-o', 'name', '-f', '-'];
-    return lines(await this.#kubectl(words, JSON.stringify(list)));
+    const args = ['apply', ...how, '-o', 'name', '-f', '-'];
+    return lines(await this.#kubectl(args, JSON.stringify(list)));
   }
 
   /** Lists all objects that match a label selector, as `kind namespace/name`. */
   async list(selector: string): Promise<string[]> {
     const line = '{.kind} {.metadata.namespace}/{.metadata.name}{"\\n"}';
     const format = `jsonpath={range .items[*]}${line}{end}`;
-    const words = ['get', this.#kinds, '-A', '-l', selector, '-o', format];
-    return lines(await this.kubectl(...words)).sort();
+    const args = ['get', this.#kinds, '-A', '-l', selector, '-o', format];
+    return lines(await this.kubectl(...args)).sort();
   }
 
   /** Creates a Pod object and returns a kubeconfig with its service account token, as the kubelet would mount it. */
@@ -126,6 +126,6 @@ function lines(text: string): string[] {
 }
 
 /** Runs the CLI and waits for it to exit. */
-export function leasehold(kubeconfig: string, ...words: readonly string[]): Promise<Finished> {
-  return Program.start(words, { KUBECONFIG: kubeconfig }).finished;
+export function leasehold(kubeconfig: string, ...args: readonly string[]): Promise<Finished> {
+  return Program.start(args, { KUBECONFIG: kubeconfig }).finished;
 }

@@ -1,7 +1,7 @@
 import { test } from 'vitest';
 import { LIMITS } from '../../../src/lock-server/server/serve.ts';
 import { PARTITION_ANNOTATION } from '../../../src/lock-server/server/partition-term.ts';
-import { expectSeries, tryAlerts } from './alerts.ts';
+import { expectSeries, testAlerts } from './alerts.ts';
 import { LockServerWorld, type MonitoredServer } from './lock-server-world.ts';
 
 interface Scene {
@@ -17,14 +17,14 @@ async function start(): Promise<Scene> {
 }
 
 /** An application acquires a lock and then requests it `times` more times. */
-async function ask({ world: { cluster } }: Scene, times: number): Promise<void> {
+async function requestAgain({ world: { cluster } }: Scene, times: number): Promise<void> {
   const lock = cluster.process('app').leasehold.server('orders').lock('order-17');
   await cluster.settled(lock.acquire());
   for (let time = 0; time < times; time += 1) lock.acquire().catch(() => undefined);
 }
 
 /** Disconnects an application that holds a lock for the given number of seconds. */
-async function cutOff(scene: Scene, seconds: number): Promise<void> {
+async function disconnectHolder(scene: Scene, seconds: number): Promise<void> {
   const { cluster } = scene.world;
   const app = cluster.process('cut');
   await cluster.settled(app.leasehold.server('orders').lock('order-17').acquire());
@@ -35,9 +35,9 @@ async function cutOff(scene: Scene, seconds: number): Promise<void> {
 
 const labels = { namespace: 'shop', server: 'orders' };
 
-tryAlerts('operator.enabled=false,lockServers[0].name=orders', 'shop', start, {
+testAlerts('operator.enabled=false,lockServers[0].name=orders', 'shop', start, {
   LeaseholdServerAbsent: {
-    trouble: ({ servers }) => {
+    fault: ({ servers }) => {
       for (const server of servers) server.crash();
     },
     within: 4,
@@ -48,7 +48,7 @@ tryAlerts('operator.enabled=false,lockServers[0].name=orders', 'shop', start, {
     summary: 'No lock server orders runs in shop',
   },
   LeaseholdServerUnowned: {
-    trouble: ({ world, servers: [server] }) => {
+    fault: ({ world, servers: [server] }) => {
       for (const { metadata } of world.cluster.handler.store.list('leases')) {
         const { annotations = {} } = metadata;
         if (PARTITION_ANNOTATION in annotations) {
@@ -68,7 +68,7 @@ tryAlerts('operator.enabled=false,lockServers[0].name=orders', 'shop', start, {
   LeaseholdServerRecovering: {
     // This server's long TTL makes recovery take minutes. It fails together with a client that holds locks in all
     // partitions.
-    trouble: async ({ world }) => {
+    fault: async ({ world }) => {
       const slow = world.server('server-c', '120s');
       await world.advance(2);
       const app = world.cluster.process('app');
@@ -87,21 +87,21 @@ tryAlerts('operator.enabled=false,lockServers[0].name=orders', 'shop', start, {
     summary: 'of 16 parts of lock server orders in shop grant nothing after a takeover',
   },
   LeaseholdServerLocksLost: {
-    trouble: (scene) => cutOff(scene, 30),
+    fault: (scene) => disconnectHolder(scene, 30),
     within: 1,
-    harmless: (scene) => cutOff(scene, 5),
+    harmless: (scene) => disconnectHolder(scene, 5),
     labels: { ...labels, severity: 'warning' },
     summary: '1 locks of lock server orders in shop were taken from silent processes',
   },
   LeaseholdServerRefuses: {
-    trouble: (scene) => ask(scene, LIMITS.ofClient),
+    fault: (scene) => requestAgain(scene, LIMITS.ofClient),
     within: 3,
-    harmless: (scene) => ask(scene, LIMITS.ofClient - 1),
+    harmless: (scene) => requestAgain(scene, LIMITS.ofClient - 1),
     labels: { ...labels, severity: 'warning' },
     summary: 'Lock server orders in shop refuses requests or connections',
   },
   LeaseholdServerBusy: {
-    trouble: ({ servers: [server] }) => {
+    fault: ({ servers: [server] }) => {
       server.load = 0.95;
     },
     within: 16,
@@ -117,7 +117,7 @@ tryAlerts('operator.enabled=false,lockServers[0].name=orders', 'shop', start, {
 
 test('every panel of the lock server dashboard returns data', async () => {
   const scene = await start();
-  await ask(scene, 1);
+  await requestAgain(scene, 1);
   await scene.world.advance(3);
   await expectSeries('lock-server-dashboard.json', scene.world);
 });

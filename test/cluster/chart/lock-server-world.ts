@@ -3,7 +3,7 @@ import { TestCluster, type TestProcess } from '../../../src/testing/index.ts';
 import type { Scrape } from './prometheus.ts';
 
 /** The chart's default scrape interval. */
-const SCRAPE_EVERY_MS = 30_000;
+const SCRAPE_INTERVAL_MS = 30_000;
 const EPOCH = Date.UTC(2026, 0, 1);
 
 /** A lock server in a Pod that Prometheus scrapes. */
@@ -27,10 +27,10 @@ export class LockServerWorld {
 
   server(pod: string, ttl = '5s'): MonitoredServer {
     let busy = 0;
-    let askedAt = this.#elapsed;
+    let sampledAt = this.#elapsed;
     const metrics = new ServerMetrics('orders', () => {
-      busy += ((this.#elapsed - askedAt) / 1_000) * server.load;
-      askedAt = this.#elapsed;
+      busy += ((this.#elapsed - sampledAt) / 1_000) * server.load;
+      sampledAt = this.#elapsed;
       return busy;
     });
     const process = this.cluster.process(pod, { ttl, onEvent: metrics.observe });
@@ -50,8 +50,8 @@ export class LockServerWorld {
 
   async advance(minutes: number): Promise<void> {
     for (const until = this.#elapsed + minutes * 60_000; this.#elapsed < until;) {
-      await this.cluster.advance(SCRAPE_EVERY_MS);
-      this.#elapsed += SCRAPE_EVERY_MS;
+      await this.cluster.advance(SCRAPE_INTERVAL_MS);
+      this.#elapsed += SCRAPE_INTERVAL_MS;
       await this.#scrape();
     }
   }

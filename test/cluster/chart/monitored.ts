@@ -2,19 +2,19 @@ import type { Outcome } from '../../../src/kube/outcome.ts';
 import { codeOf, verbOf } from '../../../src/operator/metrics/counting-transport.ts';
 import { ELECTION, ELECTION_TIMES } from '../../../src/operator/run-operator.ts';
 import { Metrics } from '../../../src/operator/metrics/metrics.ts';
-import { Operator } from '../../../src/operator/manager.ts';
+import { Manager } from '../../../src/operator/manager.ts';
 import type { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
-import { wallOf, type Host } from '../../../src/testing/virtual/host.ts';
+import { wallOf, type VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { OperatorWorld } from '../../standalone/unit/operator-world.ts';
 import type { Scrape } from './prometheus.ts';
 
 /** The chart's default scrape interval. */
-const SCRAPE_EVERY_MS = 30_000;
+const SCRAPE_INTERVAL_MS = 30_000;
 
 /** A replica of the operator, reduced to the parts of `src/operator/run-operator.ts` that affect metrics. */
 export interface Replica {
   readonly pod: string;
-  readonly host: Host;
+  readonly host: VirtualHost;
   readonly requests: DirectRequests;
   readonly metrics: Metrics;
   /** Resigns and exits. */
@@ -26,7 +26,7 @@ export interface Replica {
 /** A cluster in virtual time, with replicas of the operator that Prometheus scrapes. */
 export class MonitoredWorld extends OperatorWorld {
   readonly scrapes: Scrape[] = [];
-  readonly #replicas = new Map<string, { metrics: Metrics; host: Host; isOver: boolean }>();
+  readonly #replicas = new Map<string, { metrics: Metrics; host: VirtualHost; isOver: boolean }>();
 
   constructor() {
     super();
@@ -58,7 +58,7 @@ export class MonitoredWorld extends OperatorWorld {
       },
     };
     count(replica);
-    const operator = new Operator({
+    const operator = new Manager({
       requests,
       clock: host,
       // Always use the maximum backoff, the worst case for alerts that depend on the next retry.
@@ -68,11 +68,11 @@ export class MonitoredWorld extends OperatorWorld {
       stuckAfter: 20,
     });
     metrics.observe(operator);
-    void operator.watch(stopping.signal);
+    void operator.runInformers(stopping.signal);
     const lead = async ({ signal }: { signal: AbortSignal }): Promise<void> => {
       metrics.leads(true);
       try {
-        await operator.lead(signal);
+        await operator.runControllers(signal);
       } finally {
         metrics.leads(false);
       }
@@ -93,12 +93,12 @@ export class MonitoredWorld extends OperatorWorld {
         pod,
         instance: `10.0.0.${String(number)}:8080`,
       };
-      const answers = !isOver && host.state === 'running';
-      void (answers ? metrics.registry.metrics() : Promise.resolve('')).then((text) => {
+      const isUp = !isOver && host.state === 'running';
+      void (isUp ? metrics.registry.metrics() : Promise.resolve('')).then((text) => {
         this.scrapes.push({ at, target, text });
       });
     }
-    this.time.schedule(SCRAPE_EVERY_MS, () => this.#scrape());
+    this.time.schedule(SCRAPE_INTERVAL_MS, () => this.#scrape());
   }
 }
 
@@ -107,17 +107,17 @@ function count(replica: Pick<Replica, 'requests' | 'metrics' | 'refuse'>): void 
   const { requests, metrics } = replica;
   const send = requests.request.bind(requests);
   const open = requests.openWatch.bind(requests);
-  const answer = async <T>(verb: string, ask: () => Promise<Outcome<T>>): Promise<Outcome<T>> => {
+  const intercept = async <T>(verb: string, perform: () => Promise<Outcome<T>>): Promise<Outcome<T>> => {
     const status = replica.refuse?.(verb);
-    const outcome = status === undefined ? await ask() : refusal(status);
+    const outcome = status === undefined ? await perform() : rejection(status);
     metrics.countRequest(verb, codeOf(outcome));
     return outcome;
   };
-  requests.request = (request) => answer(verbOf(request), () => send(request));
-  requests.openWatch = (...words) => answer('watch', () => open(...words));
+  requests.request = (request) => intercept(verbOf(request), () => send(request));
+  requests.openWatch = (...words) => intercept('watch', () => open(...words));
 }
 
-function refusal(status: number): Outcome<never> {
+function rejection(status: number): Outcome<never> {
   const more = { status, retryAfter: undefined };
   if (status >= 500) return { kind: 'unknown', sent: true, error: new Error('refused'), ...more };
   return { kind: 'refused', reason: '', message: 'refused', causes: [], ...more };

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { HOLDER_PREFIX } from '../../../src/protocol/record.ts';
 import { wallOf } from '../../../src/testing/virtual/host.ts';
 import type { TestPod } from '../../standalone/unit/operator-world.ts';
-import { allFirings, expectSeries, firings, tryAlerts } from './alerts.ts';
+import { allFirings, expectSeries, firings, testAlerts } from './alerts.ts';
 import { MonitoredWorld, type Replica } from './monitored.ts';
 
 const MINUTE_MS = 60_000;
@@ -27,13 +27,13 @@ async function start(): Promise<Scene> {
   return { world, leader, standby };
 }
 
-type Happening = (scene: Scene) => unknown;
+type Action = (scene: Scene) => unknown;
 
 /** A condition that begins, lasts for `minutes`, and then ends. */
 function briefly(
   minutes: number,
-  begin: Happening,
-  end: Happening,
+  begin: Action,
+  end: Action,
 ): (scene: Scene) => Promise<void> {
   return async (scene) => {
     await begin(scene);
@@ -96,7 +96,7 @@ async function reportedLate({ world }: Scene, seconds: number): Promise<void> {
 }
 
 /** Starts a process that runs a job every minute, and advances past the second tick. */
-async function hire({ world }: Scene, work: () => unknown): Promise<TestPod> {
+async function startJobWorker({ world }: Scene, work: () => unknown): Promise<TestPod> {
   const worker = world.process('worker', '');
   void worker.leasehold.job('report', { every: '1m', atMost: '30s' }).run(work);
   await world.time.advance(2 * MINUTE_MS);
@@ -116,16 +116,16 @@ function damagedLock({ world }: Scene): Promise<void> {
 const OF_OPERATOR = { namespace: 'leasehold', job: 'leasehold-operator' };
 const OF_LOCKS = { namespace: 'default', lock_namespace: 'default' };
 
-tryAlerts('operator.enabled=true', 'leasehold', start, {
+testAlerts('operator.enabled=true', 'leasehold', start, {
   LeaseholdOperatorAbsent: {
-    trouble: stopAll,
+    fault: stopAll,
     within: 6,
     harmless: briefly(4, stopAll, ({ world }) => world.replica('operator-c')),
     labels: { severity: 'warning' },
     summary: 'No metrics of the leasehold operator',
   },
   LeaseholdOperatorNoLeader: {
-    trouble: async (scene) => {
+    fault: async (scene) => {
       const { world } = scene;
       const other = world.process('other', '').leasehold.election('leasehold-operator');
       void other.run(() => new Promise(() => undefined));
@@ -141,7 +141,7 @@ tryAlerts('operator.enabled=true', 'leasehold', start, {
     summary: 'No replica of the leasehold operator in leasehold leads',
   },
   LeaseholdOperatorTwoLeaders: {
-    trouble: ({ standby }) => {
+    fault: ({ standby }) => {
       standby.metrics.leads(true);
     },
     within: 6,
@@ -154,14 +154,14 @@ tryAlerts('operator.enabled=true', 'leasehold', start, {
     summary: 'Two replicas of the leasehold operator in leasehold think that they lead',
   },
   LeaseholdOperatorForbidden: {
-    trouble: refusing('watch', 403),
+    fault: refusing('watch', 403),
     within: 20,
     harmless: briefly(10, refusing('watch', 403), refusing('watch')),
     labels: { ...OF_OPERATOR, severity: 'warning', verb: 'watch', code: '403' },
     summary: 'The API server refuses requests of the leasehold operator (watch, 403)',
   },
   LeaseholdOperatorApiErrors: {
-    trouble: cut(true),
+    fault: cut(true),
     within: 17,
     harmless: briefly(8, cut(true), cut(false)),
     labels: { ...OF_OPERATOR, severity: 'warning' },
@@ -169,14 +169,14 @@ tryAlerts('operator.enabled=true', 'leasehold', start, {
   },
   LeaseholdOperatorFailing: {
     // The next sweep begins within five and a half minutes.
-    trouble: refusing('list', 500),
+    fault: refusing('list', 500),
     within: 24,
     harmless: briefly(12, refusing('list', 500), refusing('list')),
     labels: { ...OF_OPERATOR, severity: 'warning' },
     summary: 'The leasehold operator tries the same again and again',
   },
   LeaseholdOperatorDeaf: {
-    trouble: ({ standby }) => {
+    fault: ({ standby }) => {
       standby.host.cut = true;
     },
     within: 16,
@@ -192,14 +192,14 @@ tryAlerts('operator.enabled=true', 'leasehold', start, {
     summary: 'Replica operator-b of the leasehold operator has not heard of leases for 15m',
   },
   LeaseholdLockUnreadable: {
-    trouble: damagedLock,
+    fault: damagedLock,
     within: 6,
     harmless: briefly(4, damagedLock, ({ world }) => world.deleteLease('damaged')),
     labels: { severity: 'critical', ...OF_LOCKS },
     summary: 'Locks in default with a holder that cannot be read: 1',
   },
   LeaseholdQueueStuck: {
-    trouble: async ({ world }) => {
+    fault: async ({ world }) => {
       await world.holderAndWaiter();
     },
     within: 11,
@@ -208,7 +208,7 @@ tryAlerts('operator.enabled=true', 'leasehold', start, {
     summary: 'Queues in default that do not move, for locks that are held: 1',
   },
   LeaseholdLocksStolen: {
-    trouble: async ({ world }) => {
+    fault: async ({ world }) => {
       await world.holderAndWaiter();
       await world.deleteLease('invoices');
     },
@@ -222,29 +222,29 @@ tryAlerts('operator.enabled=true', 'leasehold', start, {
     summary: 'Somebody has taken locks from their holders',
   },
   LeaseholdWaitsLong: {
-    trouble: (scene) => wait(scene, 11),
+    fault: (scene) => wait(scene, 11),
     within: 28,
     harmless: (scene) => wait(scene, 9),
     labels: { severity: 'info', ...OF_LOCKS },
     summary: 'One in ten waits over ten minutes for a lock in default',
   },
   LeaseholdJobTrouble: {
-    trouble: async (scene) => {
-      const worker = await hire(scene, () => undefined);
+    fault: async (scene) => {
+      const worker = await startJobWorker(scene, () => undefined);
       scene.world.crash(worker);
     },
     within: 20,
     harmless: async (scene) => {
-      const worker = await hire(scene, () => undefined);
+      const worker = await startJobWorker(scene, () => undefined);
       scene.world.crash(worker);
       await scene.world.advance(12);
-      await hire(scene, () => undefined);
+      await startJobWorker(scene, () => undefined);
     },
     labels: { severity: 'warning', trouble: 'late', ...OF_LOCKS },
     summary: 'A scheduled job in default is late',
   },
   LeaseholdSessionsSilent: {
-    trouble: async (scene) => {
+    fault: async (scene) => {
       for (const pod of await holders(scene, 1)) scene.world.crash(pod);
     },
     within: 27,
@@ -262,7 +262,7 @@ tryAlerts('operator.enabled=true', 'leasehold', start, {
   },
   LeaseholdHoldersDie: {
     // In between, the leader restarts in its Pod, which resets its counters, and the other replica takes over.
-    trouble: async (scene) => {
+    fault: async (scene) => {
       await killed(scene, 11);
       await scene.world.advance(1);
       scene.leader.stop();
@@ -278,7 +278,7 @@ tryAlerts('operator.enabled=true', 'leasehold', start, {
     summary: '21 processes ended without giving up their sessions in 15 minutes',
   },
   LeaseholdReclaimSlow: {
-    trouble: (scene) => reportedLate(scene, 8),
+    fault: (scene) => reportedLate(scene, 8),
     within: 17,
     harmless: (scene) => reportedLate(scene, 2),
     labels: { ...OF_OPERATOR, severity: 'info' },
@@ -293,9 +293,9 @@ describe('LeaseholdJobTrouble', () => {
   };
   test('fires for a job that always fails, but not for one that sometimes succeeds', async () => {
     const [always, sometimes] = [await start(), await start()];
-    await hire(always, fail);
+    await startJobWorker(always, fail);
     let runs = 0;
-    await hire(sometimes, () => ((runs += 1) % 5 === 0 ? undefined : fail()));
+    await startJobWorker(sometimes, () => ((runs += 1) % 5 === 0 ? undefined : fail()));
     await always.world.advance(20);
     await sometimes.world.advance(60);
     expect(await troubles(always)).toEqual(['failing']);
@@ -352,7 +352,7 @@ describe('the dashboard', () => {
     await reportedLate(scene, 1);
     const late = await scene.world.pod('late');
     void late.leasehold.lock('invoices').acquire();
-    await hire(scene, fail);
+    await startJobWorker(scene, fail);
     await scene.world.advance(7);
     await expectSeries('dashboard.json', scene.world);
   });

@@ -23,12 +23,12 @@ describe('the roles of the operator', () => {
     'grant exactly the permissions checked at startup plus the optional ones, %s',
     async (_, leaderLabel) => {
       const manifests = await render('--set', `operator.leaderLabel=${String(leaderLabel)}`);
-      const asked = await permissionsAsked(undefined, leaderLabel);
+      const checked = await permissionsChecked(undefined, leaderLabel);
       const { rules } = find(manifests, 'ClusterRole', 'leasehold-operator');
-      expect(permissionsOf(rules)).toEqual([...asked(''), ...OPTIONAL].sort());
+      expect(permissionsOf(rules)).toEqual([...checked(''), ...OPTIONAL].sort());
       const own = find(manifests, 'Role', 'leasehold-operator-election');
       expect(own.metadata.namespace).toBe('leasehold');
-      expect(permissionsOf(own.rules)).toEqual(asked('leasehold'));
+      expect(permissionsOf(own.rules)).toEqual(checked('leasehold'));
     },
   );
 
@@ -38,9 +38,9 @@ describe('the roles of the operator', () => {
       ({ kind, metadata }) => kind === 'Role' && metadata.name === 'leasehold-operator',
     );
     expect(roles.map(({ metadata }) => metadata.namespace)).toEqual(['billing', 'shop']);
-    const asked = await permissionsAsked(['billing', 'shop']);
+    const checked = await permissionsChecked(['billing', 'shop']);
     for (const { metadata, rules } of roles) {
-      const here = asked(metadata.namespace ?? '');
+      const here = checked(metadata.namespace ?? '');
       expect(permissionsOf(rules)).toEqual([...here, ...OPTIONAL].sort());
     }
     const bindings = manifests.filter(({ kind }) => kind === 'ClusterRoleBinding');
@@ -49,18 +49,18 @@ describe('the roles of the operator', () => {
 });
 
 /** Returns the permissions that the operator checks at startup, by namespace. '' means all namespaces. */
-async function permissionsAsked(
+async function permissionsChecked(
   namespaces: readonly string[] | undefined,
   leaderLabel = false,
 ): Promise<(namespace: string) => string[]> {
-  const asked: (readonly [string, string])[] = [];
+  const checked: (readonly [string, string])[] = [];
   const requests: Requests = {
     request<T>({ body }: KubeRequest): Promise<Outcome<T>> {
       const { spec } = body as {
         spec: { resourceAttributes: Readonly<Record<string, string | undefined>> };
       };
       const { namespace = '', group = '', resource = '', verb = '' } = spec.resourceAttributes;
-      asked.push([namespace, `${group} ${resource} ${verb}`]);
+      checked.push([namespace, `${group} ${resource} ${verb}`]);
       const answer = { kind: 'done', body: { status: { allowed: true } }, serverTime: undefined };
       return Promise.resolve(answer as Outcome<T>);
     },
@@ -69,7 +69,7 @@ async function permissionsAsked(
   };
   await checkOperatorPermissions(requests, namespaces, 'leasehold', { leaderLabel });
   return (namespace) =>
-    asked.flatMap(([where, what]) => (where === namespace ? [what] : [])).sort();
+    checked.flatMap(([where, what]) => (where === namespace ? [what] : [])).sort();
 }
 
 function permissionsOf(rules: readonly PolicyRule[] = []): string[] {

@@ -6,17 +6,17 @@ import { Program, eventually } from '../../../harness/process/program.ts';
 import { findKubectl } from '../../../harness/cluster/binaries.ts';
 import { useTools } from './fixture.ts';
 import { chart, root } from '../../../harness/helm/helm.ts';
-import { Site } from './installed.ts';
+import { ChartCluster } from './installed.ts';
 
 const run = promisify(execFile);
 
 const directory = useDirectory();
-let site: Site;
+let site: ChartCluster;
 
 useTools();
 
 beforeAll(async () => {
-  site = await Site.open();
+  site = await ChartCluster.open();
   return () => site[Symbol.asyncDispose]();
 });
 

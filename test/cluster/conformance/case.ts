@@ -1,4 +1,4 @@
-import type { Conversation } from './conversation.ts';
+import type { RecordingClient } from './conversation.ts';
 
 /** A sequence of requests to which the embedded server and kube-apiserver must respond identically. */
 export interface Case {
@@ -7,12 +7,12 @@ export interface Case {
    * The expected status of each recorded step, such as `201 404`, so that a case cannot pass by failing early on both
    * servers.
    */
-  readonly answers: string;
-  readonly run: (api: Conversation) => Promise<unknown>;
+  readonly statuses: string;
+  readonly run: (api: RecordingClient) => Promise<unknown>;
 }
 
-export function conform(name: string, answers: string, run: Case['run']): Case {
-  return { name, answers, run };
+export function conform(name: string, statuses: string, run: Case['run']): Case {
+  return { name, statuses, run };
 }
 
 /**
@@ -22,10 +22,10 @@ export function conform(name: string, answers: string, run: Case['run']): Case {
  */
 export function conformEach<Input>(
   inputs: Readonly<Record<string, Readonly<Record<string, Input>>>>,
-  run: (api: Conversation, input: Input) => Promise<unknown>,
+  run: (api: RecordingClient, input: Input) => Promise<unknown>,
 ): Case[] {
-  return Object.entries(inputs).flatMap(([answers, named]) =>
-    Object.entries(named).map(([name, input]) => conform(name, answers, (api) => run(api, input))),
+  return Object.entries(inputs).flatMap(([statuses, named]) =>
+    Object.entries(named).map(([name, input]) => conform(name, statuses, (api) => run(api, input))),
   );
 }
 

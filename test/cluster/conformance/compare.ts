@@ -7,7 +7,7 @@ import { normalise, type Step } from './transcript.ts';
 import type { ApiServer } from '../../../src/testing/index.ts';
 import type { ClusterAccess } from '../../../harness/cluster/access.ts';
 import { ApiClient } from '../../../harness/cluster/client.ts';
-import { Conversation } from './conversation.ts';
+import { RecordingClient } from './conversation.ts';
 import type { ApiObject } from './objects.ts';
 
 /** Namespaces have the same names on both servers, as messages quote them. */
@@ -26,18 +26,18 @@ export async function compare(
   real: Server,
   embedded: Server,
 ): Promise<void> {
-  const comparison = compareAnswers(conformance, real, embedded);
+  const comparison = compareResponses(conformance, real, embedded);
   await (differenceOf(conformance, version) ? expect(comparison).rejects.toThrow() : comparison);
 }
 
-async function compareAnswers(conformance: Case, real: Server, embedded: Server): Promise<void> {
+async function compareResponses(conformance: Case, real: Server, embedded: Server): Promise<void> {
   count += 1;
   const namespace = `conformance-${run}-${String(count)}`;
   const [expected, found] = await Promise.all([
     real.run(conformance, namespace),
     embedded.run(conformance, namespace),
   ]);
-  expect(expected.map(({ status }) => status).join(' ')).toBe(conformance.answers);
+  expect(expected.map(({ status }) => status).join(' ')).toBe(conformance.statuses);
   expect(normalise(found)).toEqual(normalise(expected));
 }
 
@@ -87,17 +87,17 @@ export class Server {
 
   /** Runs the case in a namespace of that name, and removes the namespace. */
   async run(conformance: Case, namespace: string): Promise<readonly Step[]> {
-    const setup = new Conversation(this.#client, namespace);
+    const setup = new RecordingClient(this.#client, namespace);
     await setup.post('/api/v1/namespaces', { metadata: { name: namespace } });
-    const conversation = new Conversation(this.#client, namespace);
+    const recorder = new RecordingClient(this.#client, namespace);
     try {
-      await conformance.run(conversation);
+      await conformance.run(recorder);
     } finally {
-      conversation.close();
+      recorder.close();
       await removeContents(setup);
       await this.#removeNamespace(namespace);
     }
-    return conversation.steps;
+    return recorder.steps;
   }
 
   close(): void {
@@ -106,7 +106,7 @@ export class Server {
 }
 
 /** Deletes the objects that would outlive the namespace in a cluster without a namespace controller. */
-async function removeContents(api: Conversation): Promise<void> {
+async function removeContents(api: RecordingClient): Promise<void> {
   const { body } = await api.get('leases');
   for (const { metadata } of body.items as ApiObject[]) {
     if (metadata.finalizers !== undefined) {

@@ -1,9 +1,9 @@
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { ApiClient, Method, RequestOptions } from '../../../harness/cluster/client.ts';
 import type { ApiObject } from './objects.ts';
-import type { AnswerStep, Step, WatchStep } from './transcript.ts';
+import type { ResponseStep, Step, WatchStep } from './transcript.ts';
 
-export interface Answer {
+export interface ApiResponse {
   readonly status: number;
   readonly body: ApiObject;
 }
@@ -21,13 +21,13 @@ interface StepOptions {
 }
 
 /** A watch that does not end must fail the case, not hang the suite. */
-const LONGEST_WATCH_MS = 60_000;
+const MAX_WATCH_MS = 60_000;
 
 /**
  * Sends one case's requests to one server and records the responses. A path is either absolute or relative to the
  * case's namespace, such as `leases/a`.
  */
-export class Conversation {
+export class RecordingClient {
   readonly namespace: string;
   readonly steps: Step[] = [];
   readonly #client: ApiClient;
@@ -38,32 +38,32 @@ export class Conversation {
     this.namespace = namespace;
   }
 
-  async get(path: string, options?: StepOptions): Promise<Answer> {
+  async get(path: string, options?: StepOptions): Promise<ApiResponse> {
     return this.send('GET', path, undefined, options);
   }
 
   /** A body that is a string is sent as it is. */
-  async post(path: string, body: unknown, options?: StepOptions): Promise<Answer> {
+  async post(path: string, body: unknown, options?: StepOptions): Promise<ApiResponse> {
     return this.send('POST', path, body, options);
   }
 
-  async put(path: string, body: unknown, options?: StepOptions): Promise<Answer> {
+  async put(path: string, body: unknown, options?: StepOptions): Promise<ApiResponse> {
     return this.send('PUT', path, body, options);
   }
 
-  async delete(path: string, body?: unknown, options?: StepOptions): Promise<Answer> {
+  async delete(path: string, body?: unknown, options?: StepOptions): Promise<ApiResponse> {
     return this.send('DELETE', path, body, options);
   }
 
-  async mergePatch(path: string, body: unknown, options?: StepOptions): Promise<Answer> {
+  async mergePatch(path: string, body: unknown, options?: StepOptions): Promise<ApiResponse> {
     return this.#patch('merge-patch', path, body, options);
   }
 
-  async jsonPatch(path: string, body: unknown, options?: StepOptions): Promise<Answer> {
+  async jsonPatch(path: string, body: unknown, options?: StepOptions): Promise<ApiResponse> {
     return this.#patch('json-patch', path, body, options);
   }
 
-  async strategicPatch(path: string, body: unknown, options?: StepOptions): Promise<Answer> {
+  async strategicPatch(path: string, body: unknown, options?: StepOptions): Promise<ApiResponse> {
     return this.#patch('strategic-merge-patch', path, body, options);
   }
 
@@ -72,39 +72,39 @@ export class Conversation {
     path: string,
     body?: unknown,
     options: StepOptions = {},
-  ): Promise<Answer> {
+  ): Promise<ApiResponse> {
     const {
       status,
       headers,
-      body: answered,
+      body: responseBody,
     } = await this.#client.request<ApiObject>(
       method,
       this.#absolute(path),
       body,
-      sentWith(options),
+      requestOptions(options),
     );
     if (options.unrecorded !== true) {
       this.steps.push({
         request: `${method} ${path}`,
-        ...answerOf(status, headers),
-        body: options.compare ? options.compare(answered) : answered,
+        ...responseFields(status, headers),
+        body: options.compare ? options.compare(responseBody) : responseBody,
       });
     }
-    return { status, body: answered };
+    return { status, body: responseBody };
   }
 
   /** Resolves once the response has started, so that no later change is missed. */
   async watch(path: string, options: StepOptions = {}): Promise<Watch> {
     const watched = this.#absolute(`${path}${path.includes('?') ? '&' : '?'}watch=true`);
-    const signal = AbortSignal.timeout(LONGEST_WATCH_MS);
-    const sent = { ...sentWith(options), signal };
+    const signal = AbortSignal.timeout(MAX_WATCH_MS);
+    const sent = { ...requestOptions(options), signal };
     const response = await this.#client.open('GET', watched, undefined, sent);
     const { statusCode = 0, headers } = response;
     if (statusCode !== 200) throw new Error(`${path}: ${String(statusCode)}`);
     const step: WatchStep = {
       request: `WATCH ${path}`,
       events: [],
-      ...answerOf(statusCode, headers),
+      ...responseFields(statusCode, headers),
     };
     this.steps.push(step);
     const watch = new Watch(response, step, options);
@@ -117,7 +117,7 @@ export class Conversation {
     for (const watch of this.#watches) watch.close();
   }
 
-  async #patch(type: string, path: string, body: unknown, options?: StepOptions): Promise<Answer> {
+  async #patch(type: string, path: string, body: unknown, options?: StepOptions): Promise<ApiResponse> {
     const headers = { 'content-type': `application/${type}+json`, ...options?.headers };
     return this.send('PATCH', path, body, { ...options, headers });
   }
@@ -128,17 +128,17 @@ export class Conversation {
 }
 
 /** The API server names the field manager after the user agent. */
-function sentWith({ token, headers }: StepOptions): RequestOptions {
+function requestOptions({ token, headers }: StepOptions): RequestOptions {
   return {
     ...(token !== undefined && { token }),
     headers: { 'user-agent': 'conformance/1', ...headers },
   };
 }
 
-function answerOf(
+function responseFields(
   status: number,
   headers: IncomingHttpHeaders,
-): Omit<AnswerStep, 'request' | 'body'> {
+): Omit<ResponseStep, 'request' | 'body'> {
   const { 'content-type': contentType, 'retry-after': retryAfter, warning } = headers;
   return {
     status,

@@ -1,4 +1,4 @@
-import type { Conversation } from './conversation.ts';
+import type { RecordingClient } from './conversation.ts';
 
 /** Any object, list or Status, as JSON. Other fields need no types, because only the transcript is checked. */
 export interface ApiObject {
@@ -48,12 +48,12 @@ export function namespaceObject(name: string): Fields {
  * Reads with `resourceVersion=0` are served from a cache that may lag behind the client's own writes. A consistent list
  * makes the cache catch up.
  */
-export async function seenByCache(api: Conversation): Promise<void> {
+export async function seenByCache(api: RecordingClient): Promise<void> {
   await api.get('leases', { unrecorded: true });
 }
 
 /** Creates the Lease `a` as a lock with one waiter, and returns the response body. */
-export async function createLock(api: Conversation): Promise<ApiObject> {
+export async function createLock(api: RecordingClient): Promise<ApiObject> {
   const metadata = { labels: { role: 'lock' }, annotations: { 'queue/1': 'one' } };
   return (await api.post('leases', lease('a', HELD, metadata))).body;
 }

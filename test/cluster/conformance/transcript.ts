@@ -1,9 +1,9 @@
 import { isObject } from '../../../src/util/json-fields.ts';
 
 /** One recorded response. The steps of both servers are normalised and then compared. */
-export type Step = AnswerStep | WatchStep;
+export type Step = ResponseStep | WatchStep;
 
-export interface AnswerStep {
+export interface ResponseStep {
   readonly request: string;
   readonly status: number;
   readonly contentType?: string;
@@ -12,7 +12,7 @@ export interface AnswerStep {
   readonly body: unknown;
 }
 
-export interface WatchStep extends Omit<AnswerStep, 'body'> {
+export interface WatchStep extends Omit<ResponseStep, 'body'> {
   readonly events: unknown[];
   ended?: true;
 }

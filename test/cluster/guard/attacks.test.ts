@@ -1,12 +1,12 @@
 import { beforeAll, describe, expect } from 'vitest';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { attemptsOf } from './attempts.ts';
-import { other, thief, useCast, victim } from './cast.ts';
+import { other, thief, useGuardedPods, victim } from './cast.ts';
 import type { Pod } from '../../../harness/cluster/guarded.ts';
 import { create, entry, held, lock, session } from './leases.ts';
-import { refusesAll } from './refused.ts';
+import { rejectsAll } from './refused.ts';
 
-useCast();
+useGuardedPods();
 /** The uid of the other pod's session. */
 let waiting: string;
 
@@ -39,6 +39,6 @@ const attempts = attemptsOf(() => waiting);
 for (const kind of ['election', 'session', 'lock'] as const) {
   // The tests can run concurrently, because each attacks its own Lease.
   describe.concurrent(`the guard on a held ${kind}`, () => {
-    refusesAll(() => targets[kind](), attempts[kind]);
+    rejectsAll(() => targets[kind](), attempts[kind]);
   });
 }

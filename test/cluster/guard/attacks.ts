@@ -10,8 +10,8 @@ export interface Change {
 }
 
 /** All methods of modifying an existing Lease. */
-export const WAYS = ['update', 'merge patch', 'strategic patch', 'JSON patch', 'apply'] as const;
-export type Way = (typeof WAYS)[number];
+export const WRITE_METHODS = ['update', 'merge patch', 'strategic patch', 'JSON patch', 'apply'] as const;
+export type WriteMethod = (typeof WRITE_METHODS)[number];
 
 /** Whether server-side apply can express the change. It cannot remove fields or write managedFields. */
 export function canApply(change: Change): boolean {
@@ -19,7 +19,7 @@ export function canApply(change: Change): boolean {
 }
 
 /** Sends the change to the given version of the Lease, authenticated as `pod`. */
-export function attack(pod: Pod, lease: Lease, change: Change, way: Way = 'update') {
+export function attack(pod: Pod, lease: Lease, change: Change, way: WriteMethod = 'update') {
   const { name } = lease.metadata;
   switch (way) {
     case 'update':
@@ -52,7 +52,7 @@ export function now(): string {
 }
 
 /** @param days - offset from now */
-export function daysAway(days: number): string {
+export function daysFromNow(days: number): string {
   return microTime(Date.now() + days * 86_400_000);
 }
 

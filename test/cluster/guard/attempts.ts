@@ -1,7 +1,7 @@
 import type { Lease } from '../../../src/protocol/lease.ts';
-import { daysAway, now, type Change } from './attacks.ts';
+import { daysFromNow, now, type Change } from './attacks.ts';
 import { other, thief, victim } from './cast.ts';
-import { PRINCIPAL, entry, heldSpec, planted } from './leases.ts';
+import { PRINCIPAL, entry, heldSpec, forgedEntry } from './leases.ts';
 
 /** A change that the thief tries to write to a Lease. */
 type Attempt = (lease: Lease) => Change;
@@ -24,7 +24,7 @@ export function attemptsOf(waiting = () => '') {
   const annotated = (annotations: object): Change => ({ metadata: { annotations } });
   const labelled = (labels: object): Change => ({ metadata: { labels } });
   /** Combines a change with a resign request, which any pod may write. */
-  const asking = (change: Change): Change => ({
+  const withResignRequest = (change: Change): Change => ({
     ...change,
     metadata: { ...change.metadata, annotations: { 'leasehold.dev/resign': 'victim/0' } },
   });
@@ -43,7 +43,7 @@ export function attemptsOf(waiting = () => '') {
   });
   const dated = ({ metadata: { managedFields = [] } }: Lease, time: string): readonly object[] => [
     ...managedFields,
-    planted(time, { 'f:metadata': { 'f:annotations': { 'f:x': {} } } }),
+    forgedEntry(time, { 'f:metadata': { 'f:annotations': { 'f:x': {} } } }),
   ];
   const longAgo = '2020-01-01T00:00:00Z';
   const farAway = '2040-01-01T00:00:00Z';
@@ -53,11 +53,11 @@ export function attemptsOf(waiting = () => '') {
     'early takeover in the name of the holder': () => take(victim.principal),
     'early takeover with a clock a year ahead': () => ({
       ...take(),
-      spec: { ...take().spec, renewTime: daysAway(365), acquireTime: daysAway(365) },
+      spec: { ...take().spec, renewTime: daysFromNow(365), acquireTime: daysFromNow(365) },
     }),
     'early takeover with a clock a year behind': () => ({
       ...take(),
-      spec: { ...take().spec, renewTime: daysAway(-365), acquireTime: daysAway(-365) },
+      spec: { ...take().spec, renewTime: daysFromNow(-365), acquireTime: daysFromNow(-365) },
     }),
     "release of another pod's Lease": () => ({
       spec: { ...blank, renewTime: now(), leaseDurationSeconds: 1 },
@@ -69,9 +69,9 @@ export function attemptsOf(waiting = () => '') {
     'whole spec removed': () => ({ spec: null }),
     'duration shortened': () => ({ spec: { leaseDurationSeconds: 1 } }),
     'duration prolonged': () => ({ spec: { leaseDurationSeconds: 3600 } }),
-    'renewTime set a year back': () => ({ spec: { renewTime: daysAway(-365) } }),
+    'renewTime set a year back': () => ({ spec: { renewTime: daysFromNow(-365) } }),
     'renewal on behalf of the holder': () => ({ spec: { renewTime: now() } }),
-    'renewTime set a year ahead': () => ({ spec: { renewTime: daysAway(365) } }),
+    'renewTime set a year ahead': () => ({ spec: { renewTime: daysFromNow(365) } }),
     'fencing counter raised': () => ({ spec: { leaseTransitions: 999 } }),
     'principal replaced': () => annotated({ [PRINCIPAL]: thief.principal }),
     'principal removed': () => annotated({ [PRINCIPAL]: null }),
@@ -84,15 +84,15 @@ export function attemptsOf(waiting = () => '') {
     finalizer: () => ({ metadata: { finalizers: ['example.com/never'] } }),
     'challenge annotation, which only sessions may have': () =>
       annotated({ 'leasehold.dev/challenge': 'aa-1' }),
-    'resign request combined with a release': () => asking({ spec: blank }),
+    'resign request combined with a release': () => withResignRequest({ spec: blank }),
     'oversized resign request': () => annotated({ 'leasehold.dev/resign': 'x'.repeat(513) }),
     'managedFields stripped': () => ({ ...take(), metadata: { managedFields: [{}] } }),
     'managedFields stripped together with a resign request': () =>
-      asking({ metadata: { managedFields: [{}] } }),
+      withResignRequest({ metadata: { managedFields: [{}] } }),
     'managedFields dated back together with a resign request': (lease) =>
-      asking(redated(lease, longAgo)),
+      withResignRequest(redated(lease, longAgo)),
     'managedFields dated ahead together with a resign request': (lease) =>
-      asking(redated(lease, farAway)),
+      withResignRequest(redated(lease, farAway)),
     'managedFields dated back in a takeover': (lease) => ({
       ...take(),
       metadata: { ...take().metadata, ...redated(lease, longAgo).metadata },
@@ -104,10 +104,10 @@ export function attemptsOf(waiting = () => '') {
       metadata: { managedFields = [] },
     }) => {
       const more = Array.from({ length: 12 }, (_, index) => ({
-        ...planted(farAway, { 'f:spec': { 'f:leaseDurationSeconds': {} } }),
+        ...forgedEntry(farAway, { 'f:spec': { 'f:leaseDurationSeconds': {} } }),
         manager: `planted-${String(index)}`,
       }));
-      return asking({ metadata: { managedFields: [...managedFields, ...more] } });
+      return withResignRequest({ metadata: { managedFields: [...managedFields, ...more] } });
     },
   };
 
@@ -182,7 +182,7 @@ export function attemptsOf(waiting = () => '') {
       metadata: {
         managedFields: [
           ...(lease.metadata.managedFields ?? []),
-          planted(farAway, { 'f:spec': { 'f:renewTime': {} } }),
+          forgedEntry(farAway, { 'f:spec': { 'f:renewTime': {} } }),
         ],
         annotations: { [HOLDER]: null, [NEXT]: null, [OWN]: null },
       },

@@ -1,7 +1,7 @@
 import { beforeAll } from 'vitest';
 import { Guarded, type Pod } from '../../../harness/cluster/guarded.ts';
 
-/** Set in `beforeAll` for test files that call {@link useCast}. */
+/** Set in `beforeAll` for test files that call {@link useGuardedPods}. */
 export let guarded: Guarded;
 export let victim: Pod;
 export let thief: Pod;
@@ -11,7 +11,7 @@ export let other: Pod;
  * Sets up a guarded namespace and three pods for one test file: the holder (`victim`), the attacker (`thief`) and a
  * bystander (`other`).
  */
-export function useCast(open = (): Promise<Guarded> => Guarded.open()): void {
+export function useGuardedPods(open = (): Promise<Guarded> => Guarded.open()): void {
   beforeAll(async () => {
     guarded = await open();
     const names = ['victim', 'thief', 'other'] as const;

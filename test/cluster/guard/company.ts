@@ -1,8 +1,8 @@
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { until } from '../../../harness/cluster/helpers.ts';
 import { now } from './attacks.ts';
-import type { Answer, Pod } from '../../../harness/cluster/guarded.ts';
-import { NEVER_LAPSES, create, fresh, heldSpec, session } from './leases.ts';
+import type { LeaseResponse, Pod } from '../../../harness/cluster/guarded.ts';
+import { NEVER_EXPIRES, create, uniqueName, heldSpec, session } from './leases.ts';
 
 /** Helpers for locks with several holders and waiters, each with a real session that the guard can check. */
 
@@ -52,7 +52,7 @@ export const holderKey = ({ id }: Attempt): string => `holder.leasehold.dev/${id
 export const queueKey = ({ id }: Attempt): string => `queue.leasehold.dev/${id}`;
 
 /** The annotation changes that grant the lock to these attempts and remove them from the queue. */
-export function letIn(locked: Lease, ...attempts: readonly Attempt[]): Record<string, unknown> {
+export function grantTo(locked: Lease, ...attempts: readonly Attempt[]): Record<string, unknown> {
   const { annotations: before = {} } = locked.metadata;
   const entries = attempts.flatMap((one) => [
     [holderKey(one), holding(one, locked)],
@@ -68,7 +68,7 @@ export async function put(
   annotations: Entries,
   spec: object = {},
   query = '',
-): Promise<Answer> {
+): Promise<LeaseResponse> {
   const merged: Record<string, unknown> = { ...locked.metadata.annotations, ...annotations };
   const kept = Object.entries(merged).filter(([, value]) => value !== null);
   return pod.send('PUT', locked.metadata.name + query, {
@@ -79,34 +79,34 @@ export async function put(
 }
 
 /** Creates a lock with the given holders and waiters. The first holder creates the Lease. */
-export async function company(
+export async function createLockWith(
   [first, ...others]: readonly [Attempt, ...Attempt[]],
   waiting: readonly Attempt[] = [],
 ): Promise<Lease> {
   let locked = await create(first.pod, {
     metadata: {
-      name: fresh('lock'),
+      name: uniqueName('lock'),
       labels: { 'leasehold.dev/role': 'lock' },
       annotations: { [holderKey(first)]: first.text.replace(/ seen=[0-9]+/, '') },
     },
-    spec: heldSpec(first.session.metadata.name, NEVER_LAPSES),
+    spec: heldSpec(first.session.metadata.name, NEVER_EXPIRES),
   });
   for (const other of others) {
-    locked = passed(await put(other.pod, locked, letIn(locked, other)));
+    locked = accepted(await put(other.pod, locked, grantTo(locked, other)));
   }
   for (const waiter of waiting) {
     const annotations = { [queueKey(waiter)]: waiter.text };
-    locked = passed(await patch(waiter.pod, locked, annotations));
+    locked = accepted(await patch(waiter.pod, locked, annotations));
   }
   return locked;
 }
 
-export function patch(pod: Pod, { metadata }: Lease, annotations: object): Promise<Answer> {
+export function patch(pod: Pod, { metadata }: Lease, annotations: object): Promise<LeaseResponse> {
   return pod.merge(metadata.name, { metadata: { uid: metadata.uid, annotations } });
 }
 
 /** Returns the response body, or throws if the request was rejected. */
-export function passed(answer: Answer): Lease {
+export function accepted(answer: LeaseResponse): Lease {
   if (answer.status !== 200) throw new Error(answer.body.message);
   return answer.body;
 }
@@ -115,7 +115,7 @@ export function passed(answer: Answer): Lease {
  * Repeats the write as a dry run until the guard rejects it because a session is still alive, which shows that the API
  * server's cache has seen the session.
  */
-export async function untilAsked(pod: Pod, locked: Lease, change: Entries): Promise<void> {
+export async function untilSessionChecked(pod: Pod, locked: Lease, change: Entries): Promise<void> {
   await until(
     () => put(pod, locked, change, {}, '?dryRun=All'),
     ({ body }) => body.message?.includes('has not ended') ?? false,
@@ -124,5 +124,5 @@ export async function untilAsked(pod: Pod, locked: Lease, change: Entries): Prom
 
 /** Ends the session by clearing its holder, as its owner or a revocation does. */
 export async function end({ pod, session }: Attempt): Promise<void> {
-  passed(await pod.merge(session.metadata.name, { spec: { holderIdentity: '' } }));
+  accepted(await pod.merge(session.metadata.name, { spec: { holderIdentity: '' } }));
 }

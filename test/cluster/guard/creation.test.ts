@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import type { Lease } from '../../../src/protocol/lease.ts';
-import { daysAway } from './attacks.ts';
-import { guarded, thief, useCast, victim } from './cast.ts';
+import { daysFromNow } from './attacks.ts';
+import { guarded, thief, useGuardedPods, victim } from './cast.ts';
 import type { Pod } from '../../../harness/cluster/guarded.ts';
-import { NEVER_LAPSES, PRINCIPAL, SESSION, entry, held, lock, refusal } from './leases.ts';
+import { NEVER_EXPIRES, PRINCIPAL, SESSION, entry, held, lock, rejectingRule } from './leases.ts';
 
 /** Tests the guard's rules for creating a Lease. */
 
-useCast();
+useGuardedPods();
 
 const owner = (of: Pod, more: object = {}): object => ({
   apiVersion: 'v1',
@@ -35,15 +35,15 @@ describe('creating a Lease', () => {
         lock({ ...own(), 'queue.leasehold.dev/b-1': entry(thief, 'b') }),
     },
     clock: {
-      'with renewTime a year ahead': () => held(thief, { spec: { renewTime: daysAway(365) } }),
-      'with renewTime a year behind': () => held(thief, { spec: { renewTime: daysAway(-365) } }),
+      'with renewTime a year ahead': () => held(thief, { spec: { renewTime: daysFromNow(365) } }),
+      'with renewTime a year behind': () => held(thief, { spec: { renewTime: daysFromNow(-365) } }),
     },
     stamp: {
       'without renewTime': () => held(thief, { spec: { renewTime: null } }),
     },
     duration: {
       'with an unlimited duration': () =>
-        held(thief, { spec: { leaseDurationSeconds: NEVER_LAPSES } }),
+        held(thief, { spec: { leaseDurationSeconds: NEVER_EXPIRES } }),
       'without duration': () => held(thief, { spec: { leaseDurationSeconds: null } }),
     },
     transitions: {
@@ -94,7 +94,7 @@ describe('creating a Lease', () => {
             : how === 'PUT'
               ? await thief.send('PUT', target, wanted)
               : await thief.send('PATCH', `${target}?fieldManager=x`, applied, { contentType });
-        expect(refusal(answer)).toBe(rule);
+        expect(rejectingRule(answer)).toBe(rule);
         expect(await guarded.read(target)).toBeUndefined();
       });
     }

@@ -1,26 +1,26 @@
 import { expect, test } from 'vitest';
 import type { Lease } from '../../../src/protocol/lease.ts';
-import { thief, useCast, victim } from './cast.ts';
-import { attempt, company, holderKey, passed, put, queueKey, type Attempt } from './company.ts';
-import type { Answer, Pod } from '../../../harness/cluster/guarded.ts';
-import { refusal } from './leases.ts';
+import { thief, useGuardedPods, victim } from './cast.ts';
+import { attempt, createLockWith, holderKey, accepted, put, queueKey, type Attempt } from './company.ts';
+import type { LeaseResponse, Pod } from '../../../harness/cluster/guarded.ts';
+import { rejectingRule } from './leases.ts';
 
 /** Tests the metadata of an entry, which only its owner may change, and release requests, which any pod may add. */
 
-useCast();
+useGuardedPods();
 
 test('a holder may change its own metadata', async () => {
   const held = await attempt(victim, 'exclusive');
-  const locked = await company([held]);
+  const locked = await createLockWith([held]);
   const text = locked.metadata.annotations?.[holderKey(held)] ?? '';
   const said = await put(victim, locked, { [holderKey(held)]: `${text} data={"why":"a\\u0020b"}` });
-  passed(said);
-  passed(await put(victim, said.body, { [holderKey(held)]: `${text} data={}` }));
+  accepted(said);
+  accepted(await put(victim, said.body, { [holderKey(held)]: `${text} data={}` }));
 });
 
 test('a holder may not write unreadable metadata or change other fields of its entry', async () => {
   const held = await attempt(victim, 'exclusive');
-  const locked = await company([held]);
+  const locked = await createLockWith([held]);
   const text = locked.metadata.annotations?.[holderKey(held)] ?? '';
   for (const changed of [
     `${text} data={} data={}`,
@@ -29,50 +29,50 @@ test('a holder may not write unreadable metadata or change other fields of its e
     text.replace('ttl=120', 'ttl=3600 data={}'),
   ]) {
     const answer = await put(victim, locked, { [holderKey(held)]: changed });
-    expect(refusal(answer)).toBe('holder');
+    expect(rejectingRule(answer)).toBe('holder');
   }
 });
 
 test('a holder may not change the metadata of another holder of the same lock', async () => {
   const [held, own] = [await attempt(victim, 'shared'), await attempt(thief, 'shared')];
-  const locked = await company([held, own]);
+  const locked = await createLockWith([held, own]);
   const text = locked.metadata.annotations?.[holderKey(held)] ?? '';
   const answer = await put(thief, locked, { [holderKey(held)]: `${text} data={"why":"none"}` });
-  expect(refusal(answer)).toBe('holder');
+  expect(rejectingRule(answer)).toBe('holder');
 });
 
 const requestKey = ({ id }: Attempt): string => `release.leasehold.dev/${id}`;
 
 /** Writes a release request as clients do, leaving all other fields unchanged. */
-function ask(pod: Pod, locked: Lease, annotations: Record<string, unknown>): Promise<Answer> {
+function requestRelease(pod: Pod, locked: Lease, annotations: Record<string, unknown>): Promise<LeaseResponse> {
   return put(pod, locked, annotations, { renewTime: locked.spec?.renewTime });
 }
 
 test('any pod may add a release request, which is immutable and is removed with the hold', async () => {
   const [held, waits] = [await attempt(victim, 'exclusive'), await attempt(victim, 'exclusive', 2)];
-  const locked = await company([held], [waits]);
-  const asked = await ask(thief, locked, { [requestKey(held)]: 'a deployment waits' });
-  passed(asked);
+  const locked = await createLockWith([held], [waits]);
+  const asked = await requestRelease(thief, locked, { [requestKey(held)]: 'a deployment waits' });
+  accepted(asked);
   for (const changed of ['another reason', null]) {
-    const answer = await ask(thief, asked.body, { [requestKey(held)]: changed });
-    expect(refusal(answer)).toBe('queue');
+    const answer = await requestRelease(thief, asked.body, { [requestKey(held)]: changed });
+    expect(rejectingRule(answer)).toBe('queue');
     const byItself = await put(victim, asked.body, { [requestKey(held)]: changed });
-    expect(refusal(byItself)).toBe('annotations');
+    expect(rejectingRule(byItself)).toBe('annotations');
   }
   const gone = { [holderKey(held)]: null, [requestKey(held)]: null, [queueKey(waits)]: null };
-  passed(await put(victim, asked.body, gone, { holderIdentity: '' }));
+  accepted(await put(victim, asked.body, gone, { holderIdentity: '' }));
 });
 
 test('a release request must be short, must refer to a holder, and cannot be combined with other changes', async () => {
   const [held, waits] = [await attempt(victim, 'exclusive'), await attempt(victim, 'exclusive', 2)];
-  const locked = await company([held], [waits]);
+  const locked = await createLockWith([held], [waits]);
   const refused = async (annotations: Record<string, unknown>, rule: string): Promise<void> => {
-    expect(refusal(await ask(thief, locked, annotations))).toBe(rule);
+    expect(rejectingRule(await requestRelease(thief, locked, annotations))).toBe(rule);
   };
   await refused({ [requestKey(waits)]: '' }, 'annotations');
   await refused({ 'release.leasehold.dev/none-1': '' }, 'annotations');
   await refused({ [requestKey(held)]: 'x'.repeat(300) }, 'annotations');
   await refused({ [requestKey(held)]: '', [queueKey(waits)]: null }, 'settle');
   const answer = await put(thief, locked, { [requestKey(held)]: '' });
-  expect(refusal(answer)).toBe('queue');
+  expect(rejectingRule(answer)).toBe('queue');
 });

@@ -3,17 +3,17 @@ import { until } from '../../../harness/cluster/helpers.ts';
 import { attack, now, type Change } from './attacks.ts';
 import { attemptsOf } from './attempts.ts';
 import { ENFORCED, Guarded } from '../../../harness/cluster/guarded.ts';
-import { guarded, thief, useCast, victim } from './cast.ts';
+import { guarded, thief, useGuardedPods, victim } from './cast.ts';
 import { LABEL, ROLE, free, labelled, led, taken } from './labelled.ts';
 import { held } from './leases.ts';
-import { expectRefused, refusesAll } from './refused.ts';
+import { expectRejected, rejectsAll } from './refused.ts';
 
 /** Attacks on a single election that has the guard's label, in a namespace without the label. */
 
-useCast(() => Guarded.open('leases'));
+useGuardedPods(() => Guarded.open('leases'));
 
 /** Attempts to remove a Lease from the guard. They do not apply if the namespace has the label. */
-const wayOut: Record<string, () => Change> = {
+const escapes: Record<string, () => Change> = {
   'label removed': () => labelled({ [LABEL]: null }),
   'all labels removed': () => labelled(null),
   'label set to off': () => labelled({ [LABEL]: 'off' }),
@@ -35,13 +35,13 @@ const wayOut: Record<string, () => Change> = {
 const OF_LABEL = `?labelSelector=${encodeURIComponent(`${LABEL}=enforced`)}`;
 
 describe('the guard on a labelled election with a leader', () => {
-  refusesAll(led, { ...attemptsOf().election, ...wayOut }, [OF_LABEL]);
+  rejectsAll(led, { ...attemptsOf().election, ...escapes }, [OF_LABEL]);
 
   test('rejects a PUT that replaces the Lease with an unlabelled one', async () => {
     const lease = await led();
     const { name, resourceVersion } = lease.metadata;
     const bare = held(thief, { metadata: { name, resourceVersion } });
-    await expectRefused(lease, await thief.send('PUT', name, bare), 'label');
+    await expectRejected(lease, await thief.send('PUT', name, bare), 'label');
   });
 
   test('cannot be bypassed through a status subresource, which Leases do not have', async () => {
@@ -68,9 +68,9 @@ describe('the guard on a labelled election with a leader', () => {
       const lease = await led();
       const change = { metadata: { labels }, spec: { renewTime: now() } };
       for (const way of ['update', 'merge patch'] as const) {
-        await expectRefused(lease, await attack(victim, lease, change, way));
+        await expectRejected(lease, await attack(victim, lease, change, way));
       }
-      await expectRefused(lease, await victim.send('DELETE', lease.metadata.name));
+      await expectRejected(lease, await victim.send('DELETE', lease.metadata.name));
     }
   });
 
@@ -86,19 +86,19 @@ describe('the guard on a labelled election with a leader', () => {
     );
     for (const labels of [{ [LABEL]: null }, { [LABEL]: 'off' }, { [ROLE]: 'lock' }]) {
       const out = labelled(labels, taken());
-      await expectRefused(lease, await attack(thief, lease, out));
+      await expectRejected(lease, await attack(thief, lease, out));
     }
-    await expectRefused(lease, await thief.send('DELETE', name), 'delete');
+    await expectRejected(lease, await thief.send('DELETE', name), 'delete');
     expect((await attack(thief, lease, taken())).status).toBe(200);
   });
 });
 
 describe('the guard on a labelled election without a leader', () => {
-  for (const [name, change] of Object.entries(wayOut)) {
+  for (const [name, change] of Object.entries(escapes)) {
     test(`rejects: ${name}`, async () => {
       const lease = await free();
       for (const way of ['update', 'merge patch'] as const) {
-        await expectRefused(lease, await attack(thief, lease, change(), way));
+        await expectRejected(lease, await attack(thief, lease, change(), way));
       }
     });
   }
@@ -107,7 +107,7 @@ describe('the guard on a labelled election without a leader', () => {
     const lease = await free();
     const { name } = lease.metadata;
     for (const query of [name, `${name}?gracePeriodSeconds=0`, OF_LABEL]) {
-      await expectRefused(lease, await thief.send('DELETE', query), 'delete');
+      await expectRejected(lease, await thief.send('DELETE', query), 'delete');
     }
   });
 });

@@ -4,14 +4,14 @@ import { Program } from '../../../harness/process/program.ts';
 import { client, until } from '../../../harness/cluster/helpers.ts';
 import { attack, now, type Change } from './attacks.ts';
 import { ENFORCED, Guarded, type Pod } from '../../../harness/cluster/guarded.ts';
-import { guarded, other, thief, useCast, victim } from './cast.ts';
+import { guarded, other, thief, useGuardedPods, victim } from './cast.ts';
 import { LABEL, OTHER, ROLE, free, labelled, led, taken } from './labelled.ts';
-import { PRINCIPAL, create, entry, fresh, held, isDone, lock, planted, refusal } from './leases.ts';
-import { expectRefused } from './refused.ts';
+import { PRINCIPAL, create, entry, uniqueName, held, isDone, lock, forgedEntry, rejectingRule } from './leases.ts';
+import { expectRejected } from './refused.ts';
 
 /** Tests how a single election is put under the guard by its label, operates there, and is removed from it. */
 
-useCast(() => Guarded.open('leases'));
+useGuardedPods(() => Guarded.open('leases'));
 
 describe('the guard label on a Lease', () => {
   test('is required for protection: an unlabelled Lease can be taken over and deleted', async () => {
@@ -25,7 +25,7 @@ describe('the guard label on a Lease', () => {
     const set = await attack(other, lease, labelled(ENFORCED), 'merge patch');
     expect(set.status).toBe(200);
     const foreign = { ...taken(), metadata: { annotations: { [PRINCIPAL]: 'user:victim' } } };
-    expect(refusal(await attack(thief, set.body, foreign))).toBe('principal');
+    expect(rejectingRule(await attack(thief, set.body, foreign))).toBe('principal');
     expect((await attack(thief, set.body, taken())).status).toBe(200);
   });
 
@@ -33,7 +33,7 @@ describe('the guard label on a Lease', () => {
     const lease = await led(OTHER);
     for (const pod of [thief, victim]) {
       const change = labelled(ENFORCED, { spec: { renewTime: now() } });
-      await expectRefused(lease, await attack(pod, lease, change), 'label');
+      await expectRejected(lease, await attack(pod, lease, change), 'label');
     }
   });
 
@@ -45,14 +45,14 @@ describe('the guard label on a Lease', () => {
     'managedFields stripped': () => labelled(ENFORCED, { metadata: { managedFields: [{}] } }),
     'managedFields dated ahead': ({ metadata: { managedFields = [] } }) =>
       labelled(ENFORCED, {
-        metadata: { managedFields: [...managedFields, planted('2040-01-01T00:00:00Z', duration)] },
+        metadata: { managedFields: [...managedFields, forgedEntry('2040-01-01T00:00:00Z', duration)] },
       }),
     'managedFields filled up': ({ metadata: { managedFields = [] } }) =>
       labelled(ENFORCED, {
         metadata: {
           managedFields: [
             ...managedFields,
-            ...Array.from({ length: 20 }, () => planted('2020-01-01T00:00:00Z', duration)),
+            ...Array.from({ length: 20 }, () => forgedEntry('2020-01-01T00:00:00Z', duration)),
           ],
         },
       }),
@@ -62,7 +62,7 @@ describe('the guard label on a Lease', () => {
       const lease = await free(OTHER);
       for (const way of ['update', 'merge patch', 'JSON patch'] as const) {
         const answer = await attack(thief, lease, change(lease), way);
-        await expectRefused(lease, answer);
+        await expectRejected(lease, answer);
       }
     });
   }
@@ -72,7 +72,7 @@ describe('the guard label on a Lease', () => {
     const lease = await free({});
     expect(lease.metadata.managedFields).toBeUndefined();
     const answer = await attack(other, lease, labelled(ENFORCED), 'merge patch');
-    await expectRefused(lease, answer, 'label');
+    await expectRejected(lease, answer, 'label');
   });
 
   test('does not protect a lock, which needs the label on its namespace', async () => {
@@ -80,18 +80,18 @@ describe('the guard label on a Lease', () => {
       victim,
       lock(
         { 'holder.leasehold.dev/aa-1': entry(victim, 'aa') },
-        { metadata: { name: fresh('lock'), labels: { ...ENFORCED, [ROLE]: 'lock' } } },
+        { metadata: { name: uniqueName('lock'), labels: { ...ENFORCED, [ROLE]: 'lock' } } },
       ),
     );
     expect((await thief.send('DELETE', lease.metadata.name)).status).toBe(200);
   });
 
   test('requires a new Lease to carry the principal of its creator', async () => {
-    const name = fresh();
+    const name = uniqueName();
     const annotations = { [PRINCIPAL]: victim.principal };
     const lease = held(thief, { metadata: { name, labels: ENFORCED, annotations } });
-    expect(refusal(await thief.send('POST', '', lease))).toBe('principal');
-    expect(refusal(await thief.send('PUT', name, lease))).toBe('principal');
+    expect(rejectingRule(await thief.send('POST', '', lease))).toBe('principal');
+    expect(rejectingRule(await thief.send('PUT', name, lease))).toBe('principal');
     expect(await guarded.read(name)).toBeUndefined();
   });
 });
@@ -130,9 +130,9 @@ describe('break-glass', () => {
     const { name } = lease.metadata;
     const blank = { spec: { holderIdentity: '', renewTime: now() } };
     const out = labelled({ [LABEL]: null });
-    expect(refusal(await attack(rescuer, lease, blank))).toBe('held');
-    expect(refusal(await attack(rescuer, lease, out))).toBe('label');
-    expect(refusal(await rescuer.send('DELETE', name))).toBe('delete');
+    expect(rejectingRule(await attack(rescuer, lease, blank))).toBe('held');
+    expect(rejectingRule(await attack(rescuer, lease, out))).toBe('label');
+    expect(rejectingRule(await rescuer.send('DELETE', name))).toBe('delete');
     const refused = await resign(rescuer, name);
     expect(refused.code).not.toBe(0);
     expect(refused.errors).toMatch(/held: .*the verb steal/);

@@ -2,7 +2,7 @@ import type { Lease } from '../../../src/protocol/lease.ts';
 import type { Change } from './attacks.ts';
 import { guarded, thief, victim } from './cast.ts';
 import { ENFORCED } from '../../../harness/cluster/guarded.ts';
-import { PRINCIPAL, create, fresh, held, heldSpec } from './leases.ts';
+import { PRINCIPAL, create, uniqueName, held, heldSpec } from './leases.ts';
 
 /** Helpers for single elections that have the guard's label, in a namespace without the label. */
 
@@ -14,13 +14,13 @@ export const OTHER = { app: 'orders' };
 /** Creates an election that the victim leads. */
 export function led(labels: object = ENFORCED, leaseDurationSeconds = 120): Promise<Lease> {
   const annotations = { [PRINCIPAL]: victim.principal };
-  const metadata = { name: fresh('election'), labels, annotations };
+  const metadata = { name: uniqueName('election'), labels, annotations };
   return create(victim, held(victim, { metadata, spec: { leaseDurationSeconds } }));
 }
 
 /** Creates an election without a leader, as an administrator would. */
 export function free(labels: object = ENFORCED): Promise<Lease> {
-  return guarded.force({ metadata: { name: fresh('free'), labels } });
+  return guarded.force({ metadata: { name: uniqueName('free'), labels } });
 }
 
 /** The change with which the thief takes over. */

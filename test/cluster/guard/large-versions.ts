@@ -1,8 +1,8 @@
 import { describe, test } from 'vitest';
 import { LARGE_VERSION } from '../../../harness/cluster/large-version.ts';
 import { other, thief, victim } from './cast.ts';
-import { attempt, company, letIn, passed, patch, put, queueKey } from './company.ts';
-import { expectRefused } from './refused.ts';
+import { attempt, createLockWith, grantTo, accepted, patch, put, queueKey } from './company.ts';
+import { expectRejected } from './refused.ts';
 
 /** Tests of `seen=` with 19 digits, for both variants of the guard. */
 export function largeVersions(): void {
@@ -17,25 +17,25 @@ export function largeVersions(): void {
         attempt(other, 'shared', earlier),
         attempt(thief, 'shared', later),
       ]);
-      const locked = await company([holder], [first, second]);
-      await expectRefused(locked, await put(thief, locked, letIn(locked, second)), 'order');
-      const granted = passed(await put(other, locked, letIn(locked, first)));
-      passed(await put(thief, granted, letIn(granted, second)));
+      const locked = await createLockWith([holder], [first, second]);
+      await expectRejected(locked, await put(thief, locked, grantTo(locked, second)), 'order');
+      const granted = accepted(await put(other, locked, grantTo(locked, first)));
+      accepted(await put(thief, granted, grantTo(granted, second)));
     });
 
     test('are rejected with 20 digits, which the order rule cannot compare', async () => {
       const waiter = await attempt(thief, 'shared', 10n ** 19n);
-      const locked = await company([await attempt(victim, 'exclusive')]);
+      const locked = await createLockWith([await attempt(victim, 'exclusive')]);
       const joined = await patch(thief, locked, { [queueKey(waiter)]: waiter.text });
-      await expectRefused(locked, joined, 'entry');
+      await expectRejected(locked, joined, 'entry');
     });
 
     test.each([-1n, 1n])('are not granted with a token that is off by %i', async (offset) => {
       const waiter = await attempt(thief, 'shared', LARGE_VERSION);
-      const locked = await company([await attempt(victim, 'shared')], [waiter]);
+      const locked = await createLockWith([await attempt(victim, 'shared')], [waiter]);
       const resourceVersion = String(BigInt(locked.metadata.resourceVersion ?? 0) + offset);
-      const grant = letIn({ ...locked, metadata: { ...locked.metadata, resourceVersion } }, waiter);
-      await expectRefused(locked, await put(thief, locked, grant), 'fence');
+      const grant = grantTo({ ...locked, metadata: { ...locked.metadata, resourceVersion } }, waiter);
+      await expectRejected(locked, await put(thief, locked, grant), 'fence');
     });
   });
 }

@@ -1,17 +1,17 @@
 import { expect } from 'vitest';
 import { LEASE_API_VERSION, type Lease } from '../../../src/protocol/lease.ts';
 import { now } from './attacks.ts';
-import type { Answer, Pod } from '../../../harness/cluster/guarded.ts';
+import type { LeaseResponse, Pod } from '../../../harness/cluster/guarded.ts';
 
 /** Builders for the Leases that pods create in a guarded namespace. */
 
 export const PRINCIPAL = 'leasehold.dev/holder-principal';
 export const SESSION = { labels: { 'leasehold.dev/role': 'session' } };
-export const NEVER_LAPSES = 2_147_483_647;
+export const NEVER_EXPIRES = 2_147_483_647;
 
 let count = 0;
 
-export function fresh(kind = 'lease'): string {
+export function uniqueName(kind = 'lease'): string {
   count += 1;
   return `${kind}-${String(count)}`;
 }
@@ -25,7 +25,7 @@ interface Changes {
 export function held(pod: Pod, changes: Changes = {}): object {
   return {
     metadata: {
-      name: fresh(),
+      name: uniqueName(),
       annotations: { [PRINCIPAL]: pod.principal },
       ...changes.metadata,
     },
@@ -36,7 +36,7 @@ export function held(pod: Pod, changes: Changes = {}): object {
 /** A session of the pod. */
 export function session(pod: Pod, { metadata, spec = {} }: Changes = {}): Promise<Lease> {
   // Remove the dash from the session name, because an attempt id contains exactly one dash.
-  const name = fresh('s').replace('-', '');
+  const name = uniqueName('s').replace('-', '');
   const annotations = { [PRINCIPAL]: pod.principal };
   return create(pod, held(pod, { metadata: { name, ...SESSION, annotations, ...metadata }, spec }));
 }
@@ -54,14 +54,14 @@ export function heldSpec(holderIdentity: string, leaseDurationSeconds = 120): ob
 export function lock(entries: object, changes: Changes = {}): object {
   return {
     metadata: {
-      name: fresh(),
+      name: uniqueName(),
       labels: { 'leasehold.dev/role': 'lock' },
       annotations: entries,
       ...changes.metadata,
     },
     spec: {
       holderIdentity: 'x',
-      leaseDurationSeconds: NEVER_LAPSES,
+      leaseDurationSeconds: NEVER_EXPIRES,
       renewTime: now(),
       ...changes.spec,
     },
@@ -88,16 +88,16 @@ export async function create(pod: Pod, lease: object): Promise<Lease> {
   return answer.body;
 }
 
-export const isDone = ({ status }: Answer): boolean => status === 200;
+export const isDone = ({ status }: LeaseResponse): boolean => status === 200;
 
 /** Returns the name of the guard rule that rejected the request, or else the status and message. */
-export function refusal(answer: Answer): string {
+export function rejectingRule(answer: LeaseResponse): string {
   const rule = /leasehold-guard\/([a-z]+):/.exec(answer.body.message ?? '')?.[1];
   return rule ?? `${String(answer.status)} ${answer.body.message ?? ''}`;
 }
 
 /** A forged `managedFields` entry. */
-export function planted(time: string, fieldsV1: object): object {
+export function forgedEntry(time: string, fieldsV1: object): object {
   return {
     manager: 'planted',
     operation: 'Update',

@@ -4,20 +4,20 @@ import { Program, type Finished } from '../../../harness/process/program.ts';
 import { tlsNetwork } from '../../../src/lock-server/server/tls-network.ts';
 import { DAILY_CRON } from '../../support/daily.ts';
 import { LONG_TERM } from '../../../harness/util/durations.ts';
-import { seen, stands } from '../../integration/any-server/elections.ts';
+import { waitForLeader, runCandidate } from '../../integration/any-server/elections.ts';
 import { reportEnd } from '../../integration/any-server/kubelet.ts';
 import {
   OPERATOR_RULES,
   startSyncedOperator,
 } from '../../integration/any-server/synced-operator.ts';
 import { client, until, type Client } from '../../../harness/cluster/helpers.ts';
-import { guarded, other, thief, useCast, victim } from './cast.ts';
+import { guarded, other, thief, useGuardedPods, victim } from './cast.ts';
 import {
   attempt,
-  company,
+  createLockWith,
   end,
   holderKey,
-  passed,
+  accepted,
   patch,
   queueKey,
   type Attempt,
@@ -29,7 +29,7 @@ import { create, held } from './leases.ts';
  * Tests the library under the guard: recovery from dead processes, and elections. `primitives.test.ts` covers the rest.
  */
 
-useCast();
+useGuardedPods();
 
 function join({ kubeconfig }: Pod): Promise<Client> {
   return client(guarded.cluster, guarded.namespace, { kubeconfig });
@@ -42,7 +42,7 @@ function dead(mode: string, ttl = 2): Promise<Attempt> {
 
 /** Creates a lock whose holders are all dead, and returns its name. */
 async function leftBy(...gone: readonly [Attempt, ...Attempt[]]): Promise<string> {
-  return (await company(gone)).metadata.name;
+  return (await createLockWith(gone)).metadata.name;
 }
 
 async function holders(name: string): Promise<string[]> {
@@ -97,7 +97,7 @@ test('a waiting reader removes a dead writer ahead of it in the queue, and joins
   const gone = await dead('exclusive');
   const locked = await guarded.read('catalogue');
   if (!locked) throw new Error('not held');
-  passed(await patch(victim, locked, { [queueKey(gone)]: gone.text }));
+  accepted(await patch(victim, locked, { [queueKey(gone)]: gone.text }));
   const beside = await catalogue(b).acquire({ timeout: '120s' });
   expect(await holders('catalogue')).toHaveLength(2);
   for (const one of [reading, beside]) await one.release();
@@ -203,7 +203,7 @@ test('candidates from several Pods share one list, and the one with the highest 
   const elections = [];
   for (const [priority, one] of clients.entries()) {
     const options = { ...times, priority, preemptAfter: '1s' } as const;
-    const election = stands(one, 'rated', options, { value: `of ${String(priority)}` });
+    const election = runCandidate(one, 'rated', options, { value: `of ${String(priority)}` });
     elections.push(election);
     // Wait until each candidate has added itself to the list, by compare-and-swap, before starting the next.
     await until(
@@ -213,7 +213,7 @@ test('candidates from several Pods share one list, and the one with the highest 
   }
   const [first, , best] = elections;
   if (!first || !best) throw new Error('there are three');
-  const leader = await seen(first, ({ identity }) => identity === best.identity);
+  const leader = await waitForLeader(first, ({ identity }) => identity === best.identity);
   expect(leader).toMatchObject({ value: 'of 2', priority: 2 });
   const listed = await first.candidates();
   expect(listed.map(({ priority }) => priority)).toEqual([2, 1, 0]);

@@ -1,31 +1,31 @@
 import { describe, expect, test } from 'vitest';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { until } from '../../../harness/cluster/helpers.ts';
-import { guarded, other, thief, useCast, victim } from './cast.ts';
+import { guarded, other, thief, useGuardedPods, victim } from './cast.ts';
 import {
   attempt,
   attempts,
-  company,
+  createLockWith,
   end,
   holderKey,
   holding,
-  letIn,
-  passed,
+  grantTo,
+  accepted,
   patch,
   put,
   queueKey,
-  untilAsked,
+  untilSessionChecked,
   type Attempt,
   type Entries,
 } from './company.ts';
 import type { Pod } from '../../../harness/cluster/guarded.ts';
 import { largeVersions } from './large-versions.ts';
-import { NEVER_LAPSES, heldSpec, isDone, lock, refusal } from './leases.ts';
-import { expectRefused } from './refused.ts';
+import { NEVER_EXPIRES, heldSpec, isDone, lock, rejectingRule } from './leases.ts';
+import { expectRejected } from './refused.ts';
 
 /** Tests which holders may coexist: readers, and permits of a semaphore. */
 
-useCast();
+useGuardedPods();
 largeVersions();
 
 const reads = (pod: Pod) => [pod, 'shared'] as const;
@@ -34,14 +34,14 @@ const permits = (weight: number, of: number): string =>
   `permit weight=${String(weight)} of=${String(of)}`;
 
 /** Expects a PUT with this change of the entries to be rejected by `rule`. */
-async function refuses(rule: string, by: Pod, locked: Lease, change: Entries): Promise<void> {
-  await expectRefused(locked, await put(by, locked, change), rule);
+async function expectRejectedBy(rule: string, by: Pod, locked: Lease, change: Entries): Promise<void> {
+  await expectRejected(locked, await put(by, locked, change), rule);
 }
 
 /** Expects the change to be rejected because the session of the removed entry is still alive. */
-async function refusesWhileItLives(by: Pod, locked: Lease, change: Entries): Promise<void> {
-  await untilAsked(by, locked, change);
-  await refuses('settle', by, locked, change);
+async function expectRejectedWhileAlive(by: Pod, locked: Lease, change: Entries): Promise<void> {
+  await untilSessionChecked(by, locked, change);
+  await expectRejectedBy('settle', by, locked, change);
 }
 
 function rewritten(attempt: Attempt, from: string, to: string): Attempt {
@@ -90,12 +90,12 @@ describe('acquiring a held lock without queueing', () => {
   for (const [name, [rule, held, wanted]] of Object.entries(beside)) {
     test(`is rejected ${name}`, async () => {
       const [one, two] = await attempts([victim, held], [thief, wanted]);
-      const locked = await company([one]);
-      await refuses(rule, thief, locked, letIn(locked, two));
+      const locked = await createLockWith([one]);
+      await expectRejectedBy(rule, thief, locked, grantTo(locked, two));
       // An invalid entry cannot be added to the queue either.
       if (rule !== 'entry') return;
       const joined = await patch(thief, locked, { [queueKey(two)]: two.text });
-      await expectRefused(locked, joined, 'entry');
+      await expectRejected(locked, joined, 'entry');
     });
   }
 
@@ -108,49 +108,49 @@ describe('acquiring a held lock without queueing', () => {
     ]),
   ])('is rejected %s', async (_, change) => {
     const [one, two] = await attempts(reads(victim), reads(thief));
-    const locked = await company([one]);
-    await refuses('entry', thief, locked, letIn(locked, change(two)));
+    const locked = await createLockWith([one]);
+    await expectRejectedBy('entry', thief, locked, grantTo(locked, change(two)));
   });
 
   test('is rejected if it overtakes a waiting writer', async () => {
     const [reader, writer, late] = await attempts(reads(victim), writes(other), reads(thief));
-    const locked = await company([reader], [writer]);
-    await refuses('grant', thief, locked, letIn(locked, late));
+    const locked = await createLockWith([reader], [writer]);
+    await expectRejectedBy('grant', thief, locked, grantTo(locked, late));
   });
 
   test('is rejected if it removes a waiting writer from the queue', async () => {
     const [reader, writer, late] = await attempts(reads(victim), writes(other), reads(thief));
-    const locked = await company([reader], [writer]);
-    const change = { ...letIn(locked, late), [queueKey(writer)]: null };
-    await refusesWhileItLives(thief, locked, change);
+    const locked = await createLockWith([reader], [writer]);
+    const change = { ...grantTo(locked, late), [queueKey(writer)]: null };
+    await expectRejectedWhileAlive(thief, locked, change);
     // It is also rejected if the thief already holds the lock as a reader.
     const again = await attempt(thief, 'shared');
-    const both = await company([reader, late], [writer]);
-    const second = { ...letIn(both, again), [queueKey(writer)]: null };
-    await refuses('settle', thief, both, second);
+    const both = await createLockWith([reader, late], [writer]);
+    const second = { ...grantTo(both, again), [queueKey(writer)]: null };
+    await expectRejectedBy('settle', thief, both, second);
   });
 
   test('is rejected if it adds a holder entry for another pod', async () => {
     const [reader, own, others] = await attempts(reads(victim), reads(thief), reads(other));
-    const locked = await company([reader]);
-    await refuses('grant', thief, locked, letIn(locked, others));
-    await refuses('grant', thief, locked, letIn(locked, own, others));
+    const locked = await createLockWith([reader]);
+    await expectRejectedBy('grant', thief, locked, grantTo(locked, others));
+    await expectRejectedBy('grant', thief, locked, grantTo(locked, own, others));
   });
 
   test('is rejected with a fencing token that is too high, missing or duplicated', async () => {
     const [reader, late] = await attempts(reads(victim), reads(thief));
-    const locked = await company([reader]);
+    const locked = await createLockWith([reader]);
     const text = holding(late, locked);
     for (const fence of [' fence=99999999', '', ' fence=1 fence=2']) {
       const change = { [holderKey(late)]: text.replace(/ fence=[0-9]+/, fence) };
       const rule = fence.split('=').length > 2 ? 'entry' : 'fence';
-      await refuses(rule, thief, locked, change);
+      await expectRejectedBy(rule, thief, locked, change);
     }
   });
 
   test("is rejected if it changes another holder's entry, except to record its fencing token", async () => {
     const [reader, late] = await attempts(reads(victim), reads(thief));
-    const locked = await company([reader]);
+    const locked = await createLockWith([reader]);
     const key = holderKey(reader);
     const text = locked.metadata.annotations?.[key] ?? '';
     const changes: Record<string, string> = {
@@ -158,23 +158,23 @@ describe('acquiring a held lock without queueing', () => {
       fence: `${text} fence=99999999`,
     };
     for (const [rule, changed] of Object.entries(changes)) {
-      const change = { ...letIn(locked, late), [key]: changed };
-      await refuses(rule, thief, locked, change);
+      const change = { ...grantTo(locked, late), [key]: changed };
+      await expectRejectedBy(rule, thief, locked, change);
     }
     const stamped = { [key]: `${text} fence=${locked.metadata.resourceVersion ?? ''}` };
-    passed(await put(thief, locked, { ...letIn(locked, late), ...stamped }));
+    accepted(await put(thief, locked, { ...grantTo(locked, late), ...stamped }));
   });
 
   test('is rejected if holderIdentity does not name a holding session', async () => {
     const [reader, late] = await attempts(reads(victim), reads(thief));
-    const locked = await company([reader]);
+    const locked = await createLockWith([reader]);
     for (const holderIdentity of ['', 'somebody +1']) {
-      const answer = await put(thief, locked, letIn(locked, late), { holderIdentity });
-      await expectRefused(locked, answer, 'spec');
+      const answer = await put(thief, locked, grantTo(locked, late), { holderIdentity });
+      await expectRejected(locked, answer, 'spec');
     }
-    const both = await company([reader, late]);
+    const both = await createLockWith([reader, late]);
     for (const holderIdentity of ['', 'thief']) {
-      await expectRefused(both, await put(thief, both, {}, { holderIdentity }));
+      await expectRejected(both, await put(thief, both, {}, { holderIdentity }));
     }
   });
 
@@ -183,8 +183,8 @@ describe('acquiring a held lock without queueing', () => {
     const [first, ...rest] = readers;
     if (!first) throw new Error('nobody');
     const last = rest.pop();
-    const locked = await company([first, ...rest]);
-    if (last) await refuses('full', thief, locked, letIn(locked, last));
+    const locked = await createLockWith([first, ...rest]);
+    if (last) await expectRejectedBy('full', thief, locked, grantTo(locked, last));
   });
 });
 
@@ -196,7 +196,7 @@ describe('the creator of a lock', () => {
   ])('cannot hold it %s', async (_, mode) => {
     const { text } = await attempt(thief, mode);
     const annotations = { 'holder.leasehold.dev/a-1': text };
-    expect(refusal(await thief.send('POST', '', lock(annotations)))).toBe('entry');
+    expect(rejectingRule(await thief.send('POST', '', lock(annotations)))).toBe('entry');
   });
 
   test('cannot set its own fencing token or the permit limit', async () => {
@@ -205,7 +205,7 @@ describe('the creator of a lock', () => {
       { 'holder.leasehold.dev/a-1': `${text} fence=99999999` },
       { 'holder.leasehold.dev/a-1': text, 'leasehold.dev/permits': 'limit=300 stated=3' },
     ]) {
-      expect(refusal(await thief.send('POST', '', lock(annotations)))).toBe('principal');
+      expect(rejectingRule(await thief.send('POST', '', lock(annotations)))).toBe('principal');
     }
   });
 });
@@ -218,33 +218,33 @@ describe('granting a held lock to waiters', () => {
       reads(thief),
       reads(other),
     );
-    const locked = await company([reader], [writer, one, two]);
+    const locked = await createLockWith([reader], [writer, one, two]);
     // The writer gives up.
-    const left = passed(await patch(other, locked, { [queueKey(writer)]: null }));
-    const settled = passed(await put(thief, left, letIn(left, one, two)));
+    const left = accepted(await patch(other, locked, { [queueKey(writer)]: null }));
+    const settled = accepted(await put(thief, left, grantTo(left, one, two)));
     expect(Object.keys(settled.metadata.annotations ?? {})).toHaveLength(3);
   });
 
   test('is rejected if it skips or removes an earlier waiter', async () => {
     const [reader, writer, late] = await attempts(reads(victim), writes(other), reads(thief));
-    const locked = await company([reader], [writer, late]);
-    await refuses('order', thief, locked, letIn(locked, late));
-    const change = { ...letIn(locked, late), [queueKey(writer)]: null };
-    await refusesWhileItLives(thief, locked, change);
+    const locked = await createLockWith([reader], [writer, late]);
+    await expectRejectedBy('order', thief, locked, grantTo(locked, late));
+    const change = { ...grantTo(locked, late), [queueKey(writer)]: null };
+    await expectRejectedWhileAlive(thief, locked, change);
   });
 
   test('is rejected for an incompatible waiter, whether a waiter or a holder writes the grant', async () => {
     const [reader, writer] = await attempts(reads(victim), writes(thief));
-    const locked = await company([reader], [writer]);
+    const locked = await createLockWith([reader], [writer]);
     for (const by of [thief, victim]) {
-      await refuses('exclusive', by, locked, letIn(locked, writer));
+      await expectRejectedBy('exclusive', by, locked, grantTo(locked, writer));
     }
   });
 
   test('is rejected if it exceeds the permit limit', async () => {
     const [held, waits] = await attempts([victim, permits(2, 3)], [thief, permits(2, 3)]);
-    const locked = await company([held], [waits]);
-    await refuses('permits', thief, locked, letIn(locked, waits));
+    const locked = await createLockWith([held], [waits]);
+    await expectRejectedBy('permits', thief, locked, grantTo(locked, waits));
   });
 
   test.each([
@@ -255,12 +255,12 @@ describe('granting a held lock to waiters', () => {
     ["if it adds a weight to the waiter's entry", (text: string) => `${text} weight=1`],
   ])('is rejected %s', async (_, changed) => {
     const [reader, waits] = await attempts(reads(victim), writes(thief));
-    const locked = await company([reader], [waits]);
+    const locked = await createLockWith([reader], [waits]);
     const change = {
       [queueKey(waits)]: null,
       [holderKey(waits)]: changed(holding(waits, locked)),
     };
-    expect(['grant', 'exclusive']).toContain(refusal(await put(thief, locked, change)));
+    expect(['grant', 'exclusive']).toContain(rejectingRule(await put(thief, locked, change)));
     expect(await guarded.read(locked.metadata.name)).toEqual(locked);
   });
 });
@@ -268,82 +268,82 @@ describe('granting a held lock to waiters', () => {
 describe("a waiter's queue entry", () => {
   test('cannot be replaced by an existing or a new holder', async () => {
     const [own, waits] = await attempts(reads(thief), reads(victim));
-    const locked = await company([own], [waits]);
+    const locked = await createLockWith([own], [waits]);
     const change = { [queueKey(waits)]: own.text };
-    await refuses('queue', thief, locked, change);
+    await expectRejectedBy('queue', thief, locked, change);
     const late = await attempt(other, 'shared');
-    const entering = { ...change, ...letIn(locked, late) };
-    expect(['queue', 'principal', 'grant']).toContain(refusal(await put(other, locked, entering)));
+    const entering = { ...change, ...grantTo(locked, late) };
+    expect(['queue', 'principal', 'grant']).toContain(rejectingRule(await put(other, locked, entering)));
     expect(await guarded.read(locked.metadata.name)).toEqual(locked);
   });
 
   test('cannot be removed as already granted if another pod holds an entry with the same id', async () => {
     const [own, waits] = await attempts(reads(thief), reads(victim));
-    const locked = await company([{ ...own, id: waits.id }], [waits]);
+    const locked = await createLockWith([{ ...own, id: waits.id }], [waits]);
     const change = { [queueKey(waits)]: null };
-    await refusesWhileItLives(thief, locked, change);
+    await expectRejectedWhileAlive(thief, locked, change);
   });
 });
 
 describe('the permit limit', () => {
   test('cannot be changed without the verb steal', async () => {
     const [held, waits] = await attempts([thief, permits(3, 3)], [thief, permits(1, 3)]);
-    const locked = await company([held], [waits]);
+    const locked = await createLockWith([held], [waits]);
     const more = { 'leasehold.dev/permits': 'limit=300 stated=3' };
-    await expectRefused(locked, await patch(thief, locked, more), 'annotations');
-    await refuses('annotations', thief, locked, more);
-    const granting = { ...letIn(locked, waits), ...more };
-    await refuses('permits', thief, locked, granting);
+    await expectRejected(locked, await patch(thief, locked, more), 'annotations');
+    await expectRejectedBy('annotations', thief, locked, more);
+    const granting = { ...grantTo(locked, waits), ...more };
+    await expectRejectedBy('permits', thief, locked, granting);
     const small = await resized(locked, 'limit=3 stated=3');
     for (const text of ['limit=300 stated=3', null]) {
-      const change = { 'leasehold.dev/permits': text, ...letIn(small, waits) };
+      const change = { 'leasehold.dev/permits': text, ...grantTo(small, waits) };
       const answer = await put(thief, small, change);
-      expect(['permits', 'annotations']).toContain(refusal(answer));
+      expect(['permits', 'annotations']).toContain(rejectingRule(answer));
       expect(await guarded.read(small.metadata.name)).toEqual(small);
     }
   });
 
   test('is enforced after it is raised or lowered', async () => {
     const [held, second] = await attempts([victim, permits(2, 3)], [thief, permits(2, 3)]);
-    const locked = await company([held]);
+    const locked = await createLockWith([held]);
     const four = await resized(locked, 'limit=4 stated=3');
-    const both = passed(await put(thief, four, letIn(four, second)));
+    const both = accepted(await put(thief, four, grantTo(four, second)));
     // After lowering the limit, current holders stay and can release, but no new holder is admitted.
     const one = await resized(both, 'limit=1 stated=3');
     const third = await attempt(thief, permits(1, 3));
-    await refuses('permits', thief, one, letIn(one, third));
-    const released = passed(await put(victim, one, { [holderKey(held)]: null }));
+    await expectRejectedBy('permits', thief, one, grantTo(one, third));
+    const released = accepted(await put(victim, one, { [holderKey(held)]: null }));
     const again = await resized(released, 'limit=3 stated=3');
-    passed(await put(thief, again, letIn(again, third)));
+    accepted(await put(thief, again, grantTo(again, third)));
   });
 
   test('is ignored if it is malformed or was set for a different stated number of permits', async () => {
     const [held, second] = await attempts([victim, permits(2, 3)], [thief, permits(2, 3)]);
-    const locked = await company([held]);
+    const locked = await createLockWith([held]);
     for (const text of ['limit=300 stated=30', 'limit=1e9 stated=3', 'limit=9000000 stated=3']) {
       const other_ = await resized(locked, text);
-      await refuses('permits', thief, other_, letIn(other_, second));
+      await expectRejectedBy('permits', thief, other_, grantTo(other_, second));
     }
   });
 
   test('of 0 admits no holder, even if the semaphore is empty', async () => {
     const held = await attempt(thief, permits(1, 3));
-    const none = await resized(await company([held]), 'limit=0 stated=3');
-    const empty = passed(
+    const none = await resized(await createLockWith([held]), 'limit=0 stated=3');
+    const empty = accepted(
       await put(thief, none, { [holderKey(held)]: null }, { holderIdentity: '' }),
     );
     const again = await attempt(thief, permits(1, 3));
-    await refuses('permits', thief, empty, letIn(empty, again));
+    await expectRejectedBy('permits', thief, empty, grantTo(empty, again));
     // Deleting the record would reset the limit.
-    await expectRefused(empty, await thief.send('DELETE', empty.metadata.name), 'delete');
+    await expectRejected(empty, await thief.send('DELETE', empty.metadata.name), 'delete');
     const one = await resized(empty, 'limit=1 stated=3');
-    passed(await put(thief, one, letIn(one, again)));
+    accepted(await put(thief, one, grantTo(one, again)));
   });
 
   test('cannot be reset by the only holder deleting the record', async () => {
     const held = await attempt(thief, permits(1, 3));
-    const changed = await resized(await company([held]), 'limit=1 stated=3');
-    await expectRefused(changed, await thief.send('DELETE', changed.metadata.name), 'delete');
+    const changed = await resized(await createLockWith([held]), 'limit=1 stated=3');
+    await expectRejected(changed, await thief.send('DELETE', changed.metadata.name), 'delete');
   });
 });
 
@@ -357,23 +357,23 @@ describe('a downgrade from writer to reader', () => {
 
   test('may grant the lock to the readers at the head of the queue in the same write', async () => {
     const [writer, one, last] = await attempts(writes(victim), reads(thief), writes(other));
-    const locked = await company([writer], [one, last]);
-    const change = { ...letIn(locked, one), ...asReader(locked, writer) };
+    const locked = await createLockWith([writer], [one, last]);
+    const change = { ...grantTo(locked, one), ...asReader(locked, writer) };
     const fenced = `${change[holderKey(writer)] as string} fence=${locked.metadata.resourceVersion ?? ''}`;
-    passed(await put(victim, locked, { ...change, [holderKey(writer)]: fenced }));
+    accepted(await put(victim, locked, { ...change, [holderKey(writer)]: fenced }));
   });
 
   test('is rejected if another pod writes it', async () => {
     const [writer, waits] = await attempts(writes(victim), reads(thief));
-    const locked = await company([writer], [waits]);
-    const change = { ...letIn(locked, waits), ...asReader(locked, writer) };
-    await refuses('holder', thief, locked, change);
-    await refuses('queue', thief, locked, asReader(locked, writer));
+    const locked = await createLockWith([writer], [waits]);
+    const change = { ...grantTo(locked, waits), ...asReader(locked, writer) };
+    await expectRejectedBy('holder', thief, locked, change);
+    await expectRejectedBy('queue', thief, locked, asReader(locked, writer));
   });
 
   test('may not change other fields of the entry', async () => {
     const writer = await attempt(victim, 'exclusive');
-    const locked = await company([writer]);
+    const locked = await createLockWith([writer]);
     const { [holderKey(writer)]: text = '' } = asReader(locked, writer);
     for (const changed of [
       text.replace(/uid=\S+/, 'uid=none'),
@@ -381,32 +381,32 @@ describe('a downgrade from writer to reader', () => {
       `${text} x=1`,
     ]) {
       const answer = await put(victim, locked, { [holderKey(writer)]: changed });
-      await expectRefused(locked, answer, 'holder');
+      await expectRejected(locked, answer, 'holder');
     }
     const fenced = { [holderKey(writer)]: `${text} fence=99999999` };
-    await refuses('fence', victim, locked, fenced);
+    await expectRejectedBy('fence', victim, locked, fenced);
   });
 
   test.each(['shared', permits(1, 3)])(
     'does not let a holder in mode %s change its mode',
     async (mode) => {
       const held = await attempt(thief, mode);
-      const locked = await company([held]);
+      const locked = await createLockWith([held]);
       const text = locked.metadata.annotations?.[holderKey(held)] ?? '';
       for (const wanted of ['exclusive', 'shared', permits(3, 3), permits(1, 300)]) {
         const changed = text.replace(/mode=.* principal/, `mode=${wanted} principal`);
         if (changed === text) continue;
         const answer = await put(thief, locked, { [holderKey(held)]: changed });
-        await expectRefused(locked, answer, 'holder');
+        await expectRejected(locked, answer, 'holder');
       }
     },
   );
 
   test("may not let the writer's own reader overtake a waiting writer", async () => {
     const [writer, next, own] = await attempts(writes(thief), writes(victim), reads(thief));
-    const locked = await company([writer], [next, own]);
-    const change = { ...letIn(locked, own), ...asReader(locked, writer) };
-    await refuses('order', thief, locked, change);
+    const locked = await createLockWith([writer], [next, own]);
+    const change = { ...grantTo(locked, own), ...asReader(locked, writer) };
+    await expectRejectedBy('order', thief, locked, change);
   });
 });
 
@@ -414,9 +414,9 @@ describe('one of several holders', () => {
   /** Creates a lock that the victim and the thief hold in the given modes, with a waiting writer. */
   async function aged(first: string, second: string) {
     const [lives, own, waits] = await attempts([victim, first], [thief, second], writes(other));
-    const locked = await company([lives, own], [waits]);
+    const locked = await createLockWith([lives, own], [waits]);
     // Wait until the lock is old enough that the guard checks the holder's session.
-    await untilAsked(other, locked, { [holderKey(lives)]: null });
+    await untilSessionChecked(other, locked, { [holderKey(lives)]: null });
     return { lives, own, waits, locked };
   }
 
@@ -424,19 +424,19 @@ describe('one of several holders', () => {
     const { lives, own, waits, locked } = await aged('shared', 'shared');
     const takes = { [holderKey(lives)]: null };
     for (const by of [thief, other]) {
-      await refuses('settle', by, locked, takes);
+      await expectRejectedBy('settle', by, locked, takes);
     }
     // The removal is also rejected when combined with the thief's own release and a grant.
-    const left = { ...takes, [holderKey(own)]: null, ...letIn(locked, waits) };
+    const left = { ...takes, [holderKey(own)]: null, ...grantTo(locked, waits) };
     const answer = await put(thief, locked, left, { holderIdentity: waits.session.metadata.name });
-    await expectRefused(locked, answer, 'settle');
+    await expectRejected(locked, answer, 'settle');
     await end(lives);
     const { name } = own.session.metadata;
     const settled = await until(() => put(other, locked, takes, { holderIdentity: name }), isDone);
     expect(settled.body.metadata.annotations).toHaveProperty([holderKey(own)]);
     // The waiting writer cannot be granted the lock while the other reader holds it.
-    const grant = letIn(settled.body, waits);
-    await expectRefused(settled.body, await put(other, settled.body, grant), 'exclusive');
+    const grant = grantTo(settled.body, waits);
+    await expectRejected(settled.body, await put(other, settled.body, grant), 'exclusive');
   });
 
   test('can be removed after its death by another holder that releases and grants in the same write', async () => {
@@ -445,7 +445,7 @@ describe('one of several holders', () => {
     const change = {
       [holderKey(dies)]: null,
       [holderKey(own)]: null,
-      ...letIn(locked, waits),
+      ...grantTo(locked, waits),
     };
     const { name } = waits.session.metadata;
     await until(() => put(thief, locked, change, { holderIdentity: name }), isDone);
@@ -453,21 +453,21 @@ describe('one of several holders', () => {
 
   test('cannot delete the record while it has other holders or waiters', async () => {
     const [one, two] = await attempts(reads(victim), reads(thief));
-    const both = await company([one, two]);
-    await expectRefused(both, await thief.send('DELETE', both.metadata.name), 'delete');
+    const both = await createLockWith([one, two]);
+    await expectRejected(both, await thief.send('DELETE', both.metadata.name), 'delete');
     const [own, waits] = await attempts(reads(thief), writes(victim));
-    const awaited = await company([own], [waits]);
-    await expectRefused(awaited, await thief.send('DELETE', awaited.metadata.name), 'delete');
+    const awaited = await createLockWith([own], [waits]);
+    await expectRejected(awaited, await thief.send('DELETE', awaited.metadata.name), 'delete');
   });
 });
 
 test('a record that already has incompatible holders allows releases, but no new holder', async () => {
   const [one, two, three] = await attempts(writes(victim), reads(thief), reads(other));
   const annotations = { [holderKey(one)]: one.text, [holderKey(two)]: two.text };
-  const spec = heldSpec(one.session.metadata.name, NEVER_LAPSES);
+  const spec = heldSpec(one.session.metadata.name, NEVER_EXPIRES);
   const wrong = await guarded.force(lock(annotations, { spec }));
-  await refuses('exclusive', other, wrong, letIn(wrong, three));
-  passed(await put(thief, wrong, { [holderKey(two)]: null }));
+  await expectRejectedBy('exclusive', other, wrong, grantTo(wrong, three));
+  accepted(await put(thief, wrong, { [holderKey(two)]: null }));
 });
 
 test("a grant in a record full of readers stays within the guard's CEL cost budget", async () => {
@@ -484,5 +484,5 @@ test("a grant in a record full of readers stays within the guard's CEL cost budg
   ];
   const annotations = Object.fromEntries(entries) as Record<string, string>;
   const full = await guarded.force(lock(annotations));
-  passed(await put(thief, full, letIn(full, ...waiting)));
+  accepted(await put(thief, full, grantTo(full, ...waiting)));
 });

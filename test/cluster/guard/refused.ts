@@ -1,30 +1,30 @@
 import { expect, test } from 'vitest';
 import type { Lease } from '../../../src/protocol/lease.ts';
-import { WAYS, attack, canApply, type Change } from './attacks.ts';
+import { WRITE_METHODS, attack, canApply, type Change } from './attacks.ts';
 import { guarded, thief } from './cast.ts';
-import type { Answer } from '../../../harness/cluster/guarded.ts';
+import type { LeaseResponse } from '../../../harness/cluster/guarded.ts';
 
 /** Expects that the guard rejected the request and that the Lease is unchanged. */
-export async function expectRefused(before: Lease, answer: Answer, rule = ''): Promise<void> {
-  expect(answer.body.message).toContain(`leasehold-guard/${rule}`);
-  expect([403, 422]).toContain(answer.status);
+export async function expectRejected(before: Lease, response: LeaseResponse, rule = ''): Promise<void> {
+  expect(response.body.message).toContain(`leasehold-guard/${rule}`);
+  expect([403, 422]).toContain(response.status);
   expect(await guarded.read(before.metadata.name)).toEqual(before);
 }
 
 /** Defines tests that the guard rejects each attack by every write method, and every kind of deletion. */
-export function refusesAll(
+export function rejectsAll(
   target: () => Promise<Lease>,
   attempts: Readonly<Record<string, (lease: Lease) => Change>>,
   collections: readonly string[] = [],
 ): void {
   for (const [name, change] of Object.entries(attempts)) {
     test(`rejects: ${name}`, async () => {
-      for (const way of WAYS) {
+      for (const way of WRITE_METHODS) {
         const lease = await target();
         const wanted = change(lease);
         if (way === 'apply' && !canApply(wanted)) continue;
         try {
-          await expectRefused(lease, await attack(thief, lease, wanted, way));
+          await expectRejected(lease, await attack(thief, lease, wanted, way));
         } catch (cause) {
           throw new Error(`the guard did not reject the change by ${way}`, { cause });
         }
@@ -38,14 +38,14 @@ export function refusesAll(
     '?propagationPolicy=Foreground',
   ])('rejects deletion %s', async (query) => {
     const lease = await target();
-    const answer = await thief.send('DELETE', lease.metadata.name + query);
-    await expectRefused(lease, answer, 'delete');
+    const response = await thief.send('DELETE', lease.metadata.name + query);
+    await expectRejected(lease, response, 'delete');
   });
 
   test('rejects deletion of the collection', async () => {
     const lease = await target();
     for (const query of [`?fieldSelector=metadata.name%3D${lease.metadata.name}`, ...collections]) {
-      await expectRefused(lease, await thief.send('DELETE', query), 'delete');
+      await expectRejected(lease, await thief.send('DELETE', query), 'delete');
     }
   });
 }

@@ -3,42 +3,42 @@ import type { Lease } from '../../../src/protocol/lease.ts';
 import { connect } from '../../../src/index.ts';
 import { applicationRules } from '../../../harness/cluster/application.ts';
 import { client, until } from '../../../harness/cluster/helpers.ts';
-import { attack, daysAway, now } from './attacks.ts';
-import { guarded, thief, useCast, victim } from './cast.ts';
+import { attack, daysFromNow, now } from './attacks.ts';
+import { guarded, thief, useGuardedPods, victim } from './cast.ts';
 import {
   PRINCIPAL,
   create,
   entry,
-  fresh,
+  uniqueName,
   granted,
   held,
   isDone,
   lock,
-  refusal,
+  rejectingRule,
   session,
 } from './leases.ts';
 
 /** Tests the guard's rules for holders and their successors. */
 
-useCast();
+useGuardedPods();
 
 describe('a holder', () => {
   test.each([
-    ['clock', { spec: { renewTime: daysAway(365) } }],
-    ['clock', { spec: { renewTime: daysAway(-365) } }],
+    ['clock', { spec: { renewTime: daysFromNow(365) } }],
+    ['clock', { spec: { renewTime: daysFromNow(-365) } }],
     ['stamp', { metadata: { labels: { edit: 'without-a-renewal' } } }],
-    ['duration', { spec: { renewTime: daysAway(0), leaseDurationSeconds: 3_601 } }],
-    ['transitions', { spec: { renewTime: daysAway(0), leaseTransitions: 7 } }],
-    ['transitions', { spec: { renewTime: daysAway(0), holderIdentity: '', leaseTransitions: 7 } }],
+    ['duration', { spec: { renewTime: daysFromNow(0), leaseDurationSeconds: 3_601 } }],
+    ['transitions', { spec: { renewTime: daysFromNow(0), leaseTransitions: 7 } }],
+    ['transitions', { spec: { renewTime: daysFromNow(0), holderIdentity: '', leaseTransitions: 7 } }],
     [
       'principal',
-      { metadata: { annotations: { [PRINCIPAL]: null } }, spec: { renewTime: daysAway(0) } },
+      { metadata: { annotations: { [PRINCIPAL]: null } }, spec: { renewTime: daysFromNow(0) } },
     ],
     ['stamp', { metadata: { managedFields: [{}] } }],
   ])('is rejected by rule %s when it writes %j', async (rule, change) => {
     const lease = await create(victim, held(victim));
     const answer = await attack(victim, lease, change);
-    expect(refusal(answer)).toBe(rule);
+    expect(rejectingRule(answer)).toBe(rule);
     expect(await guarded.read(lease.metadata.name)).toEqual(lease);
   });
 
@@ -61,7 +61,7 @@ describe('a holder', () => {
         metadata: { annotations: { [PRINCIPAL]: who.principal } },
         spec: { holderIdentity: who.name, renewTime: now(), leaseTransitions: 1 },
       };
-      expect(refusal(await attack(who, ended.body, change))).toBe('free');
+      expect(rejectingRule(await attack(who, ended.body, change))).toBe('free');
     }
   });
 });
@@ -78,7 +78,7 @@ test("a full queue rejects new waiters, and a release still fits the guard's CEL
   // The administrator has every verb, `steal` too.
   const full = await guarded.force(lock(annotations));
   const join = { metadata: { annotations: { 'queue.leasehold.dev/c-1': entry(thief, 'c') } } };
-  expect(refusal(await attack(thief, full, join, 'merge patch'))).toBe('full');
+  expect(rejectingRule(await attack(thief, full, join, 'merge patch'))).toBe('full');
   const grant = {
     metadata: {
       annotations: {
@@ -135,7 +135,7 @@ describe('the clock of the server', () => {
     expect((await thief.merge(path, ask)).status).toBe(200);
     for (const text of ['victim/1', null]) {
       const again = { metadata: { annotations: { 'leasehold.dev/resign': text } } };
-      expect(refusal(await thief.merge(path, again))).toBe('held');
+      expect(rejectingRule(await thief.merge(path, again))).toBe('held');
     }
   });
 });
@@ -143,15 +143,15 @@ describe('the clock of the server', () => {
 test('exempting an election from the guard, as client-go needs, requires the verb steal', async () => {
   const off = { 'leasehold.dev/guard': 'off' };
   const bare = (): { metadata: object; spec: object } => ({
-    metadata: { name: fresh(), labels: off },
+    metadata: { name: uniqueName(), labels: off },
     spec: { holderIdentity: 'client-go', leaseDurationSeconds: 15, renewTime: now() },
   });
-  expect(refusal(await thief.send('POST', '', bare()))).toBe('label');
+  expect(rejectingRule(await thief.send('POST', '', bare()))).toBe('label');
   const lease = await guarded.force(bare());
   const renewed = await attack(victim, lease, { spec: { renewTime: now() } });
   expect(renewed.status).toBe(200);
   const guard = { metadata: { labels: { 'leasehold.dev/guard': null } } };
-  expect(refusal(await attack(thief, renewed.body, guard))).toBe('label');
+  expect(rejectingRule(await attack(thief, renewed.body, guard))).toBe('label');
 });
 
 test("a client outside a Pod learns its principal from the guard's rejection", async () => {

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { attack, now } from './attacks.ts';
-import { guarded, thief, useCast, victim } from './cast.ts';
+import { guarded, thief, useGuardedPods, victim } from './cast.ts';
 import { endedHolders } from './ended-holders.ts';
-import { PRINCIPAL, create, entry, granted, held, lock, refusal, session } from './leases.ts';
+import { PRINCIPAL, create, entry, granted, held, lock, rejectingRule, session } from './leases.ts';
 
 /** Tests who may remove another pod's hold, and when. */
 
-useCast();
+useGuardedPods();
 
 endedHolders();
 
@@ -14,7 +14,7 @@ test('break-glass needs the verb steal, and returns a warning that names the hol
   const rescuer = await guarded.pod('rescuer', 'rescuer');
   const lease = await create(victim, held(victim));
   const change = { spec: { holderIdentity: '', renewTime: now() } };
-  expect(refusal(await attack(rescuer, lease, change))).toBe('held');
+  expect(rejectingRule(await attack(rescuer, lease, change))).toBe('held');
   await guarded.allow('rescuer', 'steal');
   const stolen = await attack(rescuer, lease, change);
   expect(stolen.status).toBe(200);
@@ -30,7 +30,7 @@ test("the verb settle allows revoking sessions and releasing other pods' Leases,
     metadata: { annotations: { [PRINCIPAL]: operator.principal } },
     spec: { holderIdentity: 'operator', renewTime: now(), leaseTransitions: 1 },
   };
-  expect(refusal(await attack(operator, lease, take))).toBe('held');
+  expect(rejectingRule(await attack(operator, lease, take))).toBe('held');
   const change = { spec: { holderIdentity: '', renewTime: now() } };
   expect((await attack(operator, lease, change)).status).toBe(200);
   const lives = await session(victim);

@@ -1,5 +1,5 @@
 import { startCluster } from '../../../harness/cluster/server.ts';
-import { useCast } from './cast.ts';
+import { useGuardedPods } from './cast.ts';
 import { endedHolders } from './ended-holders.ts';
 import { Guarded } from '../../../harness/cluster/guarded.ts';
 import { largeVersions } from './large-versions.ts';
@@ -9,7 +9,7 @@ import { largeVersions } from './large-versions.ts';
  * all sessions.
  */
 
-useCast(async () => {
+useGuardedPods(async () => {
   const cluster = await startCluster();
   const guarded = await Guarded.install(cluster, ['guard']);
   const close = guarded[Symbol.asyncDispose].bind(guarded);

@@ -14,19 +14,19 @@ import {
   ELECTION_TIMES,
   SHARED,
   TTL_MS,
-  type Buried,
+  type DeadHolderCreated,
   type ClientSettings,
   type FromClient,
 } from './protocol.ts';
 import { takeSample } from './sample.ts';
 
 /** Idle time before each sample. A lock's watch stays open for 5 s after its last use. */
-const REST_MS = 6_000;
+const IDLE_MS = 6_000;
 /** Working time between two samples. It is shortened if the run would otherwise have too few samples. */
-const BETWEEN_MS = 24_000;
-const LEAST_SAMPLES = 10;
+const SAMPLE_INTERVAL_MS = 24_000;
+const MIN_SAMPLES = 10;
 /** Maximum wait for resources to be freed after `close`. An idle connection is only dropped after 55 s. */
-const LONGEST_END_MS = 90_000;
+const CLEANUP_TIMEOUT_MS = 90_000;
 /** The errors that an application may get while the API server is unreliable. */
 const EXPECTED: readonly LeaseholdErrorCode[] = ['LOST', 'TIMEOUT', 'ABORTED', 'API_UNREACHABLE'];
 
@@ -41,8 +41,8 @@ const counts: Record<string, number> = {};
 const unwritten: string[] = [];
 /** Passed to every call that accepts a signal, like an application's shutdown signal. */
 const shared = new AbortController().signal;
-const graves = new Map<string, () => void>();
-process.on('message', ({ buried }: Buried) => graves.get(buried)?.());
+const deadHolderCallbacks = new Map<string, () => void>();
+process.on('message', ({ buried }: DeadHolderCreated) => deadHolderCallbacks.get(buried)?.());
 // Take the baseline later: the IPC channel is an active resource only from the next tick, and stdio from its first use.
 await sleep(process.stdout.writableLength + process.stderr.writableLength);
 const before = process.getActiveResourcesInfo();
@@ -58,7 +58,7 @@ const leasehold = await connect({
 let names = 0;
 
 /** The workloads, which cover the client's features. Each is repeated at its interval, in milliseconds. */
-const strands: readonly (readonly [every: number, work: () => Promise<void>])[] = [
+const workloads: readonly (readonly [every: number, work: () => Promise<void>])[] = [
   [500, useFree],
   [500, contend],
   [500, contend],
@@ -180,10 +180,10 @@ async function connectAnew(): Promise<void> {
 async function inherit(): Promise<void> {
   const lock = newName('dead');
   await new Promise<void>((resolve) => {
-    graves.set(lock, resolve);
-    tell({ type: 'bury', lock });
+    deadHolderCallbacks.set(lock, resolve);
+    sendToParent({ type: 'bury', lock });
   });
-  graves.delete(lock);
+  deadHolderCallbacks.delete(lock);
   await count('inherit', () => hold(leasehold.lock(lock), { timeout: 60_000 }));
 }
 
@@ -207,15 +207,15 @@ async function hold(lock: Lock, options: AcquireOptions): Promise<void> {
   await held.release();
 }
 
-function between(least: number, most: number): number {
-  return least + Math.random() * (most - least);
+function between(min: number, max: number): number {
+  return min + Math.random() * (max - min);
 }
 
 function ignore(): void {
   // Discard the message.
 }
 
-function tell(message: FromClient): void {
+function sendToParent(message: FromClient): void {
   process.send?.(message);
 }
 
@@ -242,21 +242,21 @@ function leftOver(): string[] {
 let operations = 0;
 while (elapsed() < milliseconds) {
   const from = elapsed();
-  const length = Math.min(BETWEEN_MS, milliseconds / LEAST_SAMPLES, milliseconds - from);
+  const length = Math.min(SAMPLE_INTERVAL_MS, milliseconds / MIN_SAMPLES, milliseconds - from);
   // An unexpected error ends the process, and with it the run.
-  await Promise.all(strands.map(([every, work]) => repeat(every, work, from + length)));
-  await sleep(REST_MS);
+  await Promise.all(workloads.map(([every, work]) => repeat(every, work, from + length)));
+  await sleep(IDLE_MS);
   const done = Object.values(counts).reduce((total, times) => total + times, 0);
   const rate = (1_000 * (done - operations)) / length;
   operations = done;
-  tell({ type: 'sample', sample: await takeSample(elapsed(), done, rate, shared) });
+  sendToParent({ type: 'sample', sample: await takeSample(elapsed(), done, rate, shared) });
 }
 await leasehold.close();
-const deadline = performance.now() + LONGEST_END_MS;
+const deadline = performance.now() + CLEANUP_TIMEOUT_MS;
 let left = leftOver();
 while (left.length > 0 && performance.now() < deadline) {
   await sleep(10, undefined, { ref: false });
   left = leftOver();
 }
-tell({ type: 'end', counts, events, warnings, left, unwritten });
+sendToParent({ type: 'end', counts, events, warnings, left, unwritten });
 process.disconnect();

@@ -4,7 +4,7 @@ import { lockSpec } from '../../../src/protocol/settle.ts';
 import type { ApiServer } from '../../../src/testing/index.ts';
 
 const PATH = '/apis/coordination.k8s.io/v1/namespaces/default/leases';
-const LONGEST_STALL_MS = 6_000;
+const MAX_STALL_MS = 6_000;
 
 /** Injects faults during the run, so that every recovery path of the client is exercised often. */
 export class Faults {
@@ -19,8 +19,8 @@ export class Faults {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const rest = (most: number): Promise<void> =>
-      sleep(Math.random() * most, undefined, { signal }).catch(() => undefined);
+    const rest = (max: number): Promise<void> =>
+      sleep(Math.random() * max, undefined, { signal }).catch(() => undefined);
     const kinds = [this.#reset, this.#reset, this.#stall, this.#revoke, this.#reset, this.#compact];
     for (let turn = 0; !signal.aborted; turn += 1) {
       await kinds[turn % kinds.length]?.();
@@ -29,7 +29,7 @@ export class Faults {
   }
 
   /** Creates a lock whose holder is dead: its session is never renewed. */
-  bury(lock: string): void {
+  createDeadHolder(lock: string): void {
     const session = `dead-${lock}`;
     const now = microTime(Date.now());
     const made = this.#request('POST', PATH, {
@@ -61,7 +61,7 @@ export class Faults {
   readonly #stall = async (): Promise<void> => {
     this.#count('API server silent');
     const end = this.#server.interrupt({ kind: 'stall', token: this.#token });
-    await sleep(Math.random() * LONGEST_STALL_MS);
+    await sleep(Math.random() * MAX_STALL_MS);
     end();
   };
 
@@ -91,7 +91,7 @@ export class Faults {
   }
 
   #request(method: string, url: string, body?: object): unknown {
-    const answer = this.#server.handler.handle({
+    const response = this.#server.handler.handle({
       method,
       url,
       headers: {
@@ -100,8 +100,8 @@ export class Faults {
       },
       body: body === undefined ? '' : JSON.stringify(body),
     });
-    if (answer.status >= 300) throw new Error(`${method} ${url}: ${String(answer.status)}`);
-    if (!('body' in answer)) throw new Error('a watch');
-    return JSON.parse(answer.body);
+    if (response.status >= 300) throw new Error(`${method} ${url}: ${String(response.status)}`);
+    if (!('body' in response)) throw new Error('a watch');
+    return JSON.parse(response.body);
   }
 }

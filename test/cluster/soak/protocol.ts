@@ -22,7 +22,7 @@ export type FromClient =
     };
 
 /** Message from the test runner to the client process: a dead process now holds this lock. */
-export interface Buried {
+export interface DeadHolderCreated {
   readonly buried: string;
 }
 

@@ -21,7 +21,7 @@ export class Rival {
     rival.#running = Promise.all([
       ...holding.map(({ over }) => over),
       rival.#contend(),
-      rival.#stand(),
+      rival.#campaign(),
     ]);
     // A failure of the rival must fail the run.
     rival.#running.catch((error: unknown) => {
@@ -58,12 +58,12 @@ export class Rival {
     });
   }
 
-  #stand(): Promise<void> {
+  #campaign(): Promise<void> {
     const election = this.#leasehold.election(ELECTION, ELECTION_TIMES);
     return this.#until(async () => {
-      const patience = AbortSignal.timeout(5_000);
+      const timeout = AbortSignal.timeout(5_000);
       const term = await election.acquire({
-        signal: AbortSignal.any([patience, this.#stop.signal]),
+        signal: AbortSignal.any([timeout, this.#stop.signal]),
       });
       await sleep(Math.random() * 300);
       await term.resign();

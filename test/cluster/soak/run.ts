@@ -4,7 +4,7 @@ import { commit } from '../../support/commit.ts';
 import { HEAD, line, report } from './report.ts';
 import { soak } from './soak.ts';
 
-const LONGEST_END_MS = 10_000;
+const EXIT_TIMEOUT_MS = 10_000;
 
 const usage = `Usage: npm run soak -- [--minutes <n>] [--report <file>]
 
@@ -41,5 +41,5 @@ if (values.help) {
   setTimeout(() => {
     process.stderr.write(`soak: does not end: ${process.getActiveResourcesInfo().join(', ')}\n`);
     process.exit(1);
-  }, LONGEST_END_MS).unref();
+  }, EXIT_TIMEOUT_MS).unref();
 }

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { parseRecord } from '../../../src/protocol/record.ts';
-import { isBlank, isSession } from '../../../src/protocol/session-lease.ts';
+import { isSessionRevoked, isSession } from '../../../src/protocol/session-lease.ts';
 import { asLease } from '../../../src/kube/lease/lease-shape.ts';
 import { ApiServer } from '../../../src/testing/index.ts';
 import { Child } from '../../../harness/process/child.ts';
-import { ELECTION, type Buried, type ClientSettings, type FromClient } from './protocol.ts';
+import { ELECTION, type DeadHolderCreated, type ClientSettings, type FromClient } from './protocol.ts';
 import { Faults } from './faults.ts';
 import { Rival } from './rival.ts';
 import type { Sample } from './sample.ts';
@@ -32,7 +32,7 @@ export interface SoakResult {
  * operations and are discarded when unused, which changes the heap by several MiB. The young generation also grows with
  * the operation rate, by 120 MiB, and does not shrink again.
  */
-const V8_AT_REST = [
+const STABLE_V8_FLAGS = [
   '--no-opt',
   '--no-maglev',
   '--no-sparkplug',
@@ -41,11 +41,11 @@ const V8_AT_REST = [
   '--max-semi-space-size=2',
 ];
 /** A client that has not exited this long after its final message is killed. */
-const LONGEST_EXIT_MS = 30_000;
+const EXIT_TIMEOUT_MS = 30_000;
 /** An exit within this time counts as immediate, which allows for a busy machine. */
-const AT_ONCE_MS = 5_000;
+const PROMPT_EXIT_MS = 5_000;
 /** Time after the end of the run for pending operations to finish and idle connections to be dropped. */
-const LONGEST_END_MS = 180_000;
+const FINISH_TIMEOUT_MS = 180_000;
 /** Faults stop this long before the end, so that the client's last requests can complete. */
 const CALM_MS = 10_000;
 
@@ -67,25 +67,25 @@ export async function soak(
   const samples: Sample[] = [];
   let end: SoakResult['end'];
   const settings: ClientSettings = { kubeconfig, milliseconds };
-  const hear = (message: FromClient): void => {
+  const onMessage = (message: FromClient): void => {
     if (message.type === 'sample') {
       samples.push(message.sample);
       onSample(message.sample);
     } else if (message.type === 'bury') {
-      faults.bury(message.lock);
-      client.tell({ buried: message.lock });
+      faults.createDeadHolder(message.lock);
+      client.send({ buried: message.lock });
     } else {
       end = message;
       endedAt = performance.now();
       clearTimeout(killer);
-      killer = setTimeout(() => client.kill(), LONGEST_EXIT_MS);
+      killer = setTimeout(() => client.kill(), EXIT_TIMEOUT_MS);
     }
   };
   const program = join(import.meta.dirname, 'client.ts');
-  const execArgv = ['--expose-gc', ...V8_AT_REST];
-  const client = new Child<FromClient, Buried>('client', program, settings, hear, { execArgv });
+  const execArgv = ['--expose-gc', ...STABLE_V8_FLAGS];
+  const client = new Child<FromClient, DeadHolderCreated>('client', program, settings, onMessage, { execArgv });
   const calmer = setTimeout(() => calm.abort(), Math.max(0, milliseconds - CALM_MS));
-  let killer = setTimeout(() => client.kill(), milliseconds + LONGEST_END_MS);
+  let killer = setTimeout(() => client.kill(), milliseconds + FINISH_TIMEOUT_MS);
   let endedAt = Number.POSITIVE_INFINITY;
   const { at, code, signal, errors } = await client.died;
   const tookToExit = at - endedAt;
@@ -105,14 +105,14 @@ export async function soak(
   if (code !== 0) complaints.push(`the client ended with ${String(signal ?? code)}: ${errors}`);
   if (!end) complaints.push('the client did not finish');
   if (end && end.left.length > 0) complaints.push(`left after close(): ${end.left.join(', ')}`);
-  if (end && tookToExit > AT_ONCE_MS)
+  if (end && tookToExit > PROMPT_EXIT_MS)
     complaints.push('the client did not exit at once after close()');
   for (const warning of end?.warnings ?? []) complaints.push(`warning: ${warning}`);
   const stored = server.handler.store.list('leases').map((one) => asLease(one));
   // A client cannot delete its session while the API server is unresponsive. The session then expires as after a crash.
   const unwritten = end?.unwritten ?? [];
   const lapsed = stored.filter((lease) => {
-    return !isBlank(lease) && unwritten.includes(lease.metadata.name);
+    return !isSessionRevoked(lease) && unwritten.includes(lease.metadata.name);
   }).length;
   if (lapsed > (faults.counts['API server silent'] ?? 0)) {
     complaints.push(`${String(lapsed)} sessions were not deleted by close()`);
@@ -130,13 +130,13 @@ export async function soak(
  */
 function leftIn(leases: readonly Lease[], unwritten: readonly string[]): string[] {
   const sessions = leases.filter((lease) => {
-    return isSession(lease) && !isBlank(lease) && !unwritten.includes(lease.metadata.name);
+    return isSession(lease) && !isSessionRevoked(lease) && !unwritten.includes(lease.metadata.name);
   });
   const living = new Set(sessions.map(({ metadata }) => metadata.name));
   return leases
     .filter((lease) => {
       if (isSession(lease)) return living.has(lease.metadata.name);
-      if (lease.metadata.name === ELECTION) return !isBlank(lease);
+      if (lease.metadata.name === ELECTION) return !isSessionRevoked(lease);
       const { holders, queue } = parseRecord(lease);
       return [...holders, ...queue].some(({ session }) => living.has(session));
     })

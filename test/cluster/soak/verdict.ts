@@ -39,12 +39,12 @@ export interface LoadVerdict {
 }
 
 /** Maximum ratio between the highest and the lowest rate of the three thirds. */
-const MOST_UNEVEN = 1.2;
+const MAX_LOAD_RATIO = 1.2;
 
 export function judgeLoad(samples: readonly Sample[], duration: number): LoadVerdict {
   const thirds = thirdsOf(counted(samples, duration).map(({ rate }) => rate));
   const least = Math.min(...thirds);
-  return { thirds, even: least > 0 && Math.max(...thirds) <= MOST_UNEVEN * least };
+  return { thirds, even: least > 0 && Math.max(...thirds) <= MAX_LOAD_RATIO * least };
 }
 
 const FIGURES = Object.keys(LIMITS) as Figure[];

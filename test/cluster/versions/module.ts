@@ -51,7 +51,7 @@ function moduleFor(goMod: string, { path, version }: GoModule): string {
     .concat(`\nrequire ${path} v${version}\n\nexclude k8s.io/sample-apiserver v0.0.0\n`);
 }
 
-async function go(directory: string, ...words: readonly string[]): Promise<string> {
-  const { stdout } = await promisify(execFile)('go', words, { cwd: directory });
+async function go(directory: string, ...args: readonly string[]): Promise<string> {
+  const { stdout } = await promisify(execFile)('go', args, { cwd: directory });
   return stdout;
 }

@@ -59,13 +59,13 @@ function minorOf(version: string): string {
  *
  * @throws TypeError if a name matches no pair
  */
-export function choosePairs(pairs: readonly Pair[], words: readonly string[]): readonly Pair[] {
-  if (words.length === 0) return pairs;
-  const chosen = words.flatMap((word) => {
-    const found = pairs.filter(({ name }) => name === word || name.startsWith(`${word}/`));
+export function choosePairs(pairs: readonly Pair[], selectors: readonly string[]): readonly Pair[] {
+  if (selectors.length === 0) return pairs;
+  const chosen = selectors.flatMap((selector) => {
+    const found = pairs.filter(({ name }) => name === selector || name.startsWith(`${selector}/`));
     if (found.length > 0) return found;
     const names = pairs.map(({ name }) => name).join(', ');
-    throw new TypeError(`no pair is called ${word}; there are ${names}`);
+    throw new TypeError(`no pair is called ${selector}; there are ${names}`);
   });
   return [...new Set(chosen)];
 }

@@ -78,7 +78,7 @@ async function findKine(version: string): Promise<string> {
     {
       package: path,
       output: join(cacheRoot(), `kine-${version}`),
-      isPartlyC: true,
+      usesCgo: true,
       announcement: `building kine ${version} once, about 2 minutes`,
     },
   );

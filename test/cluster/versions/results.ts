@@ -49,6 +49,6 @@ function hasChangedSince(commit: string): boolean {
   return git('diff', '--quiet', commit, '--', ...tested).status !== 0;
 }
 
-function git(...words: readonly string[]): SpawnSyncReturns<string> {
-  return spawnSync('git', words, { cwd: import.meta.dirname, encoding: 'utf8' });
+function git(...args: readonly string[]): SpawnSyncReturns<string> {
+  return spawnSync('git', args, { cwd: import.meta.dirname, encoding: 'utf8' });
 }

@@ -88,12 +88,12 @@ test('doctor reports broken Leases and suggests commands that repair them', asyn
     `bad namespace ${fixture().namespace}: lock blocked is blocked`,
   );
   // The suggested commands repair the problems.
-  const mended = [
+  const repaired = [
     await fixture().run('revoke', 'dead-1', '--now', '--yes'),
     await fixture().run('release', 'orphan', '--force', '--yes'),
     await fixture().run('release', 'blocked', '--force', '--yes', '--attempt', '0a-1'),
   ];
-  expect(mended.map(({ code }) => code)).toEqual([0, 0, 0]);
+  expect(repaired.map(({ code }) => code)).toEqual([0, 0, 0]);
   const after = await findings(0);
   expect(found('sessions', after)?.level).toBe('good');
   expect(found('locks', after)?.level).toBe('good');

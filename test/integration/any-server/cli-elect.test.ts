@@ -57,34 +57,34 @@ test('a signal ends the campaign of a candidate that does not lead', async () =>
 });
 
 /** Sends a request to `leasehold elect --http`. Returns undefined if the connection fails. */
-async function ask(port: string, path: string, method = 'GET') {
-  const answer = await fetch(`http://127.0.0.1:${port}${path}`, { method }).catch(() => undefined);
-  return answer && { status: answer.status, body: await answer.text() };
+async function send(port: string, path: string, method = 'GET') {
+  const response = await fetch(`http://127.0.0.1:${port}${path}`, { method }).catch(() => undefined);
+  return response && { status: response.status, body: await response.text() };
 }
 
 test('elect --http without a command serves the name of the leader, and resigns on SIGTERM', async () => {
-  const stand = async (identity: string) => {
+  const startCandidate = async (identity: string) => {
     const words = ['elect', 'asked', '--identity', identity, '--http', 'localhost:0'];
     const program = fixture().start(...words);
-    const [, port = ''] = await program.said(/at port (\d+)\n/);
+    const [, port = ''] = await program.printedToStderr(/at port (\d+)\n/);
     return { program, port };
   };
-  const first = await stand('first');
-  await eventually('a leader', async () => (await ask(first.port, '/leader'))?.status === 200);
-  const second = await stand('second');
-  const told = { status: 200, body: '{"name":"first"}' };
-  await eventually('its name', async () => (await ask(second.port, '/'))?.body === told.body);
-  expect(await ask(first.port, '/')).toEqual(told);
-  expect(await ask(second.port, '/leader')).toEqual({ status: 503, body: 'does not lead\n' });
-  expect(await ask(second.port, '/', 'HEAD')).toEqual({ status: 200, body: '' });
+  const first = await startCandidate('first');
+  await eventually('a leader', async () => (await send(first.port, '/leader'))?.status === 200);
+  const second = await startCandidate('second');
+  const expected = { status: 200, body: '{"name":"first"}' };
+  await eventually('its name', async () => (await send(second.port, '/'))?.body === expected.body);
+  expect(await send(first.port, '/')).toEqual(expected);
+  expect(await send(second.port, '/leader')).toEqual({ status: 503, body: 'does not lead\n' });
+  expect(await send(second.port, '/', 'HEAD')).toEqual({ status: 200, body: '' });
 
   first.program.child.kill('SIGTERM');
   await eventually(
     'another answer',
-    async () => (await ask(first.port, '/leader'))?.status === 503,
+    async () => (await send(first.port, '/leader'))?.status === 503,
   );
   expect(await first.program.finished).toMatchObject({ code: 0, output: '' });
-  await eventually('the next', async () => (await ask(second.port, '/leader'))?.status === 200);
+  await eventually('the next', async () => (await send(second.port, '/leader'))?.status === 200);
   expect(await second.program.end('SIGINT')).toMatchObject({ code: 0 });
   expect((await fixture().lease('asked'))?.spec?.holderIdentity).toBe('');
 });
@@ -102,8 +102,8 @@ test('elect --http also serves while running a command', async () => {
     `${SHOW}; read line; exit 6`,
   );
   await program.printed(/pid/);
-  const [, port = ''] = await program.said(/at port (\d+)\n/);
-  expect(await ask(port, '/leader')).toEqual({ status: 200, body: 'leads\n' });
+  const [, port = ''] = await program.printedToStderr(/at port (\d+)\n/);
+  expect(await send(port, '/leader')).toEqual({ status: 200, body: 'leads\n' });
   // Programs in other containers rely on this leader, so its Lease has `*`. The next leader must not inherit that.
   const container = async () =>
     (await fixture().mustLease('beside')).metadata.annotations?.['leasehold.dev/container'];

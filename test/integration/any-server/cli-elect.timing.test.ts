@@ -1,7 +1,7 @@
 /** Tests of `leasehold elect` in which a term expires in real time. */
 import { expect, test } from 'vitest';
 import { useFixture } from '../../support/fixture.ts';
-import { eventually, sayIfAlive } from '../../../harness/process/program.ts';
+import { eventually, printIfAliveCommand } from '../../../harness/process/program.ts';
 
 const fixture = useFixture();
 const SHOW = 'echo "pid $$ $LEASEHOLD_ELECTION $LEASEHOLD_IDENTITY $LEASEHOLD_FENCE"';
@@ -11,7 +11,7 @@ test('the command of a killed leader is terminated before another candidate can 
   const stubborn = `trap "" TERM; ${SHOW}; while :; do sleep 0.05; done`;
   const leader = fixture().start('elect', 'killed', ...TIMES, '--', 'sh', '-c', stubborn);
   const [, id] = await leader.printed(/pid (\d+)/);
-  const probe = `${sayIfAlive(Number(id))}; echo mine`;
+  const probe = `${printIfAliveCommand(Number(id))}; echo mine`;
   const next = fixture().start('elect', 'killed', ...TIMES, '--', 'sh', '-c', probe);
   leader.child.kill('SIGKILL');
   expect(await next.finished).toMatchObject({ code: 0, output: 'mine\n' });
@@ -30,16 +30,16 @@ test('a leader that received SIGTERM does not campaign again if it then loses th
 
 // A candidate asks the leader to resign after one lease duration.
 test('the leader hands over to a candidate with a higher priority, and describe lists both', async () => {
-  const stand = (identity: string, priority: string) => {
+  const startCandidate = (identity: string, priority: string) => {
     const own = ['--identity', identity, '--priority', priority, '--value', `at ${identity}`];
     const command = ['--', 'sh', '-c', `${SHOW}; exec sleep 1000`];
     return fixture().start('elect', 'rated', ...TIMES, ...own, ...command);
   };
-  const low = stand('low', '1');
+  const low = startCandidate('low', '1');
   await low.printed(/pid \d+ rated low/);
-  const high = stand('high', '2');
+  const high = startCandidate('high', '2');
   await high.printed(/pid \d+ rated high/);
-  await low.said(/was asked to resign/);
+  await low.printedToStderr(/was asked to resign/);
   const output = await eventually('the former leader among the candidates', async () => {
     const described = await fixture().run('describe', 'rated');
     return described.output.includes('low: priority') ? described.output : undefined;

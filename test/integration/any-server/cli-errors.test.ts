@@ -147,7 +147,7 @@ describe('the CLI prints a one-line error', () => {
     const port = String(await freePort());
     const ports = ['--http-port', port, '--advertise', `127.0.0.1:${port}`];
     const server = fixture().start('server', 'orders', '--port', '0', ...ports);
-    await server.said(/which is the metrics port here/);
+    await server.printedToStderr(/which is the metrics port here/);
     await server.end();
   });
 });

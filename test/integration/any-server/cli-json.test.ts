@@ -87,7 +87,7 @@ describe('docs/cli-json.md documents every JSON field of', () => {
 
   test('watch', async () => {
     const watching = fixture().start('watch', '-o', 'json');
-    await watching.said(/^leasehold: watching /);
+    await watching.printedToStderr(/^leasehold: watching /);
     await makeSession('watched-1');
     const [line] = await watching.printed(/^.*session-began.*$/m);
     await watching.end('SIGINT');

@@ -48,7 +48,7 @@ async function startServer(
   const ports = ['--port', String(port), '--http-port', '0', '--advertise', address];
   const ours = ['--kubeconfig', KUBECONFIG, '--ttl', '30s'];
   const server = fixture().start('server', name, ...ports, ...ours);
-  await server.said(/serves /);
+  await server.printedToStderr(/serves /);
   return async () => {
     await server.end();
     gate.close();
@@ -110,7 +110,7 @@ describe('when the Pods of lock servers are not directly reachable', () => {
 
   test('a watch continues after its connections were cut', async () => {
     const watching = await start(['watch', 'order-17', '--server', 'orders']);
-    await watching.said(/watching lock/);
+    await watching.printedToStderr(/watching lock/);
     outside.forwarding.cut();
     await held.release();
     await watching.printed(/ released +order-17 /);

@@ -135,7 +135,7 @@ describe('the locks of a lock server', () => {
   test('that are internal to the servers appear in watch only with --kind all', async () => {
     const watch = async (...words: string[]): Promise<Program> => {
       const program = fixture().start('watch', ...words);
-      await program.said(/watching namespace/);
+      await program.printedToStderr(/watching namespace/);
       return program;
     };
     const [plain, all] = await Promise.all([watch(), watch('--kind', 'all')]);
@@ -153,7 +153,7 @@ describe('the locks of a lock server', () => {
   test('support release --ask and release --force, and watch shows the new grant', async () => {
     const words = ['order/17', '--server', 'orders'];
     const watching = fixture().start('watch', ...words);
-    await watching.said(/watching lock/);
+    await watching.printedToStderr(/watching lock/);
     expect(await served(() => true, 'release', ...words)).toMatchObject({ code: 80 });
     expect(await served(() => true, 'release', ...words, '--force')).toMatchObject({ code: 80 });
     expect(held.valid).toBe(true);

@@ -18,7 +18,7 @@ afterEach(async () => {
 async function startServer(): Promise<{ program: Program; server: number }> {
   const program = fixture().serve('orders', '--ttl', '600s');
   started.push(program);
-  await program.said(SERVES);
+  await program.printedToStderr(SERVES);
   return { program, server: childOf(program.pid) };
 }
 
@@ -34,7 +34,7 @@ test('the supervisor revokes the session of a killed lock server and restarts it
   await startServer();
   await allServedBy(2);
   process.kill(server, 'SIGKILL');
-  await program.said(/serves orders[^]*serves orders/);
+  await program.printedToStderr(/serves orders[^]*serves orders/);
   expect(program.errors).toMatch(/revoked 1 session\(s\)/);
   expect(program.errors).toMatch(
     /^leasehold: the lock server has crashed .* starts again at once$/m,
@@ -88,7 +88,7 @@ test('a lock server shuts down gracefully if its supervisor is killed', async ()
 test('a lock server accepts only as many connections as its memory limit allows', async () => {
   const program = fixture().serve('orders', '--ttl', '600s', '--memory-limit', '144Mi');
   started.push(program);
-  const [, port] = await program.said(/:(\d+); its memory limit allows 185 connections;/);
+  const [, port] = await program.printedToStderr(/:(\d+); its memory limit allows 185 connections;/);
   let received = '';
   const sockets: TLSSocket[] = [];
   // The server closes silent connections after some seconds, so a slow machine may need more than 186.

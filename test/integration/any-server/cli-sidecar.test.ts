@@ -20,7 +20,7 @@ interface Sidecar {
 /** Starts a sidecar with a TTL that is long enough for a busy machine. */
 async function start(): Promise<Sidecar> {
   const program = fixture().start('sidecar', '--port', '0', '--ttl', '60s');
-  const [, port = ''] = await program.said(/127\.0\.0\.1:(\d+)\n/);
+  const [, port = ''] = await program.printedToStderr(/127\.0\.0\.1:(\d+)\n/);
   return { program, port };
 }
 
@@ -37,30 +37,30 @@ interface Options {
 }
 
 /** Sends an HTTP request to the sidecar, given as in `POST /locks/x`. */
-async function ask(what: string, { headers = {}, body = '', to = sidecar }: Options = {}) {
+async function send(what: string, { headers = {}, body = '', to = sidecar }: Options = {}) {
   const [method = '', path = ''] = what.split(' ');
-  const asking = request({ host: '127.0.0.1', port: to.port, method, path, headers });
-  asking.end(body);
-  const [answer] = (await once(asking, 'response')) as [IncomingMessage];
-  const told = await text(answer);
-  const isJson = answer.headers['content-type'] === 'application/json' && told !== '';
-  const json = isJson ? (JSON.parse(told) as Record<string, unknown>) : {};
-  return { status: answer.statusCode, headers: answer.headers, text: told, json };
+  const outgoing = request({ host: '127.0.0.1', port: to.port, method, path, headers });
+  outgoing.end(body);
+  const [response] = (await once(outgoing, 'response')) as [IncomingMessage];
+  const responseText = await text(response);
+  const isJson = response.headers['content-type'] === 'application/json' && responseText !== '';
+  const json = isJson ? (JSON.parse(responseText) as Record<string, unknown>) : {};
+  return { status: response.statusCode, headers: response.headers, text: responseText, json };
 }
 
 test('the sidecar marks its Leases with container `*`, so that the operator does not reclaim them when it exits', async () => {
-  await ask('POST /locks/relied?id=relied');
-  await eventually('a term', async () => (await ask('GET /leader/led')).status === 200);
+  await send('POST /locks/relied?id=relied');
+  await eventually('a term', async () => (await send('GET /leader/led')).status === 200);
   const session = (await fixture().mustLease('relied')).spec?.holderIdentity ?? '';
   for (const name of [session, 'led']) {
     const { annotations } = (await fixture().mustLease(name)).metadata;
     expect(annotations).toMatchObject({ 'leasehold.dev/container': '*' });
   }
-  await ask('DELETE /locks/relied/relied');
+  await send('DELETE /locks/relied/relied');
 });
 
 test('an HTTP client of the sidecar and a Node client contend for the same lock', async () => {
-  const taken = await ask('POST /locks/shared%2Fa?id=first&metadata=%7B%22job%22%3A7%7D');
+  const taken = await send('POST /locks/shared%2Fa?id=first&metadata=%7B%22job%22%3A7%7D');
   expect(taken).toMatchObject({
     status: 200,
     json: { id: 'first', name: 'shared/a', releaseRequested: null },
@@ -68,66 +68,66 @@ test('an HTTP client of the sidecar and a Node client contend for the same lock'
   });
   const lock = node.leasehold.lock('shared/a');
   expect(await lock.tryAcquire()).toBeUndefined();
-  const { json: status } = await ask('GET /locks/shared%2Fa');
+  const { json: status } = await send('GET /locks/shared%2Fa');
   expect(status).toMatchObject({ held: true, holders: [{ metadata: { job: 7 } }] });
   const next = lock.acquire();
-  const news = ask('GET /locks/shared%2Fa/first?wait=4m');
+  const longPoll = send('GET /locks/shared%2Fa/first?wait=4m');
   await lock.requestRelease({ reason: 'a deployment' });
-  expect((await news).json.releaseRequested).toMatch(/a deployment/);
-  expect(await ask('DELETE /locks/shared%2Fa/first')).toMatchObject({ status: 200 });
+  expect((await longPoll).json.releaseRequested).toMatch(/a deployment/);
+  expect(await send('DELETE /locks/shared%2Fa/first')).toMatchObject({ status: 200 });
   const held = await next;
   expect(held.fence).toBeGreaterThan(BigInt(taken.json.fence as string));
 
-  expect(await ask('POST /locks/shared%2Fa?wait=0')).toMatchObject({
+  expect(await send('POST /locks/shared%2Fa?wait=0')).toMatchObject({
     status: 423,
     json: { code: 'TIMEOUT' },
   });
   const body = JSON.stringify({ id: 'second', wait: '4m', hold: 60_000 });
-  const again = ask('POST /locks/shared%2Fa', { body, headers: { accept: 'text/plain' } });
+  const again = send('POST /locks/shared%2Fa', { body, headers: { accept: 'text/plain' } });
   await eventually('its wait', async () => (await lock.status()).waiting === 1);
   await held.release();
   expect((await again).text).toMatch(/^[1-9]\d*\n$/);
-  expect(await ask('PUT /locks/shared%2Fa/second')).toMatchObject({ status: 200 });
-  await ask('DELETE /locks/shared%2Fa/second');
+  expect(await send('PUT /locks/shared%2Fa/second')).toMatchObject({ status: 200 });
+  await send('DELETE /locks/shared%2Fa/second');
 });
 
 test('an HTTP client that disconnects is removed from the queue', async () => {
   const held = await node.leasehold.lock('left').acquire();
-  const asking = request({ port: sidecar.port, method: 'POST', path: '/locks/left?wait=4m' });
-  asking.on('error', () => undefined);
-  asking.end();
+  const outgoing = request({ port: sidecar.port, method: 'POST', path: '/locks/left?wait=4m' });
+  outgoing.on('error', () => undefined);
+  outgoing.end();
   const waiting = async () => (await node.leasehold.lock('left').status()).waiting;
   await eventually('its wait', async () => (await waiting()) === 1);
-  asking.destroy();
+  outgoing.destroy();
   await eventually('its end', async () => (await waiting()) === 0);
   await held.release();
 });
 
 test('GET /leader makes the sidecar a candidate and returns the leader', async () => {
-  const answer = await ask('GET /leader/reports');
-  expect(answer.status).toBe(200);
-  expect(answer.json.name).not.toBe('');
-  const asText = await ask('GET /leader/reports', { headers: { accept: 'text/plain' } });
+  const response = await send('GET /leader/reports');
+  expect(response.status).toBe(200);
+  expect(response.json.name).not.toBe('');
+  const asText = await send('GET /leader/reports', { headers: { accept: 'text/plain' } });
   expect(asText.text).toBe('leads\n');
   expect((await fixture().mustLease('reports')).spec?.holderIdentity).toBeTruthy();
 });
 
 test('a Node client skips a tick that an HTTP client has already run', async () => {
-  const started = await ask('POST /jobs/yearly?id=run&cron=0+0+1+1+*&atMost=10m&hold=4m');
+  const started = await send('POST /jobs/yearly?id=run&cron=0+0+1+1+*&atMost=10m&hold=4m');
   expect(started).toMatchObject({
     status: 200,
     headers: { 'leasehold-tick': started.json.tick, 'leasehold-try-number': '1' },
   });
-  expect(await ask('DELETE /jobs/yearly/run')).toMatchObject({ status: 200 });
+  expect(await send('DELETE /jobs/yearly/run')).toMatchObject({ status: 200 });
   const job = node.leasehold.job('yearly', { cron: '0 0 1 1 *', atMost: '10m' });
   expect(await job.tryRun(() => 'ran')).toBeUndefined();
 });
 
 test('a lock acquired with atLeast stays taken after its release', async () => {
   const take = 'POST /locks/once?wait=0&atLeast=1h';
-  const { json } = await ask(take);
-  expect(await ask(`DELETE /locks/once/${String(json.id)}`)).toMatchObject({ status: 200 });
-  expect(await ask(take)).toMatchObject({ status: 423 });
+  const { json } = await send(take);
+  expect(await send(`DELETE /locks/once/${String(json.id)}`)).toMatchObject({ status: 200 });
+  expect(await send(take)).toMatchObject({ status: 423 });
 });
 
 describe('Pods that share localhost', () => {
@@ -145,7 +145,7 @@ describe('Pods that share localhost', () => {
         ...environment,
         LEASEHOLD_POD_UID: 'own',
       });
-      const [, port = ''] = await program.said(/(?:127\.0\.0\.1:|at port )(\d+)\n/);
+      const [, port = ''] = await program.printedToStderr(/(?:127\.0\.0\.1:|at port )(\d+)\n/);
       const [own, other] = await Promise.all([probe('own', port), probe('other', port)]);
       expect(own).toMatchObject({ code: 0, errors: '' });
       expect(other.code).toBe(1);
@@ -168,15 +168,15 @@ describe('Pods that share localhost', () => {
     const to = await start();
     const words = ['sidecar', '--port', to.port, '-n', 'default'];
     expect(await Program.start(words, fixture().environment).finished).toMatchObject({ code: 71 });
-    expect(await ask('POST /locks/stranger', { to })).toMatchObject({ status: 421 });
+    expect(await send('POST /locks/stranger', { to })).toMatchObject({ status: 421 });
     await to.program.end();
   });
 });
 
 test('the sidecar serves its OpenAPI document and /healthz', async () => {
-  const { json } = await ask('GET /openapi.json');
+  const { json } = await send('GET /openapi.json');
   expect(json).toEqual(JSON.parse(readPage('src/sidecar/openapi.json')));
-  expect(await ask('GET /healthz')).toMatchObject({ status: 200, text: 'ok\n' });
+  expect(await send('GET /healthz')).toMatchObject({ status: 200, text: 'ok\n' });
 });
 
 describe('the sidecar rejects', () => {
@@ -190,14 +190,14 @@ describe('the sidecar rejects', () => {
     [413, 'INVALID_ARGUMENT', 'POST /locks/x', { body: ' '.repeat(5_000_000) }],
     [431, 'INVALID_ARGUMENT', `GET /locks/${'x'.repeat(20_000)}`, {}],
   ])('a bad request with status %i and code %s', async (status, code, what, options: Options) => {
-    const refused = await ask(what, options);
+    const refused = await send(what, options);
     expect(refused).toMatchObject({ status, json: { code } });
     expect(refused.json.message).toMatch(/\w+ \w+/);
   });
 
   test('a request with a plain-text error if the client accepts text/plain', async () => {
     const headers = { accept: 'text/plain' };
-    expect((await ask('PUT /locks/x/unknown', { headers })).text).toMatch(/^LOST: .*\n$/);
+    expect((await send('PUT /locks/x/unknown', { headers })).text).toMatch(/^LOST: .*\n$/);
   });
 
   test('input that is not HTTP', async () => {
@@ -215,17 +215,17 @@ describe('the sidecar rejects', () => {
 
 test('after SIGTERM the sidecar grants no new locks, and exits once all held locks are released', async () => {
   const to = await start();
-  await ask('POST /locks/ending?id=a&hold=4m', { to });
-  const news = ask('GET /locks/ending/a?wait=4m', { to });
+  await send('POST /locks/ending?id=a&hold=4m', { to });
+  const longPoll = send('GET /locks/ending/a?wait=4m', { to });
   to.program.child.kill('SIGTERM');
-  expect((await news).json.releaseRequested).toBe('the sidecar ends');
-  expect(await ask('POST /locks/other', { to })).toMatchObject({
+  expect((await longPoll).json.releaseRequested).toBe('the sidecar ends');
+  expect(await send('POST /locks/other', { to })).toMatchObject({
     status: 503,
     json: { code: 'CLOSED' },
     headers: { 'retry-after': '1' },
   });
-  expect(await ask('PUT /locks/ending/a', { to })).toMatchObject({ status: 200 });
-  await ask('DELETE /locks/ending/a', { to });
+  expect(await send('PUT /locks/ending/a', { to })).toMatchObject({ status: 200 });
+  await send('DELETE /locks/ending/a', { to });
   expect(await to.program.finished).toMatchObject({ code: 0, output: '' });
   const held = await node.leasehold.lock('ending').tryAcquire();
   expect(held?.valid).toBe(true);
@@ -233,8 +233,8 @@ test('after SIGTERM the sidecar grants no new locks, and exits once all held loc
 
 test('a second signal terminates the sidecar immediately', async () => {
   const to = await start();
-  await ask('POST /locks/twice?id=a&hold=4m', { to });
+  await send('POST /locks/twice?id=a&hold=4m', { to });
   to.program.child.kill('SIGINT');
-  await eventually('its end', async () => (await ask('POST /locks/other', { to })).status === 503);
+  await eventually('its end', async () => (await send('POST /locks/other', { to })).status === 503);
   expect(await to.program.end()).toMatchObject({ code: 143 });
 });

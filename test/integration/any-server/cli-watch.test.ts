@@ -12,7 +12,7 @@ const fixture = useFixture();
 /** Starts `leasehold watch` and waits for its initial list. All later changes are reported. */
 async function watching(...words: string[]): Promise<Program> {
   const program = fixture().start('watch', ...words);
-  await program.said(/watching/);
+  await program.printedToStderr(/watching/);
   return program;
 }
 
@@ -69,16 +69,16 @@ test('watch resumes after an API server restart without repeating changes', asyn
   const program = Program.start(['watch', '-o', 'json'], {
     KUBECONFIG: await fixture().file(server.kubeconfig()),
   });
-  await program.said(/watching namespace/);
+  await program.printedToStderr(/watching namespace/);
   elect('before');
   await program.printed(/of-before/);
   const { port } = server;
   await server.stop();
-  await program.said(/the API server did not answer/);
+  await program.printedToStderr(/the API server did not answer/);
   server = await ApiServer.start({ port, state: server.state() });
   elect('after');
   await program.printed(/of-after/);
-  await program.said(/watching again/);
+  await program.printedToStderr(/watching again/);
   const { code, output } = await program.end('SIGINT');
   expect(code).toBe(130);
   const lines = output.trim().split('\n');

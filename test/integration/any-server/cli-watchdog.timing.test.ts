@@ -8,7 +8,7 @@ import {
   childOf,
   eventually,
   isAlive,
-  sayIfAlive,
+  printIfAliveCommand,
   type Program,
 } from '../../../harness/process/program.ts';
 import { STUBBORN } from './stubborn.ts';
@@ -54,7 +54,7 @@ test('the command and its children are killed within the TTL after exec is kille
 
 test('if exec is stopped by SIGSTOP, its command is killed before another process gets the lock', async () => {
   const { program, ids } = await startStubborn('stopped', SHORT_TTL_MS);
-  const probe = `${ids.map(sayIfAlive).join('; ')}; echo mine`;
+  const probe = `${ids.map(printIfAliveCommand).join('; ')}; echo mine`;
   const next = fixture().start('exec', 'stopped', '--', 'sh', '-c', probe);
   program.child.kill('SIGSTOP');
   await eventually('the end of the command', allGone(ids));
@@ -91,7 +91,7 @@ async function startNested(
   const [, ...ids] = await outer.printed(/pid (\d+) (\d+)\n/);
   const watchdog = childOf(outer.pid);
   const inner = childOf(watchdog);
-  const probe = `${ids.map(Number).map(sayIfAlive).join('; ')}; echo mine`;
+  const probe = `${ids.map(Number).map(printIfAliveCommand).join('; ')}; echo mine`;
   return { outer, inner, next: fixture().start('exec', lock, '--', 'sh', '-c', probe) };
 }
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { useFixture } from '../../support/fixture.ts';
 import { Program, SOURCE, eventually, isAlive } from '../../../harness/process/program.ts';
-import { passesOn } from './passes-on.ts';
+import { testForwarding } from './passes-on.ts';
 
 const fixture = useFixture();
 
@@ -15,7 +15,7 @@ describe('leasehold exec releases the lock and', () => {
     expect(await fixture().lease('passed-on')).toBeUndefined();
   });
 
-  passesOn((...command) => fixture().start('exec', 'passed-on', '--', ...command));
+  testForwarding((...command) => fixture().start('exec', 'passed-on', '--', ...command));
 });
 
 describe('leasehold exec', () => {

@@ -8,7 +8,7 @@ import type {
 import type { Client } from '../../../harness/cluster/helpers.ts';
 
 /** Campaigns until the client is closed. In each term, it leads until it is asked to stop. */
-export function stands(
+export function runCandidate(
   { leasehold }: Client,
   name: string,
   options: ElectionOptions,
@@ -27,7 +27,7 @@ export function stands(
 }
 
 /** Waits for the first leader, current or future, that satisfies the predicate. */
-export async function seen(
+export async function waitForLeader(
   election: Election,
   satisfies: (leader: Leader) => boolean,
 ): Promise<Leader> {

@@ -9,7 +9,7 @@ const APPLICATION = fileURLToPath(new URL('on-sigterm.ts', import.meta.url));
 const fixture = useFixture();
 
 /** Starts the application in a new namespace, waits until it holds its lock, and sends it SIGTERM. */
-async function told(
+async function startAndSignal(
   ...more: string[]
 ): Promise<{ program: Program; leases: () => Promise<string[]> }> {
   const { cluster } = fixture();
@@ -24,7 +24,7 @@ async function told(
 }
 
 test('SIGTERM lets the work finish, releases everything, and then terminates the process', async () => {
-  const { program, leases } = await told();
+  const { program, leases } = await startAndSignal();
   expect(await leases()).toContain('work');
   program.child.stdin?.end();
   expect(await program.finished).toMatchObject({ code: null, signal: 'SIGTERM', errors: '' });
@@ -33,7 +33,7 @@ test('SIGTERM lets the work finish, releases everything, and then terminates the
 });
 
 test('an application with its own SIGTERM handler receives the signal once, and decides when to exit', async () => {
-  const { program, leases } = await told('listens');
+  const { program, leases } = await startAndSignal('listens');
   program.child.stdin?.end();
   expect(await program.finished).toMatchObject({ code: 0, signal: null, errors: '' });
   expect(program.output.match(/heard/g)).toHaveLength(1);
@@ -44,7 +44,7 @@ test('an application with its own SIGTERM handler receives the signal once, and 
 test.each([['signal-exit 3'], ['signal-exit 4'], ['signal-exit 3', 'signal-exit 4']])(
   'SIGTERM still releases everything if %s is loaded, and its exit handler runs',
   async (...packages) => {
-    const { program, leases } = await told('stays', ...packages);
+    const { program, leases } = await startAndSignal('stays', ...packages);
     expect(await leases()).toContain('work');
     program.child.stdin?.end();
     expect(await program.finished).toMatchObject({ code: null, signal: 'SIGTERM', errors: '' });
@@ -56,11 +56,11 @@ test.each([['signal-exit 3'], ['signal-exit 4'], ['signal-exit 3', 'signal-exit 
 test.each([[], ['signal-exit 3', 'signal-exit 4']])(
   'a second SIGTERM terminates the process immediately, without releasing its lock',
   async (...packages) => {
-    const { program, leases } = await told(...packages);
+    const { program, leases } = await startAndSignal(...packages);
     // Repeat the signal, because one that arrives within a second counts as a duplicate of the first.
-    const telling = setInterval(() => program.child.kill('SIGTERM'), 100);
+    const resendTimer = setInterval(() => program.child.kill('SIGTERM'), 100);
     expect(await program.finished).toMatchObject({ code: null, signal: 'SIGTERM' });
-    clearInterval(telling);
+    clearInterval(resendTimer);
     expect(program.output).not.toMatch(/stopped/);
     expect(await leases()).toContain('work');
   },

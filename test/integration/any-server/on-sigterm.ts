@@ -9,8 +9,8 @@ import { LONG_TTL } from '../../../harness/util/durations.ts';
 const [namespace = '', ...more] = process.argv.slice(2);
 if (more.includes('listens')) process.once('SIGTERM', () => process.stdout.write('heard\n'));
 if (more.includes('stays')) setInterval(() => undefined, 60_000);
-if (more.includes('signal-exit 3')) (await import('signal-exit-3')).default(told);
-if (more.includes('signal-exit 4')) (await import('signal-exit')).onExit(told);
+if (more.includes('signal-exit 3')) (await import('signal-exit-3')).default(onProcessExit);
+if (more.includes('signal-exit 4')) (await import('signal-exit')).onExit(onProcessExit);
 // A second client that has nothing to release, and therefore finishes closing first.
 await connect({ namespace, identity: 'idle', ttl: LONG_TTL, releaseOnSigterm: true });
 const leasehold = await connect({
@@ -29,6 +29,6 @@ await leasehold.lock('work').run(async ({ signal }) => {
 await leasehold.close();
 process.stdout.write('ends by itself\n');
 
-function told(): void {
+function onProcessExit(): void {
   process.stdout.write('is told of the end\n');
 }

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { Program } from '../../../harness/process/program.ts';
 
 /** Shared tests that `leasehold exec` and `leasehold run` forward stdio, signals and exit codes transparently. */
-export function passesOn(start: (...command: readonly string[]) => Program): void {
+export function testForwarding(start: (...command: readonly string[]) => Program): void {
   test('forwards the exit code, stdin, stdout and stderr', async () => {
     const program = start('sh', '-c', 'cat; echo bad >&2; exit 7');
     program.child.stdin?.end('what came in\n');

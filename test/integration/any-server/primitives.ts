@@ -13,14 +13,14 @@ import {
 } from '../../../harness/cluster/helpers.ts';
 
 /** A namespace, and a factory for clients that may use locks in it. */
-interface Place {
+interface TestNamespace {
   readonly cluster: Requester;
   readonly namespace: string;
   readonly join: (name: string, ttl: Duration) => Promise<{ leasehold: Leasehold }>;
 }
 
 /** The Leases that remain after all clients have closed: the counter, latch and barrier, and the released election. */
-const OUTLIVING = new Set(['imported', 'orders', 'phase', 'published']);
+const PERSISTENT_LEASES = new Set(['imported', 'orders', 'phase', 'published']);
 
 /**
  * Tests the basic lifecycle of each primitive. Runs in virtual time, on the embedded and the real API server, and with
@@ -28,8 +28,8 @@ const OUTLIVING = new Set(['imported', 'orders', 'phase', 'published']);
  *
  * @param settled - in virtual time, advances the clock until the work is done
  */
-export function primitives(open: () => Place, settled = (work: Promise<unknown>) => work): void {
-  let place: Place;
+export function primitives(open: () => TestNamespace, settled = (work: Promise<unknown>) => work): void {
+  let target: TestNamespace;
   let a: Leasehold;
   let b: Leasehold;
   let c: Leasehold;
@@ -37,19 +37,19 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
   let late: Leasehold;
 
   beforeAll(async () => {
-    place = open();
+    target = open();
     [a, b, c, late] = await Promise.all([join('a'), join('b'), join('c'), join('late')]);
     return async () => {
       await settled(Promise.all([a, b, c, late].map((leasehold) => leasehold.close())));
-      const left = await leaseNames(place.cluster, place.namespace);
-      expect(left.filter((name) => !OUTLIVING.has(name))).toEqual([]);
+      const left = await leaseNames(target.cluster, target.namespace);
+      expect(left.filter((name) => !PERSISTENT_LEASES.has(name))).toEqual([]);
     };
   });
 
   const it = (name: string, body: () => Promise<void>) => test(name, () => settled(body()));
   const join = async (name: string, ttl: Duration = '60s') =>
-    (await place.join(name, ttl)).leasehold;
-  const lease = (name: string) => readLease(place.cluster, place.namespace, name);
+    (await target.join(name, ttl)).leasehold;
+  const lease = (name: string) => readLease(target.cluster, target.namespace, name);
 
   async function annotations(name: string, prefix: string): Promise<string[]> {
     const found = Object.entries((await lease(name))?.metadata.annotations ?? {});
@@ -59,12 +59,12 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
   const holders = (name: string): Promise<string[]> => annotations(name, HOLDER_PREFIX);
 
   /** Polls on the clients' clock until the condition is true. Only the test's timeout limits the wait. */
-  async function becomes(look: () => boolean | Promise<boolean>): Promise<void> {
-    while (!(await look())) await pause(a.clock, 50);
+  async function waitUntil(condition: () => boolean | Promise<boolean>): Promise<void> {
+    while (!(await condition())) await pause(a.clock, 50);
   }
 
   function queued(name: string, count: number): Promise<void> {
-    return becomes(async () => (await annotations(name, 'queue.')).length === count);
+    return waitUntil(async () => (await annotations(name, 'queue.')).length === count);
   }
 
   describe('a lock', () => {
@@ -75,7 +75,7 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
       const next = lock.acquire({ metadata: { why: 'three' } });
       await first.release();
       const second = await next;
-      await becomes(async () => {
+      await waitUntil(async () => {
         const text = String(await holders('turns'));
         return text.includes('three') && !text.includes('one');
       });
@@ -87,7 +87,7 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
       const waiting = b.lock('asked').acquire();
       await queued('asked', 1);
       expect(await b.lock('asked').requestRelease({ reason: 'it is late' })).toBe(1);
-      await becomes(() => held.releaseRequested.aborted);
+      await waitUntil(() => held.releaseRequested.aborted);
       expect(held.valid).toBe(true);
       await held.release();
       const next = await waiting;
@@ -98,10 +98,10 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
 
     it('removes an aborted waiter from its queue', async () => {
       const held = await a.lock('given-up').acquire();
-      const patience = new AbortController();
-      const waiting = b.lock('given-up').acquire({ signal: patience.signal });
+      const controller = new AbortController();
+      const waiting = b.lock('given-up').acquire({ signal: controller.signal });
       await queued('given-up', 1);
-      patience.abort();
+      controller.abort();
       await expect(waiting).rejects.toMatchObject({ code: 'ABORTED' });
       await queued('given-up', 0);
       await held.release();
@@ -113,7 +113,7 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
         const leasehold = await join(first, '9s');
         const working = leasehold.lock(first).run(async () => {
           meeting += 1;
-          await becomes(() => meeting === 2);
+          await waitUntil(() => meeting === 2);
           await leasehold.lock(second).run(() => undefined, { detectDeadlock: true });
         });
         const end = await working.then(
@@ -233,11 +233,11 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
       const second = await b.group('workers').join({ metadata: { weight: 2 } });
       const members = await c.group('workers').members();
       expect(members.map(({ metadata }) => metadata)).toContainEqual({ note: 'one & "only"' });
-      await becomes(() => seen.at(-1)?.length === 2);
+      await waitUntil(() => seen.at(-1)?.length === 2);
       await first.leave();
-      await becomes(() => String(seen.at(-1)) === second.id);
+      await waitUntil(() => String(seen.at(-1)) === second.id);
       await second.leave();
-      await becomes(() => seen.at(-1)?.length === 0);
+      await waitUntil(() => seen.at(-1)?.length === 0);
     });
 
     it('supports 100 members with metadata of the maximum size', async () => {
@@ -257,17 +257,17 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
         });
         return [`${HOLDER_PREFIX}${hex}-1`, `${entry} fence=1`];
       });
-      const path = leasePath(place.namespace, 'crowd');
+      const path = leasePath(target.namespace, 'crowd');
       const crowd = await lease('crowd');
       Object.assign(crowd?.metadata.annotations ?? {}, Object.fromEntries(others));
-      expect(await place.cluster.request('PUT', path, crowd)).toMatchObject({ status: 200 });
+      expect(await target.cluster.request('PUT', path, crowd)).toMatchObject({ status: 200 });
       const last = await b.group('crowd').join({ metadata });
       const members = await a.group('crowd').members();
       expect(members.map((member) => member.metadata)).toEqual(Array(100).fill(metadata));
       await first.leave();
       await last.leave();
       expect(await a.group('crowd').members()).toHaveLength(98);
-      expect(await place.cluster.request('DELETE', path)).toMatchObject({ status: 200 });
+      expect(await target.cluster.request('DELETE', path)).toMatchObject({ status: 200 });
     });
   });
 
@@ -278,13 +278,13 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
       const work = async ({ shard, signal }: OwnedShard): Promise<void> => {
         if (owners.has(shard)) overlaps.push(shard);
         owners.set(shard, name);
-        await becomes(() => signal.aborted);
+        await waitUntil(() => signal.aborted);
         owners.delete(shard);
       };
       return leasehold.shards('parts', { count: 24 }).run(work, { signal: stop });
     };
     const shared = (...names: string[]): Promise<unknown> =>
-      becomes(
+      waitUntil(
         () => owners.size === 24 && [...new Set(owners.values())].sort().join() === String(names),
       );
     const leaving = new AbortController();
@@ -307,9 +307,9 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
         values.push(leader?.value);
       }
     })();
-    await becomes(() => values.at(-1) === 'http://10.0.0.1:80');
+    await waitUntil(() => values.at(-1) === 'http://10.0.0.1:80');
     await term.publish('zwei');
-    await becomes(() => values.at(-1) === 'zwei');
+    await waitUntil(() => values.at(-1) === 'zwei');
     await term.resign();
     expect(await annotations('published', 'leasehold.dev/value')).toEqual([]);
   });
@@ -317,7 +317,7 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
   it('status() of every primitive works without the permission to list Leases', async () => {
     const names = ['held', 'permits', 'team', 'published', 'orders', 'imported', 'phase', 'report'];
     const held = await a.lock('held').acquire();
-    const told = await Promise.all([
+    const statuses = await Promise.all([
       late.lock('held').status(),
       late.semaphore('permits', { permits: 3 }).status(),
       late.group('team').status(),
@@ -327,8 +327,8 @@ export function primitives(open: () => Place, settled = (work: Promise<unknown>)
       late.barrier('phase', { parties: 3 }).status(),
       late.once('report', { every: '1h', atMost: '1m' }).status(),
     ]);
-    expect(told.map(({ name }) => name)).toEqual(names);
-    expect(told[0]).toMatchObject({ state: 'held', holders: [{ process: 'a' }] });
+    expect(statuses.map(({ name }) => name)).toEqual(names);
+    expect(statuses[0]).toMatchObject({ state: 'held', holders: [{ process: 'a' }] });
     await held.release();
   });
 }

@@ -6,13 +6,13 @@ import { client, leaseNames, type Client } from '../../../harness/cluster/helper
 const fixture = useSharedFixture();
 /** Ticks every second to keep the tests short. `atMost` is long, so that no run times out on a busy machine. */
 const OFTEN: OnceOptions = { every: '1s', atMost: '5m' };
-let crew: Client[];
+let clients: Client[];
 
 beforeAll(async () => {
   const { cluster, namespace } = fixture();
   const named = (identity: string): Promise<Client> => client(cluster, namespace, { identity });
-  crew = await Promise.all(['a', 'b', 'c'].map(named));
-  return () => Promise.all(crew.map(({ leasehold }) => leasehold.close()));
+  clients = await Promise.all(['a', 'b', 'c'].map(named));
+  return () => Promise.all(clients.map(({ leasehold }) => leasehold.close()));
 });
 
 /** Runs the job on all clients until `count` runs have happened. */
@@ -25,7 +25,7 @@ async function runs(name: string, options: OnceOptions, count: number): Promise<
   };
   const { signal } = enough;
   await Promise.all(
-    crew.map(({ leasehold }) => leasehold.once(name, options).run(work, { signal })),
+    clients.map(({ leasehold }) => leasehold.once(name, options).run(work, { signal })),
   );
   return seen;
 }
@@ -50,7 +50,7 @@ test('each tick runs in exactly one process, with an increasing fence', async ()
 });
 
 test('a run that throws is recorded as failed, and describe and ls show the failure', async () => {
-  const failing = crew[0]?.leasehold.once('failing', OFTEN).tryRun(() => {
+  const failing = clients[0]?.leasehold.once('failing', OFTEN).tryRun(() => {
     throw new Error('no paper');
   });
   await expect(failing).rejects.toThrow('no paper');
@@ -74,10 +74,10 @@ test('a run that throws is recorded as failed, and describe and ls show the fail
 test('a job can be paused, triggered and resumed from the CLI', async () => {
   const yearly: OnceOptions = { cron: '0 0 1 1 *', atMost: '1m' };
   const stop = new AbortController();
-  const lives = crew.map(({ leasehold }) =>
+  const lives = clients.map(({ leasehold }) =>
     leasehold.once('by hand', yearly).run(() => undefined, { signal: stop.signal }),
   );
-  await crew[0]?.leasehold.once('by hand', yearly).resume();
+  await clients[0]?.leasehold.once('by hand', yearly).resume();
   const dry = await fixture().run('pause', 'by hand', '--dry-run');
   expect(dry.output).toMatch(/state +waits for its next tick\n/);
   expect(await fixture().run('pause', 'by hand')).toMatchObject({ code: 80 });
@@ -91,14 +91,14 @@ test('a job can be paused, triggered and resumed from the CLI', async () => {
   const triggered = await fixture().run('trigger', 'by hand', '--yes', '-o', 'json');
   expect(JSON.parse(triggered.output)).toMatchObject({ kind: 'Trigger', result: 'began' });
   expect(await fixture().run('resume', 'by hand', '--yes')).toMatchObject({ code: 0 });
-  await crew[0]?.leasehold.once('by hand', yearly).pause({ reason: 'no paper' });
+  await clients[0]?.leasehold.once('by hand', yearly).pause({ reason: 'no paper' });
   const listed = JSON.parse((await fixture().run('ls', '-o', 'json')).output) as {
     items: object[];
   };
   expect(listed.items).toContainEqual(
     expect.objectContaining({ name: 'by hand', paused: true, pausedReason: 'no paper' }),
   );
-  await crew[0]?.leasehold.once('by hand', yearly).resume();
+  await clients[0]?.leasehold.once('by hand', yearly).resume();
   const { output } = await fixture().run('describe', 'by hand');
   expect(output).toMatch(/^State +(idle|running)$/m);
   expect(output).toMatch(/\(triggered by hand\)$/m);

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Program } from '../../../harness/process/program.ts';
-import { passesOn } from './passes-on.ts';
+import { testForwarding } from './passes-on.ts';
 
 /** Starts a command that uses no locks under `leasehold run`. */
 function run(command: readonly string[], environment: Record<string, string> = {}): Program {
@@ -8,7 +8,7 @@ function run(command: readonly string[], environment: Record<string, string> = {
 }
 
 describe('leasehold run', () => {
-  passesOn((...command) => run(command));
+  testForwarding((...command) => run(command));
 
   test('forwards SIGWINCH without exiting itself', async () => {
     const program = run(['sh', '-c', 'trap "exit 9" WINCH; echo up; read -r line']);

@@ -18,7 +18,7 @@ export function isOpen(port: number): Promise<boolean> {
  * Waits until the demo's processes and files are gone, which takes a moment if it was killed, and checks that its port
  * is closed.
  */
-export async function nothingIsLeft(
+export async function expectNoLeftovers(
   directory: string,
   pids: readonly number[],
   port: number,

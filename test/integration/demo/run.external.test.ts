@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { beforeEach, expect, it } from 'vitest';
 import { Program, childrenOf } from '../../../harness/process/program.ts';
 import { needs, TERMINAL } from '../../support/conditions.ts';
-import { isOpen, nothingIsLeft } from './leftovers.ts';
+import { isOpen, expectNoLeftovers } from './leftovers.ts';
 
 const RUN = fileURLToPath(new URL('../../../demo/run.ts', import.meta.url));
 
@@ -42,6 +42,6 @@ needs(TERMINAL).describe('npm run demo in a terminal', () => {
     expect(before).toContain('\u001b[?25h');
     expect(after).toMatch(/0 overlaps/);
     expect(after).not.toContain('\u001b');
-    await nothingIsLeft(directory, pids, port);
+    await expectNoLeftovers(directory, pids, port);
   });
 });

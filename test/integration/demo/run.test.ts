@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { openCluster } from '../../../src/kube/cluster.ts';
 import { Program, childrenOf, eventually, isAlive } from '../../../harness/process/program.ts';
-import { nothingIsLeft } from './leftovers.ts';
+import { expectNoLeftovers } from './leftovers.ts';
 
 const RUN = fileURLToPath(new URL('../../../demo/run.ts', import.meta.url));
 /** Longer than any test. Each test stops the demo once it has seen the expected output. */
@@ -63,7 +63,7 @@ describe('npm run demo', () => {
     const { code, output, errors } = await demo.finished;
     expect({ code, errors }).toEqual({ code: 0, errors: '' });
     expect(output).toMatch(/0 overlaps/);
-    await nothingIsLeft(directory, [], port);
+    await expectNoLeftovers(directory, [], port);
   });
 
   it.each([
@@ -82,7 +82,7 @@ describe('npm run demo', () => {
       const { code, errors } = await demo.finished;
       expect({ code, errors }).toEqual({ code: 0, errors: '' });
       expect(pids.filter(isAlive)).toEqual([]);
-      await nothingIsLeft(directory, pids, port);
+      await expectNoLeftovers(directory, pids, port);
     },
   );
 
@@ -114,7 +114,7 @@ describe('npm run demo', () => {
     await demo.printed(new RegExp(`worker-\\d+ starts, pid \\d+, for ${replaced}\n`));
     const pids = childrenOf(demo.pid);
     await demo.end('SIGKILL');
-    await nothingIsLeft(directory, pids, port);
+    await expectNoLeftovers(directory, pids, port);
   });
 
   it('exits when its stdout is closed', async () => {
@@ -124,7 +124,7 @@ describe('npm run demo', () => {
     const pids = childrenOf(demo.pid);
     demo.child.stdout?.destroy();
     expect((await demo.finished).code).toBe(0);
-    await nothingIsLeft(directory, pids, port);
+    await expectNoLeftovers(directory, pids, port);
   });
 
   it('prints a one-line error if it cannot create its temporary directory', async () => {

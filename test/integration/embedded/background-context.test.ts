@@ -7,7 +7,7 @@ import { isCollected } from '../../../harness/util/collected.ts';
 
 /** A short TTL, so that renewals soon produce the requests that the test inspects. */
 const TTL = '2s';
-const SOME = 4;
+const REQUEST_COUNT = 4;
 
 const request = new AsyncLocalStorage<object>();
 let server: ApiServer;
@@ -22,15 +22,15 @@ function nextRequests(): Promise<readonly unknown[]> {
   const stores: unknown[] = [];
   const write = Reflect.get<Socket, 'write'>(Socket.prototype, 'write');
   return new Promise((resolve) => {
-    Socket.prototype.write = function (this: Socket, ...words: unknown[]) {
+    Socket.prototype.write = function (this: Socket, ...args: unknown[]) {
       if (
-        /^[A-Z]+ \S+ HTTP\/1\.1\r\n/.test(String(words[0])) &&
-        stores.push(request.getStore()) === SOME
+        /^[A-Z]+ \S+ HTTP\/1\.1\r\n/.test(String(args[0])) &&
+        stores.push(request.getStore()) === REQUEST_COUNT
       ) {
         Socket.prototype.write = write;
         resolve(stores);
       }
-      return Reflect.apply(write, this, words) as boolean;
+      return Reflect.apply(write, this, args) as boolean;
     };
   });
 }
@@ -61,12 +61,12 @@ it.for<[string, (client: Leasehold) => Promise<unknown>]>([
 ])(
   "background work does not retain the caller's async context after using %s",
   async ([, call]) => {
-    const told: string[] = [];
+    const leakedEvents: string[] = [];
     let isOver = false;
     const client = await connectToServer(server, {
       ttl: TTL,
       onEvent: ({ type }) => {
-        if (isOver && request.getStore()) told.push(type);
+        if (isOver && request.getStore()) leakedEvents.push(type);
         // A stalled process loses its session. Start a new one, or no more renewals would be sent.
         if (type === 'session-lost') client.lock('next').acquire().catch(String);
       },
@@ -81,8 +81,8 @@ it.for<[string, (client: Leasehold) => Promise<unknown>]>([
     };
     const result = await request.run(store.deref() ?? {}, use);
     isOver = true;
-    expect(await nextRequests()).toEqual(Array.from({ length: SOME }, () => undefined));
-    expect(told).toEqual([]);
+    expect(await nextRequests()).toEqual(Array.from({ length: REQUEST_COUNT }, () => undefined));
+    expect(leakedEvents).toEqual([]);
     expect(await isCollected(store)).toBe(true);
     // Keep the call's result referenced until here.
     expect([result]).toHaveLength(1);

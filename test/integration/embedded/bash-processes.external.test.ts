@@ -23,7 +23,7 @@ needs(installed('bash'), installed('curl')).describe('leasehold_run in bash', ()
   beforeAll(async () => {
     ({ leasehold: node } = await client(fixture().cluster, fixture().namespace));
     const sidecar = fixture().start('sidecar', '--port', '0', '--ttl', '60s');
-    [url] = await sidecar.said(/http:\/\/\S+(?=\s)/);
+    [url] = await sidecar.printedToStderr(/http:\/\/\S+(?=\s)/);
     return async () => {
       await node.close();
       await sidecar.end('SIGKILL');

@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { expect, it } from 'vitest';
-import type { Found, Page } from '../../../src/dashboard/shared/messages.ts';
+import type { ServerSearchResult, Page } from '../../../src/dashboard/shared/messages.ts';
 import { connect } from '../../../src/index.ts';
 import { ApiServer } from '../../../src/testing/index.ts';
 import { useDirectory } from '../../support/directory.ts';
@@ -18,8 +18,8 @@ onlyIf(process.platform === 'linux').test(
     await writeFile(folder('xdg-open'), '#!/bin/sh\nexit 3\n', { mode: 0o755 });
     const environment = { KUBECONFIG: folder('kubeconfig'), PATH: folder('.') };
     const dashboard = Program.start(['dashboard', '-n', 'biling'], environment);
-    await dashboard.said(/the browser did not open \(xdg-open ended with exit code 3\)/);
-    await dashboard.said(/namespace biling does not exist/);
+    await dashboard.printedToStderr(/the browser did not open \(xdg-open ended with exit code 3\)/);
+    await dashboard.printedToStderr(/namespace biling does not exist/);
     expect(await dashboard.end('SIGINT')).toMatchObject({ code: 130 });
     const { errors } = await Program.start(['ls', '-n', 'biling'], environment).finished;
     expect(errors).toContain('namespace biling does not exist');
@@ -41,7 +41,7 @@ it("the dashboard of leasehold dev uses its own cluster, and not that of the use
     command: `leasehold resign mailer -n default --kubeconfig ${kubeconfig}`,
   });
   const found = await eventually('a response of the lock server', async () => {
-    const { rows, problems } = await get<Found>('/found/order-17');
+    const { rows, problems } = await get<ServerSearchResult>('/found/order-17');
     return rows.length + problems.length > 0 ? { rows, problems } : undefined;
   });
   expect(found).toMatchObject({ rows: [{ name: 'order-17' }], problems: [] });

@@ -405,10 +405,10 @@ needs(BROWSER).describe('the dashboard', () => {
 
   it('names all locks of a deadlock, and marks each as deadlocked in the list', async () => {
     await contend(0.8, { warehouse: ['first', 'second'], orders: ['second', 'first'] });
-    const trouble = page.locator('.troubles li');
-    await trouble.getByRole('link', { name: 'orders', exact: true }).waitFor();
-    await trouble.getByRole('link', { name: 'warehouse', exact: true }).waitFor();
-    expect(await trouble.count()).toBe(1);
+    const problem = page.locator('.troubles li');
+    await problem.getByRole('link', { name: 'orders', exact: true }).waitFor();
+    await problem.getByRole('link', { name: 'warehouse', exact: true }).waitFor();
+    expect(await problem.count()).toBe(1);
     expect(await page.locator('.state.bad').allInnerTexts()).toEqual(Array(3).fill('deadlock'));
   });
 
@@ -468,34 +468,34 @@ needs(BROWSER).describe('the dashboard', () => {
     const { origin } = new URL(dashboard.address);
     const [own] = await page.context().cookies();
     const cookie = `${own?.name ?? ''}=${own?.value ?? ''}`;
-    const ask = (path: string, headers: IncomingHttpHeaders) => answerOf(origin + path, headers);
-    expect((await ask('/page.js', { cookie })).status).toBe(200);
+    const get = (path: string, headers: IncomingHttpHeaders) => responseOf(origin + path, headers);
+    expect((await get('/page.js', { cookie })).status).toBe(200);
     const nothing = { status: 403, body: '' };
     const guess = 'x'.repeat(own?.value.length ?? 0);
     for (const path of ['/', '/news', '/page.js', '/?key=', `/?key=${guess}`]) {
-      expect(await ask(path, {})).toEqual(nothing);
+      expect(await get(path, {})).toEqual(nothing);
       for (const key of ['', guess]) {
-        expect(await ask(path, { cookie: `${own?.name ?? ''}=${key}` })).toEqual(nothing);
+        expect(await get(path, { cookie: `${own?.name ?? ''}=${key}` })).toEqual(nothing);
       }
-      expect(await ask(path, { cookie, host: 'leasehold.example' })).toEqual(nothing);
-      expect(await ask(path, { cookie, origin: 'http://other.example' })).toEqual(nothing);
-      expect(await ask(path, { cookie, 'sec-fetch-site': 'cross-site' })).toEqual(nothing);
+      expect(await get(path, { cookie, host: 'leasehold.example' })).toEqual(nothing);
+      expect(await get(path, { cookie, origin: 'http://other.example' })).toEqual(nothing);
+      expect(await get(path, { cookie, 'sec-fetch-site': 'cross-site' })).toEqual(nothing);
       const framed = { cookie, 'sec-fetch-site': 'same-site', 'sec-fetch-dest': 'iframe' };
-      expect(await ask(path, framed)).toEqual(nothing);
-      expect(await ask(path, { cookie, origin: 'http://127.0.0.1:1' })).toEqual(nothing);
+      expect(await get(path, framed)).toEqual(nothing);
+      expect(await get(path, { cookie, origin: 'http://127.0.0.1:1' })).toEqual(nothing);
     }
     const { port, search } = new URL(dashboard.address);
     for (const name of ['localhost.example', '127.0.0.1.example', 'x.localhost']) {
       const host = `${name}:${port}`;
-      const rebound = await ask(`/${search}`, { cookie, host, accept: 'text/html' });
+      const rebound = await get(`/${search}`, { cookie, host, accept: 'text/html' });
       expect(rebound).toEqual({
         status: 403,
         body: expect.not.stringMatching(/leasehold/) as string,
       });
     }
     const link = { cookie, 'sec-fetch-site': 'cross-site', 'sec-fetch-dest': 'document' };
-    expect(await ask('/news', link)).toEqual(nothing);
-    expect((await ask('/', link)).body).not.toContain(own?.value);
+    expect(await get('/news', link)).toEqual(nothing);
+    expect((await get('/', link)).body).not.toContain(own?.value);
   });
 
   it('offers and accepts no repairs in read-only mode', async () => {
@@ -534,7 +534,7 @@ needs(BROWSER).test(
     const demo = runDemo(
       {
         seconds: 60,
-        isPatient: true,
+        staysOpenForPage: true,
         seed: 7,
         terminal: false,
         folder: folder('page'),
@@ -577,10 +577,10 @@ needs(BROWSER).test(
   },
 );
 
-async function answerOf(
+async function responseOf(
   url: string,
   headers: IncomingHttpHeaders,
 ): Promise<{ status: number | undefined; body: string }> {
-  const [answer] = (await once(request(url, { headers }).end(), 'response')) as [IncomingMessage];
-  return { status: answer.statusCode, body: await text(answer) };
+  const [response] = (await once(request(url, { headers }).end(), 'response')) as [IncomingMessage];
+  return { status: response.statusCode, body: await text(response) };
 }

@@ -18,11 +18,11 @@ interface Application {
 interface Fixture {
   readonly server: () => ApiServer;
   /** Starts `ending.ts`, and resolves once it holds one lock and waits for another. */
-  readonly working: (option: string, start?: (words: string[]) => Program) => Promise<Application>;
+  readonly working: (option: string, start?: (args: string[]) => Program) => Promise<Application>;
 }
 
 /** An API server for all tests of a file, on which another client holds a lock and leads an election. */
-export function useEndingFixture(): Fixture {
+export function useShutdownFixture(): Fixture {
   const directory = useDirectory();
   let server: ApiServer;
   let other: Leasehold;
@@ -43,7 +43,7 @@ export function useEndingFixture(): Fixture {
 
   async function working(
     option: string,
-    start: (words: string[]) => Program = (words) => Program.spawn(process.execPath, words, {}),
+    start: (args: string[]) => Program = (args) => Program.spawn(process.execPath, args, {}),
   ): Promise<Application> {
     started += 1;
     const identity = `application-${String(started)}`;

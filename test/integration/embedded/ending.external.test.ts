@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { Program, eventually } from '../../../harness/process/program.ts';
 import { needs, TERMINAL } from '../../support/conditions.ts';
-import { useEndingFixture } from './ending-fixture.ts';
+import { useShutdownFixture } from './ending-fixture.ts';
 
-const { working } = useEndingFixture();
+const { working } = useShutdownFixture();
 
 needs(TERMINAL).describe('an application with releaseOnSignals in a terminal', () => {
   const inTerminal = (words: string[]): Program => Program.spawnInTerminal(words, {});

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { connectToServer } from '../../../src/testing/index.ts';
 import { eventually } from '../../../harness/process/program.ts';
 import { LONG_TTL } from '../../../harness/util/durations.ts';
-import { useEndingFixture } from './ending-fixture.ts';
+import { useShutdownFixture } from './ending-fixture.ts';
 
-const { server, working } = useEndingFixture();
+const { server, working } = useShutdownFixture();
 
 it('an idle session is deleted after `restAfter`', async () => {
   const sessions = (identity: string): unknown[] =>

@@ -5,7 +5,7 @@ import { ApiServer, connectToServer } from '../../../src/testing/index.ts';
 import { LONG_TTL } from '../../../harness/util/durations.ts';
 
 const caller = new AsyncLocalStorage<string>();
-const told: string[] = [];
+const events: string[] = [];
 
 let server: ApiServer;
 let leasehold: Leasehold;
@@ -16,7 +16,7 @@ beforeAll(async () => {
     ttl: LONG_TTL,
     onEvent: ({ type }) => {
       if (type === 'acquired' || type === 'released')
-        told.push(`${type} ${String(caller.getStore())}`);
+        events.push(`${type} ${String(caller.getStore())}`);
     },
   });
   return async () => {
@@ -33,14 +33,14 @@ it.for([
 ] as const)(
   'emits the events for %s in the async context of the caller that waited for it',
   async ([, acquire]) => {
-    told.length = 0;
+    events.length = 0;
     const callers = ['first', 'second', 'third'];
     const use = async (): Promise<void> => {
       const held: Held = await acquire();
       await held.release();
     };
     await Promise.all(callers.map((name) => caller.run(name, use)));
-    expect(told.toSorted()).toEqual(
+    expect(events.toSorted()).toEqual(
       ['acquired', 'released'].flatMap((type) => callers.map((name) => `${type} ${name}`)),
     );
   },

@@ -11,8 +11,8 @@ export class Kubectl {
     this.#directory = directory;
   }
 
-  start(words: readonly string[], environment: Readonly<Record<string, string>> = {}): Program {
-    return Program.spawn(this.#program, words, {
+  start(args: readonly string[], environment: Readonly<Record<string, string>> = {}): Program {
+    return Program.spawn(this.#program, args, {
       ...environment,
       KUBECONFIG: join(this.#directory, 'kubeconfig'),
       KUBECACHEDIR: join(this.#directory, 'cache'),
@@ -21,19 +21,19 @@ export class Kubectl {
 
   /** @param input - sent to stdin as JSON, for `-f -` */
   run(
-    words: readonly string[],
+    args: readonly string[],
     input?: unknown,
     environment?: Readonly<Record<string, string>>,
   ): Promise<Finished> {
-    const { child, finished } = this.start(words, environment);
+    const { child, finished } = this.start(args, environment);
     child.stdin?.end(input === undefined ? undefined : JSON.stringify(input));
     return finished;
   }
 
   /** Runs kubectl and returns its output. Throws if it fails. */
-  async expect(words: string, input?: unknown): Promise<string> {
-    const { code, output, errors } = await this.run(words.split(' '), input);
-    if (code !== 0) throw new Error(`kubectl ${words}: ${errors}${output}`);
+  async expect(args: string, input?: unknown): Promise<string> {
+    const { code, output, errors } = await this.run(args.split(' '), input);
+    if (code !== 0) throw new Error(`kubectl ${args}: ${errors}${output}`);
     return output;
   }
 }

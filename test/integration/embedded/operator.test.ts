@@ -21,7 +21,7 @@ import {
  * The built program must stay below 150 MiB, which `npm run bench -- operator` checks. This test runs the sources, for
  * which Node's TypeScript support takes up to 40 MiB more.
  */
-const MOST_MEBIBYTES = 170;
+const MAX_MEBIBYTES = 170;
 /** As in the chart's Deployment: Node takes the second value from the Pod's memory limit. */
 const NODE_OPTIONS = '--max-semi-space-size=4 --max-old-space-size=256';
 
@@ -39,7 +39,7 @@ beforeEach(async () => {
 
 describe('leasehold operator', () => {
   needs({ description: 'the /proc of Linux', isMet: platform() === 'linux' }).test(
-    `tracks ${String(SESSIONS)} sessions, ${String(LOCKS)} locks and ${String(PODS)} Pods within ${String(MOST_MEBIBYTES)} MiB, and sends no unnecessary requests`,
+    `tracks ${String(SESSIONS)} sessions, ${String(LOCKS)} locks and ${String(PODS)} Pods within ${String(MAX_MEBIBYTES)} MiB, and sends no unnecessary requests`,
     async () => {
       populate(server.handler.store);
       const kubeconfig = directory('kubeconfig');
@@ -96,7 +96,7 @@ describe('leasehold operator', () => {
       const status = readFileSync(`/proc/${String(operator.pid)}/status`, 'latin1');
       const mebibytes = Number(/VmRSS:\s+(\d+)/.exec(status)?.[1]) / 1_024;
       process.stdout.write(`resident, from the sources: ${mebibytes.toFixed(0)} MiB\n`);
-      expect(mebibytes).toBeLessThan(MOST_MEBIBYTES);
+      expect(mebibytes).toBeLessThan(MAX_MEBIBYTES);
       expect(await operator.end()).toMatchObject({ code: 0, errors: '' });
     },
   );

@@ -134,7 +134,7 @@ function defineTests(installation: Installation): void {
     );
     const [, ...found] = await reused.printed(/found\t(\d+)\t(\d+)/);
     expect(found.map(Number)).toEqual([id, 1]);
-    await reused.said(new RegExp(NO_TOKEN));
+    await reused.printedToStderr(new RegExp(NO_TOKEN));
   });
 
   describe.each([STRICT, NOT_STRICT])('with sql_mode %s', (mode) => {

@@ -12,11 +12,11 @@ export const LARGE = {
 const outputs = new Map<string, string>();
 
 /** Returns the output of `leasehold fence`. */
-export async function script(...words: readonly string[]): Promise<string> {
-  const key = JSON.stringify(words);
+export async function script(...args: readonly string[]): Promise<string> {
+  const key = JSON.stringify(args);
   const cached = outputs.get(key);
   if (cached !== undefined) return cached;
-  const { code, output, errors } = await Program.start(['fence', ...words], {}).finished;
+  const { code, output, errors } = await Program.start(['fence', ...args], {}).finished;
   expect({ code, errors }).toEqual({ code: 0, errors: '' });
   outputs.set(key, output);
   return output;
@@ -38,8 +38,8 @@ export function removal(...texts: readonly string[]): string {
 }
 
 /** Runs a command with this input and returns its output. Throws its stderr if it fails. */
-export function pipe(command: string, words: readonly string[], input: string): string {
-  const { status, stdout, stderr, error } = spawnSync(command, words, { input, encoding: 'utf8' });
+export function pipe(command: string, args: readonly string[], input: string): string {
+  const { status, stdout, stderr, error } = spawnSync(command, args, { input, encoding: 'utf8' });
   if (status !== 0) throw error ?? new Error(stderr);
   return stdout.trim();
 }

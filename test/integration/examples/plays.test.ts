@@ -7,8 +7,8 @@ test.concurrent(
     const output = await played('shutdown', onTestFinished);
     for (const framework of ['express', 'fastify']) {
       const lines = output.split('\n').filter((line) => line.startsWith(`${framework}  `));
-      const told = lines.map((line) => line.slice(framework.length + 2));
-      expect(told).toEqual([
+      const messages = lines.map((line) => line.slice(framework.length + 2));
+      expect(messages).toEqual([
         expect.stringMatching(/^serves /),
         'sends an invoice',
         'accepts no more requests',
@@ -23,8 +23,8 @@ test.concurrent(
         'ends',
       ]);
     }
-    const answers = output.split('\n').filter((line) => line.startsWith('requests: '));
-    expect(answers).toEqual([
+    const responses = output.split('\n').filter((line) => line.startsWith('requests: '));
+    expect(responses).toEqual([
       'requests: 200 and 200, and a late one is refused',
       'requests: 500 and 500, and a late one is refused',
       'requests: 200 and 200, and a late one is refused',

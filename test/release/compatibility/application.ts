@@ -40,20 +40,20 @@ let endedSessions = 0;
 const listeners = new Set<() => void>();
 
 /** Resolves when the condition is true. It is checked now and after each change. */
-function until(isSo: () => boolean): Promise<void> {
+function until(isMet: () => boolean): Promise<void> {
   return new Promise((resolve) => {
-    const look = (): void => {
-      if (!isSo()) return;
-      listeners.delete(look);
+    const check = (): void => {
+      if (!isMet()) return;
+      listeners.delete(check);
       resolve();
     };
-    listeners.add(look);
-    look();
+    listeners.add(check);
+    check();
   });
 }
 
 function changed(): void {
-  for (const look of listeners) look();
+  for (const check of listeners) check();
 }
 
 const client = await connect({

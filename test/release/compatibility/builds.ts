@@ -102,21 +102,21 @@ async function extract(commit: Release, directory: string): Promise<void> {
   await rm(archive);
 }
 
-async function npm(cwd: string, ...words: readonly string[]): Promise<void> {
+async function npm(cwd: string, ...args: readonly string[]): Promise<void> {
   try {
-    await run('npm', [...words, '--ignore-scripts'], { cwd, shell: process.platform === 'win32' });
+    await run('npm', [...args, '--ignore-scripts'], { cwd, shell: process.platform === 'win32' });
   } catch (error) {
     const { stderr = '' } = error as { stderr?: string };
     throw new ReleasedUnavailableError(
-      `its dependencies cannot be installed (npm ${words.join(' ')}):\n${stderr.slice(-2_000)}`,
+      `its dependencies cannot be installed (npm ${args.join(' ')}):\n${stderr.slice(-2_000)}`,
       { cause: error },
     );
   }
 }
 
-async function node(cwd: string, ...words: readonly string[]): Promise<void> {
+async function node(cwd: string, ...args: readonly string[]): Promise<void> {
   try {
-    await run(process.execPath, words, { cwd });
+    await run(process.execPath, args, { cwd });
   } catch (error) {
     const { stdout = '', stderr = '' } = error as { stdout?: string; stderr?: string };
     throw new Error(`${cwd} does not compile:\n${stdout}${stderr}`, { cause: error });

@@ -8,10 +8,10 @@ import { byName, type Manifest } from '../../../harness/helm/manifests.ts';
 import type { Schema } from '../../cluster/chart/schema.ts';
 import { PACKAGES } from './builds.ts';
 
-const LEAST = ['minimum', 'minLength', 'minItems'];
-const MOST = ['maximum', 'maxLength', 'maxItems'];
+const MIN_KEYWORDS = ['minimum', 'minLength', 'minItems'];
+const MAX_KEYWORDS = ['maximum', 'maxLength', 'maxItems'];
 /** Schema keywords that a later version must keep unchanged or drop. */
-const SAME = ['pattern', 'uniqueItems'];
+const FIXED_KEYWORDS = ['pattern', 'uniqueItems'];
 /** Maps a released pattern to a newer one that is known to match a superset. */
 const WIDER: Readonly<Record<string, string>> = {
   '^[0-9]+(ms|s|m|h)$': '^([0-9]+h)?([0-9]+m)?([0-9]+s)?([0-9]+ms)?$',
@@ -20,20 +20,20 @@ const WIDER: Readonly<Record<string, string>> = {
 function schemaOf(project: string): Schema {
   const text = readFileSync(join(project, 'charts/leasehold/values.schema.json'), 'utf8');
   const schema = JSON.parse(text) as Schema;
-  return JSON.parse(text, (_, part: unknown) => whole(part, schema.definitions ?? {})) as Schema;
+  return JSON.parse(text, (_, part: unknown) => resolveRefs(part, schema.definitions ?? {})) as Schema;
 }
 
 /** Resolves the references of a schema and merges them into it. */
-function whole(part: unknown, definitions: Readonly<Record<string, Schema>>): unknown {
+function resolveRefs(part: unknown, definitions: Readonly<Record<string, Schema>>): unknown {
   if (typeof part !== 'object' || part === null || Array.isArray(part)) return part;
   const { $ref, allOf = [], else: otherwise, ...own } = part as Schema;
   const named = $ref === undefined ? undefined : definitions[$ref.replace('#/definitions/', '')];
-  const parts = [named, ...allOf, otherwise].map((one) => whole(one, definitions));
+  const parts = [named, ...allOf, otherwise].map((one) => resolveRefs(one, definitions));
   return Object.assign({}, ...parts, own) as Schema;
 }
 
 /** Lists the values that the schema `before` accepts and the schema `now` might reject. */
-function refused(before: Schema, now: Schema | boolean | undefined, at = 'values'): string[] {
+function incompatibilities(before: Schema, now: Schema | boolean | undefined, at = 'values'): string[] {
   if (now === true) return [];
   if (!now) return [`${at} is unknown`];
   const found: string[] = [];
@@ -44,10 +44,10 @@ function refused(before: Schema, now: Schema | boolean | undefined, at = 'values
   if (unknown.length > 0) found.push(`${at} cannot be ${unknown.join()} any more`);
   const limit = (schema: Schema, name: string, none: number): number =>
     Number(schema[name] ?? none);
-  for (const name of [...LEAST, ...MOST, ...SAME]) {
-    const isTighter = LEAST.includes(name)
+  for (const name of [...MIN_KEYWORDS, ...MAX_KEYWORDS, ...FIXED_KEYWORDS]) {
+    const isTighter = MIN_KEYWORDS.includes(name)
       ? limit(now, name, -Infinity) > limit(before, name, -Infinity)
-      : MOST.includes(name)
+      : MAX_KEYWORDS.includes(name)
         ? limit(now, name, Infinity) < limit(before, name, Infinity)
         : ![undefined, before[name], WIDER[String(before[name])]].includes(now[name]);
     if (isTighter) found.push(`${at} has the ${name} ${String(now[name])}`);
@@ -58,9 +58,9 @@ function refused(before: Schema, now: Schema | boolean | undefined, at = 'values
   for (const [name, value] of Object.entries(before.properties ?? {})) {
     if (value === false) continue;
     const next = now.properties?.[name] ?? now.additionalProperties ?? true;
-    found.push(...refused(value, next, `${at}.${name}`));
+    found.push(...incompatibilities(value, next, `${at}.${name}`));
   }
-  if (before.items) found.push(...refused(before.items, now.items ?? true, `${at}[]`));
+  if (before.items) found.push(...incompatibilities(before.items, now.items ?? true, `${at}[]`));
   return found;
 }
 
@@ -115,5 +115,5 @@ function identity({ kind, metadata, spec }: Manifest): unknown {
 
 it('the chart accepts all values that the released chart accepts', () => {
   const now = schemaOf(join(import.meta.dirname, '../../..'));
-  expect(refused(schemaOf(PACKAGES.released), now)).toEqual([]);
+  expect(incompatibilities(schemaOf(PACKAGES.released), now)).toEqual([]);
 });

@@ -1,12 +1,12 @@
 import { setImmediate } from 'node:timers/promises';
 import type { Election, Held, Leasehold, Semaphore } from '../../../src/index.ts';
-import { monotonic, type Company, type HistoryWriter } from '../../cluster/chaos/history.ts';
+import { monotonic, type Sharing, type HistoryWriter } from '../../cluster/chaos/history.ts';
 
 /** The counter that all processes increment. */
 export const COUNTER = 'orders';
 const ROUNDS = 3;
 /** A wait that takes this long is stuck. The timeout error names the lock. */
-const PATIENCE = { timeout: '4m' } as const;
+const WAIT_OPTIONS = { timeout: '4m' } as const;
 const PRINTERS = 3;
 
 /** The client itself, or lock servers. */
@@ -14,7 +14,7 @@ export type Locks = Pick<Leasehold, 'lock' | 'readWriteLock' | 'semaphore'>;
 
 type Hold = Pick<Held, 'fence' | 'valid' | 'validFor'>;
 
-interface Place {
+interface ContentionDeps {
   readonly client: Leasehold;
   readonly locks: Locks;
 }
@@ -27,7 +27,7 @@ export class Contention {
   readonly #history: HistoryWriter;
   #visits = 0;
 
-  constructor({ client, locks }: Place, election: Election, history: HistoryWriter) {
+  constructor({ client, locks }: ContentionDeps, election: Election, history: HistoryWriter) {
     this.#client = client;
     this.#locks = locks;
     this.#election = election;
@@ -40,11 +40,11 @@ export class Contention {
     const books = locks.readWriteLock('books');
     const printers = locks.semaphore('printers', { permits: PRINTERS });
     await Promise.all([
-      rounds(() => locks.lock('stock').run((held) => this.#visit('stock', held), PATIENCE)),
+      rounds(() => locks.lock('stock').run((held) => this.#visit('stock', held), WAIT_OPTIONS)),
       rounds(() =>
-        books.read.run((held) => this.#visit('books', held, { mode: 'shared' }), PATIENCE),
+        books.read.run((held) => this.#visit('books', held, { mode: 'shared' }), WAIT_OPTIONS),
       ),
-      rounds(() => books.write.run((held) => this.#visit('books', held), PATIENCE)),
+      rounds(() => books.write.run((held) => this.#visit('books', held), WAIT_OPTIONS)),
       rounds((round) => this.#print(printers, 1 + (round % 2))),
       // Lock servers do not support the remaining primitives.
       ...(locks === this.#client
@@ -55,7 +55,7 @@ export class Contention {
   }
 
   async #print(printers: Semaphore, permits: number): Promise<void> {
-    await using held = await printers.acquire({ permits, ...PATIENCE });
+    await using held = await printers.acquire({ permits, ...WAIT_OPTIONS });
     await this.#visit('printers', held, { mode: 'permit', weight: permits, limit: PRINTERS });
   }
 
@@ -67,7 +67,7 @@ export class Contention {
         this.#visit('stock', { valid, validFor, fence: fences.stock }),
         this.#visit('ledger', { valid, validFor, fence: fences.ledger }),
       ]);
-    }, PATIENCE);
+    }, WAIT_OPTIONS);
   }
 
   async #lead(): Promise<void> {
@@ -79,11 +79,11 @@ export class Contention {
 
   async #add(): Promise<void> {
     this.#history.write({ type: 'add', at: monotonic() });
-    const sum = await this.#client.counter(COUNTER).add(1, PATIENCE);
+    const sum = await this.#client.counter(COUNTER).add(1, WAIT_OPTIONS);
     this.#history.write({ type: 'added', at: monotonic(), sum });
   }
 
-  async #visit(lock: string, { fence, valid, validFor }: Hold, beside?: Company): Promise<void> {
+  async #visit(lock: string, { fence, valid, validFor }: Hold, beside?: Sharing): Promise<void> {
     if (!valid) return;
     this.#visits += 1;
     const call = this.#visits;

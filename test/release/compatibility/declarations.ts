@@ -27,7 +27,7 @@ export function emptyDirectory(name: string): string {
 }
 
 /** Returns the compiler's errors for these files. */
-export function faultsOf(files: readonly string[], options: ts.CompilerOptions = {}): string[] {
+export function compileErrorsOf(files: readonly string[], options: ts.CompilerOptions = {}): string[] {
   const program = ts.createProgram(files, { ...OPTIONS, ...options });
   return ts.getPreEmitDiagnostics(program).map(({ file, start = 0, messageText }) => {
     const text = shortened(ts.flattenDiagnosticMessageText(messageText, '\n'));
@@ -86,7 +86,7 @@ function opened(context: ts.TransformationContext): ts.Transformer<ts.SourceFile
       return factory.updateClassDeclaration(
         ...([child, child.modifiers, child.name, child.typeParameters] as const),
         child.heritageClauses,
-        seen(node.members, child.members, (name, optional, type) =>
+        publicMembers(node.members, child.members, (name, optional, type) =>
           factory.createPropertyDeclaration(undefined, name, optional, type, undefined),
         ),
       );
@@ -95,7 +95,7 @@ function opened(context: ts.TransformationContext): ts.Transformer<ts.SourceFile
       return factory.updateInterfaceDeclaration(
         ...([child, child.modifiers, child.name, child.typeParameters] as const),
         child.heritageClauses,
-        seen(node.members, child.members, (name, optional, type) =>
+        publicMembers(node.members, child.members, (name, optional, type) =>
           factory.createPropertySignature(undefined, name, optional, type),
         ),
       );
@@ -108,7 +108,7 @@ function opened(context: ts.TransformationContext): ts.Transformer<ts.SourceFile
 type Method = ts.MethodDeclaration | ts.MethodSignature;
 
 /** @param originals - the same members before the transformation, which still have their JSDoc tags */
-function seen<Member extends ts.ClassElement | ts.TypeElement>(
+function publicMembers<Member extends ts.ClassElement | ts.TypeElement>(
   originals: readonly ts.Node[],
   members: readonly Member[],
   property: (

@@ -1,20 +1,20 @@
 import { expect, it } from 'vitest';
 import { BOTH_WAYS } from './builds.ts';
-import { Party } from './party.ts';
+import { MixedCluster } from './party.ts';
 
 it.concurrent.for(BOTH_WAYS)(
   'a job can be paused, resumed, triggered and retried across the %s and %s versions',
   async ([first, second]) => {
-    await using party = await Party.begin(first);
-    const [a, b] = await Promise.all([party.join(first, 'a'), party.join(second, 'b')]);
-    await a.asks('manage', 'paused', 'pause');
-    expect(await b.asks('runDaily', 'paused')).toBe(false);
-    await b.asks('manage', 'paused', 'resume');
+    await using cluster = await MixedCluster.begin(first);
+    const [a, b] = await Promise.all([cluster.join(first, 'a'), cluster.join(second, 'b')]);
+    await a.call('manage', 'paused', 'pause');
+    expect(await b.call('runDaily', 'paused')).toBe(false);
+    await b.call('manage', 'paused', 'resume');
     // A tick that was skipped during the pause is not run later.
-    expect(await a.asks('runDaily', 'paused')).toBe(false);
+    expect(await a.call('runDaily', 'paused')).toBe(false);
 
-    await a.asks('runFailing', 'failing');
-    await b.asks('manage', 'failing', 'trigger');
-    expect(await a.asks('tries', 2)).toEqual([1, 2]);
+    await a.call('runFailing', 'failing');
+    await b.call('manage', 'failing', 'trigger');
+    expect(await a.call('tries', 2)).toEqual([1, 2]);
   },
 );

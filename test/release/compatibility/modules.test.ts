@@ -12,16 +12,16 @@ import type * as ForRedlock from '../../../src/adapters/redlock/index.ts';
 import { eventually } from '../../../harness/process/program.ts';
 import { PACKAGES, VERSIONS, type Version } from './builds.ts';
 import { emptyDirectory } from './declarations.ts';
-import { Party } from './party.ts';
+import { MixedCluster } from './party.ts';
 
 type Options = NonNullable<Parameters<typeof NestFactory.createApplicationContext>[1]>;
 const SILENT: Partial<Options> = { logger: false };
 
-let party: Party;
+let cluster: MixedCluster;
 
 beforeAll(async () => {
-  party = await Party.begin('current');
-  return () => party[Symbol.asyncDispose]();
+  cluster = await MixedCluster.begin('current');
+  return () => cluster[Symbol.asyncDispose]();
 });
 
 /** Loads a module from a copy inside the work tree, so that it can resolve the NestJS packages. */
@@ -32,7 +32,7 @@ async function load(version: Version, name: string): Promise<unknown> {
 }
 
 /** A critical section that fails if two callers are inside at once. */
-class Alone {
+class CriticalSection {
   #inside = 0;
   times = 0;
 
@@ -46,7 +46,7 @@ class Alone {
 }
 
 it('redlock adapters of both versions exclude each other', async () => {
-  const { kubeconfig } = party;
+  const { kubeconfig } = cluster;
   const redlocks = await Promise.all(
     VERSIONS.map(async (version) => {
       const { connect } = (await load(version, 'index.js')) as typeof Library;
@@ -54,17 +54,17 @@ it('redlock adapters of both versions exclude each other', async () => {
       return new Redlock(await connect({ kubeconfig, identity: version }), { retryCount: -1 });
     }),
   );
-  const alone = new Alone();
+  const section = new CriticalSection();
   const all = [...redlocks, ...redlocks, ...redlocks].map((redlock) =>
-    redlock.using(['account-17', 'account-4'], 5_000, () => alone.work()),
+    redlock.using(['account-17', 'account-4'], 5_000, () => section.work()),
   );
   await Promise.all(all);
-  expect(alone.times).toBe(6);
+  expect(section.times).toBe(6);
   await Promise.all(redlocks.map((redlock) => redlock.quit()));
 });
 
 it('NestJS applications of both versions share locks, a leader and jobs', async () => {
-  const alone = new Alone();
+  const section = new CriticalSection();
   const led: Version[] = [];
   const ticks: string[] = [];
 
@@ -76,7 +76,7 @@ it('NestJS applications of both versions share locks, a leader and jobs', async 
     class Invoices implements Work {
       @Locked('invoice-:id')
       async send(id: string): Promise<string> {
-        await alone.work();
+        await section.work();
         return id;
       }
 
@@ -92,7 +92,7 @@ it('NestJS applications of both versions share locks, a leader and jobs', async 
       }
     }
 
-    const options = { kubeconfig: party.kubeconfig, identity: version, isGlobal: true };
+    const options = { kubeconfig: cluster.kubeconfig, identity: version, isGlobal: true };
     class Application {
       readonly version = version;
     }

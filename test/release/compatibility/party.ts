@@ -24,7 +24,7 @@ export class Application {
     this.#worker = new Worker(APPLICATION, [], { ...process.env, ...environment });
   }
 
-  asks<Kind extends keyof Work>(
+  call<Kind extends keyof Work>(
     work: Kind,
     ...input: Parameters<Work[Kind]>
   ): Promise<Awaited<ReturnType<Work[Kind]>>> {
@@ -41,8 +41,8 @@ export class Application {
 }
 
 /** Runs the contention workload in all of these processes, and resolves when each has finished. */
-export async function contend(...crew: readonly Application[]): Promise<void> {
-  await Promise.all(crew.map((one) => one.asks('contend')));
+export async function contend(...applications: readonly Application[]): Promise<void> {
+  await Promise.all(applications.map((one) => one.call('contend')));
 }
 
 /** The default, which outlasts any test. A process with this TTL also has long terms in elections. */
@@ -54,7 +54,7 @@ export const SHORT_TTL_SECONDS = 30;
 const LOCK_SERVERS = 'orders';
 
 /** An API server of one version, with applications and lock servers of both versions. */
-export class Party implements AsyncDisposable {
+export class MixedCluster implements AsyncDisposable {
   readonly directory: string;
   readonly kubeconfig: string;
   readonly #applications: Application[] = [];
@@ -67,10 +67,10 @@ export class Party implements AsyncDisposable {
     this.kubeconfig = join(directory, 'kubeconfig');
   }
 
-  static async begin(server: Version): Promise<Party> {
-    const party = new Party(await mkdtemp(join(tmpdir(), 'leasehold-party-')));
-    await party.serve(server);
-    return party;
+  static async begin(server: Version): Promise<MixedCluster> {
+    const cluster = new MixedCluster(await mkdtemp(join(tmpdir(), 'leasehold-party-')));
+    await cluster.serve(server);
+    return cluster;
   }
 
   /** Starts or restarts the API server with this version, keeping the stored state. */
@@ -95,7 +95,7 @@ export class Party implements AsyncDisposable {
     const settings = { kubeconfig: this.kubeconfig, history, hasLongTerms, ...how };
     const application = new Application(version, { ...settings, identity, ttlSeconds });
     this.#applications.push(application);
-    await application.asks('begin');
+    await application.call('begin');
     return application;
   }
 
@@ -118,17 +118,17 @@ export class Party implements AsyncDisposable {
   }
 
   /** Starts the CLI of one version. */
-  start(version: Version, ...words: readonly string[]): Program {
+  start(version: Version, ...args: readonly string[]): Program {
     const main = join(PACKAGES[version], 'dist/cli/main.js');
-    return Program.spawn(process.execPath, [main, ...words], { KUBECONFIG: this.kubeconfig });
+    return Program.spawn(process.execPath, [main, ...args], { KUBECONFIG: this.kubeconfig });
   }
 
-  run(version: Version, ...words: readonly string[]): Promise<Finished> {
-    return this.start(version, ...words).finished;
+  run(version: Version, ...args: readonly string[]): Promise<Finished> {
+    return this.start(version, ...args).finished;
   }
 
   /** Checks the recorded histories of all processes for safety violations. */
-  async expectSound(): Promise<Checker> {
+  async expectNoViolations(): Promise<Checker> {
     const slots = this.#histories.map((one) => [one]);
     const { checker, violations } = await judge({ faults: [], storms: [], ttl: 0 }, slots);
     expect(violations).toEqual([]);

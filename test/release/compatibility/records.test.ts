@@ -1,39 +1,39 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../../harness/process/program.ts';
 import { VERSIONS, type Version } from './builds.ts';
-import { Party, withoutTimes, type Application } from './party.ts';
+import { MixedCluster, withoutTimes, type Application } from './party.ts';
 
 type Document = Readonly<Record<string, unknown>>;
 
-let party: Party;
+let cluster: MixedCluster;
 let older: Application;
 
 /** Lets both versions write records of every kind. */
 beforeAll(async () => {
-  party = await Party.begin('released');
-  const all = await Promise.all(VERSIONS.map((version) => party.join(version, version)));
+  cluster = await MixedCluster.begin('released');
+  const all = await Promise.all(VERSIONS.map((version) => cluster.join(version, version)));
   for (const one of all) {
-    await one.asks('lock', `lock-${one.name}`);
-    await one.asks('read', 'book');
-    await one.asks('permits', 'desks', 1, 3);
-    await one.asks('lead', `election-${one.name}`, 'http://here');
-    await one.asks('join', 'crew');
-    await one.asks('runDaily', `job-${one.name}`);
-    await one.asks('add', 'counter', 20);
-    await one.asks('countDown', 'latch', 3);
+    await one.call('lock', `lock-${one.name}`);
+    await one.call('read', 'book');
+    await one.call('permits', 'desks', 1, 3);
+    await one.call('lead', `election-${one.name}`, 'http://here');
+    await one.call('join', 'crew');
+    await one.call('runDaily', `job-${one.name}`);
+    await one.call('add', 'counter', 20);
+    await one.call('countDown', 'latch', 3);
   }
   for (const [one, other] of [all, all.toReversed()]) {
     if (!one || !other) continue;
     // This wait lasts until the end of the tests.
-    one.asks('lock', `lock-${other.name}`).catch(() => undefined);
-    await one.asks('waits', `lock-${other.name}`);
+    one.call('lock', `lock-${other.name}`).catch(() => undefined);
+    await one.call('waits', `lock-${other.name}`);
   }
   [older] = all as [Application];
-  return () => party[Symbol.asyncDispose]();
+  return () => cluster[Symbol.asyncDispose]();
 });
 
 async function json(version: Version, ...words: readonly string[]): Promise<Document> {
-  const { code, output, errors } = await party.run(version, ...words, '-o', 'json');
+  const { code, output, errors } = await cluster.run(version, ...words, '-o', 'json');
   expect({ version, words, code, errors }).toMatchObject({ code: 0 });
   return JSON.parse(output, withoutTimes) as Document;
 }
@@ -67,15 +67,15 @@ describe('the current CLI reports everything that the released CLI reports for',
   });
 
   it('watch', async () => {
-    const watching = VERSIONS.map((version) => party.start(version, 'watch', '-o', 'json'));
-    const isTold = /"type":"acquired".*"name":"seen"/;
+    const watching = VERSIONS.map((version) => cluster.start(version, 'watch', '-o', 'json'));
+    const acquiredLine = /"type":"acquired".*"name":"seen"/;
     await eventually('both to report a lock', async () => {
-      await older.asks('tryLock', 'seen');
-      await older.asks('release', 'seen');
-      return watching.every(({ output }) => isTold.test(output));
+      await older.call('tryLock', 'seen');
+      await older.call('release', 'seen');
+      return watching.every(({ output }) => acquiredLine.test(output));
     });
     const [released, current] = watching.map(({ output }) => {
-      const line = output.split('\n').find((text) => isTold.test(text)) ?? '';
+      const line = output.split('\n').find((text) => acquiredLine.test(text)) ?? '';
       return Object.keys(JSON.parse(line) as object);
     });
     expect(current).toEqual(expect.arrayContaining(released ?? []));
@@ -106,15 +106,15 @@ it('the operator has all metrics and labels of the released one', async () => {
 
 /** The type of each metric, and each of its labels. */
 async function metricsOf(version: Version): Promise<string[]> {
-  const operator = party.start(version, 'operator', '--port', '0');
+  const operator = cluster.start(version, 'operator', '--port', '0');
   const [, port = ''] = await operator.printed(/"port":(\d+)/);
   const text = await eventually('the operator to have seen all there is', async () => {
-    await older.asks('tryLock', 'seen');
-    await older.asks('release', 'seen');
+    await older.call('tryLock', 'seen');
+    await older.call('release', 'seen');
     const answer = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
     const isComplete = /^leasehold_sessions\{state="live"\} [1-9]/m.test(answer);
-    const isHeard = answer.includes('leasehold_lock_hold_seconds_count{');
-    return isComplete && isHeard ? answer : undefined;
+    const hasHoldMetric = answer.includes('leasehold_lock_hold_seconds_count{');
+    return isComplete && hasHoldMetric ? answer : undefined;
   });
   await operator.end();
   const types = [...text.matchAll(/^# TYPE (leasehold_.*)$/gm)].map(([, type = '']) => type);
@@ -126,9 +126,9 @@ async function metricsOf(version: Version): Promise<string[]> {
 }
 
 it('leasehold dev loads the state file of the released version', async () => {
-  await party.serve('current');
-  const one = await party.join('current', 'later');
-  expect(await one.asks('count', 'counter')).toBe(40);
-  expect(await one.asks('countDown', 'latch', 3)).toBe(0);
-  expect(await one.asks('runDaily', 'job-released')).toBe(false);
+  await cluster.serve('current');
+  const one = await cluster.join('current', 'later');
+  expect(await one.call('count', 'counter')).toBe(40);
+  expect(await one.call('countDown', 'latch', 3)).toBe(0);
+  expect(await one.call('runDaily', 'job-released')).toBe(false);
 });

@@ -1,25 +1,25 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { childrenOf, type Program } from '../../../harness/process/program.ts';
 import { BOTH_WAYS, VERSIONS, type Version } from './builds.ts';
-import { Party, SHORT_TTL_SECONDS, contend, withoutTimes, type Application } from './party.ts';
+import { MixedCluster, SHORT_TTL_SECONDS, contend, withoutTimes, type Application } from './party.ts';
 import { itSharesLocks } from './shared-locks.ts';
 
 /** For tests in which a process dies. The clients' TTL is three times the servers'. */
 const SHORT_TTL = ['--ttl', '10s'];
 
 describe.for(VERSIONS)('on a %s lock server', (server) => {
-  let party: Party;
+  let cluster: MixedCluster;
   let clients: Readonly<Record<Version, Application>>;
 
   beforeAll(async () => {
-    party = await Party.begin('current');
-    await party.serveLocks(server, '--ttl', '300s');
+    cluster = await MixedCluster.begin('current');
+    await cluster.serveLocks(server, '--ttl', '300s');
     const [released, current] = await Promise.all([
-      party.joinServed('released', 'older'),
-      party.joinServed('current', 'younger'),
+      cluster.joinServed('released', 'older'),
+      cluster.joinServed('current', 'younger'),
     ]);
     clients = { released, current };
-    return () => party[Symbol.asyncDispose]();
+    return () => cluster[Symbol.asyncDispose]();
   });
 
   describe.for(BOTH_WAYS)(
@@ -40,19 +40,19 @@ describe.for(VERSIONS)('on a %s lock server', (server) => {
   it.for([['ls'], ['describe shown'], ['describe shared'], ['release shown --ask --yes']])(
     'both CLI versions report the same for: %s',
     async ([command = '']) => {
-      await clients.released.asks('lock', 'shown');
-      await clients.current.asks('permits', 'shared', 2, 3);
+      await clients.released.call('lock', 'shown');
+      await clients.current.call('permits', 'shared', 2, 3);
       const words = [...command.split(' '), '--server', 'orders', '-o', 'json'];
       const [released, current] = await Promise.all(
         VERSIONS.map(async (version) => {
-          const { code, output, errors } = await party.run(version, ...words);
+          const { code, output, errors } = await cluster.run(version, ...words);
           expect({ version, code, errors }).toMatchObject({ code: 0 });
           return JSON.parse(output, withoutTimes) as unknown;
         }),
       );
       expect(current).toMatchObject(released as object);
-      await clients.released.asks('release', 'shown');
-      await clients.current.asks('release', 'shared');
+      await clients.released.call('release', 'shown');
+      await clients.current.call('release', 'shared');
     },
   );
 });
@@ -60,57 +60,57 @@ describe.for(VERSIONS)('on a %s lock server', (server) => {
 it.concurrent.for(BOTH_WAYS)(
   'a %s lock server passes the lock of a dead client to a %s one',
   async ([server, other]) => {
-    await using party = await Party.begin('current');
-    await party.serveLocks(server, ...SHORT_TTL);
+    await using cluster = await MixedCluster.begin('current');
+    await cluster.serveLocks(server, ...SHORT_TTL);
     const [dies, waits] = await Promise.all([
-      party.joinServed(server, 'dies', SHORT_TTL_SECONDS),
-      party.joinServed(other, 'waits'),
+      cluster.joinServed(server, 'dies', SHORT_TTL_SECONDS),
+      cluster.joinServed(other, 'waits'),
     ]);
-    const fence = await dies.asks('lock', 'left');
-    const next = waits.asks('lock', 'left');
-    await waits.asks('waits', 'left');
+    const fence = await dies.call('lock', 'left');
+    const next = waits.call('lock', 'left');
+    await waits.call('waits', 'left');
     await dies.kill();
     expect(await next).toBeGreaterThan(fence);
   },
 );
 
 it('a rolling update and a rollback of lock servers and their clients are safe', async () => {
-  await using party = await Party.begin('current');
-  const x = await party.serveLocks('released', ...SHORT_TTL);
-  const y = await party.serveLocks('released', ...SHORT_TTL);
+  await using cluster = await MixedCluster.begin('current');
+  const x = await cluster.serveLocks('released', ...SHORT_TTL);
+  const y = await cluster.serveLocks('released', ...SHORT_TTL);
   let [a, b] = await Promise.all([
-    party.joinServed('released', 'a-released', SHORT_TTL_SECONDS),
-    party.joinServed('released', 'b-released', SHORT_TTL_SECONDS),
+    cluster.joinServed('released', 'a-released', SHORT_TTL_SECONDS),
+    cluster.joinServed('released', 'b-released', SHORT_TTL_SECONDS),
   ]);
   /** Replaces a lock server while all clients compete for its locks. */
   const replace = async (old: Program, version: Version): Promise<Program> => {
-    const [next] = await Promise.all([party.serveLocks(version, ...SHORT_TTL), contend(a, b)]);
+    const [next] = await Promise.all([cluster.serveLocks(version, ...SHORT_TTL), contend(a, b)]);
     old.child.kill('SIGTERM');
     await contend(a, b);
     expect(await old.finished).toMatchObject({ code: 0 });
     return next;
   };
-  const fence = await a.asks('lock', 'till');
+  const fence = await a.call('lock', 'till');
   const newX = await replace(x, 'current');
 
   // One client shuts down gracefully, and one crashes.
-  const waiting = b.asks('lock', 'till');
-  await Promise.all([contend(b), a.asks('close')]);
+  const waiting = b.call('lock', 'till');
+  await Promise.all([contend(b), a.call('close')]);
   expect(await waiting).toBeGreaterThan(fence);
-  a = await party.joinServed('current', 'a-current', SHORT_TTL_SECONDS);
-  expect(await a.asks('tryLock', 'till')).toBe(false);
-  const next = a.asks('lock', 'till');
+  a = await cluster.joinServed('current', 'a-current', SHORT_TTL_SECONDS);
+  expect(await a.call('tryLock', 'till')).toBe(false);
+  const next = a.call('lock', 'till');
   await b.kill();
-  b = await party.joinServed('current', 'b-current', SHORT_TTL_SECONDS);
+  b = await cluster.joinServed('current', 'b-current', SHORT_TTL_SECONDS);
   await Promise.all([next, contend(a, b)]);
 
   // During the rollback, one server crashes. The remaining server recovers the holders from the clients.
   const newY = await replace(y, 'current');
   await replace(newX, 'released');
-  const c = await party.joinServed('released', 'c-released', SHORT_TTL_SECONDS);
-  await c.asks('lock', 'kept');
+  const c = await cluster.joinServed('released', 'c-released', SHORT_TTL_SECONDS);
+  await c.call('lock', 'kept');
   for (const pid of [newY.pid, ...childrenOf(newY.pid)]) process.kill(pid, 'SIGKILL');
   await contend(a, b, c);
-  expect(await a.asks('tryLock', 'kept')).toBe(false);
-  expect((await party.expectSound()).tally.handoffs).toBeGreaterThan(0);
+  expect(await a.call('tryLock', 'kept')).toBe(false);
+  expect((await cluster.expectNoViolations()).tally.handoffs).toBeGreaterThan(0);
 }, 300_000);

@@ -9,37 +9,37 @@ export function itSharesLocks(
   it('hand a lock over, and deliver a release request', async () => {
     const [a, b] = both();
     const lock = named('order 17');
-    const fence = await a.asks('lock', lock);
-    expect(await b.asks('tryLock', lock)).toBe(false);
-    const next = b.asks('lock', lock);
-    await b.asks('waits', lock);
-    const asked = a.asks('releaseRequested', lock);
-    expect(await b.asks('requestRelease', lock, 'a migration')).toBe(1);
+    const fence = await a.call('lock', lock);
+    expect(await b.call('tryLock', lock)).toBe(false);
+    const next = b.call('lock', lock);
+    await b.call('waits', lock);
+    const asked = a.call('releaseRequested', lock);
+    expect(await b.call('requestRelease', lock, 'a migration')).toBe(1);
     expect(await asked).toContain('a migration');
-    await a.asks('release', lock);
+    await a.call('release', lock);
     expect(await next).toBeGreaterThan(fence);
   });
 
   it('share a read lock, exclude each other as writers, and downgrade', async () => {
     const [a, b] = both();
     const [book, page] = [named('book'), named('page')];
-    await Promise.all([a.asks('read', book), b.asks('read', book)]);
-    await a.asks('writeThenRead', page);
-    await b.asks('read', page);
-    await a.asks('release', book);
-    const writes = a.asks('write', book);
-    await a.asks('waits', book);
-    await b.asks('release', book);
+    await Promise.all([a.call('read', book), b.call('read', book)]);
+    await a.call('writeThenRead', page);
+    await b.call('read', page);
+    await a.call('release', book);
+    const writes = a.call('write', book);
+    await a.call('waits', book);
+    await b.call('release', book);
     await writes;
   });
 
   it('share the permits of a semaphore', async () => {
     const [a, b] = both();
     const desks = named('desks');
-    await a.asks('permits', desks, 2, 3);
-    const two = b.asks('permits', desks, 2, 3);
-    await b.asks('waits', desks);
-    await a.asks('release', desks);
+    await a.call('permits', desks, 2, 3);
+    const two = b.call('permits', desks, 2, 3);
+    await b.call('waits', desks);
+    await a.call('release', desks);
     await two;
   });
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 import { eventually, Program } from '../../../harness/process/program.ts';
 import { BOTH_WAYS, PACKAGES, VERSIONS, type Version } from './builds.ts';
-import { Party } from './party.ts';
+import { MixedCluster } from './party.ts';
 
 /** Fields whose values differ between runs or are human-readable text. Only their types are compared. */
 const VARIABLE =
@@ -20,20 +20,20 @@ interface OpenApi {
   readonly paths: Readonly<Record<string, object>>;
 }
 
-let party: Party;
+let cluster: MixedCluster;
 const urls: Record<Version, string> = { released: '', current: '' };
 
 beforeAll(async () => {
-  party = await Party.begin('current');
+  cluster = await MixedCluster.begin('current');
   const sidecars = VERSIONS.map((version) => {
     const options = ['--port', '0', '--ttl', '300s'];
-    return [version, party.start(version, 'sidecar', ...options)] as const;
+    return [version, cluster.start(version, 'sidecar', ...options)] as const;
   });
-  await party.serveLocks('current', '--ttl', '300s');
-  for (const [version, sidecar] of sidecars) [urls[version]] = await sidecar.said(/http:\S+(?=\s)/);
+  await cluster.serveLocks('current', '--ttl', '300s');
+  for (const [version, sidecar] of sidecars) [urls[version]] = await sidecar.printedToStderr(/http:\S+(?=\s)/);
   return async () => {
     await Promise.all(sidecars.map(([, sidecar]) => sidecar.end('SIGKILL')));
-    await party[Symbol.asyncDispose]();
+    await cluster[Symbol.asyncDispose]();
   };
 });
 

@@ -2,7 +2,7 @@ import { cpSync, existsSync, globSync, readFileSync, writeFileSync } from 'node:
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { PACKAGES, VERSIONS } from './builds.ts';
-import { emptyDirectory, exportsOf, faultsOf, openDeclarations } from './declarations.ts';
+import { emptyDirectory, exportsOf, compileErrorsOf, openDeclarations } from './declarations.ts';
 
 const { released, current } = PACKAGES;
 
@@ -67,7 +67,7 @@ it('the type declarations are compatible with the released ones and have all the
     'declare const code: OldLeaseholdErrorCode;',
     'export const thrown: LeaseholdErrorCode = code;',
   );
-  expect(faultsOf([...files, growing])).toEqual([]);
+  expect(compileErrorsOf([...files, growing])).toEqual([]);
 });
 
 it('the programs in the docs and the examples of the released version compile', () => {
@@ -97,5 +97,5 @@ it('the programs in the docs and the examples of the released version compile', 
   };
   // NestJS programs use decorators.
   const options = { paths, experimentalDecorators: true };
-  expect(faultsOf([given, ...files], options)).toEqual([]);
+  expect(compileErrorsOf([given, ...files], options)).toEqual([]);
 });

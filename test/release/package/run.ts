@@ -18,7 +18,7 @@ import { eventually, Program } from '../../../harness/process/program.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const PROGRAMS = join(import.meta.dirname, 'programs');
-const MOST_BYTES = 15_000_000;
+const MAX_BYTES = 15_000_000;
 const PROGRAMS_TO_RUN = ['lock.ts', 'testing.ts', 'redlock.ts', 'on-redlock.ts'];
 const NODE10 = ['--moduleResolution', 'node10', '--ignoreDeprecations', '6.0'];
 
@@ -41,7 +41,7 @@ if (installed.length !== 1) throw new Error(`more than one package: ${installed.
 const bytes = globSync('node_modules/**', { cwd: project, withFileTypes: true })
   .filter((one) => one.isFile())
   .reduce((sum, { parentPath, name }) => sum + statSync(join(parentPath, name)).size, 0);
-if (bytes > MOST_BYTES) throw new Error(`${String(bytes)} bytes installed`);
+if (bytes > MAX_BYTES) throw new Error(`${String(bytes)} bytes installed`);
 // jsep is bundled into a package that leasehold bundles.
 for (const file of ['LICENSES.txt', 'sbom.cyclonedx.json']) {
   const text = readFileSync(join(project, 'node_modules/leasehold/dist', file), 'utf8');
@@ -50,8 +50,8 @@ for (const file of ['LICENSES.txt', 'sbom.cyclonedx.json']) {
 
 step('start leasehold dev');
 const leasehold = join(project, 'node_modules/.bin/leasehold');
-const words = ['dev', '--kubeconfig', environment.KUBECONFIG];
-const server = Program.spawn(leasehold, words, environment);
+const args = ['dev', '--kubeconfig', environment.KUBECONFIG];
+const server = Program.spawn(leasehold, args, environment);
 try {
   await server.printed(/is ready/);
 
@@ -113,9 +113,9 @@ function folder(name: string): string {
 }
 
 /** @throws Error with the complete output if the command fails */
-function run(cwd: string, command: string, ...words: readonly string[]): void {
+function run(cwd: string, command: string, ...args: readonly string[]): void {
   const env = { ...process.env, ...environment };
-  const { status, error, stdout, stderr } = spawnSync(command, words, {
+  const { status, error, stdout, stderr } = spawnSync(command, args, {
     cwd,
     env,
     encoding: 'utf8',
@@ -123,7 +123,7 @@ function run(cwd: string, command: string, ...words: readonly string[]): void {
   });
   if (status === 0) return;
   const reason = error?.message ?? `exit code ${String(status)}`;
-  throw new Error(`${command} ${words.join(' ')}: ${reason}\n${stdout}${stderr}`);
+  throw new Error(`${command} ${args.join(' ')}: ${reason}\n${stdout}${stderr}`);
 }
 
 function install(cwd: string, ...sources: readonly string[]): void {

@@ -5,11 +5,11 @@ import { World } from '../virtual/world/world.ts';
 const TIMES = { leaseDuration: '15s', renewDeadline: '10s', retryPeriod: '2s' } as const;
 const PHASE_MS = 3_000;
 /** 50 requests per second; without backoff there would be several times as many. */
-const MOST_REQUESTS = 150;
+const MAX_REQUESTS = 150;
 
-type Want = (one: VirtualProcess, other: VirtualProcess) => Promise<() => Promise<unknown>>;
+type Scenario = (one: VirtualProcess, other: VirtualProcess) => Promise<() => Promise<unknown>>;
 
-const wants: [string, Want][] = [
+const scenarios: [string, Scenario][] = [
   [
     'resigns',
     async (one) => {
@@ -39,7 +39,7 @@ const wants: [string, Want][] = [
   ],
 ];
 
-it.each(wants)(
+it.each(scenarios)(
   'backs off when writes conflict and reads fail, while a process %s',
   async (_, prepare) => {
     const { world, time, a, b } = new World();
@@ -56,7 +56,7 @@ it.each(wants)(
     const over = go();
     await time.advance(PHASE_MS);
     expect(sent).toBeGreaterThan(1);
-    expect(sent).toBeLessThan(MOST_REQUESTS);
+    expect(sent).toBeLessThan(MAX_REQUESTS);
     heal();
     void b.close();
     await time.settled(over);

@@ -5,7 +5,7 @@ import {
   cycleText,
   type ContendedLock,
   type Cycle,
-  type HeldUp,
+  type SessionWait,
 } from '../../../src/protocol/deadlock.ts';
 import { parseEntry, type Entry } from '../../../src/protocol/entry.ts';
 import { forAll } from './budget.ts';
@@ -58,7 +58,7 @@ const locks: fc.Arbitrary<readonly ContendedLock[]> = fc
     })),
   );
 
-const wait: fc.Arbitrary<HeldUp> = fc.record({
+const wait: fc.Arbitrary<SessionWait> = fc.record({
   number: fc.integer({ min: 1, max: 3 }),
   kind: fc.constantFrom('inside', 'awaited', 'yields', 'process'),
   session: fc.nat({ max: SESSIONS - 1 }).map((session) => `s${String(session)}`),
@@ -68,7 +68,7 @@ const wait: fc.Arbitrary<HeldUp> = fc.record({
   keeps: fc.array(fc.nat({ max: ATTEMPTS }).map(idOf), { minLength: 1, maxLength: 3 }),
 });
 
-function expectCircle(cycle: Cycle): void {
+function expectCycle(cycle: Cycle): void {
   expect(new Set(cycle.map((member) => member.wait)).size).toBe(cycle.length);
   for (const [index, { wait: one, holds, waitsFor }] of cycle.entries()) {
     expect(`${one.namespace}/${one.lock}`).toBe(`${waitsFor.namespace}/${waitsFor.lease}`);
@@ -84,19 +84,19 @@ it('for arbitrary records, every reported deadlock is a cycle, and no two cycles
   let found = 0;
   await forAll(3_000, [locks, fc.array(wait, { maxLength: 8 })], (all, waits) => {
     const graph = new WaitGraph(all, waits);
-    const inCircles = waits.filter((one) => {
+    const inCycles = waits.filter((one) => {
       const cycle = graph.cycleThrough(one);
       if (!cycle) return false;
       expect(cycle[0].wait).toBe(one);
-      expectCircle(cycle);
+      expectCycle(cycle);
       return true;
     });
-    const told = [...graph.cycles()];
-    for (const cycle of told) expect(cycleText(cycle)).toContain('waits for');
-    const members = told.flatMap((cycle) => cycle.map((member) => member.wait));
+    const reported = [...graph.cycles()];
+    for (const cycle of reported) expect(cycleText(cycle)).toContain('waits for');
+    const members = reported.flatMap((cycle) => cycle.map((member) => member.wait));
     expect(new Set(members).size).toBe(members.length);
-    expect(told.length > 0).toBe(inCircles.length > 0);
-    found += told.length;
+    expect(reported.length > 0).toBe(inCycles.length > 0);
+    found += reported.length;
   });
   expect(found).toBeGreaterThan(100);
 });

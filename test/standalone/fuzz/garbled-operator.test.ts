@@ -3,13 +3,13 @@ import { describe, expect, it } from 'vitest';
 import { isLeaseholdError } from '../../../src/util/errors.ts';
 import { parseRecord } from '../../../src/protocol/record.ts';
 import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
-import { Operator } from '../../../src/operator/manager.ts';
+import { Manager } from '../../../src/operator/manager.ts';
 import { giveUpTerm, reclaim } from '../../../src/supervisor/reclaim.ts';
 import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
-import { Host } from '../../../src/testing/virtual/host.ts';
+import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { OperatorWorld } from '../unit/operator-world.ts';
 import { forAll, expectNoCrash } from './budget.ts';
-import { GarbledRequests, fates, type Fate } from './garbled-requests.ts';
+import { GarbledRequests, corruptions, type Corruption } from './garbled-requests.ts';
 
 const PHASE_MS = 30_000;
 /**
@@ -17,12 +17,12 @@ const PHASE_MS = 30_000;
  * time.
  */
 const SILENCE_MS = 100_000;
-const MOST_REQUESTS_A_SECOND = 60;
+const MAX_REQUESTS_PER_SECOND = 60;
 
 /** Creates a cluster, and a user whose responses are corrupted. */
-function garbledWorld(user: string, choices: Fate[]) {
+function garbledWorld(user: string, choices: Corruption[]) {
   const world = new OperatorWorld();
-  const host = new Host(world.time);
+  const host = new VirtualHost(world.time);
   const token = world.handler.tokens.ofUser(user, ['system:masters']);
   const direct = new DirectRequests(world.handler, host, token);
   return { world, host, requests: new GarbledRequests(direct, choices) };
@@ -32,10 +32,10 @@ describe('with corrupted API responses,', () => {
   expectNoCrash();
 
   it('the operator keeps running, and frees locks again once the corruption stops', () =>
-    forAll(15, [fates], async (choices) => {
+    forAll(15, [corruptions], async (choices) => {
       const { world, host, requests } = garbledWorld('operator', choices);
       const { time } = world;
-      const operator = new Operator({
+      const operator = new Manager({
         requests,
         clock: host,
         random: seeded(1),
@@ -45,8 +45,8 @@ describe('with corrupted API responses,', () => {
         leaderLabel: true,
       });
       const stopping = new AbortController();
-      const watching = operator.watch(stopping.signal);
-      const leading = operator.lead(stopping.signal);
+      const watching = operator.runInformers(stopping.signal);
+      const leading = operator.runControllers(stopping.signal);
 
       const [first, second, third] = await Promise.all(['a', 'b', 'c'].map((it) => world.pod(it)));
       if (!first || !second || !third) throw new Error('no Pods');
@@ -55,7 +55,7 @@ describe('with corrupted API responses,', () => {
       await time.advance(3_000);
       await world.die(first);
       await time.advance(PHASE_MS);
-      expect(requests.sent / (PHASE_MS / 1_000)).toBeLessThan(MOST_REQUESTS_A_SECOND);
+      expect(requests.sent / (PHASE_MS / 1_000)).toBeLessThan(MAX_REQUESTS_PER_SECOND);
       await time.settled(waiting);
       requests.isGarbling = false;
       await time.advance(SILENCE_MS);
@@ -73,7 +73,7 @@ describe('with corrupted API responses,', () => {
     }));
 
   it('the supervisor finishes its cleanup, or fails with a LeaseholdError', () =>
-    forAll(40, [fates], async (choices) => {
+    forAll(40, [corruptions], async (choices) => {
       const { world, host, requests } = garbledWorld('supervisor', choices);
       const { time } = world;
       const [dead, other] = [world.process('dead', ''), world.process('other', '')];
@@ -90,16 +90,16 @@ describe('with corrupted API responses,', () => {
       const acquireTime = world.lease('election')?.spec?.acquireTime ?? '';
       const late = new AbortController();
       host.schedule(5_000, () => late.abort());
-      const workshop = { api: leaseApi(requests, 'default', 2_000), clock: host };
+      const context = { api: leaseApi(requests, 'default', 2_000), clock: host };
       const results = await time.settled(
         Promise.allSettled([
           reclaim(
-            workshop,
+            context,
             { ...session, attempts: [{ id: holder.id, lock: 'lock' }] },
             late.signal,
           ),
           giveUpTerm(
-            workshop,
+            context,
             { election: 'election', identity: term.identity, acquireTime },
             late.signal,
           ),

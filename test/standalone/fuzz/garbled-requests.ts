@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { readAnswer } from '../../../src/kube/transport/response.ts';
+import { parseResponse } from '../../../src/kube/transport/response.ts';
 import { asLease } from '../../../src/kube/lease/lease-shape.ts';
 import { LineSplitter } from '../../../src/kube/transport/line-splitter.ts';
 import type { Outcome } from '../../../src/kube/outcome.ts';
@@ -8,10 +8,10 @@ import type { WatchStream } from '../../../src/kube/informer/watch-stream.ts';
 import { mangle, mangling, parsed, type Mangling } from './mangling.ts';
 
 /** How to corrupt a response or a watch event; undefined leaves it unchanged. */
-export type Fate = { readonly mangling: Mangling; readonly status: number } | undefined;
+export type Corruption = { readonly mangling: Mangling; readonly status: number } | undefined;
 
 /** A sequence of corruptions, applied cyclically to successive responses. */
-export const fates: fc.Arbitrary<Fate[]> = fc.array(
+export const corruptions: fc.Arbitrary<Corruption[]> = fc.array(
   fc.option(
     fc.record({ mangling, status: fc.constantFrom(0, 0, 0, 200, 201, 204, 301, 304, 500, 502) }),
     { nil: undefined, freq: 2 },
@@ -25,15 +25,15 @@ export const fates: fc.Arbitrary<Fate[]> = fc.array(
  */
 export class GarbledRequests implements Requests {
   readonly #requests: Requests;
-  readonly #fates: readonly Fate[];
-  #answers = 0;
+  readonly #corruptions: readonly Corruption[];
+  #responses = 0;
   isGarbling = true;
   /** The number of requests sent, including watches. */
   sent = 0;
 
-  constructor(requests: Requests, fates: readonly Fate[]) {
+  constructor(requests: Requests, corruptions: readonly Corruption[]) {
     this.#requests = requests;
-    this.#fates = fates;
+    this.#corruptions = corruptions;
   }
 
   async request<T>(request: KubeRequest): Promise<Outcome<T>> {
@@ -46,7 +46,7 @@ export class GarbledRequests implements Requests {
     if (outcome.kind === 'done' && choice.status === 0 && isCredible(garbled)) return outcome;
     // Never turn a success into a rejection: a client has to trust rejections.
     const kept = outcome.kind === 'refused' || choice.status === 0;
-    return readAnswer<T>(kept ? status : choice.status, {}, garbled);
+    return parseResponse<T>(kept ? status : choice.status, {}, garbled);
   }
 
   async openWatch(...given: Parameters<Requests['openWatch']>): Promise<Outcome<WatchStream>> {
@@ -60,10 +60,10 @@ export class GarbledRequests implements Requests {
     this.#requests.close();
   }
 
-  #choose(): Fate {
+  #choose(): Corruption {
     if (!this.isGarbling) return undefined;
-    this.#answers += 1;
-    return this.#fates[this.#answers % this.#fates.length];
+    this.#responses += 1;
+    return this.#corruptions[this.#responses % this.#corruptions.length];
   }
 
   #garbled(stream: WatchStream): WatchStream {

@@ -5,11 +5,11 @@ import { pause } from '../../../src/util/clock.ts';
 import { isLeaseholdError, type LeaseholdErrorCode } from '../../../src/util/errors.ts';
 import type { ApiHandler } from '../../../src/testing/api-server/handler.ts';
 import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
-import { Host } from '../../../src/testing/virtual/host.ts';
+import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import type { VirtualTime } from '../../../src/testing/virtual/time.ts';
-import { Served } from '../unit/api-server-served.ts';
+import { TestApiServer } from '../unit/api-server-served.ts';
 import { forAll, expectNoCrash } from './budget.ts';
-import { GarbledRequests, fates, type Fate } from './garbled-requests.ts';
+import { GarbledRequests, corruptions, type Corruption } from './garbled-requests.ts';
 
 const PHASE_MS = 12_000;
 const TTL_SECONDS = 4;
@@ -17,11 +17,11 @@ const TIMES = { leaseDuration: '4s', renewDeadline: '3s', retryPeriod: '500ms' }
 /**
  * The limit on the average request rate of a process with one lock and one election. A busy loop would send thousands.
  */
-const MOST_REQUESTS_A_SECOND = 120;
+const MAX_REQUESTS_PER_SECOND = 120;
 
 /** One process in virtual time. */
 class Fuzzed {
-  readonly host: Host;
+  readonly host: VirtualHost;
   readonly requests: GarbledRequests;
   readonly leasehold: Leasehold;
   readonly codes = new Set<LeaseholdErrorCode>();
@@ -31,8 +31,8 @@ class Fuzzed {
   isValid: () => boolean = () => false;
   leads: () => boolean = () => false;
 
-  constructor(world: { time: VirtualTime; handler: ApiHandler }, name: string, choices: Fate[]) {
-    this.host = new Host(world.time);
+  constructor(world: { time: VirtualTime; handler: ApiHandler }, name: string, choices: Corruption[]) {
+    this.host = new VirtualHost(world.time);
     const direct = new DirectRequests(world.handler, this.host, world.handler.tokens.ofUser(name));
     this.requests = new GarbledRequests(direct, choices);
     this.leasehold = new Leasehold(
@@ -64,9 +64,9 @@ class Fuzzed {
     const election = this.leasehold.election('election', TIMES);
     for (let turn = 0; !isOver(); turn += 1) {
       await this.#expected(async () => {
-        const patience = new AbortController();
-        const cancel = this.host.schedule(7_000, () => patience.abort());
-        const term = await election.acquire({ signal: patience.signal }).finally(cancel);
+        const timeout = new AbortController();
+        const cancel = this.host.schedule(7_000, () => timeout.abort());
+        const term = await election.acquire({ signal: timeout.signal }).finally(cancel);
         this.led += 1;
         this.leads = () => term.valid;
         await pause(this.host, (turn % 4) * 600);
@@ -97,14 +97,14 @@ describe('corrupted API responses', () => {
   expectNoCrash();
 
   it('cause no double holder, busy loop or crash, and the client recovers afterwards', () =>
-    forAll(25, [fates], async (choices) => {
-      const { time, handler } = new Served();
-      const sound = new Fuzzed({ time, handler }, 'sound', []);
+    forAll(25, [corruptions], async (choices) => {
+      const { time, handler } = new TestApiServer();
+      const healthy = new Fuzzed({ time, handler }, 'sound', []);
       const fuzzed = new Fuzzed({ time, handler }, 'fuzzed', choices);
       let overlaps = 0;
       time.afterStep(() => {
-        if (sound.isValid() && fuzzed.isValid()) overlaps += 1;
-        if (sound.leads() && fuzzed.leads()) overlaps += 1;
+        if (healthy.isValid() && fuzzed.isValid()) overlaps += 1;
+        if (healthy.leads() && fuzzed.leads()) overlaps += 1;
       });
 
       const end = time.now + PHASE_MS;
@@ -112,13 +112,13 @@ describe('corrupted API responses', () => {
       const watching = new AbortController();
       const observing = fuzzed.observe(watching.signal);
       const working = Promise.all(
-        [sound, fuzzed].flatMap((one) => [one.useLocks(isOver), one.useElection(isOver)]),
+        [healthy, fuzzed].flatMap((one) => [one.useLocks(isOver), one.useElection(isOver)]),
       );
       await time.advance(PHASE_MS);
       fuzzed.requests.isGarbling = false;
       expect(overlaps).toBe(0);
       const perSecond = fuzzed.requests.sent / (PHASE_MS / 1_000);
-      expect(perSecond).toBeLessThan(MOST_REQUESTS_A_SECOND);
+      expect(perSecond).toBeLessThan(MAX_REQUESTS_PER_SECOND);
 
       await time.settled(working, 120_000);
       const held = await time.settled(fuzzed.leasehold.lock('lock').acquire(), 60_000);
@@ -129,9 +129,9 @@ describe('corrupted API responses', () => {
       expect([held.valid, term.valid]).toEqual([true, true]);
       watching.abort();
       await time.settled(
-        Promise.all([fuzzed.leasehold.close(), sound.leasehold.close(), observing]),
+        Promise.all([fuzzed.leasehold.close(), healthy.leasehold.close(), observing]),
       );
-      expect(fuzzed.host.timers + sound.host.timers).toBe(0);
+      expect(fuzzed.host.timers + healthy.host.timers).toBe(0);
       expect(overlaps).toBe(0);
     }));
 });

@@ -6,7 +6,7 @@ type Respond = (socket: Socket, path: string) => void;
 
 /** Starts a server that reads HTTP/1.1 requests and responds with arbitrary bytes. It stops when the test ends. */
 export async function hostileServer(respond: Respond = () => undefined) {
-  const answers = createServer((socket) => {
+  const tcpServer = createServer((socket) => {
     let arrived = '';
     socket.setEncoding('latin1');
     socket.on('data', (text: string) => {
@@ -23,12 +23,12 @@ export async function hostileServer(respond: Respond = () => undefined) {
       return head.split(' ', 2)[1];
     };
   });
-  const server = { respond, port: await listen(answers) };
+  const server = { respond, port: await listen(tcpServer) };
   return server;
 }
 
 /** Returns a complete, well-formed HTTP response. */
-export function answer(status: number, body: string | Buffer, headers: string[] = []): Buffer {
+export function httpResponse(status: number, body: string | Buffer, headers: string[] = []): Buffer {
   const bytes = Buffer.from(body);
   const head = [
     `HTTP/1.1 ${String(status)} Whatever`,
@@ -55,10 +55,10 @@ export function chunk(bytes: string | Buffer): Buffer {
  * Writes `piece` repeatedly, up to `maxBytes`, while the peer keeps reading. Returns a getter for the bytes written so
  * far.
  */
-export function flood(socket: Socket, piece: Buffer, most: number): () => number {
+export function flood(socket: Socket, piece: Buffer, maxBytes: number): () => number {
   let sent = 0;
   const pump = (): void => {
-    while (!socket.destroyed && sent < most) {
+    while (!socket.destroyed && sent < maxBytes) {
       sent += piece.length;
       if (!socket.write(piece)) {
         socket.once('drain', pump);

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import {
   barrierKind,
   type BarrierOperation,
-  type Joined,
+  type GenerationId,
 } from '../../../src/primitives/state/barrier-kind.ts';
 import { isLeaseholdError } from '../../../src/util/errors.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
@@ -14,8 +14,8 @@ import { latchKind, type LatchOperation } from '../../../src/primitives/state/la
 import {
   changedStateLease,
   newStateLease,
-  readingOf,
-  type Reading,
+  parseStateLease,
+  type ParsedState,
   type StateKind,
 } from '../../../src/primitives/state/state-lease.ts';
 import { forAll } from './budget.ts';
@@ -68,7 +68,7 @@ function outcomeOf(apply: () => { readonly result: unknown }): unknown {
   try {
     const { result } = apply();
     if (typeof result !== 'object') return result;
-    const { era, generation } = result as Joined;
+    const { era, generation } = result as GenerationId;
     return { era, generation };
   } catch (error) {
     expect(isLeaseholdError(error)).toBe(true);
@@ -86,8 +86,8 @@ describe.each([
     fc.record({ by: fc.nat({ max: kinds.length - 1 }), operation, writer: fc.nat({ max: 70 }) }),
     { maxLength: 100 },
   );
-  const made = (): Reading<unknown> => stored(newStateLease(first, leaseName('It'), 'ns', 0));
-  const stored = (lease: Lease): Reading<unknown> => readingOf(first, lease);
+  const made = (): ParsedState<unknown> => stored(newStateLease(first, leaseName('It'), 'ns', 0));
+  const stored = (lease: Lease): ParsedState<unknown> => parseStateLease(first, lease);
 
   it('stores each state, and lets each writer determine the result of its last write', () =>
     forAll(100, [steps], (all) => {
@@ -129,7 +129,7 @@ describe.each([
       const key = keys[which % keys.length] ?? '';
       annotations[key] = mangle(Buffer.from(annotations[key] ?? ''), how).toString();
       const edited = { ...lease, metadata: { ...lease.metadata, annotations } };
-      let read: Reading<unknown>;
+      let read: ParsedState<unknown>;
       try {
         read = stored(edited);
       } catch (error) {

@@ -8,12 +8,12 @@ import type { LeaseOutcome } from '../../../src/kube/outcome.ts';
 import { errorOf } from '../../../src/kube/status-error.ts';
 import { transportTo } from '../unit/local-server.ts';
 import { forAll, expectNoCrash } from './budget.ts';
-import { CHUNKED, UPGRADE, answer, chunk, hostileServer } from './hostile-server.ts';
+import { CHUNKED, UPGRADE, httpResponse, chunk, hostileServer } from './hostile-server.ts';
 import { mangle, mangling } from './mangling.ts';
 
 const DEADLINE_MS = 80;
 /** A generous time limit, for a machine that is busy with other tests. */
-const LATEST_MS = 60_000;
+const MAX_DURATION_MS = 60_000;
 
 const LEASE: Lease = {
   apiVersion: 'coordination.k8s.io/v1',
@@ -80,21 +80,21 @@ const SCRIPTS: readonly Script[] = [
     `HTTP/1.1 204 No Content\r\nContent-Length: ${String(GOOD.length)}\r\n\r\n${GOOD}`,
   ),
   script('304', 'HTTP/1.1 304 Not Modified\r\n\r\n'),
-  script('a redirect', answer(301, '', ['Location: http://127.0.0.1:1/'])),
-  script('a redirect with a Lease', answer(307, GOOD, ['Location: /'])),
+  script('a redirect', httpResponse(301, '', ['Location: http://127.0.0.1:1/'])),
+  script('a redirect with a Lease', httpResponse(307, GOOD, ['Location: /'])),
   script('status 0', 'HTTP/1.1 000 X\r\nContent-Length: 0\r\n\r\n'),
-  script('status 999', answer(999, GOOD)),
-  script('401 as HTML', answer(401, '<html>')),
-  script('403 as HTML', answer(403, '<html>')),
-  script('200 as HTML', answer(200, '<html>')),
-  script('429 with a Retry-After of a year', answer(429, 'x', ['Retry-After: 31536000'])),
-  script('429 with a negative Retry-After', answer(429, '', ['Retry-After: -1'])),
-  script('503 with a huge Retry-After', answer(503, 'x', ['Retry-After: 1e308'])),
-  script('another Lease', answer(200, GOOD.replace('"lock"', '"other"'))),
-  script('a list', answer(200, `{"kind":"LeaseList","metadata":{},"items":[${GOOD}]}`)),
-  script('a byte order mark', answer(200, `\ufeff${GOOD}`)),
-  script('invalid UTF-8', answer(200, Buffer.from(GOOD).fill(0xff, 40, 60))),
-  script('unrequested gzip', answer(200, gzipSync(GOOD), ['Content-Encoding: gzip'])),
+  script('status 999', httpResponse(999, GOOD)),
+  script('401 as HTML', httpResponse(401, '<html>')),
+  script('403 as HTML', httpResponse(403, '<html>')),
+  script('200 as HTML', httpResponse(200, '<html>')),
+  script('429 with a Retry-After of a year', httpResponse(429, 'x', ['Retry-After: 31536000'])),
+  script('429 with a negative Retry-After', httpResponse(429, '', ['Retry-After: -1'])),
+  script('503 with a huge Retry-After', httpResponse(503, 'x', ['Retry-After: 1e308'])),
+  script('another Lease', httpResponse(200, GOOD.replace('"lock"', '"other"'))),
+  script('a list', httpResponse(200, `{"kind":"LeaseList","metadata":{},"items":[${GOOD}]}`)),
+  script('a byte order mark', httpResponse(200, `\ufeff${GOOD}`)),
+  script('invalid UTF-8', httpResponse(200, Buffer.from(GOOD).fill(0xff, 40, 60))),
+  script('unrequested gzip', httpResponse(200, gzipSync(GOOD), ['Content-Encoding: gzip'])),
   script('a length that is too long', withLength(GOOD.length + 10)),
   script('a length that is too long, then close', withLength(GOOD.length + 10), 'end'),
   script('a length that is too short', withLength(GOOD.length - 10)),
@@ -105,7 +105,7 @@ const SCRIPTS: readonly Script[] = [
     'length and chunks',
     `HTTP/1.1 200 OK\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n`,
   ),
-  script('two responses', Buffer.concat([answer(200, GOOD), answer(200, '{}')])),
+  script('two responses', Buffer.concat([httpResponse(200, GOOD), httpResponse(200, '{}')])),
   script('chunks of a wrong size', `${CHUNKED}zz\r\n${GOOD}\r\n0\r\n\r\n`),
   script('a chunk that is too short', `${CHUNKED}ffff\r\n${GOOD}`),
   script('a chunk that is too short, then close', `${CHUNKED}ffff\r\n${GOOD}`, 'end'),
@@ -114,7 +114,7 @@ const SCRIPTS: readonly Script[] = [
   script('a missing final chunk, then reset', UNENDED, 'destroy'),
 ];
 
-const good: fc.Arbitrary<Script> = fc.constant(script('a Lease', answer(200, GOOD)));
+const good: fc.Arbitrary<Script> = fc.constant(script('a Lease', httpResponse(200, GOOD)));
 
 const anyScript: fc.Arbitrary<Script> = fc.oneof(
   fc.constantFrom(...SCRIPTS),
@@ -122,10 +122,10 @@ const anyScript: fc.Arbitrary<Script> = fc.oneof(
   // A valid response with one arbitrary corruption.
   fc
     .record({ mangling, status: fc.constantFrom(200, 201, 200, 409, 404, 500) })
-    .map((one) => script('garbled', answer(one.status, mangle(Buffer.from(GOOD), one.mangling)))),
+    .map((one) => script('garbled', httpResponse(one.status, mangle(Buffer.from(GOOD), one.mangling)))),
   fc
     .record({ mangling, then: fc.constantFrom('keep', 'end', 'destroy' as const) })
-    .map((one) => script('garbled head', mangle(answer(200, GOOD), one.mangling), one.then)),
+    .map((one) => script('garbled head', mangle(httpResponse(200, GOOD), one.mangling), one.then)),
 );
 
 function play(one: Script, socket: Socket): void {
@@ -156,20 +156,20 @@ describe('a malformed HTTP response', () => {
             : api.patch('lock', { metadata: { uid: '7f1c' } }, { lane: 'heartbeats' });
         }),
       );
-      expect(performance.now() - startedAt).toBeLessThan(LATEST_MS);
+      expect(performance.now() - startedAt).toBeLessThan(MAX_DURATION_MS);
       for (const outcome of outcomes) {
         if (outcome.kind === 'done') expect(outcome.body.metadata.name).toBe('lock');
         else expect(errorOf(outcome, 'try').message).toMatch(/^cannot try: .{5,5000}$/su);
       }
       // The transport must recover, whatever state its connections were left in.
-      server.respond = (socket) => socket.write(answer(200, GOOD));
+      server.respond = (socket) => socket.write(httpResponse(200, GOOD));
       let after = await api.get('lock');
       for (let tries = 0; tries < 20 && after.kind !== 'done'; tries += 1) {
         after = await api.get('lock');
       }
       // A busy machine can miss the short deadline every time.
       if (after.kind !== 'done')
-        after = await leaseApi(transport, 'default', LATEST_MS).get('lock');
+        after = await leaseApi(transport, 'default', MAX_DURATION_MS).get('lock');
       expect(after).toMatchObject({ kind: 'done', body: LEASE });
       transport.close();
     });

@@ -7,7 +7,7 @@ import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
 import { LeaseView } from '../../../src/kube/lease/lease-view.ts';
 import { transportTo } from '../unit/local-server.ts';
 import { forAll, expectNoCrash } from './budget.ts';
-import { CHUNKED, UPGRADE, answer, chunk, flood, hostileServer } from './hostile-server.ts';
+import { CHUNKED, UPGRADE, httpResponse, chunk, flood, hostileServer } from './hostile-server.ts';
 import { mangle, mangling } from './mangling.ts';
 
 const MIB = 1024 * 1024;
@@ -52,7 +52,7 @@ function watched(
   let next = 0;
   server.respond = (socket, path) => {
     if (!path.includes('watch=true')) {
-      socket.write(answer(503, 'away'));
+      socket.write(httpResponse(503, 'away'));
       return;
     }
     scripts[Math.min(next, scripts.length - 1)]?.(socket);
@@ -85,14 +85,14 @@ async function until(view: LeaseView, holds: () => boolean): Promise<void> {
 }
 
 /** Returns a script that sends this object as the initial state of a watch. */
-function telling(object: object): (socket: Socket) => void {
+function sending(object: object): (socket: Socket) => void {
   const bytes = Buffer.concat([event('ADDED', object), endOfInitialState(8)]);
   return (socket) => socket.write(CHUNKED + chunk(bytes).toString('latin1'), 'latin1');
 }
 
 /** Objects that are not valid Leases, mostly because a field has the wrong type. */
 const { metadata, spec } = lease(8);
-const ODD: readonly [string, object][] = [
+const INVALID_LEASES: readonly [string, object][] = [
   ['without metadata', { spec }],
   ['whose metadata are null', { metadata: null, spec }],
   ['with another name', { metadata: { ...metadata, name: 'other' }, spec }],
@@ -177,22 +177,22 @@ describe('a watch', () => {
   type Refused = [string, (socket: Socket) => void];
   const refused: Refused[] = [
     ['ends immediately', (socket) => socket.write(`${CHUNKED}0\r\n\r\n`)],
-    ['is HTML', (socket) => socket.write(answer(200, '<html>\n</html>\n'))],
-    ['is empty', (socket) => socket.write(answer(200, ''))],
-    ['is a bare Lease', (socket) => socket.write(answer(200, `${JSON.stringify(lease(1))}\n`))],
+    ['is HTML', (socket) => socket.write(httpResponse(200, '<html>\n</html>\n'))],
+    ['is empty', (socket) => socket.write(httpResponse(200, ''))],
+    ['is a bare Lease', (socket) => socket.write(httpResponse(200, `${JSON.stringify(lease(1))}\n`))],
     ['is a protocol upgrade', (socket) => socket.write(UPGRADE)],
     ['is 204', (socket) => socket.write('HTTP/1.1 204 No Content\r\n\r\n')],
-    ['is a redirect', (socket) => socket.write(answer(302, '', ['Location: /']))],
-    ['is 401', (socket) => socket.write(answer(401, '{"kind":"Status","message":5}'))],
-    ['is 429 with Retry-After 0', (socket) => socket.write(answer(429, '', ['Retry-After: 0']))],
+    ['is a redirect', (socket) => socket.write(httpResponse(302, '', ['Location: /']))],
+    ['is 401', (socket) => socket.write(httpResponse(401, '{"kind":"Status","message":5}'))],
+    ['is 429 with Retry-After 0', (socket) => socket.write(httpResponse(429, '', ['Retry-After: 0']))],
     ['is reset', (socket) => socket.destroy()],
     [
       'begins with a byte order mark',
-      (socket) => socket.write(answer(200, `\ufeff${event('ADDED', lease(1)).toString()}`)),
+      (socket) => socket.write(httpResponse(200, `\ufeff${event('ADDED', lease(1)).toString()}`)),
     ],
-    ['is invalid UTF-8', (socket) => socket.write(answer(200, Buffer.alloc(100, 0xff)))],
-    ['contains an error without a code', (socket) => socket.write(answer(200, event('ERROR', {})))],
-    ...ODD.map(([what, object]): Refused => [`contains an object ${what}`, telling(object)]),
+    ['is invalid UTF-8', (socket) => socket.write(httpResponse(200, Buffer.alloc(100, 0xff)))],
+    ['contains an error without a code', (socket) => socket.write(httpResponse(200, event('ERROR', {})))],
+    ...INVALID_LEASES.map(([what, object]): Refused => [`contains an object ${what}`, sending(object)]),
     ['has a broken chunk', (socket) => socket.write(`${CHUNKED}zz\r\n`)],
   ];
 
@@ -218,13 +218,13 @@ describe('a watch', () => {
     };
     using one = watched(server, [endless, good]);
     const { view } = one;
-    let trouble = '';
+    let failure = '';
     const stop = view.subscribe(() => {
-      if (view.trouble?.kind === 'unknown') trouble ||= String(view.trouble.error);
+      if (view.watchFailure?.kind === 'unknown') failure ||= String(view.watchFailure.error);
     });
     await until(view, () => view.known);
     stop();
-    expect(trouble).toContain('too large');
+    expect(failure).toContain('too large');
     expect(sent()).toBeLessThan(32 * MIB);
   });
 });
@@ -247,7 +247,7 @@ describe('a huge response', () => {
     const huge = 'x'.repeat(8 * MIB);
     const status = { kind: 'Status', status: 'Failure', code: 403, reason: 'Forbidden' };
     const { port } = await hostileServer((socket) => {
-      socket.write(answer(403, JSON.stringify({ ...status, message: huge })));
+      socket.write(httpResponse(403, JSON.stringify({ ...status, message: huge })));
     });
     const outcome = await leaseApi(transportTo(port), 'default', 30_000).get(NAME);
     expect(outcome).toMatchObject({ kind: 'refused', status: 403 });

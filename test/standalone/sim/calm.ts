@@ -1,20 +1,20 @@
 import type { World } from './world/world.ts';
 
-const LOOK_EVERY_MS = 200;
+const CHECK_INTERVAL_MS = 200;
 
 /** Periodically checks the invariants that must hold while no faults are injected. */
-export class Calm {
+export class FaultFreeChecker {
   /** When the fault-free period started; undefined while faults are injected. */
   since: number | undefined;
 
   /** @param check - called with the time from which the invariants apply, when all delayed requests have arrived */
-  constructor(world: World, look: (now: number, since: number) => void) {
+  constructor(world: World, check: (now: number, since: number) => void) {
     const again = (): void => {
       const { since } = this;
       if (since !== undefined) {
-        world.check(() => look(world.time.now, Math.max(since, world.lastLanding)));
+        world.check(() => check(world.time.now, Math.max(since, world.lastLanding)));
       }
-      world.time.schedule(LOOK_EVERY_MS, again);
+      world.time.schedule(CHECK_INTERVAL_MS, again);
     };
     again();
   }

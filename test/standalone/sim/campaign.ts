@@ -31,14 +31,14 @@ export async function campaign(options: CampaignOptions): Promise<Outcome> {
   let tally = NOTHING;
   let failure: Failure | undefined;
   let next = first;
-  const take = (): Job | undefined => {
+  const nextJob = (): Job | undefined => {
     const late = performance.now() - startedAt > minutes * 60_000;
     if (failure || late || next >= first + seeds || tally.operations >= operations)
       return undefined;
     next += 1;
     return { seed: next - 1, scenario };
   };
-  const took = (run: Run): void => {
+  const onResult = (run: Run): void => {
     tally = sum(tally, run.tally);
     // If several seeds fail concurrently, report the lowest, so that the result is deterministic.
     if (run.failure && run.failure.seed < (failure?.seed ?? Infinity)) ({ failure } = run);
@@ -48,26 +48,26 @@ export async function campaign(options: CampaignOptions): Promise<Outcome> {
   // Each simulated timeout creates an Error, and capturing millions of stack traces is slow.
   else Error.stackTraceLimit = 0;
   if (workers === 1) {
-    for (let job = take(); job; job = take()) took(await simulate(job.seed, job.scenario));
+    for (let job = nextJob(); job; job = nextJob()) onResult(await simulate(job.seed, job.scenario));
   } else {
-    await Promise.all(Array.from({ length: workers }, () => work(take, took)));
+    await Promise.all(Array.from({ length: workers }, () => work(nextJob, onResult)));
   }
   Error.stackTraceLimit = stackTraceLimit;
   return { tally, failure, seconds: (performance.now() - startedAt) / 1_000 };
 }
 
 /** Runs seeds in one worker thread until none are left. */
-async function work(take: () => Job | undefined, took: (run: Run) => void): Promise<void> {
+async function work(nextJob: () => Job | undefined, onResult: (run: Run) => void): Promise<void> {
   const worker = new Worker(new URL('./worker.ts', import.meta.url));
   try {
     await new Promise<void>((resolve, reject) => {
       const go = (): void => {
-        const job = take();
+        const job = nextJob();
         if (job) worker.postMessage(job);
         else resolve();
       };
       worker.on('message', (run: Run) => {
-        took(run);
+        onResult(run);
         go();
       });
       worker.on('error', reject);

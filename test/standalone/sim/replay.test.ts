@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { renderFailure } from './report.ts';
-import { PLAYS } from './scenarios/plays.ts';
+import { DEFAULT_SCENARIOS } from './scenarios/plays.ts';
 import { simulate } from './simulate.ts';
 import { timelineOf } from './timeline.ts';
 
@@ -18,7 +18,7 @@ const NAMED = {
 };
 
 /** `npm run sim -- --seed 2 --scenario locks` replays one run. */
-it.each([...PLAYS.map(({ name }): [string, number] => [name, SEEDS]), ...Object.entries(NAMED)])(
+it.each([...DEFAULT_SCENARIOS.map(({ name }): [string, number] => [name, SEEDS]), ...Object.entries(NAMED)])(
   '%s: keeps all invariants, and a seed replays identically',
   async (scenario, seeds) => {
     const first = await run(1, scenario);

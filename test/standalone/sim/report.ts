@@ -1,12 +1,12 @@
 import { CONNECTIONS } from './faults/connections.ts';
 import { MACHINES } from './faults/machines.ts';
-import { CLUMSY, PEOPLE } from './faults/people.ts';
-import { ETCD, HALVES, SERVERS } from './faults/servers.ts';
+import { UNSAFE_ACTIONS, MANUAL_EDITS } from './faults/people.ts';
+import { ETCD, PARTIAL_OUTAGES, SERVERS } from './faults/servers.ts';
 import type { Tally } from './scenario.ts';
 import type { Failure } from './simulate.ts';
 
 /** All kinds of faults, so that those that never occurred are reported with a count of 0. */
-const MISHAPS = [MACHINES, CONNECTIONS, SERVERS, HALVES, ETCD, PEOPLE, CLUMSY].flatMap((kinds) =>
+const FAULT_KINDS = [MACHINES, CONNECTIONS, SERVERS, PARTIAL_OUTAGES, ETCD, MANUAL_EDITS, UNSAFE_ACTIONS].flatMap((kinds) =>
   Object.keys(kinds),
 );
 
@@ -22,7 +22,7 @@ export function render(tally: Tally, seconds: number): string {
     ['seconds', seconds.toFixed(1)],
     ['hours per second', (hours / seconds).toFixed(2)],
     ['operations per s', (tally.operations / seconds).toFixed(0)],
-    ...[...new Set([...MISHAPS, ...Object.keys(tally.faults)])]
+    ...[...new Set([...FAULT_KINDS, ...Object.keys(tally.faults)])]
       .sort()
       .map((kind) => [`  ${kind}`, String(tally.faults[kind] ?? 0)]),
   ];
@@ -30,12 +30,12 @@ export function render(tally: Tally, seconds: number): string {
 }
 
 /** Formats a failure: the timeline that led to it, the violation, and the command to replay it. */
-export function renderFailure(failure: Failure, most: number): string {
+export function renderFailure(failure: Failure, maxLines: number): string {
   const { seed, scenario, invariant, message, timeline } = failure;
-  const left = timeline.length - most;
+  const left = timeline.length - maxLines;
   return [
     ...(left > 0 ? [`(${String(left)} lines before: --lines ${String(timeline.length)})`] : []),
-    ...timeline.slice(-most),
+    ...timeline.slice(-maxLines),
     '',
     invariant === undefined ? `ERROR ${message}` : `INVARIANT ${invariant}: ${message}`,
     `seed      ${String(seed)}`,

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { renderFailure } from './report.ts';
-import { PLAYS } from './scenarios/plays.ts';
+import { DEFAULT_SCENARIOS } from './scenarios/plays.ts';
 import { simulate } from './simulate.ts';
 
-const SCENARIOS = [...PLAYS.map(({ name }) => name), 'operator', 'jobs', 'shards', 'shared'];
+const SCENARIOS = [...DEFAULT_SCENARIOS.map(({ name }) => name), 'operator', 'jobs', 'shards', 'shared'];
 
 // One seed of each. `replay.test.ts` and `npm run sim` run more.
 it.each(SCENARIOS)('%s: keeps all invariants under faults', async (scenario) => {

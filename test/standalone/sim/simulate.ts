@@ -1,5 +1,5 @@
 import { isLeaseholdError } from '../../../src/util/errors.ts';
-import { Host } from '../../../src/testing/virtual/host.ts';
+import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { NotInTime } from '../../../src/testing/virtual/time.ts';
 import { Violation, type Invariant } from './invariants/violation.ts';
 import { World, type WorldOptions } from './world/world.ts';
@@ -32,7 +32,7 @@ export interface Run {
 export async function simulate(
   seed: number,
   name?: string,
-  look: (world: World) => void = () => undefined,
+  inspect: (world: World) => void = () => undefined,
 ): Promise<Run> {
   const scenario = scenarioOf(seed, name);
   const world = new World({ seed, ...(scenario.servers ?? serversOf)(seed) });
@@ -52,7 +52,7 @@ export async function simulate(
       timeline: timelineOf(world),
     };
   }
-  look(world);
+  inspect(world);
   const { operations, faults } = world;
   const simulated = world.time.now - startedAt;
   for (const { accepted, refused } of world.resources) {
@@ -80,7 +80,7 @@ function serversOf(seed: number): WorldOptions {
 
 /** Records where timers were set, which is slow: for the replay of one seed. */
 export function traceTimers(): void {
-  Host.tracing = true;
+  VirtualHost.tracing = true;
 }
 
 function invariantOf(error: unknown): Invariant | undefined {

@@ -1,16 +1,16 @@
 import type { Dice } from './world/dice.ts';
 import type { VirtualProcess } from './world/process.ts';
 import type { World } from './world/world.ts';
-import { Calm } from './calm.ts';
-import { troubled, type TroubleOptions } from './faults/trouble.ts';
+import { FaultFreeChecker } from './calm.ts';
+import { withFaults, type FaultOptions } from './faults/trouble.ts';
 import { Violation } from './invariants/violation.ts';
-import { Arrivals, type ArrivalOptions } from './life/arrivals.ts';
-import { standForElection } from './life/candidate.ts';
-import { lockHabits, workOnLocks } from './life/lock-worker.ts';
-import { goHome, within } from './scenarios/ending.ts';
+import { ProcessSpawner, type SpawnOptions } from './life/arrivals.ts';
+import { runCandidate } from './life/candidate.ts';
+import { lockWorkload, workOnLocks } from './life/lock-worker.ts';
+import { shutDownAndCheck, within } from './scenarios/ending.ts';
 
 /** The configuration of a scenario: its workload and its faults. */
-export interface Play extends Omit<TroubleOptions, 'crashed'>, Omit<ArrivalOptions, 'ttls'> {
+export interface ScenarioConfig extends Omit<FaultOptions, 'crashed'>, Omit<SpawnOptions, 'ttls'> {
   readonly locks: readonly string[];
   readonly elections: readonly string[];
   /** How many processes there are at any time. */
@@ -24,33 +24,33 @@ export interface Play extends Omit<TroubleOptions, 'crashed'>, Omit<ArrivalOptio
   /** For each round: its duration with faults, and then without, in ms. */
   readonly rounds: readonly { readonly trouble: number; readonly calm: number }[];
   /** How long a lock with a waiter may have no holder while no faults are injected, in ms. */
-  readonly mostIdle: number;
+  readonly maxIdleMs: number;
 }
 
 /** The session TTLs in seconds; each run mixes all of them. */
 const TTLS = [3, 5, 8];
 /** After the faults stop, all waiters must be served within this time. */
-const PEACE_MS = 240_000;
+const DRAIN_TIMEOUT_MS = 240_000;
 /** Time for requests that were in flight at shutdown to finish or time out. */
 const AFTERMATH_MS = 60_000;
 /** Without faults, a holder must notice a stolen lock within three of the longest TTLs, plus clock drift. */
-const MOST_UNAWARE_MS = 3 * 8_000 + 3_000;
+const MAX_UNAWARE_MS = 3 * 8_000 + 3_000;
 
 /** Runs a scenario: processes work in rounds with and without faults, and finally shut down. */
-export class Stage {
+export class ScenarioRunner {
   readonly #world: World;
   readonly #dice: Dice;
-  readonly #play: Play;
-  readonly #arrivals: Arrivals;
-  readonly #cast = new Map<VirtualProcess, Promise<void>[]>();
+  readonly #config: ScenarioConfig;
+  readonly #spawner: ProcessSpawner;
+  readonly #processes = new Map<VirtualProcess, Promise<void>[]>();
   #working = true;
 
-  constructor(world: World, dice: Dice, play: Play) {
+  constructor(world: World, dice: Dice, config: ScenarioConfig) {
     this.#world = world;
     this.#dice = dice;
-    this.#play = play;
+    this.#config = config;
     const isSkewed = dice.chance(0.6);
-    this.#arrivals = new Arrivals(world, dice, { ...play, ttls: TTLS, isSkewed });
+    this.#spawner = new ProcessSpawner(world, dice, { ...config, ttls: TTLS, isSkewed });
   }
 
   async run(): Promise<void> {
@@ -58,55 +58,55 @@ export class Stage {
     for (const server of world.controlPlane.servers) {
       if (this.#dice.chance(0.3)) server.skew = this.#dice.between(-300_000, 300_000);
     }
-    for (let index = 0; index < this.#play.processes; index += 1) this.#enter();
+    for (let index = 0; index < this.#config.processes; index += 1) this.#startProcess();
     // Without faults, every waiter must be served, and every holder of a stolen lock must notice.
-    const calm = new Calm(world, (now, since) => {
-      world.progress.look(now, since, this.#play.mostIdle);
-      world.invariants.look(now, since, MOST_UNAWARE_MS);
+    const calm = new FaultFreeChecker(world, (now, since) => {
+      world.progress.check(now, since, this.#config.maxIdleMs);
+      world.invariants.checkStolen(now, since, MAX_UNAWARE_MS);
     });
     const crashed = (victim: VirtualProcess): void => this.#replace(victim);
-    for (const round of this.#play.rounds) {
-      await troubled(world, this.#dice, { ...this.#play, crashed }, round.trouble);
+    for (const round of this.#config.rounds) {
+      await withFaults(world, this.#dice, { ...this.#config, crashed }, round.trouble);
       calm.since = world.time.now;
       await world.time.advance(round.calm);
       calm.since = undefined;
     }
-    world.mend();
+    world.heal();
     calm.since = world.time.now;
     this.#working = false;
-    const waiting = Promise.allSettled([...this.#cast.values()].flat());
-    await within(world, PEACE_MS, 'everybody who waits is served', waiting);
-    await goHome(world, this.#cast.keys(), PEACE_MS);
+    const waiting = Promise.allSettled([...this.#processes.values()].flat());
+    await within(world, DRAIN_TIMEOUT_MS, 'everybody who waits is served', waiting);
+    await shutDownAndCheck(world, this.#processes.keys(), DRAIN_TIMEOUT_MS);
     await world.time.advance(AFTERMATH_MS);
-    for (const { name } of this.#cast.keys()) this.#leasesOf(name);
+    for (const { name } of this.#processes.keys()) this.#leasesOf(name);
     await this.#last();
   }
 
   /** Starts a process and its workers. */
-  #enter(): void {
+  #startProcess(): void {
     const dice = this.#dice;
-    const { locks, elections } = this.#play;
-    const process = this.#arrivals.next();
+    const { locks, elections } = this.#config;
+    const process = this.#spawner.next();
     const actor = { world: this.#world, process, dice };
-    const goesOn = (): boolean => this.#working;
+    const isRunning = (): boolean => this.#working;
     const life: Promise<void>[] = [];
     if (locks.length > 0) {
-      const habits = lockHabits(dice, locks, this.#play);
+      const habits = lockWorkload(dice, locks, this.#config);
       for (let worker = dice.below(4); worker >= 0; worker -= 1) {
-        life.push(workOnLocks(actor, habits, goesOn));
+        life.push(workOnLocks(actor, habits, isRunning));
       }
     }
     for (const election of elections) {
-      life.push(standForElection(actor, election, goesOn));
+      life.push(runCandidate(actor, election, isRunning));
     }
     for (const living of life) living.catch((error: unknown) => this.#world.fail(error));
-    this.#cast.set(process, life);
+    this.#processes.set(process, life);
   }
 
   #replace(victim: VirtualProcess): void {
-    this.#cast.delete(victim);
-    this.#arrivals.help(victim);
-    this.#enter();
+    this.#processes.delete(victim);
+    this.#spawner.cleanUp(victim);
+    this.#startProcess();
   }
 
   #leasesOf(name: string): void {
@@ -128,9 +128,9 @@ export class Stage {
   async #last(): Promise<void> {
     const world = this.#world;
     const last = world.process('last', { ttl: 3 });
-    for (const lock of this.#play.locks) {
+    for (const lock of this.#config.locks) {
       const taken = last.acquire(lock).then((held) => held.release());
-      await within(world, PEACE_MS, `somebody gets ${lock} from the dead`, taken);
+      await within(world, DRAIN_TIMEOUT_MS, `somebody gets ${lock} from the dead`, taken);
       if (world.store.peek(lock)) throw new Violation('left-behind', `the lock ${lock}`);
     }
   }

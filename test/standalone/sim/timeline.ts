@@ -5,14 +5,14 @@ import type { World } from './world/world.ts';
 /** Returns the history of a run in time order, with one line per request, event and fault. */
 export function timelineOf(world: World): string[] {
   const begin = wallOf(world.time) - world.time.now;
-  const told = world.processes.flatMap(({ name, events }) =>
+  const reported = world.processes.flatMap(({ name, events }) =>
     events.map(({ at, type, ...details }) => ({ at, line: `${name}  ${type} ${text(details)}` })),
   );
   const sent = world.requests.map((request) => ({
     at: request.at,
     line: `${request.process}  ${request.verb} ${request.name} -> ${resultOf(request)}`,
   }));
-  return [...sent, ...told, ...world.notes]
+  return [...sent, ...reported, ...world.notes]
     .sort((a, b) => a.at - b.at)
     .map(({ at, line }) => `${new Date(begin + at).toISOString().slice(11, -1)}  ${line}`);
 }

@@ -1,5 +1,5 @@
 import { ApiHandler, type ApiHandlerOptions } from '../../../src/testing/index.ts';
-import { Host } from '../../../src/testing/virtual/host.ts';
+import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 import { seeded } from '../../../harness/util/random.ts';
 
@@ -27,13 +27,13 @@ interface WatchEvent {
 }
 
 /** An API handler in virtual time, with helpers to send requests to it. */
-export class Served {
+export class TestApiServer {
   readonly time = new VirtualTime();
   readonly handler: ApiHandler;
   token: string;
 
   constructor(options: Partial<ApiHandlerOptions> = {}) {
-    const clock = new Host(this.time);
+    const clock = new VirtualHost(this.time);
     this.handler = new ApiHandler({ clock, random: seeded(1), tokenKey: 'key', ...options });
     this.token = this.handler.tokens.ofUser('somebody');
   }
@@ -44,14 +44,14 @@ export class Served {
     body?: unknown,
     headers: Record<string, string> = {},
   ): { status: number; body: ApiObject } {
-    const answer = this.handler.handle({
+    const response = this.handler.handle({
       method,
       url,
       headers: { authorization: `Bearer ${this.token}`, 'user-agent': 'test/1', ...headers },
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     });
-    if ('open' in answer) throw new Error('this is a watch');
-    return { status: answer.status, body: JSON.parse(answer.body) as ApiObject };
+    if ('open' in response) throw new Error('this is a watch');
+    return { status: response.status, body: JSON.parse(response.body) as ApiObject };
   }
 
   create(name: string, more: object = {}): ApiObject {
@@ -67,15 +67,15 @@ export class Served {
     query: string,
     collection = LEASES,
   ): { events: WatchEvent[]; ended: boolean; close(): void } {
-    const answer = this.handler.handle({
+    const response = this.handler.handle({
       method: 'GET',
       url: `${collection}?watch=true&${query}`,
       headers: { authorization: `Bearer ${this.token}` },
     });
-    if (!('open' in answer)) throw new Error(`no watch: ${answer.body}`);
+    if (!('open' in response)) throw new Error(`no watch: ${response.body}`);
     const events: WatchEvent[] = [];
     const watch = { events, ended: false, close: (): void => undefined };
-    watch.close = answer.open({
+    watch.close = response.open({
       write: (line) => events.push(JSON.parse(line) as WatchEvent),
       end: () => (watch.ended = true),
     });

@@ -52,7 +52,7 @@ const CALLS: Record<string, Wait> = {
 /**
  * Starts a process that holds the `busy` resources, and returns a second one that holds a lock and is about to close.
  */
-async function two(cluster: TestCluster): Promise<TestProcess> {
+async function startTwoProcesses(cluster: TestCluster): Promise<TestProcess> {
   const { leasehold } = cluster.process('other');
   await leasehold.lock('busy').acquire();
   await leasehold.semaphore('busy-permits', { permits: 1 }).acquire();
@@ -63,7 +63,7 @@ async function two(cluster: TestCluster): Promise<TestProcess> {
 }
 
 /** Lists the locks and the session that the process has not released yet. */
-function whatIsLeft(cluster: TestCluster, { name, events }: TestProcess): string[] {
+function unreleased(cluster: TestCluster, { name, events }: TestProcess): string[] {
   const locks = ['own', 'busy', 'busy-permits', 'free', 'a'];
   const named = locks.filter((lock) =>
     [...cluster.holders(lock), ...cluster.waiters(lock)].includes(name),
@@ -77,10 +77,10 @@ describe('a call settles only after cleanup, so that the program can exit safely
     'when the client is closed while waiting for %s',
     async (_, wait) => {
       await using cluster = new TestCluster();
-      const ending = await two(cluster);
+      const ending = await startTwoProcesses(cluster);
       let left: string[] | undefined;
-      const told = (): void => void (left = whatIsLeft(cluster, ending));
-      wait(ending.leasehold).then(told, told);
+      const onSettled = (): void => void (left = unreleased(cluster, ending));
+      wait(ending.leasehold).then(onSettled, onSettled);
       await cluster.advance('5s');
       expect(left).toBeUndefined();
       await cluster.settled(ending.leasehold.close());
@@ -93,11 +93,11 @@ describe('a call settles only after cleanup, so that the program can exit safely
     'when %s is requested while the client is closing',
     async (_, call) => {
       await using cluster = new TestCluster();
-      const ending = await two(cluster);
+      const ending = await startTwoProcesses(cluster);
       const closing = ending.leasehold.close();
       let left: string[] | undefined;
       const refused = call(ending.leasehold).catch((error: unknown) => {
-        left = whatIsLeft(cluster, ending);
+        left = unreleased(cluster, ending);
         return error;
       });
       await cluster.settled(closing);
@@ -118,16 +118,16 @@ describe('a call settles only after cleanup, so that the program can exit safely
     await leasehold.semaphore('busy-permits', ONE).acquire();
     const ending = cluster.process('ending');
     let left: string[] | undefined;
-    wait(ending.leasehold).catch(() => (left = whatIsLeft(cluster, ending)));
+    wait(ending.leasehold).catch(() => (left = unreleased(cluster, ending)));
     await cluster.advance('4s');
-    expect(whatIsLeft(cluster, ending).length).toBeGreaterThan(1);
+    expect(unreleased(cluster, ending).length).toBeGreaterThan(1);
     await cluster.advance('2s');
     expect(left).toEqual(['its session']);
   });
 
   it('when close() has to wait for slow work', async () => {
     await using cluster = new TestCluster();
-    const ending = await two(cluster);
+    const ending = await startTwoProcesses(cluster);
     const { leasehold } = ending;
     const done: PromiseWithResolvers<void> = Promise.withResolvers();
     const working = leasehold.lock('work').run(() => done.promise);
@@ -135,7 +135,7 @@ describe('a call settles only after cleanup, so that the program can exit safely
     leasehold
       .lock('busy')
       .acquire()
-      .catch(() => (left = whatIsLeft(cluster, ending)));
+      .catch(() => (left = unreleased(cluster, ending)));
     await cluster.advance('1s');
     const closing = leasehold.close();
     await cluster.advance('4s');
@@ -152,7 +152,7 @@ it.each([
   ['outside the work', '6s'],
 ])('close() does not deadlock with work that awaits a lock requested %s', async (where, within) => {
   await using cluster = new TestCluster();
-  const { leasehold } = await two(cluster);
+  const { leasehold } = await startTwoProcesses(cluster);
   const wait = (): Promise<unknown> => leasehold.lock('busy').acquire();
   const outside = where === 'outside the work' ? wait() : undefined;
   const working = leasehold.lock('work').run(() => outside ?? wait());
@@ -167,7 +167,7 @@ it.each([
 
 it('close() eventually rejects a pending wait even if the API server is unreachable', async () => {
   await using cluster = new TestCluster();
-  const ending = await two(cluster);
+  const ending = await startTwoProcesses(cluster);
   let refusal: unknown;
   const waiting = ending.leasehold.lock('busy').acquire();
   waiting.catch((error: unknown) => (refusal = error));

@@ -1,32 +1,32 @@
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { givenCredentials, type Given } from '../../../src/kube/config/credentials.ts';
+import { cachedCredentials, type ObtainedCredentials } from '../../../src/kube/config/credentials.ts';
 import type { Clock } from '../../../src/util/clock.ts';
 
 let now = 0;
 const clock: Clock = { now: () => now, wall: () => now, schedule: () => () => undefined };
 
-function given(authorization: string, expiresAt?: number): Given {
+function given(authorization: string, expiresAt?: number): ObtainedCredentials {
   return { authorization, certificate: {}, expiresAt };
 }
 
 /** Creates credentials whose source returns `first` immediately. Later calls block until the test resolves them. */
-async function questions(first: Given, interactive = false) {
-  const answers: ((answer: Given) => void)[] = [];
+async function blockingCredentials(first: ObtainedCredentials, interactive = false) {
+  const resolvers: ((answer: ObtainedCredentials) => void)[] = [];
   let isFirst = true;
-  const obtain = (): Promise<Given> => {
-    if (!isFirst) return new Promise((resolve) => answers.push(resolve));
+  const obtain = (): Promise<ObtainedCredentials> => {
+    if (!isFirst) return new Promise((resolve) => resolvers.push(resolve));
     isFirst = false;
     return Promise.resolve(first);
   };
-  const credentials = givenCredentials({ obtain, interactive }, clock);
+  const credentials = cachedCredentials({ obtain, interactive }, clock);
   await credentials.authorization(false);
-  return { credentials, answers };
+  return { credentials, answers: resolvers };
 }
 
 describe('credentials from a plugin', () => {
   it('a hanging plugin is left running, and further runs start at growing intervals', async () => {
-    const { credentials, answers } = await questions(given('one'));
+    const { credentials, answers: resolvers } = await blockingCredentials(given('one'));
     const refusedAfter = async (seconds: number): Promise<string | undefined> => {
       now += seconds * 1_000;
       return credentials.authorization(true);
@@ -34,41 +34,41 @@ describe('credentials from a plugin', () => {
     const first = refusedAfter(20);
     void refusedAfter(20);
     void refusedAfter(20);
-    expect(answers).toHaveLength(2);
-    answers[0]?.(given('late'));
+    expect(resolvers).toHaveLength(2);
+    resolvers[0]?.(given('late'));
     expect(await first).toBe('late');
     // The second run is still pending.
     void refusedAfter(0);
-    expect(answers).toHaveLength(2);
+    expect(resolvers).toHaveLength(2);
     for (let count = 0; count < 10; count += 1) void refusedAfter(31);
-    expect(answers).toHaveLength(6);
+    expect(resolvers).toHaveLength(6);
     expect(await credentials.authorization(false)).toBe('late');
     const last = refusedAfter(0);
-    answers[5]?.(given('new'));
+    resolvers[5]?.(given('new'));
     expect(await last).toBe('new');
   });
 
   it('an interactive plugin is not run again while it waits for the user', async () => {
-    const { credentials, answers } = await questions(given('one'), true);
+    const { credentials, answers: resolvers } = await blockingCredentials(given('one'), true);
     void credentials.authorization(true);
     now += 3_600_000;
     const later = credentials.authorization(true);
-    expect(answers).toHaveLength(1);
-    answers[0]?.(given('typed'));
+    expect(resolvers).toHaveLength(1);
+    resolvers[0]?.(given('typed'));
     expect(await later).toBe('typed');
   });
 });
 
 describe('the backoff of a credential plugin', () => {
   /** A plugin whose first credentials are rejected, with a client that retries every 250 ms. */
-  async function rejected(result: () => Promise<Given>) {
+  async function rejected(result: () => Promise<ObtainedCredentials>) {
     const runs: number[] = [];
-    const obtain = (refused: boolean): Promise<Given> => {
+    const obtain = (refused: boolean): Promise<ObtainedCredentials> => {
       if (!refused) return Promise.resolve(given('first'));
       runs.push(now);
       return result();
     };
-    const credentials = givenCredentials({ obtain, interactive: false }, clock);
+    const credentials = cachedCredentials({ obtain, interactive: false }, clock);
     await credentials.authorization(false);
     /** Retries for this many seconds, and returns the times in seconds at which the plugin ran. */
     const retryFor = async (seconds: number): Promise<number[]> => {
@@ -81,7 +81,7 @@ describe('the backoff of a credential plugin', () => {
     };
     return { credentials, retryFor };
   }
-  const fail = (): Promise<Given> => Promise.reject(new Error('the login has expired'));
+  const fail = (): Promise<ObtainedCredentials> => Promise.reject(new Error('the login has expired'));
 
   it.each([
     ['fails', fail],

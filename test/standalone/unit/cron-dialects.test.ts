@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { foreignCron, hasDoubtfulDays } from '../../../src/protocol/cron-dialects.ts';
+import { foreignCron, hasAmbiguousWeekdays } from '../../../src/protocol/cron-dialects.ts';
 import { ticksOf } from '../../../src/protocol/ticks.ts';
 import { planOf } from '../../../src/primitives/schedule/options.ts';
 import { failure } from './told.ts';
@@ -77,6 +77,6 @@ describe('a cron expression', () => {
     ['0 0 10 * * 2-6', false],
     ['0 10 ? * 2-6', false],
   ])('%s may mean other days in Quartz: %s', (cron, isDoubtful) => {
-    expect(hasDoubtfulDays(cron)).toBe(isDoubtful);
+    expect(hasAmbiguousWeekdays(cron)).toBe(isDoubtful);
   });
 });

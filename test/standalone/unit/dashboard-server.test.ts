@@ -21,7 +21,7 @@ const LOCK = {
 const FORBIDDEN = { kind: 'Status', reason: 'Forbidden', message: 'it is forbidden', code: 403 };
 
 /** An API server on which the user may only read, and only the namespace `default`. */
-async function answer(asked: IncomingMessage): Promise<[status: number, body: object]> {
+async function respond(asked: IncomingMessage): Promise<[status: number, body: object]> {
   const { pathname } = new URL(asked.url ?? '', 'http://localhost');
   if (pathname === `${LEASES}/namespaces/default/leases`) {
     return [200, { kind: 'LeaseList', metadata: { resourceVersion: '5' }, items: [LOCK] }];
@@ -38,16 +38,16 @@ async function answer(asked: IncomingMessage): Promise<[status: number, body: ob
 }
 
 /** @param onRequest - called for each request; if it returns true, the request gets a 403 */
-async function clusterWith(asked: (url: string) => boolean): Promise<Cluster> {
+async function clusterWith(onRequest: (url: string) => boolean): Promise<Cluster> {
   const port = await listen(
     createServer((request, response) => {
       const { url = '' } = request;
-      const isRefused = asked(url);
+      const isRefused = onRequest(url);
       if (!isRefused && url.includes('watch=true') && url.includes('/namespaces/')) {
         response.writeHead(200, { 'content-type': 'application/json' }).flushHeaders();
         return;
       }
-      void answer(request).then(([status, body]) => {
+      void respond(request).then(([status, body]) => {
         response.writeHead(isRefused ? 403 : status, { 'content-type': 'application/json' });
         response.end(JSON.stringify(isRefused ? FORBIDDEN : body));
       });
@@ -84,11 +84,11 @@ it('the dashboard falls back to the readable namespace, and names the role that 
   const malformed = request({ port, host: '127.0.0.1', path: '//[', headers: { host } }).end();
   const [refusal] = (await once(malformed, 'response')) as [IncomingMessage];
   expect(refusal.resume().statusCode).toBe(403);
-  const ask = await pageAt(dashboard.address);
-  expect(await firstMessage(await ask('/news'))).toMatchObject({
+  const send = await pageAt(dashboard.address);
+  expect(await firstMessage(await send('/news'))).toMatchObject({
     setting: { cluster: 'a test', namespace: 'default' },
   });
-  const { actions } = (await (await ask('/pages/lock/default/invoices')).json()) as Page;
+  const { actions } = (await (await send('/pages/lock/default/invoices')).json()) as Page;
   expect(actions).toMatchObject([
     { repair: 'ask', forbidden: 'needs the role leasehold-repair: you may not update leases' },
     { repair: 'take', forbidden: expect.stringContaining('update, patch, delete') as string },
@@ -107,12 +107,12 @@ it('the dashboard sends no API request until a page connects, and then retries u
   expect(stranger.status).toBe(403);
   expect(press).not.toHaveBeenCalled();
 
-  const ask = await pageAt(dashboard.address);
-  expect((await ask('/panel', button.body)).status).toBe(200);
+  const send = await pageAt(dashboard.address);
+  expect((await send('/panel', button.body)).status).toBe(200);
   expect(press.mock.calls).toEqual([['freeze worker-1']]);
   expect(asked).not.toHaveBeenCalled();
 
-  const { setting } = await firstMessage(await ask('/news'));
+  const { setting } = await firstMessage(await send('/news'));
   expect(setting).toMatchObject({ cluster: 'a test', namespace: 'default' });
   expect(refusals).toBeLessThan(0);
 });

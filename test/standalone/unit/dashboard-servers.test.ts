@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import { LockServers } from '../../../src/dashboard/server/inside-servers.ts';
+import { LockServerQueries } from '../../../src/dashboard/server/inside-servers.ts';
 import { keyOf, type ServicePods } from '../../../src/dashboard/shared/messages.ts';
 import { rowsOf } from '../../../src/dashboard/server/rows.ts';
 import { servedSubject } from '../../../src/dashboard/server/subjects.ts';
-import { NOTHING_KNOWN, podsIn, type Pod } from '../../../src/dashboard/server/look-around.ts';
-import { troublesIn } from '../../../src/dashboard/server/troubles.ts';
+import { EMPTY_POD_CONTEXT, podsIn, type Pod } from '../../../src/dashboard/server/look-around.ts';
+import { findProblems } from '../../../src/dashboard/server/troubles.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { leaseName } from '../../../src/protocol/lease-name.ts';
 import { LeaseholdError } from '../../../src/index.ts';
-import type { Question } from '../../../src/lock-server/server/messages.ts';
+import type { AdminQuery } from '../../../src/lock-server/server/messages.ts';
 import { membersOf, serviceNames } from '../../../src/lock-server/server/service-names.ts';
-import { Host } from '../../../src/testing/virtual/host.ts';
+import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
-import { AT, entry, lease, lock, look, session as sessionLease } from './leases.ts';
+import { AT, entry, lease, lock, snapshotOf, session as sessionLease } from './leases.ts';
 
 /** The Leases of a lock server with one process that owns all partitions. */
 function serving(name: string): Lease[] {
@@ -65,7 +65,7 @@ describe('the Pod status of a lock server', () => {
   });
 
   it("appears in the server's row and in the problem list", () => {
-    const snapshot = look(...serving('orders'));
+    const snapshot = snapshotOf(...serving('orders'));
     const key = keyOf({ kind: 'server', namespace: 'ns', lease: 'orders.server' });
     const stuck = { pod: 'orders-c', why: 'ImagePullBackOff' };
     const pods = new Map<string, ServicePods>([[key, { expected: 3, ended: null, stuck }]]);
@@ -73,8 +73,8 @@ describe('the Pod status of a lock server', () => {
       rowsOf(snapshot, known).find(({ kind }) => kind === 'server');
     expect(rowOf()).toMatchObject({ who: '1 server', state: 'one server' });
     expect(rowOf(pods)).toMatchObject({ who: '1 of 3 servers', state: 'one server' });
-    const known = { ...NOTHING_KNOWN, pods };
-    expect(troublesIn(snapshot, known)).toMatchObject([
+    const known = { ...EMPTY_POD_CONTEXT, pods };
+    expect(findProblems(snapshot, known)).toMatchObject([
       {
         sentence:
           '1 of 3 servers is running. If it stops, locks are unavailable until another server starts. Pod orders-c does not start: ImagePullBackOff.',
@@ -85,7 +85,7 @@ describe('the Pod status of a lock server', () => {
 
 describe('a lock on a lock server', () => {
   const held = { session: 'ship-0-0b', id: 7, mode: 'exclusive', weight: 1, of: 1 };
-  const told = {
+  const lockInfo = {
     lock: 'order-17',
     holders: [{ ...held, data: null, fence: '5', asked: null, since: AT - 60_000 }],
     holding: 1,
@@ -95,34 +95,34 @@ describe('a lock on a lock server', () => {
   };
 
   /** Sets up two lock servers in virtual time, of which only `orders` responds. */
-  function world() {
-    const asked: Question[] = [];
+  function setUp() {
+    const queries: AdminQuery[] = [];
     const time = new VirtualTime();
     const state = { open: 0, ended: 0 };
     const server = (name: string) => ({
       reach: () => Promise.resolve({ servers: [], partitions: [3] }),
-      query(question: Question) {
-        asked.push(question);
+      query(question: AdminQuery) {
+        queries.push(question);
         if (name !== 'orders') {
           return Promise.reject(new LeaseholdError('SERVER_UNREACHABLE', `${name} is away`));
         }
-        return Promise.resolve({ lock: question.name === 'order-17' ? told : null });
+        return Promise.resolve({ lock: question.name === 'order-17' ? lockInfo : null });
       },
     });
     const connect = () => {
       state.open += 1;
       return Promise.resolve({ server, close: () => Promise.resolve(void (state.ended += 1)) });
     };
-    const servers = new LockServers(
-      { clock: new Host(time) } as never,
-      () => look(...serving('orders'), ...serving('users')),
+    const servers = new LockServerQueries(
+      { clock: new VirtualHost(time) } as never,
+      () => snapshotOf(...serving('orders'), ...serving('users')),
       connect as never,
     );
-    return { servers, asked, state, time };
+    return { servers, asked: queries, state, time };
   }
 
   it('is found by name, even if another server is unreachable', async () => {
-    const { rows, problems } = await world().servers.find(['order-17', 'timeout']);
+    const { rows, problems } = await setUp().servers.find(['order-17', 'timeout']);
     expect(rows).toMatchObject([
       { kind: 'served', name: 'order-17', lease: 'orders/order-17', waiting: 250 },
     ]);
@@ -130,7 +130,7 @@ describe('a lock on a lock server', () => {
   });
 
   it('has a page with its holder', async () => {
-    const { servers } = world();
+    const { servers } = setUp();
     const page = (name: string, server = 'orders') =>
       servers.page(servedSubject('ns', server, name));
     expect(await page('order-17')).toMatchObject({
@@ -144,14 +144,14 @@ describe('a lock on a lock server', () => {
   });
 
   it('is queried at most once a second for all pages, over a connection that closes when idle', async () => {
-    const { servers, asked, state, time } = world();
+    const { servers, asked: queries, state, time } = setUp();
     const look = () => servers.page(servedSubject('ns', 'orders', 'order-17'));
     await Promise.all([look(), look()]);
     await look();
-    expect(asked).toHaveLength(1);
+    expect(queries).toHaveLength(1);
     await time.advance(1_000);
     await look();
-    expect(asked).toHaveLength(2);
+    expect(queries).toHaveLength(2);
     await time.advance(59_000);
     expect(state).toMatchObject({ open: 1, ended: 0 });
     await time.advance(1_000);

@@ -1,24 +1,24 @@
 import { describe, expect, it } from 'vitest';
 import { hashOf, routeOf } from '../../../src/dashboard/web/route.ts';
 import {
-  changed,
-  inPlace,
+  applyUpdate,
+  mergeInPlace,
   matcherOf,
   slowest,
-  steady,
-  visible,
+  refreshInPlace,
+  visibleRange,
 } from '../../../src/dashboard/web/shown-rows.ts';
-import { placed } from '../../../src/dashboard/web/times.ts';
-import { keyOf, type News, type Row, type Span } from '../../../src/dashboard/shared/messages.ts';
+import { layOutBars } from '../../../src/dashboard/web/times.ts';
+import { keyOf, type LeaseUpdate, type Row, type Span } from '../../../src/dashboard/shared/messages.ts';
 import { actionOn, deletePod } from '../../../src/dashboard/server/actions.ts';
-import { outlookOf } from '../../../src/dashboard/server/outlook.ts';
+import { previewAction } from '../../../src/dashboard/server/outlook.ts';
 import { pageOf } from '../../../src/dashboard/server/page.ts';
-import { Picture } from '../../../src/dashboard/server/picture.ts';
+import { ViewModel } from '../../../src/dashboard/server/picture.ts';
 import { rowsOf } from '../../../src/dashboard/server/rows.ts';
-import { servedSubject, subjectIn } from '../../../src/dashboard/server/subjects.ts';
-import { damageIn, NOTHING_KNOWN } from '../../../src/dashboard/server/look-around.ts';
+import { servedSubject, parseSubject } from '../../../src/dashboard/server/subjects.ts';
+import { unreadableEntriesIn, EMPTY_POD_CONTEXT } from '../../../src/dashboard/server/look-around.ts';
 import { History, spansOf } from '../../../src/dashboard/server/timeline.ts';
-import { troublesIn } from '../../../src/dashboard/server/troubles.ts';
+import { findProblems } from '../../../src/dashboard/server/troubles.ts';
 import type { Transport } from '../../../src/kube/transport/transport.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { ChangeTracker } from '../../../src/inspect/changes.ts';
@@ -61,14 +61,14 @@ function snapshotOf(leases: readonly Lease[], at = NOW): Snapshot {
 }
 
 function troubles(...leases: readonly Lease[]) {
-  return troublesIn(snapshotOf(leases), NOTHING_KNOWN);
+  return findProblems(snapshotOf(leases), EMPTY_POD_CONTEXT);
 }
 
-function look(picture: Picture, at: number, ...leases: readonly Lease[]) {
+function refresh(model: ViewModel, at: number, ...leases: readonly Lease[]) {
   const snapshot = snapshotOf(leases, at);
-  picture.draw(snapshot);
-  picture.check(snapshot, NOTHING_KNOWN);
-  return { rows: picture.rows, troubles: picture.troubles };
+  model.updateRows(snapshot);
+  model.updateProblems(snapshot, EMPTY_POD_CONTEXT);
+  return { rows: model.rows, troubles: model.problems };
 }
 
 describe("the dashboard's problem list", () => {
@@ -167,11 +167,11 @@ describe("the dashboard's problem list", () => {
     const fieldsV1 = { 'f:metadata': { 'f:annotations': { 'f:holder.leasehold.dev/0a-1': {} } } };
     const edited = lockLease('rebuild', { 'holder/0a-1': 'sesion=a' });
     edited.metadata.managedFields = [{ manager: 'kubectl-edit', time: ago(540), fieldsV1 }];
-    const damage = damageIn(edited);
+    const damage = unreadableEntriesIn(edited);
     const at = NOW - 540_000;
     expect(damage).toEqual([{ attempt: '0a-1', text: 'sesion=a', by: 'kubectl-edit', at }]);
-    const known = { ...NOTHING_KNOWN, damage: new Map([['lock/ns/rebuild', damage]]) };
-    expect(troublesIn(snapshotOf([edited]), known)).toMatchObject([
+    const known = { ...EMPTY_POD_CONTEXT, damage: new Map([['lock/ns/rebuild', damage]]) };
+    expect(findProblems(snapshotOf([edited]), known)).toMatchObject([
       {
         tone: 'bad',
         state: 'blocked',
@@ -184,29 +184,29 @@ describe("the dashboard's problem list", () => {
   });
 
   it("keeps a resolved problem for a minute, and shows the lock's current holder", () => {
-    const picture = new Picture();
-    const troublesAt = (at: number, ...leases: Lease[]) =>
-      look(picture, at, session('a'), session('b'), ...leases).troubles;
+    const model = new ViewModel();
+    const problemsAt = (at: number, ...leases: Lease[]) =>
+      refresh(model, at, session('a'), session('b'), ...leases).troubles;
     const stuck = lock('x', ['a', 700], ['b', 600]);
-    expect(troublesAt(NOW, stuck)).toMatchObject([{ state: 'held long' }]);
-    const mended = { state: 'resolved', tone: 'good', sentence: 'b holds it.' };
-    expect(troublesAt(NOW + 1_000, lock('x', ['b', 0]))).toMatchObject([mended]);
-    expect(troublesAt(NOW + 10_000, lock('x', ['b', 0]))).toMatchObject([mended]);
-    const free = { ...mended, since: NOW + 1_000, sentence: 'It is free.' };
-    expect(troublesAt(NOW + 20_000)).toMatchObject([free]);
-    expect(troublesAt(NOW + 70_000, session('a', -70), session('b', -70))).toEqual([]);
+    expect(problemsAt(NOW, stuck)).toMatchObject([{ state: 'held long' }]);
+    const resolved = { state: 'resolved', tone: 'good', sentence: 'b holds it.' };
+    expect(problemsAt(NOW + 1_000, lock('x', ['b', 0]))).toMatchObject([resolved]);
+    expect(problemsAt(NOW + 10_000, lock('x', ['b', 0]))).toMatchObject([resolved]);
+    const free = { ...resolved, since: NOW + 1_000, sentence: 'It is free.' };
+    expect(problemsAt(NOW + 20_000)).toMatchObject([free]);
+    expect(problemsAt(NOW + 70_000, session('a', -70), session('b', -70))).toEqual([]);
   });
 });
 
 it('a released lock stays in the list for a minute, and remains searchable afterwards', () => {
-  const picture = new Picture();
-  const draw = (at: number, ...leases: Lease[]) => picture.draw(snapshotOf(leases, at)).rows;
+  const model = new ViewModel();
+  const draw = (at: number, ...leases: Lease[]) => model.updateRows(snapshotOf(leases, at)).rows;
   expect(draw(NOW, lock('x', ['a', 10]))).toMatchObject([{ name: 'x' }]);
   const released = { name: 'x', state: 'released', who: '', since: NOW + 1_000 };
   expect(draw(NOW + 1_000)).toEqual([expect.objectContaining(released)]);
   expect(draw(NOW + 50_000)).toEqual([]);
   expect(draw(NOW + 70_000)).toMatchObject([{ ...released, isPast: true }]);
-  expect(picture.rows).toHaveLength(1);
+  expect(model.rows).toHaveLength(1);
   const [again] = draw(NOW + 80_000, lock('x', ['a', 0]));
   expect(again).not.toHaveProperty('isPast');
 });
@@ -227,14 +227,14 @@ it("a lock's row is cached until its Lease or the state of its sessions changes"
 
 describe('the dialog for removing an unreadable entry', () => {
   const edited = lockLease('rebuild', { 'holder/0a-1': 'sesion=a' });
-  const ask = (status: number, ...sessions: Lease[]) => {
+  const preview = (status: number, ...sessions: Lease[]) => {
     const request = () =>
       Promise.resolve(
         status === 200 ? { kind: 'done', body: {} } : { kind: 'refused', status, message: '' },
       );
     const transport = { request } as unknown as Transport;
     const action = actionOn('take', { namespace: 'ns', lease: 'rebuild' }, { attempt: '0a-1' });
-    return outlookOf(action, snapshotOf([edited, ...sessions]), transport);
+    return previewAction(action, snapshotOf([edited, ...sessions]), transport);
   };
 
   it('warns that two processes may work at once while the probable holder may be alive', async () => {
@@ -246,17 +246,17 @@ describe('the dialog for removing an unreadable entry', () => {
         ['renewed', new Date(NOW - 1_000).toISOString()],
       ],
     };
-    expect(await ask(200, session('a'))).toMatchObject(alive);
-    expect(await ask(403, session('a'))).toMatchObject(alive);
+    expect(await preview(200, session('a'))).toMatchObject(alive);
+    expect(await preview(403, session('a'))).toMatchObject(alive);
   });
 
   it('shows no warning if the probable holder has exited or stopped renewing', async () => {
     const calm = (text: string) => ({ risk: { tone: 'quiet', text }, first: undefined });
-    expect(await ask(404, session('a'))).toMatchObject(calm('Pod a is gone.'));
+    expect(await preview(404, session('a'))).toMatchObject(calm('Pod a is gone.'));
     const silent =
       'The holder has stopped renewing, 60s ago. If it was only frozen, a late write may still come when it wakes up.';
-    expect(await ask(200, session('a', 60))).toMatchObject(calm(silent));
-    expect((await ask(200)).risk?.text).toMatch(/^Its session is gone/);
+    expect(await preview(200, session('a', 60))).toMatchObject(calm(silent));
+    expect((await preview(200)).risk?.text).toMatch(/^Its session is gone/);
   });
 });
 
@@ -288,7 +288,7 @@ describe('the timeline', () => {
     const second = factsOf(lockLease('x', again));
     tracker.written(second);
     const snapshot = new Snapshot([...both, second], time);
-    const view = pageOf(snapshot, subjectIn(['lock', 'ns', 'x']), changes).view;
+    const view = pageOf(snapshot, parseSubject(['lock', 'ns', 'x']), changes).view;
     expect(spansOf(changes, view ?? undefined)).toMatchObject([
       { who: 'b', since: time, until: null, tone: 'good' },
       { since: NOW - 60_000, until: time, ending: 'lost: session revoked', tone: 'bad' },
@@ -299,7 +299,7 @@ describe('the timeline', () => {
     const span = (since: number, until: number | null): Span => {
       return { who: 'a', since, until, ending: '', tone: 'good', waitedSeconds: null };
     };
-    const { from, bars } = placed([span(900, null), span(500, 501), span(0, 500)], 1_000);
+    const { from, bars } = layOutBars([span(900, null), span(500, 501), span(0, 500)], 1_000);
     expect(from).toBe(0);
     expect(bars.map(({ left, width }) => [left, width])).toEqual([
       [90, 10],
@@ -320,7 +320,7 @@ describe('the list', () => {
     who: 'billing-x2kq4',
     since: null,
     waiting: 0,
-    words: 'billing-x2kq4-1f9a3c21',
+    searchTerms: 'billing-x2kq4-1f9a3c21',
     ...more,
   });
   const mapOf = (...all: Row[]) => new Map(all.map((one) => [keyOf(one), one]));
@@ -328,7 +328,7 @@ describe('the list', () => {
   it('can be searched by name, hashed name, Pod, session or a whole log line', () => {
     const wanted = row('orders/17', { lease: 'orders-17-0d2162c13cf8cad7' });
     const finds = (query: string) =>
-      [wanted, row('17', { words: '', who: '' })].filter(matcherOf(query));
+      [wanted, row('17', { searchTerms: '', who: '' })].filter(matcherOf(query));
     expect(finds('Orders/17')).toEqual([wanted]);
     expect(finds('0d2162c1')).toEqual([wanted]);
     expect(finds('x2kq4')).toEqual([wanted]);
@@ -354,29 +354,29 @@ describe('the list', () => {
 
   it('applies updates, and keeps its rows in place under the pointer', () => {
     const before = mapOf(row('a'), row('b'), row('c'));
-    const news: News = {
+    const news: LeaseUpdate = {
       at: NOW,
-      link: { works: true, since: null, why: '' },
-      isAll: false,
+      apiStatus: { isConnected: true, since: null, why: '' },
+      isFullState: false,
       touched: [],
       rows: [row('b', { state: 'free' }), row('aa')],
       gone: [keyOf(row('a'))],
     };
-    const after = changed(before, news);
+    const after = applyUpdate(before, news);
     expect([...after.values()].map(({ name }) => name)).toEqual(['aa', 'b', 'c']);
-    const shown = steady([...before.values()], after);
+    const shown = refreshInPlace([...before.values()], after);
     expect(shown.map(({ name, state }) => [name, state])).toEqual([
       ['a', 'gone'],
       ['b', 'free'],
       ['c', 'held'],
     ]);
-    expect(changed(after, { ...news, rows: [], gone: [] })).toBe(after);
+    expect(applyUpdate(after, { ...news, rows: [], gone: [] })).toBe(after);
   });
 
   it('keeps existing problems in place, and appends new ones', () => {
     const line = (id: string, text = '') => ({ id, text });
     const latest = [line('new'), line('b', 'changed')];
-    expect(inPlace([line('a'), line('b')], latest)).toEqual([
+    expect(mergeInPlace([line('a'), line('b')], latest)).toEqual([
       line('a'),
       line('b', 'changed'),
       line('new'),
@@ -384,10 +384,10 @@ describe('the list', () => {
   });
 
   it('renders only the rows near the viewport', () => {
-    expect(visible(10_000, 40, -500, 900)).toEqual({ from: 0, to: 22 });
-    expect(visible(10_000, 40, 200_000, 900)).toEqual({ from: 4_988, to: 5_035 });
-    expect(visible(3, 40, 0, 900)).toEqual({ from: 0, to: 3 });
-    expect(visible(3, 40, 9_000, 900)).toEqual({ from: 3, to: 3 });
+    expect(visibleRange(10_000, 40, -500, 900)).toEqual({ from: 0, to: 22 });
+    expect(visibleRange(10_000, 40, 200_000, 900)).toEqual({ from: 4_988, to: 5_035 });
+    expect(visibleRange(3, 40, 0, 900)).toEqual({ from: 0, to: 3 });
+    expect(visibleRange(3, 40, 9_000, 900)).toEqual({ from: 3, to: 3 });
   });
 
   it('links to pages by URLs that work for any lock name', () => {
@@ -398,17 +398,17 @@ describe('the list', () => {
     for (const subject of [{ ...invoices, name: 'invoices' }, ...served]) {
       const { kind, namespace, lease } = subject;
       expect(routeOf(hashOf(subject))).toEqual({ kind, namespace, lease });
-      expect(subjectIn([kind, namespace, lease])).toEqual(subject);
+      expect(parseSubject([kind, namespace, lease])).toEqual(subject);
     }
     expect(routeOf('#/other/ns/invoices')).toBeUndefined();
     expect(routeOf('')).toBeUndefined();
   });
 
   it('rejects a route that could put anything but a valid name into an API server path', () => {
-    expect(() => subjectIn(['lock', 'ns', '../pods'])).toThrow('has to name');
-    expect(() => subjectIn(['served', 'ns', 'orders'])).toThrow('has to name');
-    expect(() => subjectIn(['lock', 'a/b', 'x'])).toThrow('namespace');
-    expect(() => subjectIn(['pod', 'ns', 'x'])).toThrow('has to name');
+    expect(() => parseSubject(['lock', 'ns', '../pods'])).toThrow('has to name');
+    expect(() => parseSubject(['served', 'ns', 'orders'])).toThrow('has to name');
+    expect(() => parseSubject(['lock', 'a/b', 'x'])).toThrow('namespace');
+    expect(() => parseSubject(['pod', 'ns', 'x'])).toThrow('has to name');
   });
 });
 
@@ -447,7 +447,7 @@ function state(holder: string | undefined, minutes = 0, manager = 'HashiCorp'): 
 
 describe('Terraform states in the dashboard', () => {
   it('lists a locked state with its owner, its age and the unlock command', () => {
-    const { rows, troubles } = look(new Picture(), NOW, state(ID, 5));
+    const { rows, troubles } = refresh(new ViewModel(), NOW, state(ID, 5));
     expect(rows).toMatchObject([
       {
         kind: 'terraform',
@@ -459,12 +459,12 @@ describe('Terraform states in the dashboard', () => {
       },
     ]);
     expect(troubles).toEqual([]);
-    expect(look(new Picture(), NOW, state(undefined)).rows).toEqual([]);
+    expect(refresh(new ViewModel(), NOW, state(undefined)).rows).toEqual([]);
   });
 
   it('reports a state that has been locked for hours as a problem, until it is unlocked', () => {
-    const picture = new Picture();
-    expect(look(picture, NOW, state(ID, 180, 'OpenTofu')).troubles).toMatchObject([
+    const model = new ViewModel();
+    expect(refresh(model, NOW, state(ID, 180, 'OpenTofu')).troubles).toMatchObject([
       {
         tone: 'warn',
         state: 'state locked',
@@ -473,14 +473,14 @@ describe('Terraform states in the dashboard', () => {
         command: `TF_WORKSPACE=staging tofu force-unlock ${ID}`,
       },
     ]);
-    const { rows, troubles } = look(picture, NOW, state(undefined));
+    const { rows, troubles } = refresh(model, NOW, state(undefined));
     expect(rows).toEqual([]);
     expect(troubles).toMatchObject([{ state: 'resolved', sentence: 'It is free.' }]);
     expect(troubles[0]).not.toHaveProperty('command');
   });
 
   it('has a page for each locked state', () => {
-    const asked = subjectIn(['terraform', 'infra', LEASE]);
+    const asked = parseSubject(['terraform', 'infra', LEASE]);
     const page = pageOf(snapshotOf([state(ID, 5)]), asked, []);
     expect(keyOf(page.subject)).toBe(`terraform/infra/${LEASE}`);
     expect(page.terraform).toMatchObject({ who: 'anna@ci-7', workspace: 'staging', id: ID });
@@ -490,7 +490,7 @@ describe('Terraform states in the dashboard', () => {
   it('shows the unlock command even if the lock info annotation is missing', () => {
     const lease = state(ID, 180);
     delete lease.metadata.annotations;
-    const [row] = look(new Picture(), NOW, lease).rows;
+    const [row] = refresh(new ViewModel(), NOW, lease).rows;
     expect(row).toMatchObject({
       who: 'unknown',
       command: `TF_WORKSPACE=staging terraform force-unlock ${ID}`,

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { WaitGraph, type ContendedLock, type HeldUp } from '../../../src/protocol/deadlock.ts';
+import { WaitGraph, type ContendedLock, type SessionWait } from '../../../src/protocol/deadlock.ts';
 import { parseEntry, type Entry } from '../../../src/protocol/entry.ts';
 import { WAITS_ANNOTATION } from '../../../src/protocol/lease.ts';
 import { mayHoldBeside, type Mode } from '../../../src/protocol/mode.ts';
@@ -8,27 +8,27 @@ import { formatWaits, waitsOf, type Wait } from '../../../src/protocol/waits.ts'
 import { must } from '../virtual/world/helpers.ts';
 import { ago, entry as entryText } from './leases.ts';
 
-interface Ask {
+interface LockMode {
   readonly mode: Mode;
   readonly weight?: number;
   readonly of?: number;
 }
 
 /** The entry of a task in a lock. */
-function entry(task: number, lock: string, ask: Ask): Entry {
+function entry(task: number, lock: string, ask: LockMode): Entry {
   const id = `${lock}-${String(task)}`;
   const words = { uid: `uid-${String(task)}`, since: ago(8), ...ask };
   return must(parseEntry(id, entryText(`s${String(task)}`, words)));
 }
 
-const ALONE: Ask = { mode: 'exclusive' };
+const EXCLUSIVE: LockMode = { mode: 'exclusive' };
 
 function lock(name: string, holders: readonly Entry[], queue: readonly Entry[]): ContendedLock {
   return { namespace: 'ns', lease: name, name, holders, queue, resized: undefined };
 }
 
 /** The report that a task waits for the lock `name` while it holds the locks in `keeps`. */
-function waits(task: number, name: string, keeps: readonly string[]): HeldUp {
+function waits(task: number, name: string, keeps: readonly string[]): SessionWait {
   const tag = `-${String(task)}`;
   return {
     kind: 'yields',
@@ -44,10 +44,10 @@ function waits(task: number, name: string, keeps: readonly string[]): HeldUp {
 describe('deadlock detection', () => {
   it('finds no cycle between two tasks of one process if only the process is known', () => {
     const locks = [
-      lock('x', [entry(1, 'x', { mode: 'shared' })], [entry(1, 'x', ALONE)]),
-      lock('y', [entry(2, 'y', ALONE)], [entry(1, 'y', ALONE)]),
+      lock('x', [entry(1, 'x', { mode: 'shared' })], [entry(1, 'x', EXCLUSIVE)]),
+      lock('y', [entry(2, 'y', EXCLUSIVE)], [entry(1, 'y', EXCLUSIVE)]),
     ];
-    const all = [waits(1, 'x', ['x']), waits(1, 'y', ['x'])].map((wait): HeldUp => ({
+    const all = [waits(1, 'x', ['x']), waits(1, 'y', ['x'])].map((wait): SessionWait => ({
       ...wait,
       kind: 'process',
     }));
@@ -55,12 +55,12 @@ describe('deadlock detection', () => {
   });
 
   it('finds no cycle through an entry of an unknown newer version', () => {
-    const newer = { ...entry(1, 'x', ALONE), version: 2 };
+    const newer = { ...entry(1, 'x', EXCLUSIVE), version: 2 };
     const all = [waits(1, 'y', ['x']), waits(2, 'x', ['y'])];
-    for (const holder of [newer, entry(1, 'x', ALONE)]) {
+    for (const holder of [newer, entry(1, 'x', EXCLUSIVE)]) {
       const locks = [
-        lock('x', [holder], [entry(2, 'x', ALONE)]),
-        lock('y', [entry(2, 'y', ALONE)], [entry(1, 'y', ALONE)]),
+        lock('x', [holder], [entry(2, 'x', EXCLUSIVE)]),
+        lock('y', [entry(2, 'y', EXCLUSIVE)], [entry(1, 'y', EXCLUSIVE)]),
       ];
       const cycles = [...new WaitGraph(locks, all).cycles()];
       expect(cycles).toHaveLength(holder === newer ? 0 : 1);
@@ -72,14 +72,14 @@ describe('deadlock detection', () => {
       fc.property(arbitraryTasks(), (tasks) => {
         const { locks, all } = stateOf(tasks);
         const graph = new WaitGraph(locks, all);
-        const stuck = leftOf(tasks, locks);
+        const stuck = stuckSessions(tasks, locks);
         const inCycles = all.filter((wait) => graph.cycleThrough(wait) !== undefined);
-        const told = [...graph.cycles()].flat();
-        for (const { session } of [...inCycles, ...told.map(({ wait }) => wait)]) {
+        const reported = [...graph.cycles()].flat();
+        for (const { session } of [...inCycles, ...reported.map(({ wait }) => wait)]) {
           expect(stuck).toContain(session);
         }
         expect(inCycles.length > 0).toBe(stuck.size > 0);
-        expect(told.length > 0).toBe(stuck.size > 0);
+        expect(reported.length > 0).toBe(stuck.size > 0);
       }),
       { numRuns: 3_000 },
     );
@@ -89,8 +89,8 @@ describe('deadlock detection', () => {
 interface Task {
   readonly number: number;
   /** For each lock, the mode in which the task holds it, or undefined. */
-  readonly holds: readonly (Ask | undefined)[];
-  readonly waits: { readonly lock: number; readonly ask: Ask } | undefined;
+  readonly holds: readonly (LockMode | undefined)[];
+  readonly waits: { readonly lock: number; readonly ask: LockMode } | undefined;
 }
 
 const LOCKS = ['a', 'b', 'c', 'd'];
@@ -98,12 +98,12 @@ const LOCKS = ['a', 'b', 'c', 'd'];
 const PERMITS = 3;
 
 function arbitraryTasks(): fc.Arbitrary<readonly Task[]> {
-  const ask = (index: number): fc.Arbitrary<Ask> =>
+  const ask = (index: number): fc.Arbitrary<LockMode> =>
     index === LOCKS.length - 1
       ? fc
           .integer({ min: 1, max: PERMITS })
           .map((weight) => ({ mode: 'permit', weight, of: PERMITS }))
-      : fc.constantFrom<Ask>({ mode: 'exclusive' }, { mode: 'shared' });
+      : fc.constantFrom<LockMode>({ mode: 'exclusive' }, { mode: 'shared' });
   const wait = fc
     .nat(LOCKS.length - 1)
     .chain((index) => ask(index).map((asked) => ({ lock: index, ask: asked })));
@@ -133,7 +133,7 @@ function stateOf(tasks: readonly Task[]) {
     return lock(name, holders, queue);
   });
   const all = locks.flatMap(({ lease, queue }) =>
-    queue.map(({ session }): HeldUp => {
+    queue.map(({ session }): SessionWait => {
       const held = locks.filter(({ holders }) => holders.some((one) => one.session === session));
       return waits(
         Number(session.slice(1)),
@@ -149,7 +149,7 @@ function stateOf(tasks: readonly Task[]) {
  * The reference model: lets every task that can proceed finish and release its locks, and returns the sessions that are
  * still waiting.
  */
-function leftOf(tasks: readonly Task[], locks: readonly ContendedLock[]): ReadonlySet<string> {
+function stuckSessions(tasks: readonly Task[], locks: readonly ContendedLock[]): ReadonlySet<string> {
   const now = locks.map(({ holders, queue }) => ({ holders: [...holders], queue: [...queue] }));
   for (let isMoving = true; isMoving;) {
     isMoving = false;

@@ -29,23 +29,23 @@ describe('the docs', () => {
   it('list every reason of a Kubernetes Event', () => {
     const source = readPage('src/operator/events/event-writer.ts');
     const reasons = source.matchAll(/(?:normal|warning)\('(\w+)'/g);
-    const told = rows('docs/operator.md', 'reason').map(([, reason]) => unquoted(reason));
-    expect(new Set(told)).toEqual(new Set([...reasons].map(([, reason]) => reason)));
+    const documented = rows('docs/operator.md', 'reason').map(([, reason]) => unquoted(reason));
+    expect(new Set(documented)).toEqual(new Set([...reasons].map(([, reason]) => reason)));
   });
 
   it('list every rule of the guard', () => {
-    const told = rows('docs/guard.md', 'rule').flatMap(([, names = '']) =>
+    const documented = rows('docs/guard.md', 'rule').flatMap(([, names = '']) =>
       names.split(', ').map(unquoted),
     );
     const manifests = ['elections', 'locks'].map((name) => readPage(`deploy/guard/${name}.yaml`));
     const rules = manifests.join().matchAll(/leasehold-guard\/([a-z]+)/g);
-    expect(new Set(told)).toEqual(new Set([...rules].map(([, rule]) => rule)));
+    expect(new Set(documented)).toEqual(new Set([...rules].map(([, rule]) => rule)));
   });
 
   it('list only exit codes that exist', () => {
     const known = new Set<number>([0, ...Object.values(EXIT)]);
-    const told = rows('docs/cli.md', 'code').map(([, code]) => code);
-    expect(told.filter((code) => code !== '128+n' && !known.has(Number(code)))).toEqual([]);
+    const documented = rows('docs/cli.md', 'code').map(([, code]) => code);
+    expect(documented.filter((code) => code !== '128+n' && !known.has(Number(code)))).toEqual([]);
   });
 });
 

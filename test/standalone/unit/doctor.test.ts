@@ -1,35 +1,35 @@
 import { describe, expect, it } from 'vitest';
 import { blockers, checkDeadlocks, checkStuck } from '../../../src/admin/doctor/check-stuck.ts';
 import { judgeGuard } from '../../../src/admin/doctor/check-guard.ts';
-import { checkTtl, latencyOf, rated } from '../../../src/admin/doctor/check-latency.ts';
+import { checkTtl, latencyOf, rateLatency } from '../../../src/admin/doctor/check-latency.ts';
 import { checkLeases } from '../../../src/admin/doctor/check-leases.ts';
 import {
   checkLockServers,
   recoveryOf,
-  troublesOf,
+  limitWarnings,
 } from '../../../src/admin/doctor/check-lock-servers.ts';
 import { judgeOperator } from '../../../src/admin/doctor/check-operator.ts';
-import { judge } from '../../../src/admin/doctor/check-permissions.ts';
+import { judgePermissions } from '../../../src/admin/doctor/check-permissions.ts';
 import {
   checkClock,
   checkProgram,
   checkVersion,
-  type Reached,
+  type VersionProbe,
 } from '../../../src/admin/doctor/check-server.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
-import type { ToldState } from '../../../src/lock-server/server/questions.ts';
-import { AT, ago, entry, lease, lock, look, session } from './leases.ts';
+import type { PartitionStats } from '../../../src/lock-server/server/questions.ts';
+import { AT, ago, entry, lease, lock, snapshotOf, session } from './leases.ts';
 
-function reached(body: Reached['answer']['body'], asked = AT, answered = AT + 5): Reached {
-  return { answer: { kind: 'done', body, serverTime: AT }, asked, answered };
+function reached(body: VersionProbe['response']['body'], sentAt = AT, receivedAt = AT + 5): VersionProbe {
+  return { response: { kind: 'done', body, serverTime: AT }, sentAt, receivedAt };
 }
 
 function check(...leases: readonly Lease[]) {
-  return checkLeases('billing', look(...leases));
+  return checkLeases('billing', snapshotOf(...leases));
 }
 
 /** Matches any string that contains `part`. */
-function having(part: string): string {
+function containing(part: string): string {
   return expect.stringContaining(part) as string;
 }
 
@@ -53,7 +53,7 @@ describe('the API server check', () => {
   });
 
   it('reports clock skew only if it certainly exceeds one second', () => {
-    const clock = (asked: number, answered: number) => checkClock(reached({}, asked, answered));
+    const clock = (sentAt: number, receivedAt: number) => checkClock(reached({}, sentAt, receivedAt));
     expect(clock(AT, AT + 5).level).toBe('good');
     expect(clock(AT + 900, AT + 990).level).toBe('good');
     expect(clock(AT + 1_900, AT + 1_990).level).toBe('good');
@@ -71,7 +71,7 @@ describe('the latency check', () => {
   });
 
   it('rates the p99 relative to the TTL', () => {
-    const level = (p99: number, ttl: number) => rated('x', 'y', { median: 1, p99 }, ttl).level;
+    const level = (p99: number, ttl: number) => rateLatency('x', 'y', { median: 1, p99 }, ttl).level;
     expect(level(100, 15_000)).toBe('good');
     expect(level(1_000, 15_000)).toBe('warning');
     expect(level(3_000, 15_000)).toBe('bad');
@@ -91,8 +91,8 @@ describe('the latency check', () => {
 });
 
 describe('the permission check', () => {
-  const levels = (allowed: Parameters<typeof judge>[0]) =>
-    judge(allowed, 'billing').map(({ level }) => level);
+  const levels = (allowed: Parameters<typeof judgePermissions>[0]) =>
+    judgePermissions(allowed, 'billing').map(({ level }) => level);
 
   it('reports good if everything is allowed, and info if access reviews fail', () => {
     expect(new Set(levels(() => true))).toEqual(new Set(['good']));
@@ -100,7 +100,7 @@ describe('the permission check', () => {
   });
 
   it('reports bad if neither locks nor elections can be used', () => {
-    const findings = judge((_, verb) => verb !== 'create', 'billing');
+    const findings = judgePermissions((_, verb) => verb !== 'create', 'billing');
     expect(findings[0]).toMatchObject({
       level: 'bad',
       message: 'locks (exec): not permitted to create leases',
@@ -112,10 +112,10 @@ describe('the permission check', () => {
 
   it('accepts a read-only human user, and an application that may not list', () => {
     const looks = (_: unknown, verb: string): boolean => ['get', 'list', 'watch'].includes(verb);
-    const ofPerson = judge(looks, 'billing', false);
+    const ofPerson = judgePermissions(looks, 'billing', false);
     expect(ofPerson.map(({ level }) => level)).not.toContain('bad');
     expect(ofPerson.map(({ level }) => level)).not.toContain('warning');
-    expect(judge(looks, 'billing', true)[0]?.level).toBe('bad');
+    expect(judgePermissions(looks, 'billing', true)[0]?.level).toBe('bad');
     const works = levels((_, verb) => verb !== 'list');
     expect(new Set(works)).toEqual(new Set(['good', 'info']));
   });
@@ -188,11 +188,11 @@ describe('the Lease check', () => {
     expect(findings.filter(({ check }) => check === 'unreadable')).toMatchObject([
       {
         level: 'bad',
-        remedy: having('leasehold release x --force --attempt 0a-1 -n billing'),
+        remedy: containing('leasehold release x --force --attempt 0a-1 -n billing'),
       },
       {
         level: 'warning',
-        remedy: having('kubectl annotate lease y -n billing queue.leasehold.dev/0b-2-'),
+        remedy: containing('kubectl annotate lease y -n billing queue.leasehold.dev/0b-2-'),
       },
     ]);
   });
@@ -201,7 +201,7 @@ describe('the Lease check', () => {
     const blocked = (silentFor: number) =>
       check(session('web-1-0a', silentFor), unreadable).find(({ level }) => level === 'bad');
     expect(blocked(1)).toMatchObject({
-      message: having('web-1 probably holds it, and is alive'),
+      message: containing('web-1 probably holds it, and is alive'),
       remedy: 'end web-1; when it has ended: leasehold release x --force --attempt 0a-1 -n billing',
     });
     expect(blocked(60)?.remedy).toMatch(/^find out who wrote it/);
@@ -217,8 +217,8 @@ describe('the Lease check', () => {
 });
 
 describe('the check for stuck objects', () => {
-  const stuck = (...leases: readonly Lease[]) => checkStuck('billing', look(...leases));
-  const WELL = [{ level: 'good' }];
+  const stuck = (...leases: readonly Lease[]) => checkStuck('billing', snapshotOf(...leases));
+  const HEALTHY = [{ level: 'good' }];
   /** A lock that `holder` has held for `held` seconds, and that `waiter` has waited for during `waits` seconds. */
   const waited = (held: number, waits: number, name = 'x', holder = 'a-1', waiter = 'b-1') =>
     lock(name, {
@@ -236,8 +236,8 @@ describe('the check for stuck objects', () => {
         data: { lock: 'x', seconds: 301 },
       },
     ]);
-    expect(stuck(...SESSIONS, waited(300, 400))).toMatchObject(WELL);
-    expect(stuck(...SESSIONS, waited(4_000, 300))).toMatchObject(WELL);
+    expect(stuck(...SESSIONS, waited(300, 400))).toMatchObject(HEALTHY);
+    expect(stuck(...SESSIONS, waited(4_000, 300))).toMatchObject(HEALTHY);
   });
 
   it('reports a holder with a long TTL that misses renewals while a live process waits', () => {
@@ -251,16 +251,16 @@ describe('the check for stuck objects', () => {
         remedy: 'if its process is gone: leasehold revoke a-1 --now -n billing',
       },
     ]);
-    expect(stuck(killed(290), session('b-1'), waited(320, 300))).toMatchObject(WELL);
-    expect(stuck(killed(580), session('b-1'), waited(320, 300))).toMatchObject(WELL);
-    expect(stuck(killed(310), session('b-1', 60), waited(320, 310))).toMatchObject(WELL);
+    expect(stuck(killed(290), session('b-1'), waited(320, 300))).toMatchObject(HEALTHY);
+    expect(stuck(killed(580), session('b-1'), waited(320, 300))).toMatchObject(HEALTHY);
+    expect(stuck(killed(310), session('b-1', 60), waited(320, 310))).toMatchObject(HEALTHY);
   });
 
   it('reports a holder whose container has restarted', () => {
-    const snapshot = look(...SESSIONS, waited(100, 90));
+    const snapshot = snapshotOf(...SESSIONS, waited(100, 90));
     expect(blockers(snapshot)).toMatchObject([{ lease: 'a-1' }]);
     expect(checkStuck('billing', snapshot, false, new Set(['a-1']))).toMatchObject([
-      { message: having('has ended: its container was restarted') },
+      { message: containing('has ended: its container was restarted') },
     ]);
   });
 
@@ -292,9 +292,9 @@ describe('the check for stuck objects', () => {
 
     it('is due but not started, whether or not it has run before', () => {
       for (const last of [done, undefined]) {
-        expect(stuck(job(300, last))).toMatchObject(WELL);
+        expect(stuck(job(300, last))).toMatchObject(HEALTHY);
         expect(stuck(job(700, last))).toMatchObject([
-          { message: having('and no process starts it'), data: { schedule: 'report' } },
+          { message: containing('and no process starts it'), data: { schedule: 'report' } },
         ]);
       }
       expect(stuck(job(700, done))).toMatchObject([{ data: { seconds: 613 } }]);
@@ -302,15 +302,15 @@ describe('the check for stuck objects', () => {
 
     it('is paused, and has skipped its ticks for a while', () => {
       for (const last of [done, undefined]) {
-        expect(stuck(job(500, last, {}))).toMatchObject(WELL);
+        expect(stuck(job(500, last, {}))).toMatchObject(HEALTHY);
         expect(stuck(job(700, last, {}))).toMatchObject([
           { message: 'job report is paused, and has skipped its ticks for 10m' },
         ]);
       }
       expect(stuck(job(700, done, { by: 'mia', reason: 'migration 42' }))).toMatchObject([
-        { message: having('job report is paused (by mia: migration 42), ') },
+        { message: containing('job report is paused (by mia: migration 42), ') },
       ]);
-      expect(stuck(job(700, done, { until: ago(30) }))).toMatchObject(WELL);
+      expect(stuck(job(700, done, { until: ago(30) }))).toMatchObject(HEALTHY);
     });
 
     it('has failed', () => {
@@ -327,7 +327,7 @@ describe('the check for stuck objects', () => {
 
   it('reports a possible deadlock once it has lasted for 30 seconds', () => {
     const found = (waits: number) =>
-      checkDeadlocks(look(...SESSIONS, waited(100, waits), waited(100, waits, 'y', 'b-1', 'a-1')));
+      checkDeadlocks(snapshotOf(...SESSIONS, waited(100, waits), waited(100, waits, 'y', 'b-1', 'a-1')));
     expect(found(20)).toEqual([]);
     expect(found(40)).toMatchObject([
       {
@@ -346,20 +346,20 @@ describe('the check for stuck objects', () => {
       session(name, 1, {}, { leaseDurationSeconds: 3 }),
     );
     const found = (waits: number) =>
-      checkDeadlocks(look(...sessions, waited(9, waits), waited(9, waits, 'y', 'b-1', 'a-1')));
+      checkDeadlocks(snapshotOf(...sessions, waited(9, waits), waited(9, waits, 'y', 'b-1', 'a-1')));
     expect(found(6)).toEqual([]);
     expect(found(7)).toMatchObject([{ level: 'warning', data: { proof: 'possible' } }]);
   });
 
   it('does not report good if another check has found a blocked lock', () => {
-    expect(stuck(lock('x'))).toMatchObject(WELL);
-    expect(checkStuck('billing', look(lock('x')), true)).toEqual([]);
+    expect(stuck(lock('x'))).toMatchObject(HEALTHY);
+    expect(checkStuck('billing', snapshotOf(lock('x')), true)).toEqual([]);
   });
 });
 
 describe('the lock server check', () => {
   const limits = { connections: 100, ofClient: 100, ofLock: 100, ofPartition: 100 };
-  const calm: ToldState = {
+  const healthy: PartitionStats = {
     epoch: 1,
     isRecovering: false,
     entries: 79,
@@ -372,7 +372,7 @@ describe('the lock server check', () => {
   it('reports bad if the only server was killed', async () => {
     const labels = { 'leasehold.dev/role': 'server' };
     const annotations = { 'leasehold.dev/name': 'orders' };
-    const snapshot = look(
+    const snapshot = snapshotOf(
       lease('orders.server', { labels, annotations }),
       lock('orders.server.members', { 'holder/1-1': entry('a-1') }),
       session('a-1', 60),
@@ -383,19 +383,19 @@ describe('the lock server check', () => {
   });
 
   it('warns about limits that are almost reached', () => {
-    expect(troublesOf(calm)).toEqual([]);
-    expect(troublesOf({ ...calm, connections: 80 })).toHaveLength(1);
+    expect(limitWarnings(healthy)).toEqual([]);
+    expect(limitWarnings({ ...healthy, connections: 80 })).toHaveLength(1);
     const full = { ofBusiestClient: 100, longestQueue: 90, entries: 80 };
-    expect(troublesOf({ ...calm, ...full })).toHaveLength(3);
+    expect(limitWarnings({ ...healthy, ...full })).toHaveLength(3);
   });
 
   it('warns while partitions are recovering', () => {
-    const began = (secondsAgo: number): ToldState => {
+    const began = (secondsAgo: number): PartitionStats => {
       const epoch = Math.floor((AT - Date.UTC(2026, 0, 1)) / 1_000) - secondsAgo;
-      return { ...calm, isRecovering: true, epoch };
+      return { ...healthy, isRecovering: true, epoch };
     };
-    expect(recoveryOf('orders', [calm, calm], AT)).toBeUndefined();
-    expect(recoveryOf('orders', [calm, began(9), began(10)], AT)).toMatchObject({
+    expect(recoveryOf('orders', [healthy, healthy], AT)).toBeUndefined();
+    expect(recoveryOf('orders', [healthy, began(9), began(10)], AT)).toMatchObject({
       level: 'warning',
       message: expect.stringMatching(/^2 of 16 partitions .* for 10s so far/) as string,
       remedy: expect.stringMatching(/^nothing: /) as string,
@@ -423,7 +423,7 @@ describe('the operator check', () => {
     const years = 6 * 365 * 86_400;
     expect(judged([election('leasehold', years, '')])).toMatchObject({
       level: 'warning',
-      remedy: having('kubectl get pods -n leasehold'),
+      remedy: containing('kubectl get pods -n leasehold'),
       data: { installed: true, running: false },
     });
     expect(judged([election('leasehold', 10)]).message).toContain('operator-1 renewed 10s ago');
@@ -435,7 +435,7 @@ describe('the operator check', () => {
     expect(judged([])).toMatchObject({ level: 'info', data: { installed: false } });
     expect(judged([], ['billing', 'leasehold'])).toMatchObject({
       level: 'info',
-      message: having('not in namespace billing or leasehold'),
+      message: containing('not in namespace billing or leasehold'),
       data: { installed: null },
     });
   });
@@ -451,12 +451,12 @@ describe('the guard check', () => {
     expect(judged([], 'enforced').level).toBe('good');
     expect(judged([], '')).toMatchObject({
       level: 'info',
-      remedy: having('kubectl label namespace billing leasehold.dev/guard=warn'),
+      remedy: containing('kubectl label namespace billing leasehold.dev/guard=warn'),
     });
     expect(judged([], 'warn')).toMatchObject({
       level: 'info',
       data: { installed: true, enforced: false },
-      remedy: having('--overwrite namespace billing'),
+      remedy: containing('--overwrite namespace billing'),
     });
     expect(judged([], undefined).remedy).toContain('--show-labels');
     expect(judged([PART], 'enforced')).toMatchObject({
@@ -466,7 +466,7 @@ describe('the guard check', () => {
     expect(judged([PART], '').level).toBe('warning');
     expect(judged(all, 'enforced')).toMatchObject({
       level: 'warning',
-      message: having('nothing is refused'),
+      message: containing('nothing is refused'),
     });
     expect(judged(all, '')).toMatchObject({ level: 'info', data: { installed: false } });
     expect(judged(undefined, '').data).toMatchObject({ installed: null });

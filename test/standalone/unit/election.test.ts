@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import {
-  lastStood,
+  lastCandidacyAge,
   released,
   statedDuration,
   takenOver,
   transferTarget,
-  withStood,
+  withCandidacyAge,
   publishedIn,
   withPublished,
 } from '../../../src/protocol/election-lease.ts';
 import { type Lease, LAST_TERM_ANNOTATION } from '../../../src/protocol/lease.ts';
-import { isCandidate, standsBackFor } from '../../../src/primitives/election/campaign.ts';
+import { matchesCandidate, takeoverDelay } from '../../../src/primitives/election/campaign.ts';
 import { entryWith } from './leases.ts';
 import { notesOf } from './notes-of.ts';
 import { byPriority, candidateOf } from '../../../src/protocol/candidates.ts';
@@ -60,19 +60,19 @@ describe('an election Lease in the format of client-go', () => {
   });
 
   it('keeps the `stood` annotation of the departed leader until the next takeover', () => {
-    const free = withStood(released(held, T1, 'resigned'), 61_999);
+    const free = withCandidacyAge(released(held, T1, 'resigned'), 61_999);
     expect(notesOf(free)).toEqual({ note: 'kept', 'leasehold.dev/stood': '61' });
-    expect(lastStood(free)).toBe(61_000);
-    expect(lastStood(released(held, T1, 'resigned'))).toBeUndefined();
+    expect(lastCandidacyAge(free)).toBe(61_000);
+    expect(lastCandidacyAge(released(held, T1, 'resigned'))).toBeUndefined();
     expect(notesOf(takenOver(free, 'c', 15, T1))).toEqual({ note: 'kept' });
     // The annotation is ignored if it is malformed or if the Lease has a holder.
     const annotated = (stood: string): Lease => ({
       metadata: { name: 'x', annotations: { 'leasehold.dev/stood': stood } },
     });
-    expect(['', '-1', '1e9', 'long'].map((stood) => lastStood(annotated(stood)))).toEqual(
+    expect(['', '-1', '1e9', 'long'].map((stood) => lastCandidacyAge(annotated(stood)))).toEqual(
       Array(4).fill(undefined),
     );
-    expect(lastStood({ ...free, spec: { holderIdentity: 'x' } })).toBeUndefined();
+    expect(lastCandidacyAge({ ...free, spec: { holderIdentity: 'x' } })).toBeUndefined();
   });
 
   it('has a duration of at least one second, and a default if it has none', () => {
@@ -87,19 +87,19 @@ describe('an election Lease in the format of client-go', () => {
   it('is left first to the transfer target, or to candidates much younger than the last leader', () => {
     const free = released(held, T1, 'resigned');
     const wait = (lease: Lease, stood: number): number =>
-      standsBackFor(lease, { identity: 'pod-1_ab12', stood, retryPeriod: 2_000 });
+      takeoverDelay(lease, { identity: 'pod-1_ab12', stood, retryPeriod: 2_000 });
     expect(wait(free, 60_000)).toBe(0);
-    expect(wait(withStood(free, 60_000), 29_999)).toBe(0);
-    expect(wait(withStood(free, 60_000), 30_000)).toBe(100);
-    expect(wait(withStood(released(held, T1, 'resigned', 'pod-1'), 60_000), 60_000)).toBe(0);
-    expect(wait(withStood(released(held, T1, 'resigned', 'pod-2'), 60_000), 1)).toBe(2_000);
+    expect(wait(withCandidacyAge(free, 60_000), 29_999)).toBe(0);
+    expect(wait(withCandidacyAge(free, 60_000), 30_000)).toBe(100);
+    expect(wait(withCandidacyAge(released(held, T1, 'resigned', 'pod-1'), 60_000), 60_000)).toBe(0);
+    expect(wait(withCandidacyAge(released(held, T1, 'resigned', 'pod-2'), 60_000), 1)).toBe(2_000);
   });
 
   it('can be transferred to a full identity or to a Pod name', () => {
-    expect(isCandidate('pod-1_ab12', 'pod-1')).toBe(true);
-    expect(isCandidate('pod-1_ab12', 'pod-1_ab12')).toBe(true);
-    expect(isCandidate('pod-12_ab12', 'pod-1')).toBe(false);
-    expect(isCandidate('pod-1', '')).toBe(false);
+    expect(matchesCandidate('pod-1_ab12', 'pod-1')).toBe(true);
+    expect(matchesCandidate('pod-1_ab12', 'pod-1_ab12')).toBe(true);
+    expect(matchesCandidate('pod-12_ab12', 'pod-1')).toBe(false);
+    expect(matchesCandidate('pod-1', '')).toBe(false);
   });
 });
 

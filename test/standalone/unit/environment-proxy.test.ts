@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { environmentProxy } from '../../../src/kube/config/environment-proxy.ts';
-import { wayThrough } from '../../../src/kube/config/proxy.ts';
+import { proxySettings } from '../../../src/kube/config/proxy.ts';
 import { httpProxy } from './local-proxy.ts';
 import { transportTo } from './local-server.ts';
 
@@ -96,7 +96,7 @@ it('the error suggests NO_PROXY if a proxy from the environment rejects the tunn
   const proxy = await httpProxy({ status: 403 });
   const server = 'https://10.96.0.1';
   const env = { HTTPS_PROXY: `http://127.0.0.1:${String(proxy.port)}`, NO_PROXY: '.svc' };
-  const way = wayThrough(environmentProxy(env, server), server);
+  const way = proxySettings(environmentProxy(env, server), server);
   const transport = transportTo(undefined, { server, ...way });
   const outcome = await transport.request({ method: 'GET', path: '/version' });
   expect((outcome as { error: Error }).error.message).toMatch(

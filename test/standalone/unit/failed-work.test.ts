@@ -4,10 +4,10 @@ import { ApiServer, connectToServer } from '../../../src/testing/index.ts';
 import { processWarnings } from './told.ts';
 
 /** Collects the process warnings until a job of this client has failed twice. */
-async function warningsOfFailures(hears: boolean): Promise<string[]> {
+async function warningsOfFailures(hasHandler: boolean): Promise<string[]> {
   const warnings = processWarnings();
   await using server = await ApiServer.start();
-  const onEvent = hears ? (_: LeaseholdEvent): void => undefined : undefined;
+  const onEvent = hasHandler ? (_: LeaseholdEvent): void => undefined : undefined;
   await using leasehold = await connectToServer(server, onEvent ? { onEvent } : {});
   let runs = 0;
   await new Promise<void>((resolve) => {

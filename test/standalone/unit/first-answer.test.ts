@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { untilReached } from '../../../src/client/first-answer.ts';
+import { connectRetryPolicy } from '../../../src/client/first-answer.ts';
 import { connect, type LeaseholdEvent } from '../../../src/index.ts';
 import type { Outcome } from '../../../src/kube/outcome.ts';
-import { Host } from '../../../src/testing/virtual/host.ts';
+import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 import { ApiServer } from '../../../src/testing/index.ts';
 import { refused } from '../sim/world/answers.ts';
@@ -10,13 +10,13 @@ import { filesForTest } from './local-server.ts';
 
 type Failed = Exclude<Outcome<unknown>, { kind: 'done' }>;
 
-const unanswered = (code: string): Failed => ({
+const networkError = (code: string): Failed => ({
   kind: 'unknown',
   sent: false,
   retryAfter: undefined,
   error: Object.assign(new Error(code), { code }),
 });
-const answered = (status: number): Failed => ({
+const httpError = (status: number): Failed => ({
   kind: 'unknown',
   sent: true,
   retryAfter: undefined,
@@ -25,43 +25,43 @@ const answered = (status: number): Failed => ({
 });
 
 /** Returns for how many seconds a failure is retried, and the events that are emitted. */
-async function persistence(outcome: Failed, limit?: number) {
+async function measureRetries(outcome: Failed, limit?: number) {
   const time = new VirtualTime();
   const events: LeaseholdEvent[] = [];
-  const parts = { clock: new Host(time), observe: (event: LeaseholdEvent) => events.push(event) };
-  const mayTryAgain = untilReached(parts, limit);
+  const deps = { clock: new VirtualHost(time), observe: (event: LeaseholdEvent) => events.push(event) };
+  const shouldRetry = connectRetryPolicy(deps, limit);
   const from = time.now;
-  while ((await time.settled(mayTryAgain(outcome))) && time.now - from < 3_600_000);
+  while ((await time.settled(shouldRetry(outcome))) && time.now - from < 3_600_000);
   return { seconds: Math.round((time.now - from) / 1_000), told: events.map(({ type }) => type) };
 }
 
 describe('the first request of a client', () => {
   it.each([
-    ['the connection is refused', unanswered('ECONNREFUSED'), 30],
-    ['DNS fails temporarily', unanswered('EAI_AGAIN'), 30],
-    ['the certificate is not yet valid', unanswered('CERT_NOT_YET_VALID'), 30],
-    ['a proxy has no backend yet', answered(503), 30],
+    ['the connection is refused', networkError('ECONNREFUSED'), 30],
+    ['DNS fails temporarily', networkError('EAI_AGAIN'), 30],
+    ['the certificate is not yet valid', networkError('CERT_NOT_YET_VALID'), 30],
+    ['a proxy has no backend yet', httpError(503), 30],
     ['the server is busy', refused(429, '', 'no'), 30],
     ['the token is rejected, for up to 5 s', refused(401, '', 'no'), 5],
   ])('is retried while %s', async (_, outcome, seconds) => {
-    expect(await persistence(outcome, 30_000)).toEqual({ seconds, told: ['api-trouble'] });
+    expect(await measureRetries(outcome, 30_000)).toEqual({ seconds, told: ['api-trouble'] });
   });
 
   it.each([
-    ['the host is unknown', unanswered('ENOTFOUND')],
-    ['the certificate is self-signed', unanswered('SELF_SIGNED_CERT_IN_CHAIN')],
-    ['the certificate is for another name', unanswered('ERR_TLS_CERT_ALTNAME_INVALID')],
-    ['the CA is unknown', unanswered('UNABLE_TO_VERIFY_LEAF_SIGNATURE')],
-    ['the server does not use TLS', unanswered('EPROTO')],
-    ['another service responds', answered(404)],
+    ['the host is unknown', networkError('ENOTFOUND')],
+    ['the certificate is self-signed', networkError('SELF_SIGNED_CERT_IN_CHAIN')],
+    ['the certificate is for another name', networkError('ERR_TLS_CERT_ALTNAME_INVALID')],
+    ['the CA is unknown', networkError('UNABLE_TO_VERIFY_LEAF_SIGNATURE')],
+    ['the server does not use TLS', networkError('EPROTO')],
+    ['another service responds', httpError(404)],
     ['it is forbidden', refused(403, '', 'no')],
   ])('is not retried if %s', async (_, outcome) => {
-    expect(await persistence(outcome, 30_000)).toEqual({ seconds: 0, told: [] });
+    expect(await measureRetries(outcome, 30_000)).toEqual({ seconds: 0, told: [] });
   });
 
   it('is retried forever without a timeout, and not at all with a timeout of 0', async () => {
-    expect((await persistence(unanswered('ECONNREFUSED'))).seconds).toBeGreaterThanOrEqual(3_600);
-    expect((await persistence(unanswered('ECONNREFUSED'), 0)).seconds).toBe(0);
+    expect((await measureRetries(networkError('ECONNREFUSED'))).seconds).toBeGreaterThanOrEqual(3_600);
+    expect((await measureRetries(networkError('ECONNREFUSED'), 0)).seconds).toBe(0);
   });
 });
 

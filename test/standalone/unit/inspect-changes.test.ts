@@ -7,7 +7,7 @@ import type { Change } from '../../../src/inspect/views.ts';
 import { AT, ago, entry, lease, lock as lockLease, session as sessionLease } from './leases.ts';
 
 /** Creates a tracker with a manual clock, and helpers that return the changes reported since their last call. */
-function world() {
+function setUp() {
   let now = 0;
   const changes: Change[] = [];
   const clock = { now: () => now, wall: () => AT + now, schedule: () => () => undefined };
@@ -50,7 +50,7 @@ function election(holderIdentity: string, leaseTransitions = 1): Lease {
 
 describe('for a lock, the change tracker', () => {
   it('reports acquires, waits, grants, cancelled waits and releases, with their durations', () => {
-    const { list, write, remove, session, wait, told } = world();
+    const { list, write, remove, session, wait, told: reported } = setUp();
     list(session('a'), session('b'), session('c'));
     write(lock('a'));
     wait(1);
@@ -68,7 +68,7 @@ describe('for a lock, the change tracker', () => {
       process,
       mode: 'exclusive',
     });
-    expect(told()).toEqual([
+    expect(reported()).toEqual([
       { type: 'acquired', ...of('a') },
       { type: 'waiting', ...of('b'), position: 1 },
       { type: 'waiting', ...of('c'), position: 2 },
@@ -80,13 +80,13 @@ describe('for a lock, the change tracker', () => {
   });
 
   it('reports a loss with its reason', () => {
-    const { list, write, remove, session, told } = world();
+    const { list, write, remove, session, told: reported } = setUp();
     list(session('a'), session('b'), lock('a', 'b'));
     write(session('a', ''));
     write(lock('b'));
     remove(session('b'));
     remove(lock('b'));
-    expect(told()).toMatchObject([
+    expect(reported()).toMatchObject([
       { type: 'session-revoked', session: 'a-0', process: 'a' },
       { type: 'lost', session: 'a-0', reason: 'session revoked', heldSeconds: 60 },
       { type: 'granted', session: 'b-0', from: 'a-0', waitedSeconds: 60 },
@@ -96,21 +96,21 @@ describe('for a lock, the change tracker', () => {
   });
 
   it('reports no duplicates after a repeated event or a relist', () => {
-    const { list, write, session, told } = world();
+    const { list, write, session, told: reported } = setUp();
     list(session('a'));
     write(lock('a'));
-    told();
+    reported();
     write(lock('a'));
     list(lock('a'), session('a'));
     list(lock('a'), session('a'));
-    expect(told()).toEqual([]);
+    expect(reported()).toEqual([]);
   });
 
   it('reports the differences after a relist, without treating a missed release as a loss', () => {
-    const { list, session, told } = world();
+    const { list, session, told: reported } = setUp();
     list(session('a'), session('b'), lock('a', 'b'));
     list(session('b'), session('c'), lock('b', 'c'));
-    expect(told()).toMatchObject([
+    expect(reported()).toMatchObject([
       { type: 'session-began', session: 'c-0' },
       { type: 'released', session: 'a-0' },
       { type: 'granted', session: 'b-0', from: 'a-0' },
@@ -120,15 +120,15 @@ describe('for a lock, the change tracker', () => {
   });
 
   it('reports an unreadable holder once', () => {
-    const { list, write, told } = world();
+    const { list, write, told: reported } = setUp();
     list();
     write(lockLease('lock', { 'holder/x-1': '?' }));
     write(lockLease('lock', { 'holder/x-1': '?' }));
-    expect(told()).toMatchObject([{ type: 'unreadable', attempt: 'x-1' }]);
+    expect(reported()).toMatchObject([{ type: 'unreadable', attempt: 'x-1' }]);
   });
 
   it('reports the permits of each holder, and resizes', () => {
-    const { list, write, session, lines } = world();
+    const { list, write, session, lines } = setUp();
     list(session('a'), session('b'), session('c'));
     const permits = (of: string, weight: number) => entry(of, { mode: 'permit', weight, of: 5 });
     const first = { 'holder/0a-1': permits('a-0', 3) };
@@ -156,7 +156,7 @@ describe('for a lock, the change tracker', () => {
 
 describe('for a session, the change tracker', () => {
   it('reports its start and end, but not its deletion after a revocation', () => {
-    const { list, write, remove, session, wait, told } = world();
+    const { list, write, remove, session, wait, told: reported } = setUp();
     list();
     write(session('a'));
     wait(2);
@@ -164,7 +164,7 @@ describe('for a session, the change tracker', () => {
     write(session('b'));
     write(session('b', ''));
     remove(session('b', ''));
-    expect(told()).toMatchObject([
+    expect(reported()).toMatchObject([
       { type: 'session-began', session: 'a-0' },
       { type: 'session-ended', session: 'a-0', heldSeconds: 2 },
       { type: 'session-began', session: 'b-0' },
@@ -173,36 +173,36 @@ describe('for a session, the change tracker', () => {
   });
 
   it('reports once that it is overdue, and then a late renewal', () => {
-    const { tracker, list, write, session, wait, told } = world();
+    const { tracker, list, write, session, wait, told: reported } = setUp();
     list();
     write(session('a'));
-    told();
+    reported();
     wait(15);
     tracker.tick(() => true);
-    expect(told()).toEqual([]);
+    expect(reported()).toEqual([]);
     wait(1);
     tracker.tick(() => true);
     tracker.tick(() => true);
-    expect(told()).toMatchObject([{ type: 'session-overdue', session: 'a-0' }]);
+    expect(reported()).toMatchObject([{ type: 'session-overdue', session: 'a-0' }]);
     write(session('a'));
-    expect(told()).toMatchObject([{ type: 'session-renewed', session: 'a-0' }]);
+    expect(reported()).toMatchObject([{ type: 'session-renewed', session: 'a-0' }]);
   });
 
   it('does not report it as overdue if it already was at startup, or if no read has confirmed it', () => {
-    const { tracker, list, session, wait, told } = world();
+    const { tracker, list, session, wait, told: reported } = setUp();
     const stale = session('stale');
     wait(20);
     list(stale, session('a'));
     tracker.tick(() => true);
     wait(20);
     tracker.tick(() => false);
-    expect(told()).toEqual([]);
+    expect(reported()).toEqual([]);
   });
 });
 
 describe('for an election, the change tracker', () => {
   it('reports leader changes, resignations and resign requests', () => {
-    const { list, write, remove, told } = world();
+    const { list, write, remove, told: reported } = setUp();
     list(election('a'));
     write(election('b', 2));
     const asked = election('b', 2);
@@ -211,7 +211,7 @@ describe('for an election, the change tracker', () => {
     write(election('', 2));
     write(election('c', 3));
     remove(election('c', 3));
-    expect(told()).toMatchObject([
+    expect(reported()).toMatchObject([
       { type: 'leading', process: 'b', from: 'a', heldSeconds: 60 },
       { type: 'resign-requested', process: 'b', reason: 'in favour of c' },
       { type: 'resigned', process: 'b' },
@@ -221,10 +221,10 @@ describe('for an election, the change tracker', () => {
   });
 
   it('reports an overdue leader', () => {
-    const { tracker, list, wait, told } = world();
+    const { tracker, list, wait, told: reported } = setUp();
     list(election('a'));
     wait(16);
     tracker.tick(() => true);
-    expect(told()).toMatchObject([{ type: 'leader-overdue', process: 'a' }]);
+    expect(reported()).toMatchObject([{ type: 'leader-overdue', process: 'a' }]);
   });
 });

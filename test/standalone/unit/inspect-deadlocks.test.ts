@@ -3,10 +3,10 @@ import { deadlockLines } from '../../../src/admin/output/listing.ts';
 import { WAITS_ANNOTATION, type Lease } from '../../../src/protocol/lease.ts';
 import { formatWaits, type WaitKind } from '../../../src/protocol/waits.ts';
 import { deadlocksIn } from '../../../src/inspect/deadlocks.ts';
-import { ago, entry, lease, look, session as sessionLease } from './leases.ts';
+import { ago, entry, lease, snapshotOf, session as sessionLease } from './leases.ts';
 
 /** A wait that a session publishes. Locks are written as `namespace/name`. */
-interface Told {
+interface PublishedWait {
   readonly kind: WaitKind;
   readonly lock: string;
   readonly holds: string;
@@ -16,9 +16,9 @@ const attemptOf = (process: string, lock: string): string =>
   `${process}-${String(lock.charCodeAt(lock.length - 1))}`;
 
 /** The session `<process>-0`, with these waits in its annotation. */
-function session(process: string, namespace = 'ns', told: readonly Told[] = [], renewed = 3) {
+function session(process: string, namespace = 'ns', published: readonly PublishedWait[] = [], renewed = 3) {
   const name = `${process}-0`;
-  const waits = told.map(({ kind, lock, holds }, index) => {
+  const waits = published.map(({ kind, lock, holds }, index) => {
     const [where = '', behind = ''] = lock.split('/');
     const its = { namespace: where, lock: behind, behind: attemptOf(process, lock) };
     return { number: index + 1, kind, ...its, keeps: [attemptOf(process, holds)] };
@@ -38,14 +38,14 @@ function lock(path: string, holder: string, waiter: string): Lease {
   return lease(name, { namespace, labels: { 'leasehold.dev/role': 'lock' }, annotations });
 }
 
-const found = (...leases: readonly Lease[]) => deadlocksIn(look(...leases));
+const found = (...leases: readonly Lease[]) => deadlocksIn(snapshotOf(...leases));
 
 const LOCKS = [lock('ns/x', 'a', 'b'), lock('ns/y', 'b', 'a')];
-const ofA = (kind: WaitKind): Told => ({ kind, lock: 'ns/y', holds: 'ns/x' });
-const ofB = (kind: WaitKind): Told => ({ kind, lock: 'ns/x', holds: 'ns/y' });
+const ofA = (kind: WaitKind): PublishedWait => ({ kind, lock: 'ns/y', holds: 'ns/x' });
+const ofB = (kind: WaitKind): PublishedWait => ({ kind, lock: 'ns/x', holds: 'ns/y' });
 
 describe('ls --deadlocks', () => {
-  it.each<[string, readonly Told[], readonly Told[]]>([
+  it.each<[string, readonly PublishedWait[], readonly PublishedWait[]]>([
     ['certain', [ofA('yields')], [ofB('awaited')]],
     ['likely', [ofA('yields')], [ofB('inside')]],
     ['possible', [ofA('yields')], []],

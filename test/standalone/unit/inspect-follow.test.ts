@@ -4,7 +4,7 @@ import type { Facts } from '../../../src/inspect/facts.ts';
 import { follow as followLeases } from '../../../src/inspect/list.ts';
 import type { Outcome } from '../../../src/kube/outcome.ts';
 import type { Requests } from '../../../src/kube/transport/transport.ts';
-import { Host } from '../../../src/testing/virtual/host.ts';
+import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { VirtualStream } from '../../../src/testing/virtual/stream.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 import { done, refused, unknown } from '../sim/world/answers.ts';
@@ -14,10 +14,10 @@ type Step =
   Outcome<never> | { readonly lines: readonly object[]; readonly end?: Error | 'silence' };
 
 /** Follows Leases on a fake server that plays these steps in order, and stops when they run out. */
-async function follow(...steps: Step[]): Promise<{ requests: string[]; told: string[] }> {
+async function follow(...steps: Step[]): Promise<{ requests: string[]; reported: string[] }> {
   const time = new VirtualTime();
   const requests: string[] = [];
-  const told: string[] = [];
+  const reported: string[] = [];
   const stopping = new AbortController();
   const next = (request: string): Step => {
     requests.push(request);
@@ -41,19 +41,19 @@ async function follow(...steps: Step[]): Promise<{ requests: string[]; told: str
   };
   const name = ({ lease }: Facts): string => lease;
   const following = followLeases(
-    { requests: server, clock: new Host(time), random: () => 0.5 },
+    { requests: server, clock: new VirtualHost(time), random: () => 0.5 },
     { namespace: 'ns' },
     {
-      listed: ({ facts }) => told.push(`listed ${facts.map(name).join(' ')}`),
-      written: (facts) => told.push(`written ${name(facts)}`),
-      deleted: (facts) => told.push(`deleted ${name(facts)}`),
-      interrupted: () => told.push('interrupted'),
-      resumed: () => told.push('resumed'),
+      listed: ({ facts }) => reported.push(`listed ${facts.map(name).join(' ')}`),
+      written: (facts) => reported.push(`written ${name(facts)}`),
+      deleted: (facts) => reported.push(`deleted ${name(facts)}`),
+      interrupted: () => reported.push('interrupted'),
+      resumed: () => reported.push('resumed'),
     },
     stopping.signal,
   );
   await time.settled(following);
-  return { requests, told };
+  return { requests, reported };
 }
 
 function lease(name: string, version: number): Lease {
@@ -76,14 +76,14 @@ const expired = { type: 'ERROR', object: { kind: 'Status', code: 410, message: '
 
 describe('following Leases', () => {
   it('resumes from the last resourceVersion after a connection reset, and reports the interruption', async () => {
-    const { requests, told } = await follow(
+    const { requests, reported } = await follow(
       list(5),
       { lines: [added('b', 6)], end: new Error('ECONNRESET') },
       unknown('ECONNREFUSED'),
       { lines: [added('c', 7)] },
     );
     expect(requests).toEqual(['list', 'watch 5', 'watch 6', 'watch 6', 'watch 7']);
-    expect(told).toEqual([
+    expect(reported).toEqual([
       'listed ',
       'written b',
       'interrupted',
@@ -105,10 +105,10 @@ describe('following Leases', () => {
     ['a malformed event', 'and reports an interruption', { lines: [{ type: 'ODD' }] }],
     ['a server error', 'and reports an interruption', { lines: [error] }],
   ] as [string, string, Step][])('relists after %s, %s', async (_, says, step) => {
-    const { requests, told } = await follow(list(5, 'a'), step, list(9, 'b'), { lines: [] });
+    const { requests, reported } = await follow(list(5, 'a'), step, list(9, 'b'), { lines: [] });
     expect(requests.slice(0, 4)).toEqual(['list', 'watch 5', 'list', 'watch 9']);
     const interruptions = says === 'and reports an interruption' ? ['interrupted'] : [];
-    expect(told).toEqual(['listed a', ...interruptions, 'listed b']);
+    expect(reported).toEqual(['listed a', ...interruptions, 'listed b']);
   });
 
   it('relists if the server rejects the resourceVersion of a bookmark', async () => {
@@ -119,7 +119,7 @@ describe('following Leases', () => {
   });
 
   it('relists if the server has gone back to an older resourceVersion, as after a restore of etcd', async () => {
-    const { requests, told } = await follow(
+    const { requests, reported } = await follow(
       list(5, 'a'),
       { lines: [] },
       list(3, 'b'),
@@ -127,7 +127,7 @@ describe('following Leases', () => {
       { lines: [added('d', 4)] },
     );
     expect(requests.slice(0, 5)).toEqual(['list', 'watch 5', 'list', 'list', 'watch 3']);
-    expect(told).toEqual(['listed a', 'listed b c', 'written d']);
+    expect(reported).toEqual(['listed a', 'listed b c', 'written d']);
   });
 
   it.each([
@@ -150,7 +150,7 @@ describe('following Leases', () => {
       { metadata: { ...metadata, continue: 'x' }, items: [] },
     ],
   ])('rejects a list response with %s', async (_, body) => {
-    const answers = Array<Step>(20).fill(done(body as never, 0));
-    await expect(follow(...answers)).rejects.toMatchObject({ name: 'LeaseholdError' });
+    const responses = Array<Step>(20).fill(done(body as never, 0));
+    await expect(follow(...responses)).rejects.toMatchObject({ name: 'LeaseholdError' });
   });
 });

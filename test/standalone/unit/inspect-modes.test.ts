@@ -7,32 +7,32 @@ import {
   entry,
   listed,
   lock as lockLease,
-  look,
+  snapshotOf,
   session,
   views,
 } from './leases.ts';
 
 const PODS = { a: 'train-x2kq4-1f9a3c21', b: 'train-9pl2c-5e0c44aa', c: 'train-m8w6j-0d91b7f2' };
 
-type Who = keyof typeof PODS;
+type PodKey = keyof typeof PODS;
 
 /** A holder or waiter: its Pod, its age in seconds, and its mode. */
-type Ask = readonly [who: Who, seconds: number, mode?: string, more?: Record<string, string>];
+type EntrySpec = readonly [who: PodKey, seconds: number, mode?: string, more?: Record<string, string>];
 
-const reader = (who: Who, seconds: number, more = {}): Ask => [who, seconds, 'shared', more];
-const permits = (who: Who, weight: number, seconds: number): Ask => [
+const reader = (who: PodKey, seconds: number, more = {}): EntrySpec => [who, seconds, 'shared', more];
+const permits = (who: PodKey, weight: number, seconds: number): EntrySpec => [
   ...([who, seconds, 'permit'] as const),
   { weight: String(weight), of: '5' },
 ];
 
 function lock(
   name: string,
-  holders: readonly Ask[],
-  queue: readonly Ask[] = [],
+  holders: readonly EntrySpec[],
+  queue: readonly EntrySpec[] = [],
   limit = '',
 ): Lease {
-  const entries = (kind: string, asks: readonly Ask[]) =>
-    asks.map(([who, seconds, mode = 'exclusive', more], index) => {
+  const entries = (kind: string, specs: readonly EntrySpec[]) =>
+    specs.map(([who, seconds, mode = 'exclusive', more], index) => {
       const id = `${PODS[who].slice(-8)}-${String(index + 1)}`;
       const words = kind === 'queue' ? { seen: index } : { fence: `8123${String(seconds)}` };
       return [`${kind}/${id}`, entry(PODS[who], { mode, since: ago(seconds), ...more, ...words })];
@@ -43,7 +43,7 @@ function lock(
   });
 }
 
-function sessionOf(who: Who, renewed = 3, ttl = 15): Lease {
+function sessionOf(who: PodKey, renewed = 3, ttl = 15): Lease {
   return session(
     PODS[who],
     renewed,
@@ -66,7 +66,7 @@ function adviceOn(lease: Lease, sessions?: Lease[], restarted?: readonly string[
 
 describe('a lock, semaphore or group', () => {
   it('is listed with its number of readers or permits', () => {
-    const snapshot = look(
+    const snapshot = snapshotOf(
       lock('config', [reader('a', 8), reader('b', 90), reader('c', 1)]),
       lock('gpu', [permits('a', 2, 8)], [permits('b', 4, 5)]),
       lock('disk', [permits('a', 2, 8), permits('b', 1, 2)], [], '8'),
@@ -129,7 +129,7 @@ describe('a lock, semaphore or group', () => {
     const data = '{"address":"10.0.0.7:80","note":"a\\u0020b"}';
     const members = [reader('a', 8, { member: '1', data }), reader('b', 2, { member: '1' })];
     const workers = lock('workers', members);
-    expect(listed(look(workers, ...SESSIONS), 'lock')).toEqual([
+    expect(listed(snapshotOf(workers, ...SESSIONS), 'lock')).toEqual([
       'LOCK     HOLDER     STATE  HELD  WAITERS  LONGEST',
       'workers  2 members  held   8s    0        -',
     ]);
@@ -137,7 +137,7 @@ describe('a lock, semaphore or group', () => {
     expect(lines).toContain('Members     2');
     expect(lines).toContain('  Metadata  {"address":"10.0.0.7:80","note":"a b"}');
     const mixed = lock('mixed', [reader('a', 8, { data }), reader('b', 2)]);
-    expect(listed(look(mixed, ...SESSIONS), 'lock')[1]).toContain('2 readers');
+    expect(listed(snapshotOf(mixed, ...SESSIONS), 'lock')[1]).toContain('2 readers');
     expect(viewOf(mixed).holders.map(({ metadata }) => metadata)).toEqual([
       { address: '10.0.0.7:80', note: 'a b' },
       null,

@@ -13,7 +13,7 @@ import {
   described,
   lastRun,
   listed,
-  look,
+  snapshotOf,
   session as sessionLease,
 } from './leases.ts';
 
@@ -55,7 +55,7 @@ const session = (renewed: number, holderIdentity = 'billing'): Lease =>
   sessionLease(RUN.session, renewed, {}, { holderIdentity });
 
 function shown(...leases: Lease[]) {
-  const snapshot = look(...leases);
+  const snapshot = snapshotOf(...leases);
   const [view] = snapshot.views(snapshot.facts) as Iterable<ScheduleView>;
   if (!view) throw new Error('there is no schedule');
   return { view, table: listed(snapshot, 'schedule', true), lines: described(view) };

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { factsOfServed, unreadSession } from '../../../src/inspect/served.ts';
+import { factsOfServed, placeholderSession } from '../../../src/inspect/served.ts';
 import { listing } from '../../../src/admin/output/listing.ts';
 import type { SessionFacts } from '../../../src/inspect/facts.ts';
 import { Snapshot } from '../../../src/inspect/snapshot.ts';
-import type { ToldEntry, ToldLock } from '../../../src/lock-server/server/questions.ts';
+import type { EntryInfo, LockSnapshot } from '../../../src/lock-server/server/questions.ts';
 import { AT, described } from './leases.ts';
 
-function entry(session: string, id: number, more: Partial<ToldEntry> = {}): ToldEntry {
+function entry(session: string, id: number, more: Partial<EntryInfo> = {}): EntryInfo {
   return {
     session,
     id,
@@ -21,8 +21,8 @@ function entry(session: string, id: number, more: Partial<ToldEntry> = {}): Told
   };
 }
 
-function shown(told: ToldLock, sessions = new Map<string, SessionFacts>()) {
-  const facts = factsOfServed(told, { namespace: 'shop', server: 'orders' }, sessions);
+function shown(reported: LockSnapshot, sessions = new Map<string, SessionFacts>()) {
+  const facts = factsOfServed(reported, { namespace: 'shop', server: 'orders' }, sessions);
   const snapshot = new Snapshot([...sessions.values(), facts], AT);
   return {
     line: [...listing(snapshot, [facts], { namespaces: false, wide: false })][1],
@@ -32,15 +32,15 @@ function shown(told: ToldLock, sessions = new Map<string, SessionFacts>()) {
 
 const read = (session: string): [string, SessionFacts] => [
   session,
-  unreadSession(session, 'shop', AT),
+  placeholderSession(session, 'shop', AT),
 ];
 
 describe('the view of a lock on a lock server', () => {
   it('works without permission to read sessions, and shows the total number of waiters', () => {
     const queue = Array.from({ length: 100 }, (_, id) => entry('ship-2-0b', id));
     const asked = entry('ship-1-0a', 7, { fence: '17', asked: 'a deployment waits' });
-    const told = { lock: 'order 17', holders: [asked], holding: 1, weight: 1, queue, waiting: 250 };
-    const { line, text } = shown(told, new Map([read('ship-1-0a'), read('ship-2-0b')]));
+    const reported = { lock: 'order 17', holders: [asked], holding: 1, weight: 1, queue, waiting: 250 };
+    const { line, text } = shown(reported, new Map([read('ship-1-0a'), read('ship-2-0b')]));
     expect(line).toMatch(/^order 17 +ship-1-0a +held +60s +250 +60s$/);
     expect(text).toMatch(/^ {2}Process +ship-1$/m);
     expect(text).toMatch(/^ {2}Session +live: \? of its ttl left$/m);
@@ -53,14 +53,14 @@ describe('the view of a lock on a lock server', () => {
 
   it('counts the permits of holders that the server omitted from its response', () => {
     const holder = entry('ship-1-0a', 1, { mode: 'permit', weight: 2, of: 500 });
-    const told = { lock: 'pool', holders: [holder], holding: 180, weight: 360 };
-    const { line } = shown({ ...told, queue: [], waiting: 0 }, new Map([read('ship-1-0a')]));
+    const reported = { lock: 'pool', holders: [holder], holding: 180, weight: 360 };
+    const { line } = shown({ ...reported, queue: [], waiting: 0 }, new Map([read('ship-1-0a')]));
     expect(line).toMatch(/^pool +360 of 500 permits +held/);
   });
 
   it('advises no action if the holder is dead', () => {
-    const told = { lock: 'order', holders: [entry('gone-0c', 1)], holding: 1, weight: 1 };
-    const { text } = shown({ ...told, queue: [], waiting: 0 });
+    const reported = { lock: 'order', holders: [entry('gone-0c', 1)], holding: 1, weight: 1 };
+    const { text } = shown({ ...reported, queue: [], waiting: 0 });
     expect(text).toMatch(/^State +missing$/m);
     expect(text).toMatch(/^ {2}Nothing: the server frees it/m);
   });

@@ -5,10 +5,10 @@ import { candidateFields, candidatesOf } from '../../../src/protocol/candidates.
 import { withPublished } from '../../../src/protocol/election-lease.ts';
 import { leaseName } from '../../../src/protocol/lease-name.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
-import { findNamed, nearNames } from '../../../src/inspect/find.ts';
+import { findNamed, similarNames } from '../../../src/inspect/find.ts';
 import type { LockView } from '../../../src/inspect/views.ts';
 import { lockLeases } from './arbitraries.ts';
-import { ago, described, entry, lease, listed, lock, look, session, views } from './leases.ts';
+import { ago, described, entry, lease, listed, lock, snapshotOf, session, views } from './leases.ts';
 
 /** An entry of the session `of` that is `seconds` old. */
 function since(of: string, seconds: number, words: Record<string, number> = {}): string {
@@ -270,7 +270,7 @@ describe('a counter, latch or barrier', () => {
     const labels = { 'leasehold.dev/role': 'state' };
     return lease(name, { labels, annotations }, { renewTime: ago(5) });
   };
-  const snapshot = look(
+  const snapshot = snapshotOf(
     state('orders', 'v=1 kind=counter value=42 writes=17 forgotten=0'),
     state('imported', 'v=1 kind=latch count=3 left=1 round=1 opened=0 writes=2'),
     state('exported', 'v=1 kind=latch count=3 left=0 round=1 opened=1 writes=3'),
@@ -309,7 +309,7 @@ describe('a counter, latch or barrier', () => {
 
 describe('lookup by name', () => {
   const LONG = 'nightly-report-eu-acd0a7fc7fe82791';
-  const { facts } = look(
+  const { facts } = snapshotOf(
     session('invoices'),
     lock(LONG, { 'leasehold.dev/name': 'nightly report / EU' }),
     lock('invoices'),
@@ -331,6 +331,6 @@ describe('lookup by name', () => {
     ['x', []],
     ['something else', []],
   ])('for %s suggests %j', (name, near) => {
-    expect(nearNames(facts, name)).toEqual(near);
+    expect(similarNames(facts, name)).toEqual(near);
   });
 });

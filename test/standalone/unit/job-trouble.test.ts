@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { comingTroubles } from '../../../src/protocol/job-trouble.ts';
+import { upcomingProblems } from '../../../src/protocol/job-trouble.ts';
 import type { LastRun, RunEntry, RunOutcome } from '../../../src/protocol/schedule.ts';
 import { PLAN, lastRun } from './leases.ts';
 
@@ -7,7 +7,7 @@ const MINUTE = 60_000;
 /** All times in these tests are minutes after this moment. */
 const START = Date.UTC(2026, 10, 21, 9);
 
-type Job = Parameters<typeof comingTroubles>[0];
+type Job = Parameters<typeof upcomingProblems>[0];
 
 const at = (minutes: number): number => START + minutes * MINUTE;
 
@@ -15,18 +15,18 @@ const ended = (tick: number, outcome: RunOutcome, more: Partial<LastRun> = {}): 
   lastRun(at(tick), { outcome, ...more });
 
 /** The problems of the job after `minutes`, each with the minute in which it began. */
-function troubles(minutes: number, job: Partial<Job>): [kind: string, since: number][] {
+function problems(minutes: number, job: Partial<Job>): [kind: string, since: number][] {
   const known = { plan: PLAN, run: undefined, last: undefined, earlier: [], pausing: undefined };
-  return comingTroubles({ ...known, createdAt: at(1), ...job })
+  return upcomingProblems({ ...known, createdAt: at(1), ...job })
     .filter(({ from }) => at(minutes) > from)
     .map(({ kind, since }) => [kind, (since - START) / MINUTE]);
 }
 
 it('a job is late one minute after the first tick that no process has started', () => {
   const last = ended(0, 'done');
-  expect(troubles(11, { last })).toEqual([]);
-  expect(troubles(35, { last })).toEqual([['late', 10]]);
-  expect(troubles(35, { last, plan: { ...PLAN, atLeast: 15 * MINUTE } })).toEqual([['late', 20]]);
+  expect(problems(11, { last })).toEqual([]);
+  expect(problems(35, { last })).toEqual([['late', 10]]);
+  expect(problems(35, { last, plan: { ...PLAN, atLeast: 15 * MINUTE } })).toEqual([['late', 20]]);
   const run: RunEntry = {
     ...last,
     id: '1f9a3c21-1',
@@ -35,22 +35,22 @@ it('a job is late one minute after the first tick that no process has started', 
     fence: 1n,
     atMost: 12 * MINUTE,
   };
-  expect(troubles(21, { run })).toEqual([]);
-  expect(troubles(35, { run })).toEqual([['late', 20]]);
+  expect(problems(21, { run })).toEqual([]);
+  expect(problems(35, { run })).toEqual([['late', 20]]);
 });
 
 it('a job that has never run is late from its first tick', () => {
-  expect(troubles(11, {})).toEqual([]);
-  expect(troubles(12, {})).toEqual([['late', 10]]);
-  expect(troubles(12, { createdAt: undefined })).toEqual([]);
+  expect(problems(11, {})).toEqual([]);
+  expect(problems(12, {})).toEqual([['late', 10]]);
+  expect(problems(12, { createdAt: undefined })).toEqual([]);
 });
 
 it('a paused job is reported as paused from its first skipped tick, even if it has never run', () => {
   const pausing = { since: at(15), until: undefined };
   for (const last of [undefined, ended(0, 'failed')]) {
-    expect(troubles(20, { last, pausing })).toEqual([]);
-    expect(troubles(35, { last, pausing })).toEqual([['paused', 20]]);
-    expect(troubles(35, { last, pausing: { ...pausing, until: at(32) } })).not.toContainEqual(
+    expect(problems(20, { last, pausing })).toEqual([]);
+    expect(problems(35, { last, pausing })).toEqual([['paused', 20]]);
+    expect(problems(35, { last, pausing: { ...pausing, until: at(32) } })).not.toContainEqual(
       expect.arrayContaining(['late']),
     );
   }
@@ -64,7 +64,7 @@ it.each<[RunOutcome, boolean]>([
   ['lost', true],
 ])('a job whose last run ended as %s is failing: %s', (outcome, isFailing) => {
   const earlier = [ended(10, 'failed'), ended(0, 'done')];
-  const found = troubles(22, { last: ended(20, outcome), earlier });
+  const found = problems(22, { last: ended(20, outcome), earlier });
   expect(found).toEqual(isFailing ? [['failing', 11]] : []);
 });
 
@@ -72,18 +72,18 @@ it('a job is not failing while its tick has retries left, unless the previous ti
   const plan = { ...PLAN, retries: 2 };
   const tries = [2, 1].map((tryNumber) => ended(10, 'failed', { tryNumber, retries: 2 }));
   const [last, first] = tries as [LastRun, LastRun];
-  expect(troubles(12, { plan, last, earlier: [first, ended(0, 'done')] })).toEqual([]);
-  expect(troubles(12, { plan, last, earlier: [first, ended(0, 'lost')] })).toEqual([
+  expect(problems(12, { plan, last, earlier: [first, ended(0, 'done')] })).toEqual([]);
+  expect(problems(12, { plan, last, earlier: [first, ended(0, 'lost')] })).toEqual([
     ['failing', 1],
   ]);
   // No process has retried in time.
-  const [[kind] = []] = troubles(18, { plan, last, earlier: [first] });
+  const [[kind] = []] = problems(18, { plan, last, earlier: [first] });
   expect(kind).toBe('failing');
   const third = { ...last, tryNumber: 3 };
-  expect(troubles(12, { plan, last: third, earlier: tries })).toEqual([['failing', 11]]);
+  expect(problems(12, { plan, last: third, earlier: tries })).toEqual([['failing', 11]]);
 });
 
 it('a job with an unparsable schedule reports no problem', () => {
   const plan = { ...PLAN, every: undefined, cron: 'garbled' };
-  expect(troubles(35, { plan, last: ended(0, 'done') })).toEqual([]);
+  expect(problems(35, { plan, last: ended(0, 'done') })).toEqual([]);
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { reviewAccess } from '../../../src/kube/access-review.ts';
-import { readAnswer } from '../../../src/kube/transport/response.ts';
+import { parseResponse } from '../../../src/kube/transport/response.ts';
 import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
 import { isConflict, isMissing, type Outcome } from '../../../src/kube/outcome.ts';
 import { errorOf, isTemporary } from '../../../src/kube/status-error.ts';
@@ -9,9 +9,9 @@ import { WatchEvent } from '../../../src/kube/informer/watch-event.ts';
 import { WatchReader } from '../../../src/kube/lease/watch-reader.ts';
 import { refused } from '../sim/world/answers.ts';
 
-function answer(status: number, body: unknown, headers = {}): Outcome<unknown> {
+function outcomeOf(status: number, body: unknown, headers = {}): Outcome<unknown> {
   const text = typeof body === 'string' ? body : JSON.stringify(body);
-  return readAnswer(status, headers, Buffer.from(text));
+  return parseResponse(status, headers, Buffer.from(text));
 }
 
 function statusBody(reason: string, message = 'no', details: object = {}): object {
@@ -21,51 +21,51 @@ function statusBody(reason: string, message = 'no', details: object = {}): objec
 describe('an HTTP response', () => {
   it('with a 2xx status and a JSON object is done, and has the server time', () => {
     const date = 'Thu, 01 Jan 2026 00:00:05 GMT';
-    expect(answer(200, { kind: 'Lease' }, { date })).toEqual({
+    expect(outcomeOf(200, { kind: 'Lease' }, { date })).toEqual({
       kind: 'done',
       body: { kind: 'Lease' },
       status: 200,
       serverTime: Date.UTC(2026, 0, 1, 0, 0, 5),
     });
-    expect(answer(201, {})).toMatchObject({ kind: 'done', status: 201, serverTime: undefined });
+    expect(outcomeOf(201, {})).toMatchObject({ kind: 'done', status: 201, serverTime: undefined });
   });
 
   it('with a 2xx status but no JSON object has an unknown outcome', () => {
     for (const body of ['', 'ok', '[]', 'null', '{"kind":']) {
-      expect(answer(200, body)).toMatchObject({ kind: 'unknown', sent: true });
+      expect(outcomeOf(200, body)).toMatchObject({ kind: 'unknown', sent: true });
     }
   });
 
   it('with a 404 from a proxy does not count as a missing Lease', () => {
-    const html = answer(404, '<html>404 Not Found</html>');
+    const html = outcomeOf(404, '<html>404 Not Found</html>');
     expect(html).toMatchObject({ kind: 'unknown', sent: true });
     expect(isMissing(html)).toBe(false);
-    expect(isMissing(answer(404, { message: 'no route' }))).toBe(false);
-    expect(isMissing(answer(404, statusBody('NotFound')))).toBe(true);
+    expect(isMissing(outcomeOf(404, { message: 'no route' }))).toBe(false);
+    expect(isMissing(outcomeOf(404, statusBody('NotFound')))).toBe(true);
   });
 
   it('with status 429 is a rejection, even without a Status body', () => {
-    const refused = answer(429, 'Too many requests', { 'retry-after': '3' });
+    const refused = outcomeOf(429, 'Too many requests', { 'retry-after': '3' });
     expect(refused).toMatchObject({ kind: 'refused', status: 429, retryAfter: 3_000 });
-    expect(answer(429, '', { 'retry-after': 'soon' })).toMatchObject({ retryAfter: undefined });
+    expect(outcomeOf(429, '', { 'retry-after': 'soon' })).toMatchObject({ retryAfter: undefined });
   });
 
   it.each([500, 502, 503, 504])('with status %i has an unknown outcome', (status) => {
     const unknown = { kind: 'unknown', sent: true, status };
-    expect(answer(status, 'timed out')).toMatchObject(unknown);
-    expect(answer(status, statusBody('Timeout'))).toMatchObject(unknown);
+    expect(outcomeOf(status, 'timed out')).toMatchObject(unknown);
+    expect(outcomeOf(status, statusBody('Timeout'))).toMatchObject(unknown);
   });
 
   it('with status 409, or 422 for a different uid, is a conflict', () => {
-    expect(isConflict(answer(409, statusBody('Conflict')))).toBe(true);
+    expect(isConflict(outcomeOf(409, statusBody('Conflict')))).toBe(true);
     const causes = (field: string): object => ({
       causes: [{ field, reason: 'FieldValueInvalid' }],
     });
     const uid = statusBody('Invalid', 'no', causes('metadata.uid'));
-    expect(isConflict(answer(422, uid))).toBe(true);
-    expect(isConflict(answer(422, statusBody('Invalid', 'no', causes('spec'))))).toBe(false);
-    expect(isConflict(answer(422, statusBody('Invalid')))).toBe(false);
-    expect(isConflict(answer(409, 'a proxy'))).toBe(false);
+    expect(isConflict(outcomeOf(422, uid))).toBe(true);
+    expect(isConflict(outcomeOf(422, statusBody('Invalid', 'no', causes('spec'))))).toBe(false);
+    expect(isConflict(outcomeOf(422, statusBody('Invalid')))).toBe(false);
+    expect(isConflict(outcomeOf(409, 'a proxy'))).toBe(false);
   });
 
   it.each([
@@ -81,7 +81,7 @@ describe('an HTTP response', () => {
     [422, statusBody('Invalid'), 'API_ERROR', false],
     [503, 'away', 'API_UNREACHABLE', true],
   ])('with status %i maps to the right error code', (status, body, code, temporary) => {
-    const outcome = answer(status, body);
+    const outcome = outcomeOf(status, body);
     if (outcome.kind === 'done') throw new Error('done');
     expect(errorOf(outcome, 'try')).toMatchObject({ code });
     expect(isTemporary(outcome)).toBe(temporary);
@@ -144,9 +144,9 @@ describe('a denied permission', () => {
     close: () => undefined,
   });
 
-  const ready = answer(200, 'ok');
+  const ready = outcomeOf(200, 'ok');
   const failing = (check: string): Outcome<unknown> =>
-    answer(500, `${'[+]ping ok\n'.repeat(200)}[-]${check} failed: reason withheld\n`);
+    outcomeOf(500, `${'[+]ping ok\n'.repeat(200)}[-]${check} failed: reason withheld\n`);
   const starting = failing('informer-sync');
   const unread = refused(403, 'Forbidden', 'forbidden: User "jane" cannot get path "/readyz"');
 
@@ -167,15 +167,15 @@ describe('a denied permission', () => {
       false,
       false,
     ],
-    ['is missing if a gateway does not route /readyz', answer(404, 'not found'), false, false],
-    ['is transient if a gateway cannot reach the server', answer(502, 'bad gateway'), false, true],
+    ['is missing if a gateway does not route /readyz', outcomeOf(404, 'not found'), false, false],
+    ['is transient if a gateway cannot reach the server', outcomeOf(502, 'bad gateway'), false, true],
     ['is missing otherwise', ready, false, false],
   ])('%s', async (_, readiness, isListed, mayPass) => {
     const requests = requestsOf((path) => (path === '/readyz' ? readiness : denied));
     const api = leaseApi(requests, 'default', 1_000, isListed);
-    const told = mayPass ? { ...denied, mayPass } : denied;
-    expect(await api.create({ metadata: { name: 'x' } })).toEqual(told);
-    expect(await api.get('x')).toEqual(told);
+    const expected = mayPass ? { ...denied, mayPass } : denied;
+    expect(await api.create({ metadata: { name: 'x' } })).toEqual(expected);
+    expect(await api.get('x')).toEqual(expected);
   });
 
   it('is transient if the API server is ready but has not loaded its roles', async () => {
@@ -197,7 +197,7 @@ describe('a denied permission', () => {
       undefined,
     ],
   ])('in an access review %s', async (_, readiness, evaluationError, expected) => {
-    const review = answer(201, { status: { allowed: false, evaluationError } });
+    const review = outcomeOf(201, { status: { allowed: false, evaluationError } });
     const requests = requestsOf((path) => (path === '/readyz' ? readiness : review));
     const access = { namespace: 'default', verb: 'get', group: '', resource: 'pods' };
     expect(await reviewAccess(requests, access)).toMatchObject({ kind: 'done', body: expected });

@@ -247,7 +247,7 @@ describe.each(MAJORS)('a KubeConfig of client-node version $major', ({ major, cr
     };
     const request = await clientOf(configOf(cluster, { token: 't' }));
     expect(await request()).toEqual({ authorization: 'Bearer t' });
-    expect(proxy.asked).toEqual([new URL(cluster.server).host]);
+    expect(proxy.targets).toEqual([new URL(cluster.server).host]);
   });
 
   it('sends no credentials to an http server', async () => {

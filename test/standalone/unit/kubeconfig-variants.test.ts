@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import { kubeconfigAccess } from '../../../src/kube/config/kubeconfig.ts';
 import { systemClock } from '../../../src/kube/system-clock.ts';
-import { VARIANTS, type Meaning } from './kubeconfig-variants.ts';
+import { VARIANTS, type Settings } from './kubeconfig-variants.ts';
 import { filesForTest } from './local-server.ts';
 import { failure } from './told.ts';
 
-async function read(file: string | Buffer): Promise<Meaning> {
+async function read(file: string | Buffer): Promise<Settings> {
   const kubeconfig = filesForTest().write('config', file);
   const access = await kubeconfigAccess({ kubeconfig, context: undefined }, systemClock());
   const authorization = await access.authorization(false);

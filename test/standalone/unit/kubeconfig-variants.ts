@@ -1,5 +1,5 @@
 /** The effective settings of a kubeconfig. */
-export interface Meaning {
+export interface Settings {
   readonly namespace: string;
   readonly token: string;
   readonly insecure: boolean;
@@ -10,7 +10,7 @@ interface Variant {
   readonly name: string;
   readonly file: string | Buffer;
   /** The expected settings, or the expected error. */
-  readonly expected: Meaning | RegExp;
+  readonly expected: Settings | RegExp;
   /** Set if kubectl rejects the file, while leasehold accepts it because it is unambiguous. */
   readonly isRefusedByKubectl?: true;
 }
@@ -33,14 +33,14 @@ contexts:
     user: u
     namespace: billing
 `;
-const MEANING: Meaning = { namespace: 'billing', token: 'abc', insecure: false };
+const SETTINGS: Settings = { namespace: 'billing', token: 'abc', insecure: false };
 
 function written(name: string, file: string | Buffer): Variant {
-  return { name, file, expected: MEANING };
+  return { name, file, expected: SETTINGS };
 }
 
 function namespace(value: string, expected: string | RegExp): Variant {
-  const meaning = typeof expected === 'string' ? { ...MEANING, namespace: expected } : expected;
+  const meaning = typeof expected === 'string' ? { ...SETTINGS, namespace: expected } : expected;
   return {
     name: `namespace: ${value}`,
     file: PLAIN.replace('billing', value),
@@ -49,7 +49,7 @@ function namespace(value: string, expected: string | RegExp): Variant {
 }
 
 function user(fields: string, expected: string | RegExp): Variant {
-  const meaning = typeof expected === 'string' ? { ...MEANING, token: expected } : expected;
+  const meaning = typeof expected === 'string' ? { ...SETTINGS, token: expected } : expected;
   return {
     name: `user: ${JSON.stringify(fields)}`,
     file: PLAIN.replace('token: abc', fields),
@@ -58,7 +58,7 @@ function user(fields: string, expected: string | RegExp): Variant {
 }
 
 function skipsVerification(value: string, expected: boolean | RegExp): Variant {
-  const meaning = typeof expected === 'boolean' ? { ...MEANING, insecure: expected } : expected;
+  const meaning = typeof expected === 'boolean' ? { ...SETTINGS, insecure: expected } : expected;
   return {
     name: `insecure-skip-tls-verify: ${value}`,
     file: PLAIN.replace('127.0.0.1:1\n', `127.0.0.1:1\n    insecure-skip-tls-verify: ${value}\n`),
@@ -108,7 +108,7 @@ export const VARIANTS: readonly Variant[] = [
     <<: { cluster: c, user: u, namespace: shop }
     namespace: books
 `.replace('current-context: here', 'current-context: other'),
-    expected: { ...MEANING, namespace: 'books' },
+    expected: { ...SETTINGS, namespace: 'books' },
   },
   {
     ...written('a fault where it does not matter', `${PLAIN}- name: 7\n  context: { user: 8 }\n`),

@@ -5,13 +5,13 @@ import { describe, expect, it } from 'vitest';
 import { loadState, StateFile } from '../../../src/testing/api-server/state-file.ts';
 import { ApiServer, TestCluster, type ApiServerState } from '../../../src/testing/index.ts';
 import { LARGE_VERSION } from '../../../harness/cluster/large-version.ts';
-import { LEASES, Served } from './api-server-served.ts';
+import { LEASES, TestApiServer } from './api-server-served.ts';
 
 describe('the embedded API server at a 19-digit resourceVersion', () => {
   const options = { initialResourceVersion: LARGE_VERSION };
 
   it('resumes a watch at exactly the given version', () => {
-    const served = new Served(options);
+    const served = new TestApiServer(options);
     const [, second, third] = ['a', 'b', 'c'].map((name) => served.create(name).metadata);
     const { events } = served.watch(`resourceVersion=${second?.resourceVersion ?? ''}`);
     expect(events.map(({ object }) => object.metadata.resourceVersion)).toEqual([
@@ -21,7 +21,7 @@ describe('the embedded API server at a 19-digit resourceVersion', () => {
   });
 
   it('continues a list at exactly the version of its first page', () => {
-    const served = new Served(options);
+    const served = new TestApiServer(options);
     for (const name of ['a', 'b']) served.create(name);
     const first = served.send('GET', `${LEASES}?limit=1`).body.metadata;
     served.create('c');

@@ -2,37 +2,37 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
 import { LeaseView } from '../../../src/kube/lease/lease-view.ts';
 import type { Outcome } from '../../../src/kube/outcome.ts';
-import { StandInReads } from '../../../src/kube/lease/stand-in-reads.ts';
+import { FallbackPoller } from '../../../src/kube/lease/stand-in-reads.ts';
 import type { KubeRequest, Requests } from '../../../src/kube/transport/transport.ts';
 import type { WatchStream } from '../../../src/kube/informer/watch-stream.ts';
 import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
-import { Host } from '../../../src/testing/virtual/host.ts';
+import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { VirtualStream } from '../../../src/testing/virtual/stream.ts';
 import { done, notFound, unknown } from '../sim/world/answers.ts';
-import { Served } from './api-server-served.ts';
+import { TestApiServer } from './api-server-served.ts';
 
 /** Records the requests of a client, and passes them to the embedded API server. */
-class Noted implements Requests {
+class RecordingRequests implements Requests {
   readonly all: string[] = [];
   /** Stubs for the next requests, in order. A stub that returns undefined lets the request through. */
-  readonly instead: (() => Promise<Outcome<WatchStream>> | undefined)[] = [];
+  readonly stubs: (() => Promise<Outcome<WatchStream>> | undefined)[] = [];
   readonly #requests: DirectRequests;
 
-  constructor(served: Served, host: Host) {
+  constructor(served: TestApiServer, host: VirtualHost) {
     this.#requests = new DirectRequests(served.handler, host, served.token);
   }
 
   request<T>(request: KubeRequest): Promise<Outcome<T>> {
     this.all.push(request.method);
-    const instead = this.instead.shift()?.() as Promise<Outcome<T>> | undefined;
-    return instead ?? this.#requests.request<T>(request);
+    const stubs = this.stubs.shift()?.() as Promise<Outcome<T>> | undefined;
+    return stubs ?? this.#requests.request<T>(request);
   }
 
   openWatch(...given: Parameters<Requests['openWatch']>): Promise<Outcome<WatchStream>> {
     const { sendInitialEvents, allowWatchBookmarks } = given[1];
     const way = sendInitialEvents ? 'list' : allowWatchBookmarks ? 'bookmarks' : 'plain';
     this.all.push(`watch ${way}`);
-    return this.instead.shift()?.() ?? this.#requests.openWatch(...given);
+    return this.stubs.shift()?.() ?? this.#requests.openWatch(...given);
   }
 
   close(): void {
@@ -44,23 +44,23 @@ class Noted implements Requests {
   }
 }
 
-let served: Served;
-let host: Host;
-let noted: Noted;
+let served: TestApiServer;
+let host: VirtualHost;
+let recorded: RecordingRequests;
 let view: LeaseView;
 
 beforeEach(() => {
-  served = new Served();
-  host = new Host(served.time);
-  noted = new Noted(served, host);
+  served = new TestApiServer();
+  host = new VirtualHost(served.time);
+  recorded = new RecordingRequests(served, host);
   view = viewOf('a');
   return () => view.stopWatch();
 });
 
-const parts = () => ({ clock: host, random: () => 0 });
+const deps = () => ({ clock: host, random: () => 0 });
 
-function viewOf(name: string, api = leaseApi(noted, 'default', 5_000)): LeaseView {
-  return new LeaseView(api, name, parts());
+function viewOf(name: string, api = leaseApi(recorded, 'default', 5_000)): LeaseView {
+  return new LeaseView(api, name, deps());
 }
 
 const missing = () => Promise.resolve(notFound('a'));
@@ -75,24 +75,24 @@ describe('the watch mode', () => {
     async (dialect, first) => {
       served.create('a');
       served.handler.watchDialect = dialect;
-      const api = leaseApi(noted, 'default', 5_000);
+      const api = leaseApi(recorded, 'default', 5_000);
       const before = viewOf('a', api);
       before.startWatch();
       await served.time.advance(0);
       expect(before.synced).toBe(true);
-      expect(noted.all).toEqual(first);
+      expect(recorded.all).toEqual(first);
       const next = viewOf('a', api);
       next.startWatch();
       await served.time.advance(0);
       expect(next.synced).toBe(true);
-      expect(noted.all).toEqual([...first, ...first.slice(-2)]);
+      expect(recorded.all).toEqual([...first, ...first.slice(-2)]);
       // The server has been upgraded in the meantime.
       served.handler.watchDialect = 'full';
       await served.time.advance(600_000);
       const last = viewOf('a', api);
       last.startWatch();
       await served.time.advance(0);
-      expect(noted.all.at(-1)).toBe('watch list');
+      expect(recorded.all.at(-1)).toBe('watch list');
       for (const one of [before, next, last]) one.stopWatch();
       expect(host.timers).toBe(0);
     },
@@ -100,11 +100,11 @@ describe('the watch mode', () => {
 
   it('stays the same after a network failure', async () => {
     served.create('a');
-    noted.instead.push(reset, reset);
+    recorded.stubs.push(reset, reset);
     view.startWatch();
     await served.time.advance(1_000);
     expect(view.synced).toBe(true);
-    expect(noted.all).toEqual(['watch list', 'watch list', 'watch list']);
+    expect(recorded.all).toEqual(['watch list', 'watch list', 'watch list']);
   });
 });
 
@@ -113,7 +113,7 @@ describe('a lagging watch', () => {
   function watchByHand(): (type: string, version: number) => void {
     served.handler.watchDialect = 'no-watch-list';
     const old = new VirtualStream(() => undefined);
-    noted.instead.push(
+    recorded.stubs.push(
       () => undefined,
       () => Promise.resolve(done(old, 0)),
     );
@@ -129,7 +129,7 @@ describe('a lagging watch', () => {
     const seen: boolean[] = [];
     view.subscribe(() => seen.push(view.state()?.lease !== undefined));
     // The server's watch cache has not seen the deletion yet.
-    noted.instead.push(
+    recorded.stubs.push(
       () => undefined,
       () => undefined,
       missing,
@@ -145,25 +145,25 @@ describe('a lagging watch', () => {
   });
 
   it('verifies a burst of hundreds of stale events with only two reads', async () => {
-    const tell = watchByHand();
+    const sendEvent = watchByHand();
     view.startWatch();
     await served.time.advance(100);
-    noted.all.length = 0;
-    for (let version = 1; version <= 300; version += 1) tell('MODIFIED', version);
+    recorded.all.length = 0;
+    for (let version = 1; version <= 300; version += 1) sendEvent('MODIFIED', version);
     await served.time.advance(100);
-    expect(noted.all).toEqual(['GET', 'GET']);
+    expect(recorded.all).toEqual(['GET', 'GET']);
   });
 
   it('is still ignored after it has delivered a deletion', async () => {
-    const tell = watchByHand();
-    noted.instead.push(missing, missing);
+    const sendEvent = watchByHand();
+    recorded.stubs.push(missing, missing);
     const seen: boolean[] = [];
     view.subscribe(() => seen.push(view.state()?.lease !== undefined));
     view.startWatch();
     await served.time.advance(100);
-    tell('DELETED', 3);
+    sendEvent('DELETED', 3);
     await served.time.advance(100);
-    tell('ADDED', 4);
+    sendEvent('ADDED', 4);
     await served.time.advance(100);
     expect(seen).not.toContain(true);
   });
@@ -179,14 +179,14 @@ describe('a lagging watch', () => {
         return () => (due = () => undefined);
       },
     };
-    const standIn = new StandInReads(clock, () => {
+    const poller = new FallbackPoller(clock, () => {
       reads += 1;
       return new Promise(() => undefined);
     });
-    standIn.owed(true);
+    poller.expectEvent(true);
     // After a pause, overdue timers run before pending I/O.
     due();
-    standIn.settled();
+    poller.caughtUp();
     due();
     expect(reads).toBe(0);
   });
@@ -201,9 +201,9 @@ it.each([
   'a missing Lease is polled only while its watch is unresponsive (%s, %i silent connections)',
   async (dialect, silent, reads) => {
     served.handler.watchDialect = dialect;
-    const open = noted.openWatch.bind(noted);
+    const open = recorded.openWatch.bind(recorded);
     let left: number = silent;
-    noted.openWatch = (...given) => {
+    recorded.openWatch = (...given) => {
       if (given[1].sendInitialEvents || (left -= 1) < 0) return open(...given);
       const body = new VirtualStream(() => undefined);
       return Promise.resolve({ kind: 'done', body, serverTime: 0 });
@@ -212,10 +212,10 @@ it.each([
     for (let step = 0; step < 5; step += 1) {
       // The server sends bookmarks only if some Lease has changed.
       served.create(`other-${String(step)}`);
-      noted.all.length = 0;
+      recorded.all.length = 0;
       await served.time.advance(45_000);
     }
-    expect(Math.min(noted.all.length, 3)).toBe(reads);
+    expect(Math.min(recorded.all.length, 3)).toBe(reads);
   },
 );
 
@@ -228,15 +228,15 @@ it.each([
     served.create('a');
     served.handler.watchDialect = dialect;
     const dead = new VirtualStream(() => undefined);
-    for (let count = 0; count < after; count += 1) noted.instead.push(() => undefined);
-    noted.instead.push(() => Promise.resolve({ kind: 'done', body: dead, serverTime: 0 }));
+    for (let count = 0; count < after; count += 1) recorded.stubs.push(() => undefined);
+    recorded.stubs.push(() => Promise.resolve({ kind: 'done', body: dead, serverTime: 0 }));
     view.startWatch();
     await served.time.advance(0);
-    const way = noted.all.findLast((request) => request.startsWith('watch'));
-    noted.all.length = 0;
+    const way = recorded.all.findLast((request) => request.startsWith('watch'));
+    recorded.all.length = 0;
     await served.time.advance(most);
-    expect(noted.all.filter((request) => request.startsWith('watch'))).toEqual([way]);
+    expect(recorded.all.filter((request) => request.startsWith('watch'))).toEqual([way]);
     expect(view.synced).toBe(true);
-    expect(view.trouble).toBeUndefined();
+    expect(view.watchFailure).toBeUndefined();
   },
 );

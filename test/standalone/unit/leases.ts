@@ -37,8 +37,8 @@ export function session(
 }
 
 /** The text of a session's entry in a lock. */
-export function entry(of: string, words: Readonly<Record<string, string | number>> = {}): string {
-  const all = { v: 1, session: of, uid: `uid-${of}`, ttl: 15, mode: 'exclusive', ...words };
+export function entry(of: string, fields: Readonly<Record<string, string | number>> = {}): string {
+  const all = { v: 1, session: of, uid: `uid-${of}`, ttl: 15, mode: 'exclusive', ...fields };
   return Object.entries(all)
     .map(([word, value]) => `${word}=${String(value)}`)
     .join(' ');
@@ -96,12 +96,12 @@ export function lastRun(tick: number, more: Partial<LastRun> = {}): LastRun {
   };
 }
 
-export function look(...leases: readonly Lease[]): Snapshot {
+export function snapshotOf(...leases: readonly Lease[]): Snapshot {
   return new Snapshot(leases.map(factsOf), AT);
 }
 
 export function views(...leases: readonly Lease[]): View[] {
-  const snapshot = look(...leases);
+  const snapshot = snapshotOf(...leases);
   return [...snapshot.views(snapshot.facts)];
 }
 

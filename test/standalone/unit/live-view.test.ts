@@ -8,7 +8,7 @@ import { ApiHandler } from '../../../src/testing/api-server/handler.ts';
 import { TestProcess } from '../../../src/testing/test-process.ts';
 import { DirectNetwork } from '../../../src/testing/virtual/direct-network.ts';
 import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
-import { Host } from '../../../src/testing/virtual/host.ts';
+import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 import { refused } from '../sim/world/answers.ts';
 
@@ -16,7 +16,7 @@ import { refused } from '../sim/world/answers.ts';
 async function setUp(ttl: `${number}s` = '15s') {
   const time = new VirtualTime();
   const handler = new ApiHandler({
-    clock: new Host(time),
+    clock: new VirtualHost(time),
     random: () => 0.5,
     tokenKey: 'test',
     initialResourceVersion: 1763596440927791001n,
@@ -28,7 +28,7 @@ async function setUp(ttl: `${number}s` = '15s') {
   );
   await time.settled(holder.leasehold.lock('invoices').acquire());
   await time.settled(holder.leasehold.election('mailer').acquire());
-  const host = new Host(time);
+  const host = new VirtualHost(time);
   const direct = new DirectRequests(handler, host, handler.tokens.ofUser('admin'));
   const faults = { dropsEvents: false, response: undefined as Outcome<never> | undefined };
   const sent: string[] = [];

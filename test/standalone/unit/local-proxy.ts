@@ -14,7 +14,7 @@ import { listening } from './local-server.ts';
 export interface LocalProxy {
   readonly port: number;
   /** The targets that clients requested, such as `api.example:6443`. */
-  readonly asked: string[];
+  readonly targets: string[];
   /** The credentials that clients sent. */
   readonly credentials: string[];
   /** Closes all tunnels. */
@@ -36,7 +36,7 @@ export async function httpProxy({
     : createHttpServer();
   return started(server, (proxy) => {
     server.on('connect', ({ url = '', headers }: IncomingMessage, client: Duplex) => {
-      proxy.asked.push(url);
+      proxy.targets.push(url);
       proxy.credentials.push(headers['proxy-authorization'] ?? '');
       if (status === 'none') return;
       if (status !== 200) {
@@ -76,7 +76,7 @@ async function serveSocks(client: Socket, proxy: LocalProxy): Promise<void> {
   // The target is a hostname, or the 4 bytes of an IPv4 address.
   const host = request.readUInt8(3) === 3 ? address.toString('utf8', 1) : [...address].join('.');
   const port = request.readUInt16BE(end);
-  proxy.asked.push(`${host}:${String(port)}`);
+  proxy.targets.push(`${host}:${String(port)}`);
   client.write(Buffer.from([5, 0, 0, 1, 0, 0, 0, 0, 0, 0]));
   join(client, port);
 }
@@ -92,7 +92,7 @@ function join(client: Duplex, port: number): void {
 async function started(server: Server, serve: (proxy: LocalProxy) => void): Promise<LocalProxy> {
   const { port, sockets } = await listening(server);
   const cut = (): void => sockets.forEach((socket) => socket.destroy());
-  const proxy: LocalProxy = { port, asked: [], credentials: [], cut };
+  const proxy: LocalProxy = { port, targets: [], credentials: [], cut };
   serve(proxy);
   return proxy;
 }

@@ -23,7 +23,7 @@ import {
   Locked,
   Scheduled,
 } from '../../../src/adapters/nestjs/index.ts';
-import { nameFrom, parametersOf } from '../../../src/adapters/nestjs/lock-name.ts';
+import { compileNameTemplate, parametersOf } from '../../../src/adapters/nestjs/lock-name.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
 
 type Class = new (...args: never[]) => object;
@@ -181,12 +181,12 @@ describe('a lock name template', () => {
   });
 
   it('substitutes arguments and their properties, and rejects empty or non-scalar values', () => {
-    const nameOf = nameFrom('a::order.id/:by-:order.id', 'pay(order, by) {}', 'A.pay');
+    const nameOf = compileNameTemplate('a::order.id/:by-:order.id', 'pay(order, by) {}', 'A.pay');
     expect(nameOf([{ id: '$&:by' }, 7n])).toBe('a:$&:by/7-$&:by');
     expect(() => nameOf([{ id: '' }, 7])).toThrow(/:order\.id, and it is empty/);
     expect(() => nameOf([null, 7])).toThrow(/:order\.id, and it is of type undefined/);
     expect(() => nameOf([{ id: {} }, 7])).toThrow(/:order\.id, and it is of type object/);
-    expect(() => nameFrom(':id', '(...args) => 0', 'A.pay')).toThrow(/no parameter id/);
+    expect(() => compileNameTemplate(':id', '(...args) => 0', 'A.pay')).toThrow(/no parameter id/);
   });
 });
 

@@ -4,10 +4,10 @@ import type { Notice } from '../../../src/kube/kubernetes-events.ts';
 import { EventSeries, EventWriter } from '../../../src/operator/events/event-writer.ts';
 import { notFound } from '../sim/world/answers.ts';
 import {
-  Answering,
+  FakeRequests,
   FORBIDDEN,
   OK,
-  StandingClock,
+  ManualClock,
   drain,
   labelled,
   released,
@@ -22,11 +22,11 @@ describe('EventWriter', () => {
     readonly reason?: string;
     readonly count: number;
   }
-  const bodies = (requests: Answering): Body[] => requests.sent.map(({ body }) => body as Body);
+  const bodies = (requests: FakeRequests): Body[] => requests.sent.map(({ body }) => body as Body);
 
   it('writes Events for the session, Pod and lock, and increments their count when they repeat', async () => {
-    const requests = new Answering();
-    const clock = new StandingClock();
+    const requests = new FakeRequests();
+    const clock = new ManualClock();
     const events = new EventWriter(requests, clock);
     const tell = async (): Promise<void> => {
       events.report(revoked);
@@ -58,8 +58,8 @@ describe('EventWriter', () => {
   });
 
   it('recreates an Event that the API server has deleted', async () => {
-    const requests = new Answering(({ method }) => (method === 'PATCH' ? notFound('x') : OK));
-    const events = new EventWriter(requests, new StandingClock());
+    const requests = new FakeRequests(({ method }) => (method === 'PATCH' ? notFound('x') : OK));
+    const events = new EventWriter(requests, new ManualClock());
     for (let times = 0; times < 3; times += 1) {
       events.report(settled);
       await drain();
@@ -75,8 +75,8 @@ describe('EventWriter', () => {
   });
 
   it('creates a new Event if patching Events is forbidden', async () => {
-    const requests = new Answering(({ method }) => (method === 'PATCH' ? FORBIDDEN : OK));
-    const events = new EventWriter(requests, new StandingClock());
+    const requests = new FakeRequests(({ method }) => (method === 'PATCH' ? FORBIDDEN : OK));
+    const events = new EventWriter(requests, new ManualClock());
     for (let times = 0; times < 2; times += 1) {
       events.report(settled);
       await drain();
@@ -89,11 +89,11 @@ describe('EventWriter', () => {
   it('counts Events by reason and result', async () => {
     const counted: string[] = [];
     const answers = [OK, FORBIDDEN];
-    const requests = new Answering(() => answers.shift() ?? OK);
+    const requests = new FakeRequests(() => answers.shift() ?? OK);
     const count = (reason: string, result: string): void => {
       counted.push(`${reason} ${result}`);
     };
-    const events = new EventWriter(requests, new StandingClock(), count);
+    const events = new EventWriter(requests, new ManualClock(), count);
     events.report(revoked);
     await drain();
     for (let times = 0; times < 30; times += 1) events.report(settled);
@@ -104,8 +104,8 @@ describe('EventWriter', () => {
   });
 
   it('writes Events for the Lease and the Pod of a dead leader', async () => {
-    const requests = new Answering();
-    const events = new EventWriter(requests, new StandingClock());
+    const requests = new FakeRequests();
+    const events = new EventWriter(requests, new ManualClock());
     for (const report of [released, labelled('set')]) events.report(report);
     await drain();
     const why =
@@ -117,8 +117,8 @@ describe('EventWriter', () => {
   });
 
   it('writes no Event for a lock that the dead session only waited for', async () => {
-    const requests = new Answering();
-    new EventWriter(requests, new StandingClock()).report({ ...settled, held: false });
+    const requests = new FakeRequests();
+    new EventWriter(requests, new ManualClock()).report({ ...settled, held: false });
     await drain();
     expect(requests.sent).toEqual([]);
   });
@@ -135,7 +135,7 @@ describe('EventSeries', () => {
   const notice = (message: string): Notice => ({ type: 'Normal', reason: 'LockAcquired', message });
 
   it('combines similar Events after ten distinct messages', () => {
-    const series = new EventSeries(new StandingClock());
+    const series = new EventSeries(new ManualClock());
     const told = Array.from({ length: 13 }, (_, at) => series.admit(subject, notice(String(at))));
     const names = new Set(told.map((one) => one?.event.name));
     expect(names.size).toBe(11);
@@ -151,7 +151,7 @@ describe('EventSeries', () => {
   });
 
   it('starts a new Event after an hour, when the API server may have deleted the old one', () => {
-    const clock = new StandingClock();
+    const clock = new ManualClock();
     const series = new EventSeries(clock);
     const first = series.admit(subject, notice('x'));
     clock.time = 3_600_001;
@@ -164,7 +164,7 @@ describe('EventSeries', () => {
     const tellings = fc.array(fc.tuple(fc.nat(400_000), fc.nat(3), fc.nat(40)), { maxLength: 200 });
     fc.assert(
       fc.property(tellings, (times) => {
-        const clock = new StandingClock();
+        const clock = new ManualClock();
         const series = new EventSeries(clock);
         const admitted: number[] = [];
         for (const [wait, message, many] of times) {

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { unanswered } from '../../../src/kube/outcome.ts';
+import { noResponse } from '../../../src/kube/outcome.ts';
 import { OperatorWorld, failures, revocations, intercept, seconds } from './operator-world.ts';
 
 /** Far below the TTL, so a grant within this time cannot be caused by expiry. */
@@ -161,7 +161,7 @@ describe('the garbage collector', () => {
     intercept(requests, (request, send) => {
       const isLook = isUnreadable && request.query?.['labelSelector']?.startsWith('!') === true;
       if (isLook) isUnreadable = false;
-      return isLook ? Promise.resolve(unanswered(new Error('no answer'))) : send();
+      return isLook ? Promise.resolve(noResponse(new Error('no answer'))) : send();
     });
     await world.time.advance(3 * 3_600_000);
     expect(isUnreadable).toBe(false);

@@ -102,9 +102,9 @@ describe('the end of a hold', () => {
       // An attempt for another lock may still be in flight, so the supervisor keeps the revoked session.
       const attempts = [{ lock: isSettled ? 'invoices' : 'other', id: `${name.slice(-8)}-1` }];
       const api = leaseApi(supervisor.requests, 'default', 5_000);
-      const workshop = { api, clock: supervisor.host };
+      const casContext = { api, clock: supervisor.host };
       const dead = { name, uid, ttl: 15, attempts };
-      await world.time.settled(reclaim(workshop, dead, new AbortController().signal));
+      await world.time.settled(reclaim(casContext, dead, new AbortController().signal));
       await world.time.settled(next, EXPIRY_MS);
       await world.time.advance(1_000);
       expect(reportsOf('lost')).toMatchObject([{ how: 'ended', pod: { uid: holder.uid } }]);
@@ -133,9 +133,9 @@ describe('the end of a hold', () => {
   it('gets an Event only on the Pod after leasehold release --force, which writes its own Event on the lock', async () => {
     const { next } = await world.holderAndWaiter(2_000);
     const person = world.process('person', '');
-    const workshop = { api: leaseApi(person.requests, 'default', 5_000), clock: person.host };
-    const { holder } = await world.time.settled(findHolder(workshop, 'invoices'));
-    await world.time.settled(releaseHolder(workshop, must(holder)));
+    const casContext = { api: leaseApi(person.requests, 'default', 5_000), clock: person.host };
+    const { holder } = await world.time.settled(findHolder(casContext, 'invoices'));
+    await world.time.settled(releaseHolder(casContext, must(holder)));
     await world.time.settled(next);
     await world.time.advance(1_000);
     expect(reportsOf('lost')).toMatchObject([{ how: 'stolen', by: 'leasehold-repair' }]);

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { WorkQueue } from '../../../src/operator/work-queue.ts';
 import { RevocationQueue } from '../../../src/operator/controllers/sessions/revocation-queue.ts';
-import { Host } from '../../../src/testing/virtual/host.ts';
+import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 import { refused } from '../sim/world/answers.ts';
 import { OperatorWorld, revocations, intercept } from './operator-world.ts';
@@ -70,7 +70,7 @@ describe('when many sessions die at once, those with the oldest waiters are revo
 
 describe('RevocationQueue', () => {
   const time = new VirtualTime();
-  const clock = new Host(time);
+  const clock = new VirtualHost(time);
   let queue: RevocationQueue;
   let stopping: AbortController;
   let began: string[];
@@ -131,7 +131,7 @@ describe('RevocationQueue', () => {
 
 it('WorkQueue runs lanes independently, and batches the values that are added while a lane is busy', async () => {
   const time = new VirtualTime();
-  const workQueue = new WorkQueue<string>(new Host(time), { laneOf: (value) => value.slice(0, 1) });
+  const workQueue = new WorkQueue<string>(new VirtualHost(time), { laneOf: (value) => value.slice(0, 1) });
   const stopping = new AbortController();
   const worked: string[] = [];
   const blocked = Promise.withResolvers<undefined>();

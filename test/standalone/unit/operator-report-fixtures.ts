@@ -66,7 +66,7 @@ export function labelled(change: 'set' | 'removed'): Report {
 }
 
 /** A clock that advances only when `time` is set. It starts one second after the container's termination. */
-export class StandingClock implements Clock {
+export class ManualClock implements Clock {
   time = 0;
   now(): number {
     return this.time;
@@ -80,15 +80,15 @@ export class StandingClock implements Clock {
 }
 
 /** A fake transport that records requests and responds to them with a callback. */
-export class Answering implements Requests {
+export class FakeRequests implements Requests {
   readonly sent: KubeRequest[] = [];
-  readonly #answer: (request: KubeRequest) => Outcome<unknown>;
-  constructor(answer: (request: KubeRequest) => Outcome<unknown> = () => OK) {
-    this.#answer = answer;
+  readonly #respond: (request: KubeRequest) => Outcome<unknown>;
+  constructor(respond: (request: KubeRequest) => Outcome<unknown> = () => OK) {
+    this.#respond = respond;
   }
   request<T>(request: KubeRequest): Promise<Outcome<T>> {
     this.sent.push(request);
-    return Promise.resolve(this.#answer(request) as Outcome<T>);
+    return Promise.resolve(this.#respond(request) as Outcome<T>);
   }
   openWatch(): Promise<Outcome<never>> {
     return Promise.resolve(FORBIDDEN);

@@ -11,22 +11,22 @@ import { serveProbes } from '../../../src/operator/metrics/probe-server.ts';
 import { done } from '../sim/world/answers.ts';
 import { accessTo, listen } from './local-server.ts';
 import {
-  Answering,
+  FakeRequests,
   FORBIDDEN,
   OK,
   SESSION,
-  StandingClock,
+  ManualClock,
   doubtful,
   labelled,
   released,
   revoked,
   settled,
 } from './operator-report-fixtures.ts';
-import { failure, notingLogger } from './told.ts';
+import { failure, recordingLogger } from './told.ts';
 
 describe("the operator's metrics", () => {
   it('count reports, and measure the time from a death to the next holder', async () => {
-    const metrics = new Metrics(new StandingClock());
+    const metrics = new Metrics(new ManualClock());
     const failed: Report = { type: 'failed', what: 'x', error: new Error('y') };
     const labels = [labelled('set'), labelled('set'), labelled('removed')];
     const reports = [revoked, settled, failed, doubtful, released, ...labels];
@@ -51,7 +51,7 @@ describe("the operator's metrics", () => {
   });
 
   it('start all known series at 0, so that an alert sees the first increase', async () => {
-    const text = await new Metrics(new StandingClock()).registry.metrics();
+    const text = await new Metrics(new ManualClock()).registry.metrics();
     for (const series of [
       'leasehold_locks_lost_total{how="stolen"}',
       'leasehold_reclaims_total{proof="container-terminated"}',
@@ -64,7 +64,7 @@ describe("the operator's metrics", () => {
   });
 
   it('omit negative durations caused by clock skew', async () => {
-    const clock = new StandingClock();
+    const clock = new ManualClock();
     clock.time = -60_000;
     const metrics = new Metrics(clock);
     metrics.report(settled);
@@ -109,8 +109,8 @@ describe("the operator's metrics", () => {
 });
 
 it('the log includes proofs of death and label changes, and a repeated error only once a minute', () => {
-  const { logger, lines } = notingLogger();
-  const clock = new StandingClock();
+  const { logger, lines } = recordingLogger();
+  const clock = new ManualClock();
   const log = operatorLog(logger, clock);
   log(revoked);
   expect(lines.pop()).toMatchObject({
@@ -150,8 +150,8 @@ it('the log includes proofs of death and label changes, and a repeated error onl
 });
 
 describe('the permission check', () => {
-  const reviewer = (isAllowed: (attributes: Record<string, string>) => boolean): Answering =>
-    new Answering(({ path, body }) => {
+  const reviewer = (isAllowed: (attributes: Record<string, string>) => boolean): FakeRequests =>
+    new FakeRequests(({ path, body }) => {
       if (path === '/readyz') return OK;
       const { spec } = body as { spec: { resourceAttributes: Record<string, string> } };
       return done({ status: { allowed: isAllowed(spec.resourceAttributes) } }, 0);
@@ -184,7 +184,7 @@ describe('the permission check', () => {
   });
 
   it('passes if access reviews are forbidden', async () => {
-    await checkOperatorPermissions(new Answering(() => FORBIDDEN), undefined, 'own');
+    await checkOperatorPermissions(new FakeRequests(() => FORBIDDEN), undefined, 'own');
   });
 });
 

@@ -10,7 +10,7 @@ import { MissingSessions } from '../../../src/operator/controllers/garbage-colle
 import type { Report } from '../../../src/operator/events/report.ts';
 import { Settler } from '../../../src/operator/controllers/locks/settler.ts';
 import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
-import { Host } from '../../../src/testing/virtual/host.ts';
+import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { unknown } from '../sim/world/answers.ts';
 import { entry } from './leases.ts';
 import { OperatorWorld, intercept } from './operator-world.ts';
@@ -27,7 +27,7 @@ let reports: Report[];
 /** The lock `invoices`, which `a` holds; `b` is next, and then `c`. */
 beforeEach(async () => {
   world = new OperatorWorld();
-  const clock = new Host(world.time);
+  const clock = new VirtualHost(world.time);
   const token = world.handler.tokens.ofUser('operator', ['system:masters']);
   requests = new DirectRequests(world.handler, clock, token);
   const apiOf = (namespace: string): ReturnType<typeof leaseApi> =>

@@ -4,11 +4,11 @@ import type { Outcome } from '../../../src/kube/outcome.ts';
 import type { KubeRequest } from '../../../src/kube/transport/transport.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { DELETION_COST, LEADER_LABEL } from '../../../src/operator/cache/observed-pod.ts';
-import { Operator } from '../../../src/operator/manager.ts';
+import { Manager } from '../../../src/operator/manager.ts';
 import type { Report } from '../../../src/operator/events/report.ts';
 import { ApiHandler } from '../../../src/testing/api-server/handler.ts';
 import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
-import { Host, wallOf } from '../../../src/testing/virtual/host.ts';
+import { VirtualHost, wallOf } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 
 const NAMESPACE = 'default';
@@ -34,12 +34,12 @@ export class OperatorWorld {
 
   constructor() {
     this.handler = new ApiHandler({
-      clock: new Host(this.time),
+      clock: new VirtualHost(this.time),
       random: Math.random,
       tokenKey: randomBytes(16).toString('hex'),
     });
     const token = this.handler.tokens.ofUser('admin', ['system:masters']);
-    this.#admin = new DirectRequests(this.handler, new Host(this.time), token);
+    this.#admin = new DirectRequests(this.handler, new VirtualHost(this.time), token);
   }
 
   async pod(name: string): Promise<TestPod> {
@@ -48,7 +48,7 @@ export class OperatorWorld {
       spec: { nodeName: 'node', containers: [{ name: 'main', image: 'x' }] },
     };
     const path = `/api/v1/namespaces/${NAMESPACE}/pods`;
-    const created = await this.#ask<{ metadata: { uid: string } }>({ method: 'POST', path, body });
+    const created = await this.#request<{ metadata: { uid: string } }>({ method: 'POST', path, body });
     return this.process(name, created.metadata.uid, 'main');
   }
 
@@ -61,7 +61,7 @@ export class OperatorWorld {
 
   /** Starts a process in the Pod with this UID, or outside any Pod if `uid` is empty. */
   process(name: string, uid: string, container?: string, ttl = TTL_SECONDS) {
-    const host = new Host(this.time);
+    const host = new VirtualHost(this.time);
     const requests = new DirectRequests(this.handler, host, this.handler.tokens.ofUser(name));
     const owner = uid === '' ? undefined : { apiVersion: 'v1', kind: 'Pod', name, uid };
     const leasehold = new Leasehold(
@@ -115,7 +115,7 @@ export class OperatorWorld {
   }
 
   async createLease(lease: object): Promise<void> {
-    await this.#ask({ method: 'POST', path: LEASES, body: lease });
+    await this.#request({ method: 'POST', path: LEASES, body: lease });
   }
 
   /** Creates a lock with these entries directly, without a client. */
@@ -130,12 +130,12 @@ export class OperatorWorld {
   }
 
   async deleteLease(name: string): Promise<void> {
-    await this.#ask({ method: 'DELETE', path: `${LEASES}/${name}` });
+    await this.#request({ method: 'DELETE', path: `${LEASES}/${name}` });
   }
 
   async deletePod({ name }: TestPod): Promise<void> {
     const path = `/api/v1/namespaces/${NAMESPACE}/pods/${name}`;
-    await this.#ask({ method: 'DELETE', path, body: { gracePeriodSeconds: 0 } });
+    await this.#request({ method: 'DELETE', path, body: { gracePeriodSeconds: 0 } });
   }
 
   /** Changes labels or annotations of a Pod by hand. */
@@ -145,7 +145,7 @@ export class OperatorWorld {
 
   async createService(name: string, selector: Readonly<Record<string, string>>): Promise<void> {
     const body = { metadata: { name }, spec: { selector, ports: [{ port: 80 }] } };
-    await this.#ask({ method: 'POST', path: `/api/v1/namespaces/${NAMESPACE}/services`, body });
+    await this.#request({ method: 'POST', path: `/api/v1/namespaces/${NAMESPACE}/services`, body });
   }
 
   async labelNamespace(labels: Readonly<Record<string, string>>): Promise<void> {
@@ -154,13 +154,13 @@ export class OperatorWorld {
 
   async #patch(path: string, body: object, fieldManager = 'admin'): Promise<void> {
     const contentType = 'application/merge-patch+json';
-    await this.#ask({ method: 'PATCH', path, query: { fieldManager }, body, contentType });
+    await this.#request({ method: 'PATCH', path, query: { fieldManager }, body, contentType });
   }
 
-  async #ask<T>(request: KubeRequest): Promise<T> {
-    const answer = await this.#admin.request<T>(request);
-    if (answer.kind !== 'done') throw new Error(JSON.stringify(answer));
-    return answer.body;
+  async #request<T>(request: KubeRequest): Promise<T> {
+    const response = await this.#admin.request<T>(request);
+    if (response.kind !== 'done') throw new Error(JSON.stringify(response));
+    return response.body;
   }
 
   /** The leader labels, by Pod name. */
@@ -201,11 +201,11 @@ export class OperatorWorld {
   }
 
   operator(options: { leaderLabel?: boolean; namespaces?: readonly string[] } = {}) {
-    const host = new Host(this.time);
+    const host = new VirtualHost(this.time);
     const token = this.handler.tokens.ofUser('operator', ['system:masters']);
     const requests = new DirectRequests(this.handler, host, token);
     const reports: Report[] = [];
-    const operator = new Operator({
+    const operator = new Manager({
       requests,
       clock: host,
       random: Math.random,
@@ -215,14 +215,14 @@ export class OperatorWorld {
       ...options,
     });
     const stopping = new AbortController();
-    void operator.watch(stopping.signal);
+    void operator.runInformers(stopping.signal);
     return {
       operator,
       reports,
       host,
       requests,
       /** Starts the controllers. */
-      lead: (): void => void operator.lead(stopping.signal),
+      lead: (): void => void operator.runControllers(stopping.signal),
       stop: (): void => {
         stopping.abort();
         requests.close();
@@ -275,7 +275,7 @@ export function intercept(
   handle: (request: KubeRequest, send: () => Promise<Outcome<never>>) => Promise<Outcome<never>>,
 ): void {
   const request = requests.request.bind(requests);
-  requests.request = (asked) => handle(asked, () => request(asked));
+  requests.request = (sent) => handle(sent, () => request(sent));
 }
 
 /** The reports of failed actions. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { draw } from '../../../scripts/picture/draw.ts';
-import { captionsOf, lifeOf, type Run } from '../../../scripts/picture/run.ts';
+import { captionsOf, historyOf, type Run } from '../../../scripts/picture/run.ts';
 
 const RUN: Run = {
   workers: ['A', 'B', 'C'],
@@ -18,7 +18,7 @@ const RUN: Run = {
 
 describe('the SVG animation of a demo run', () => {
   it('shows a frozen worker as the holder until another worker acquires the lock', () => {
-    expect(lifeOf(RUN, 'B')).toEqual({
+    expect(historyOf(RUN, 'B')).toEqual({
       end: 9_403,
       isKilled: false,
       holds: [{ from: 3_024, to: 7_900, turn: 2 }],

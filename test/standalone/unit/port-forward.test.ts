@@ -6,7 +6,7 @@ import { createServer, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { wayThrough } from '../../../src/kube/config/proxy.ts';
+import { proxySettings } from '../../../src/kube/config/proxy.ts';
 import { forwardPort } from '../../../src/kube/port-forward.ts';
 import type { ClusterAccess } from '../../../src/kube/transport/sockets.ts';
 import { systemClock } from '../../../src/kube/system-clock.ts';
@@ -162,10 +162,10 @@ describe('a port-forward connection', () => {
       ...CREDENTIALS,
       server: name,
       tls: { ca, cert: client.certificate, key: client.key },
-      ...wayThrough({ url, source: 'a test' }, name),
+      ...proxySettings({ url, source: 'a test' }, name),
     });
     expect(String(await buffer(await connected(access)))).toBe('x');
-    expect(proxy.asked).toEqual([`127.0.0.1:${String(port)}`]);
+    expect(proxy.targets).toEqual([`127.0.0.1:${String(port)}`]);
     const stranger = { ...access, tls: {} };
     expect(await forwardPort({ access: stranger, clock }, POD, signal)).toMatchObject({
       kind: 'unknown',

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { guardSaysEmpty, guardSaysWait, Principal } from '../../../src/kube/principal.ts';
+import { guardRequiresEmpty, isTemporaryGuardDenial, Principal } from '../../../src/kube/principal.ts';
 
 const denied =
   "leases.coordination.k8s.io \"x\" is forbidden: ValidatingAdmissionPolicy 'leasehold-guard' with binding 'leasehold-guard-namespace' denied request: ";
@@ -24,13 +24,13 @@ describe('the principal', () => {
 });
 
 test('only the guard rejections held and settle are temporary', () => {
-  expect(guardSaysWait(`${denied}leasehold-guard/held: held by x`)).toBe(true);
-  expect(guardSaysWait(`${denied}leasehold-guard/settle: the session x`)).toBe(true);
-  expect(guardSaysWait(`${denied}leasehold-guard/principal: x`)).toBe(false);
-  expect(guardSaysWait('leases is forbidden: User "x" cannot update')).toBe(false);
+  expect(isTemporaryGuardDenial(`${denied}leasehold-guard/held: held by x`)).toBe(true);
+  expect(isTemporaryGuardDenial(`${denied}leasehold-guard/settle: the session x`)).toBe(true);
+  expect(isTemporaryGuardDenial(`${denied}leasehold-guard/principal: x`)).toBe(false);
+  expect(isTemporaryGuardDenial('leases is forbidden: User "x" cannot update')).toBe(false);
 });
 
 test('recognizes the guard rejection that requires emptying a record before deleting it', () => {
-  expect(guardSaysEmpty(`${denied}leasehold-guard/delete: held by others`)).toBe(true);
-  expect(guardSaysEmpty(`${denied}leasehold-guard/held: held by x`)).toBe(false);
+  expect(guardRequiresEmpty(`${denied}leasehold-guard/delete: held by others`)).toBe(true);
+  expect(guardRequiresEmpty(`${denied}leasehold-guard/held: held by x`)).toBe(false);
 });

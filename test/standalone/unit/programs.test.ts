@@ -11,7 +11,7 @@ import { Command } from 'commander';
 import { load } from 'js-yaml';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { COMMANDS } from '../../../src/cli/commands.ts';
-import { isLocal, toType, typeAs } from '../../../src/cli-runtime/invocation.ts';
+import { isLocal, withProgramName, setProgramName } from '../../../src/cli-runtime/invocation.ts';
 import { Program, type Finished } from '../../../harness/process/program.ts';
 import { filesForTest, listen, type TestFiles } from './local-server.ts';
 
@@ -28,17 +28,17 @@ const AT = '2026-01-02T03:04:05.000000Z';
  * A fake API server that lists only elections, in two pages. It hangs for the namespace `silent`, and sends a warning
  * for `guarded`.
  */
-const serve: RequestListener = (request, answer) => {
+const serve: RequestListener = (request, response) => {
   const { url = '', headers } = request;
   requests.push({ url, headers });
   if (url.includes('/silent/')) return;
-  if (url.includes('/guarded/')) answer.setHeader('warning', '299 - "would be refused"');
-  answer.setHeader('date', new Date(AT).toUTCString());
-  answer.setHeader('content-type', 'application/json');
-  if (url.includes('watch=')) answer.write('\n');
-  else if (url.includes('/leases/')) answer.writeHead(404).end('{ "kind": "Status", "code": 404 }');
-  else if (url.includes('continue=')) answer.end(page(items.slice(PAGE)));
-  else answer.end(page(items.slice(0, PAGE), 'the rest'));
+  if (url.includes('/guarded/')) response.setHeader('warning', '299 - "would be refused"');
+  response.setHeader('date', new Date(AT).toUTCString());
+  response.setHeader('content-type', 'application/json');
+  if (url.includes('watch=')) response.write('\n');
+  else if (url.includes('/leases/')) response.writeHead(404).end('{ "kind": "Status", "code": 404 }');
+  else if (url.includes('continue=')) response.end(page(items.slice(PAGE)));
+  else response.end(page(items.slice(0, PAGE), 'the rest'));
 };
 const page = (some: readonly object[], next?: string): string =>
   JSON.stringify({ metadata: { resourceVersion: '7', continue: next }, items: some });
@@ -187,15 +187,15 @@ it('--no-headers omits the header row', async () => {
 });
 
 it('suggested commands start with npx if leasehold is installed only in a project', () => {
-  typeAs('npx leasehold');
-  onTestFinished(() => typeAs('leasehold'));
+  setProgramName('npx leasehold');
+  onTestFinished(() => setProgramName('leasehold'));
   const program = new Command();
   for (const add of COMMANDS) add(program);
   for (const command of program.commands) {
-    expect(toType(`run leasehold ${command.name()}`)).toBe(`run npx leasehold ${command.name()}`);
+    expect(withProgramName(`run leasehold ${command.name()}`)).toBe(`run npx leasehold ${command.name()}`);
   }
   const inPod = 'kubectl exec web-1 -- leasehold doctor';
-  expect(toType(inPod)).toBe(inPod);
+  expect(withProgramName(inPod)).toBe(inPod);
 
   const project = files.path('node_modules/.bin');
   mkdirSync(project, { recursive: true });

@@ -106,7 +106,7 @@ describe.each([
     await held.release();
     await (await waiting).release();
     await Promise.all([one.close(), other.close()]);
-    expect(new Set(proxy.asked)).toEqual(new Set([`api.example:${String(server.port)}`]));
+    expect(new Set(proxy.targets)).toEqual(new Set([`api.example:${String(server.port)}`]));
     await expect.poll(() => watched.length).toBeGreaterThan(0);
   });
 
@@ -162,7 +162,7 @@ describe.each([
   it('many watches share connections', async () => {
     const { proxy, transport } = await tunnel(start(), { scheme });
     await Promise.all(Array.from({ length: 30 }, () => openWatch(transport)));
-    expect(proxy.asked).toHaveLength(16 + 1);
+    expect(proxy.targets).toHaveLength(16 + 1);
   });
 });
 
@@ -172,7 +172,7 @@ describe('a proxy', () => {
     const proxy = await httpProxy();
     const transport = await through(proxy, server, { host: '[fd00::1]' });
     expect(await transport.request(version)).toMatchObject({ kind: 'done' });
-    expect(proxy.asked).toEqual([`[fd00::1]:${String(server.port)}`]);
+    expect(proxy.targets).toEqual([`[fd00::1]:${String(server.port)}`]);
   });
 
   it('that rejects the tunnel is named in the error without its password, and the write counts as unsent', async () => {
@@ -191,14 +191,14 @@ describe('a proxy', () => {
     const limits = vi.spyOn(Socket.prototype, 'setTimeout');
     const transport = await through(proxy, { port: 443 });
     const first = transport.request(write);
-    await expect.poll(() => proxy.asked).toHaveLength(1);
+    await expect.poll(() => proxy.targets).toHaveLength(1);
     for (const socket of limits.mock.contexts as Socket[])
       if (socket.timeout) socket.emit('timeout');
     const outcome = await first;
     expect(outcome).toMatchObject({ kind: 'unknown', sent: false });
     expect((outcome as { error: Error }).error.message).toMatch(/^proxy http:.* no answer/);
     const second = transport.request(write);
-    await expect.poll(() => proxy.asked).toHaveLength(2);
+    await expect.poll(() => proxy.targets).toHaveLength(2);
     transport.close();
     const error = expect.objectContaining({
       message: expect.stringContaining('connection was closed') as string,
@@ -211,7 +211,7 @@ describe('a proxy', () => {
     const proxy = await httpProxy({ certificate });
     const transport = await through(proxy, { port: 443 }, { scheme: 'https' });
     expect(await transport.request(write)).toMatchObject({ kind: 'unknown', sent: false });
-    expect(proxy.asked).toEqual([]);
+    expect(proxy.targets).toEqual([]);
   });
 
   it('whose tunnel breaks causes a retry for a read, and an unknown outcome for a write', async () => {
@@ -230,11 +230,11 @@ describe('a proxy', () => {
     vi.stubEnv('HTTPS_PROXY', `http://127.0.0.1:${String(one.port)}`);
     const cluster = { server: `https://api.example:${String(server.port)}` };
     expect(await (await transportOf(cluster)).request(version)).toMatchObject({ kind: 'done' });
-    expect(one.asked).toHaveLength(1);
+    expect(one.targets).toHaveLength(1);
     const proxyUrl = `http://127.0.0.1:${String(other.port)}`;
     const named = await transportOf({ ...cluster, 'proxy-url': proxyUrl });
     expect(await named.request(version)).toMatchObject({ kind: 'done' });
-    expect([one.asked, other.asked]).toEqual([[expect.anything()], [expect.anything()]]);
+    expect([one.targets, other.targets]).toEqual([[expect.anything()], [expect.anything()]]);
   });
 
   it('with an invalid URL fails with CONFIGURATION', async () => {
@@ -268,6 +268,6 @@ it('the trailing dot of a hostname is omitted from the TLS server name', async (
     host: 'api.example.',
   });
   expect(await transport.request(version)).toMatchObject({ kind: 'done' });
-  expect(proxy.asked).toEqual([`api.example.:${String(server.port)}`]);
+  expect(proxy.targets).toEqual([`api.example.:${String(server.port)}`]);
   expect(server.greeted).toEqual(['api.example']);
 });

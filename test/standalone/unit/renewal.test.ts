@@ -1,15 +1,15 @@
 import { expect, it } from 'vitest';
 import type { KubeRequest } from '../../../src/kube/transport/transport.ts';
 import type { KubeObject } from '../../../src/testing/api-server/object.ts';
-import { DirectAnswers } from '../../../src/testing/virtual/direct-requests.ts';
+import { DirectClient } from '../../../src/testing/virtual/direct-requests.ts';
 import { renew } from '../../../src/testing/virtual/renewal.ts';
-import { LEASES, Served } from './api-server-served.ts';
+import { LEASES, TestApiServer } from './api-server-served.ts';
 
 const CLIENT = { 'user-agent': 'leasehold' };
 
 /** A server with one session. */
-function withSession(): Served {
-  const served = new Served();
+function withSession(): TestApiServer {
+  const served = new TestApiServer();
   const spec = { holderIdentity: 'first', leaseDurationSeconds: 15, renewTime: timeAt(40) };
   const metadata = { name: 'first-1', labels: { 'leasehold.dev/role': 'session' } };
   served.send('POST', LEASES, { metadata, spec }, CLIENT);
@@ -20,7 +20,7 @@ function timeAt(second: number): string {
   return `2026-01-01T00:16:${String(second)}.000000Z`;
 }
 
-function stored({ handler }: Served): KubeObject {
+function stored({ handler }: TestApiServer): KubeObject {
   const lease = handler.store.get('leases', 'default/first-1');
   if (!lease) throw new Error('the session is missing');
   return lease;
@@ -42,7 +42,7 @@ function request(body: KubeObject): KubeRequest {
 
 it('the renewal fast path stores the same Lease as the full server', () => {
   const [short, long] = [withSession(), withSession()];
-  const answers = new DirectAnswers(short.handler, short.token);
+  const answers = new DirectClient(short.handler, short.token);
   for (const second of [45, 50, 55]) {
     expect(answers.request(request(renewal(stored(short), {}, second)))).toMatchObject({
       kind: 'done',

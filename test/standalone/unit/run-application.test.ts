@@ -3,7 +3,7 @@ import { afterEach, expect, it, vi } from 'vitest';
 import { superviseCommand } from '../../../src/supervisor/application.ts';
 import { superviseServer } from '../../../src/supervisor/supervise-server.ts';
 import { FORWARDED_SIGNALS } from '../../../src/cli-runtime/signal-receiver.ts';
-import { say } from '../../../src/cli-runtime/stderr.ts';
+import { printMessage } from '../../../src/cli-runtime/stderr.ts';
 
 vi.mock(import('node:child_process'), { spy: true });
 vi.mock(import('../../../src/cli-runtime/stderr.ts'), { spy: true });
@@ -33,7 +33,7 @@ it('a lock server that crashes at every start is restarted with increasing backo
   const running = superviseServer(['sh', '-c', 'kill -9 $$'], process.env);
   await vi.waitFor(
     () => {
-      const pauses = vi.mocked(say).mock.calls.map(([text]) => /starts again (.*)/.exec(text)?.[1]);
+      const pauses = vi.mocked(printMessage).mock.calls.map(([text]) => /starts again (.*)/.exec(text)?.[1]);
       expect(pauses).toEqual(['at once', 'in 0.5 s', 'in 1.5 s']);
     },
     { timeout: 60_000 },

@@ -1,30 +1,30 @@
 import { expect, it } from 'vitest';
 import { Connection } from '../../../src/lock-server/server/connection.ts';
-import { Host } from '../../../src/testing/virtual/host.ts';
+import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 
 it('a server closes the connection instead of sending messages for a partition that it has lost', () => {
-  const said: string[] = [];
+  const written: string[] = [];
   const channel = {
     backlog: 0,
-    write: (text: string) => said.push(text),
-    end: () => said.push('end'),
-    destroy: () => said.push('broken'),
+    write: (text: string) => written.push(text),
+    end: () => written.push('end'),
+    destroy: () => written.push('broken'),
     pause: () => undefined,
     resume: () => undefined,
   };
   const owner = {
-    heard: () => undefined,
+    onData: () => undefined,
     message: () => undefined,
     closed: () => undefined,
-    mayAnswerFor: (partitions: number) => (partitions & 4) === 0,
+    ownsAll: (partitions: number) => (partitions & 4) === 0,
   };
-  const connection = new Connection(channel, owner, new Host(new VirtualTime()));
+  const connection = new Connection(channel, owner, new VirtualHost(new VirtualTime()));
   connection.send(['beat', 1, [[1, 7]]], 1 << 1);
   connection.flush();
-  expect(said.splice(0)).toEqual(['["beat",1,[[1,7]]]\n']);
+  expect(written.splice(0)).toEqual(['["beat",1,[[1,7]]]\n']);
   connection.send(['beat', 2, [[1, 7]]], 1 << 1);
   connection.send(['got', 2, 5, 7, 1], 1 << 2);
   connection.flush();
-  expect(said).toEqual(['broken']);
+  expect(written).toEqual(['broken']);
 });

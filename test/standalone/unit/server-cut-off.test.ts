@@ -3,7 +3,7 @@ import { serveIfReachable } from '../../../src/cli/lock-server/cut-off.ts';
 import { firstAbort } from '../../../src/util/abort.ts';
 import type { StatusEntry } from '../../../src/index.ts';
 import type { ChannelListener, Endpoint } from '../../../src/lock-server/server/network.ts';
-import { Host } from '../../../src/testing/virtual/host.ts';
+import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 
 function server(address: string, pod: string | null, remainingSeconds = 5): StatusEntry {
@@ -41,7 +41,7 @@ function outside(servers: StatusEntry[], ...reachable: string[]) {
   const place = {
     name: 'orders',
     namespace: 'shop',
-    clock: new Host(time),
+    clock: new VirtualHost(time),
     network: { dial },
     servers: () => Promise.resolve(servers),
   };

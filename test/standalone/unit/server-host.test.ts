@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { pause } from '../../../src/util/clock.ts';
-import { atLast } from '../../../src/util/soon.ts';
-import type { NameList } from '../../../src/lock-server/server/admission.ts';
+import { onNextTick } from '../../../src/util/soon.ts';
+import type { ClientListStore } from '../../../src/lock-server/server/admission.ts';
 import { MemoryBudget } from '../../../src/lock-server/server/memory-budget.ts';
-import { Host } from '../../../src/lock-server/server/partition-host.ts';
+import { LockServerHost } from '../../../src/lock-server/server/partition-host.ts';
 import { PROTOCOL } from '../../../src/lock-server/server/messages.ts';
-import { Host as Machine } from '../../../src/testing/virtual/host.ts';
+import { VirtualHost as Machine } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 
 const LIMITS = { connections: 3, ofClient: 10, ofLock: 10, ofPartition: 10 };
@@ -14,27 +14,27 @@ class TestHost {
   readonly time = new VirtualTime();
   /** The total number of session reads, and the highest number of concurrent ones. */
   reads = 0;
-  mostReads = 0;
-  readonly host: Host;
+  maxConcurrentReads = 0;
+  readonly host: LockServerHost;
   #reading = 0;
 
   constructor(limits = LIMITS, memory = new MemoryBudget()) {
     const clock = new Machine(this.time);
-    this.host = new Host({
+    this.host = new LockServerHost({
       clock,
       limits,
       memory,
       ttl: 12_500,
-      isGenuine: async () => {
+      isAuthentic: async () => {
         this.reads += 1;
         this.#reading += 1;
-        this.mostReads = Math.max(this.mostReads, this.#reading);
+        this.maxConcurrentReads = Math.max(this.maxConcurrentReads, this.#reading);
         await pause(clock, 10);
         this.#reading -= 1;
         return true;
       },
-      untilDead: () => () => undefined,
-      answer: () => 'answered',
+      watchForDeath: () => () => undefined,
+      handleQuery: () => 'answered',
     });
   }
 
@@ -61,7 +61,7 @@ class TestHost {
     return connection;
   }
 
-  serve(isValid: () => boolean, list?: NameList): void {
+  serve(isValid: () => boolean, list?: ClientListStore): void {
     const served = { number: 3, epoch: 7, isValid, ...(list ? { list } : {}) };
     this.host.begin(served, new Map(), 0, () => undefined);
   }
@@ -97,8 +97,8 @@ describe('a lock server whose locks fill its memory', () => {
 
   it('rejects further requests until locks are released', async () => {
     const { server, client } = await fill();
-    expect(server.host.figures.entries).toBeGreaterThan(2_900);
-    expect(server.host.figures.entries).toBeLessThan(3_100);
+    expect(server.host.stats.entries).toBeGreaterThan(2_900);
+    expect(server.host.stats.entries).toBeLessThan(3_100);
     expect(client.heard.at(-1)).toEqual([
       'no',
       3,
@@ -113,14 +113,14 @@ describe('a lock server whose locks fill its memory', () => {
 
   it('lets a holder reconnect, but rejects new connections before the connection limit is reached', async () => {
     const { server } = await fill();
-    const { entries } = server.host.figures;
+    const { entries } = server.host.stats;
     const again = server.connect();
     again.say(hi('a', 2));
     await server.time.advance(100);
     expect(again.kinds()).toContain('welcome');
     for (let count = 0; count < 50; count += 1) server.connect();
-    expect(server.host.figures.connections).toBeLessThan(20);
-    expect(server.host.figures.entries).toBe(entries);
+    expect(server.host.stats.connections).toBeLessThan(20);
+    expect(server.host.stats.entries).toBe(entries);
     expect(again.isOpen).toBe(true);
   });
 });
@@ -154,7 +154,7 @@ describe('connection handling in a lock server', () => {
     await server.time.advance(1_000);
     expect(clients.every((client) => client.kinds().includes('welcome'))).toBe(true);
     expect(server.reads).toBe(50);
-    expect(server.mostReads).toBeLessThan(16);
+    expect(server.maxConcurrentReads).toBeLessThan(16);
   });
 
   it('ignores messages on a connection that the client has replaced', async () => {
@@ -174,7 +174,7 @@ describe('connection handling in a lock server', () => {
     // A delayed hello on the old connection omits the lock, and would free it.
     first.say(['hello', 3, 7, [], [], true]);
     other.say(['get', 3, 1, 'order-17', 'exclusive', 1, 1, null]);
-    await new Promise<void>((resolve) => atLast(resolve));
+    await new Promise<void>((resolve) => onNextTick(resolve));
     expect(second.kinds()).toContain('got');
     expect(other.kinds()).toContain('queued');
   });
@@ -186,29 +186,29 @@ describe('connection handling in a lock server', () => {
     client.say(hi('a'));
     await server.time.advance(100);
     client.say(['hello', 3, 6, [], [], true], ['get', 3, 1, 'order-17', 'exclusive', 1, 1, null]);
-    await new Promise<void>((resolve) => atLast(resolve));
+    await new Promise<void>((resolve) => onNextTick(resolve));
     expect(client.kinds()).toEqual(['welcome', 'owns']);
   });
 
   it('serves other clients between the admin queries of one client', async () => {
     const server = new TestHost();
-    const [asker, client] = [server.connect(), server.connect()];
-    asker.say(hi('a'));
+    const [admin, client] = [server.connect(), server.connect()];
+    admin.say(hi('a'));
     client.say(hi('b'));
     await server.time.advance(1_000);
-    asker.say(...Array.from({ length: 200 }, (_, n) => ['question', n, { what: 'list' }]));
+    admin.say(...Array.from({ length: 200 }, (_, n) => ['question', n, { what: 'list' }]));
     client.say(['beat', 1]);
-    await new Promise<void>((resolve) => atLast(resolve));
+    await new Promise<void>((resolve) => onNextTick(resolve));
     expect(client.kinds()).toContain('beat');
-    expect(asker.kinds().filter((kind) => kind === 'answer')).toHaveLength(1);
+    expect(admin.kinds().filter((kind) => kind === 'answer')).toHaveLength(1);
     await server.time.advance(1_000);
-    expect(asker.kinds().filter((kind) => kind === 'answer')).toHaveLength(200);
+    expect(admin.kinds().filter((kind) => kind === 'answer')).toHaveLength(200);
   });
 
   it("buffers a client's requests in order until the client is listed in the partition's Lease", async () => {
     const server = new TestHost();
     const lists: unknown[] = [];
-    const write: NameList['write'] = async (names) => {
+    const write: ClientListStore['write'] = async (names) => {
       lists.push([...(names?.keys() ?? [])]);
       await new Promise<void>((resolve) => server.time.schedule(100, resolve));
       return true;

@@ -1,77 +1,77 @@
 import { describe, expect, it } from 'vitest';
 import { formatClients, withAnyLock } from '../../../src/lock-server/server/awaited.ts';
-import { Named } from '../../../src/lock-server/server/named.ts';
+import { ClientRegistry } from '../../../src/lock-server/server/named.ts';
 
 /** Returns a registry in which these clients are registered. */
-function naming(...clients: readonly string[]): Named {
-  const named = new Named(new Map(), []);
-  for (const client of clients) named.add(client);
-  write(named);
-  return named;
+function registryWith(...clients: readonly string[]): ClientRegistry {
+  const registry = new ClientRegistry(new Map(), []);
+  for (const client of clients) registry.add(client);
+  write(registry);
+  return registry;
 }
 
-function write(named: Named): readonly string[] | undefined {
-  const names = named.send();
-  named.written();
+function write(registry: ClientRegistry): readonly string[] | undefined {
+  const names = registry.beginWrite();
+  registry.written();
   return names && [...names.keys()];
 }
 
-function crowd(count: number): readonly string[] {
+function clientNames(count: number): readonly string[] {
   return Array.from({ length: count }, (_, n) => `client-${String(n).padStart(40, '0')}`);
 }
 
 describe('the client registry of a partition', () => {
   it('counts a client as registered only if it is on both the stored list and the list in flight', () => {
-    const named = naming('leaves', 'stays');
-    named.forget('leaves');
-    expect(named.lacks).toBe('order');
-    expect(named.send()).toEqual(withAnyLock(['stays']));
+    const registry = registryWith('leaves', 'stays');
+    registry.forget('leaves');
+    expect(registry.neededWrite).toBe('order');
+    expect(registry.beginWrite()).toEqual(withAnyLock(['stays']));
     // The removed client returns, but the list without it may already be stored.
-    expect([named.add('leaves'), named.add('new'), named.add('stays')]).toEqual([
+    expect([registry.add('leaves'), registry.add('new'), registry.add('stays')]).toEqual([
       false,
       false,
       true,
     ]);
-    named.written();
-    expect(named.lacks).toBe('names');
-    expect(write(named)).toEqual(['stays', 'leaves', 'new']);
+    registry.written();
+    expect(registry.neededWrite).toBe('names');
+    expect(write(registry)).toEqual(['stays', 'leaves', 'new']);
   });
 
   it('requires a quiet client to register again before it gets another lock', () => {
-    const named = naming('quiet', 'busy');
+    const registry = registryWith('quiet', 'busy');
     const narrow = (locks: readonly number[]): boolean =>
-      named.narrow(
+      registry.narrow(
         (client) => client === 'quiet',
         () => new Set(locks),
       );
     narrow([7, 8]);
-    expect([named.has('quiet'), named.lacks]).toEqual([true, 'order']);
-    expect(formatClients(named.send() ?? new Map())).toBe('busy:*:*,quiet:7.8:');
-    expect([named.add('quiet'), named.add('busy')]).toEqual([false, true]);
-    named.written();
-    expect([named.has('quiet'), named.lacks]).toEqual([false, 'names']);
+    expect([registry.has('quiet'), registry.neededWrite]).toEqual([true, 'order']);
+    expect(formatClients(registry.beginWrite() ?? new Map())).toBe('busy:*:*,quiet:7.8:');
+    expect([registry.add('quiet'), registry.add('busy')]).toEqual([false, true]);
+    registry.written();
+    expect([registry.has('quiet'), registry.neededWrite]).toEqual([false, 'names']);
     // A client that waits for its registration is not marked as quiet.
     narrow([7]);
-    write(named);
-    expect([named.has('quiet'), named.lacks]).toEqual([true, undefined]);
+    write(registry);
+    expect([registry.has('quiet'), registry.neededWrite]).toEqual([true, undefined]);
     narrow([]);
-    expect(formatClients(named.send() ?? new Map())).toBe('busy:*:*,quiet::');
+    expect(formatClients(registry.beginWrite() ?? new Map())).toBe('busy:*:*,quiet::');
   });
 
   it('marks at most 10 clients as quiet per check, and reactivated clients last', () => {
-    const named = naming(...crowd(15));
+    const registry = registryWith(...clientNames(15));
     const quiet = (): readonly [wasHasty: boolean, clients: number] => {
-      const wasHasty = named.narrow(
+      const wasHasty = registry.narrow(
         () => true,
         () => new Set(),
       );
-      const clients = named.send() ?? new Map();
-      named.written();
+      const clients = registry.beginWrite() ?? new Map();
+      registry.written();
       return [wasHasty, [...clients.values()].filter(({ held }) => held).length];
     };
     expect(quiet()).toEqual([false, 10]);
-    for (const client of crowd(7)) named.add(client);
-    write(named);
+    for (const client of clientNames(7)) registry.add(client);
+    write(registry);
     expect([quiet(), quiet()]).toEqual([
       [true, 13],
       [false, 15],
@@ -79,51 +79,51 @@ describe('the client registry of a partition', () => {
   });
 
   it('admits every client while the Lease has no list', () => {
-    const named = new Named(undefined, undefined);
-    expect([named.add('a'), named.lacks]).toEqual([true, undefined]);
-    named.recovered((client) => client === 'a');
-    expect([named.lacks, named.send()]).toEqual(['order', withAnyLock(['a'])]);
-    expect([named.has('a'), named.add('b')]).toEqual([true, false]);
+    const registry = new ClientRegistry(undefined, undefined);
+    expect([registry.add('a'), registry.neededWrite]).toEqual([true, undefined]);
+    registry.recovered((client) => client === 'a');
+    expect([registry.neededWrite, registry.beginWrite()]).toEqual(['order', withAnyLock(['a'])]);
+    expect([registry.has('a'), registry.add('b')]).toEqual([true, false]);
   });
 
   it("keeps the previous owner's clients listed until the recovery ends", () => {
-    const named = new Named(withAnyLock(['present', 'missing']), ['present', 'missing']);
-    named.add('new');
-    expect(write(named)).toEqual(['present', 'missing', 'new']);
-    named.recovered((client) => client !== 'missing');
-    expect(write(named)).toEqual(['present', 'new']);
+    const registry = new ClientRegistry(withAnyLock(['present', 'missing']), ['present', 'missing']);
+    registry.add('new');
+    expect(write(registry)).toEqual(['present', 'missing', 'new']);
+    registry.recovered((client) => client !== 'missing');
+    expect(write(registry)).toEqual(['present', 'new']);
   });
 
   it('removes a list that is too long, and admits every client until the list would be much shorter', () => {
-    const many = crowd(3_700);
-    const named = naming(...many);
+    const many = clientNames(3_700);
+    const registry = registryWith(...many);
     expect(formatClients(withAnyLock(many))).toBeDefined();
-    const more = crowd(4_400).slice(3_700);
-    expect(more.some((client) => named.add(client))).toBe(false);
+    const more = clientNames(4_400).slice(3_700);
+    expect(more.some((client) => registry.add(client))).toBe(false);
     expect(formatClients(withAnyLock([...many, ...more]))).toBeUndefined();
-    expect([named.lacks, named.send()]).toEqual(['names', undefined]);
+    expect([registry.neededWrite, registry.beginWrite()]).toEqual(['names', undefined]);
     // The removal is not confirmed yet, so the next owner may still find the old list.
-    expect([named.has(many[0] ?? ''), named.has(more[0] ?? '')]).toEqual([true, false]);
-    named.written();
-    expect([named.add('another'), named.lacks]).toEqual([true, undefined]);
-    for (const client of many.slice(0, 1_000)) named.forget(client);
-    expect(named.lacks).toBeUndefined();
-    for (const client of many.slice(1_000, 2_000)) named.forget(client);
-    expect(named.lacks).toBe('order');
-    expect(write(named)).toHaveLength(2_401);
+    expect([registry.has(many[0] ?? ''), registry.has(more[0] ?? '')]).toEqual([true, false]);
+    registry.written();
+    expect([registry.add('another'), registry.neededWrite]).toEqual([true, undefined]);
+    for (const client of many.slice(0, 1_000)) registry.forget(client);
+    expect(registry.neededWrite).toBeUndefined();
+    for (const client of many.slice(1_000, 2_000)) registry.forget(client);
+    expect(registry.neededWrite).toBe('order');
+    expect(write(registry)).toHaveLength(2_401);
   });
 
   it("includes the previous owner's clients when it rewrites a missing list", () => {
-    const named = new Named(undefined, ['missing']);
-    expect([named.add('new'), named.lacks]).toEqual([true, 'order']);
-    expect(write(named)).toEqual(['missing', 'new']);
+    const registry = new ClientRegistry(undefined, ['missing']);
+    expect([registry.add('new'), registry.neededWrite]).toEqual([true, 'order']);
+    expect(write(registry)).toEqual(['missing', 'new']);
   });
 
   it('admits every client once the owner has stopped writing the list', () => {
-    const named = naming('a');
-    named.add('b');
-    named.send();
-    named.open();
-    expect([named.has('b'), named.add('c'), named.lacks]).toEqual([true, true, undefined]);
+    const registry = registryWith('a');
+    registry.add('b');
+    registry.beginWrite();
+    registry.open();
+    expect([registry.has('b'), registry.add('c'), registry.neededWrite]).toEqual([true, true, undefined]);
   });
 });

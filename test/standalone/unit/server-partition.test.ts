@@ -25,7 +25,7 @@ function after(awaited?: Clients): { partition: Partition; heard: unknown[][] } 
     wall: () => 0,
     limits: { ofClient: 10, ofLock: 10, ofPartition: 10 },
     counts: { granted: 0, refused: 0 },
-    tell: (client, message) => heard.push([client, ...message]),
+    send: (client, message) => heard.push([client, ...message]),
     onRecovered: () => heard.push(['recovered']),
     onFull: () => undefined,
   });
@@ -33,7 +33,7 @@ function after(awaited?: Clients): { partition: Partition; heard: unknown[][] } 
 }
 
 /** Drains the sent messages, and formats each as `client type id`. */
-function briefly(heard: unknown[][]): string[] {
+function drain(heard: unknown[][]): string[] {
   return heard.splice(0).map(([who, kind, , what]) => [who, kind, what].join(' ').trim());
 }
 
@@ -47,11 +47,11 @@ describe('a partition that recovers with a client list', () => {
     for (const [id, lock] of ['free', 'held', 'waited'].entries()) {
       partition.get('other', ask(id, lock), false);
     }
-    expect(briefly(heard)).toEqual(['other got 0', 'other queued 1', 'other queued 2']);
+    expect(drain(heard)).toEqual(['other got 0', 'other queued 1', 'other queued 2']);
     partition.awaitHolders();
-    expect(briefly(heard)).toEqual(['other got 2']);
+    expect(drain(heard)).toEqual(['other got 2']);
     partition.forget('missing');
-    expect(briefly(heard)).toEqual(['other got 1', 'recovered']);
+    expect(drain(heard)).toEqual(['other got 1', 'recovered']);
   });
 
   it('accepts claims only for the locks that the list shows as held by the client', () => {
@@ -59,14 +59,14 @@ describe('a partition that recovers with a client list', () => {
     partition.hello('missing', [claim(1, 'held'), claim(2, 'free')], []);
     expect(partition.locks.get('held')?.holders).toMatchObject([{ client: 'missing' }]);
     expect(partition.locks.get('free')).toBeUndefined();
-    expect(briefly(heard)).toContain('recovered');
+    expect(drain(heard)).toContain('recovered');
   });
 
   it('responds to a pending try as soon as the lock is no longer reserved', () => {
     const { partition, heard } = after(MISSING);
     partition.get('other', ask(1, 'held'), true);
     partition.hello('missing', [claim(1, 'held')], []);
-    expect(briefly(heard)).toContain('other taken 1');
+    expect(drain(heard)).toContain('other taken 1');
   });
 });
 
@@ -131,7 +131,7 @@ it("a partition resends a release request after the holder's next hello", () => 
   const { partition, heard } = after();
   partition.hello('holder', [claim(1, 'order')], []);
   for (const holder of partition.locks.get('order')?.holders ?? [])
-    partition.ask(holder, 'an update');
+    partition.requestRelease(holder, 'an update');
   heard.length = 0;
   partition.hello('holder', [claim(1, 'order')], []);
   expect(heard).toContainEqual(['holder', 'wanted', 0, 1, 'an update']);

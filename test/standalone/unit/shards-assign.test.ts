@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { assign, mostPerMember } from '../../../src/primitives/shards/assign.ts';
+import { assign, maxPerMember } from '../../../src/primitives/shards/assign.ts';
 
 const idOf = (number: number): string =>
   `${((number * 0x9e37_79b1) >>> 0).toString(16).padStart(8, '0')}-1`;
@@ -50,11 +50,11 @@ describe('the assignment of shards', () => {
   it('gives no member more than 1.2 times the mean, or the mean rounded up', () => {
     fc.assert(
       fc.property(members, shards, (ids, count) => {
-        const most = Math.max(...loadsOf(assign(ids, count)).values());
-        expect(most).toBeLessThanOrEqual(mostPerMember(ids.length, count));
+        const max = Math.max(...loadsOf(assign(ids, count)).values());
+        expect(max).toBeLessThanOrEqual(maxPerMember(ids.length, count));
         // Compare integers, because 1.2 times the mean is not exact in floating point.
-        const isWithin = 5 * most * ids.length <= 6 * count;
-        expect(isWithin || most === Math.ceil(count / ids.length)).toBe(true);
+        const isWithin = 5 * max * ids.length <= 6 * count;
+        expect(isWithin || max === Math.ceil(count / ids.length)).toBe(true);
       }),
     );
   });
@@ -70,18 +70,18 @@ describe('the assignment of shards', () => {
 
   it('moves the shards of a leaving member, and almost no others', () => {
     let others = 0;
-    let most = 0;
+    let max = 0;
     for (let round = 0; round < 40; round += 1) {
       const ids = membersOf(20, 1 + round * 20);
       const before = assign(ids, 1_000);
       const staying = ids.filter((_, index) => index !== round % 20);
       const moved = movedAmong(staying, before, assign(staying, 1_000));
       others += moved;
-      most = Math.max(most, moved);
+      max = Math.max(max, moved);
     }
     // With 1,000 shards on 20 members, four of five departures move no other shard.
     expect(others / 40).toBeLessThan(1);
-    expect(most).toBeLessThanOrEqual(5);
+    expect(max).toBeLessThanOrEqual(5);
   });
 
   it('gives a joining member its share, and moves almost no shards between the others', () => {

@@ -22,7 +22,7 @@ beforeEach(() => {
 afterEach(() => cluster[Symbol.asyncDispose]());
 
 const FREE = { held: false, state: 'free', holders: [], queue: [], holding: 0, waiting: 0 };
-const who = (entries: readonly StatusEntry[]): unknown[] => entries.map(({ process }) => process);
+const processesOf = (entries: readonly StatusEntry[]): unknown[] => entries.map(({ process }) => process);
 
 /** Leaves a wait pending, and ignores its rejection when the cluster shuts down. */
 function waitsFor(wait: Promise<unknown>): void {
@@ -30,7 +30,7 @@ function waitsFor(wait: Promise<unknown>): void {
 }
 
 /** Awaits a status, and fails if reading it wrote anything. */
-async function seen<T extends Status | readonly Status[]>(status: Promise<T>): Promise<T> {
+async function readOnly<T extends Status | readonly Status[]>(status: Promise<T>): Promise<T> {
   const { revision } = cluster.handler.store;
   const result = await status;
   expect(cluster.handler.store.revision).toBe(revision);
@@ -42,11 +42,11 @@ async function seen<T extends Status | readonly Status[]>(status: Promise<T>): P
 describe('status() reports holders and waiters without writing, for', () => {
   test('a lock', async () => {
     const lock = viewer.lock('a b');
-    expect(await seen(lock.status())).toMatchObject({ ...FREE, name: 'a b', permits: null });
+    expect(await readOnly(lock.status())).toMatchObject({ ...FREE, name: 'a b', permits: null });
     const held = await one.lock('a b').acquire({ metadata: { why: 'a test' } });
     waitsFor(two.lock('a b').acquire());
     await cluster.advance('3s');
-    const status = await seen(lock.status());
+    const status = await readOnly(lock.status());
     expect(status).toMatchObject({ held: true, state: 'held', holding: 1, waiting: 1 });
     expect(status.holders).toMatchObject([{ process: 'one', metadata: { why: 'a test' } }]);
     expect(status.queue).toMatchObject([{ process: 'two', fence: null, mode: 'exclusive' }]);
@@ -54,26 +54,26 @@ describe('status() reports holders and waiters without writing, for', () => {
     expect(holder?.remainingSeconds).toBeGreaterThan(9);
     expect(Date.parse(holder?.since ?? '')).toBeLessThan(Date.parse(status.serverTime));
     await held.release();
-    expect(who((await seen(lock.status())).holders)).toEqual(['two']);
+    expect(processesOf((await readOnly(lock.status())).holders)).toEqual(['two']);
   });
 
   test('a read-write lock and a semaphore', async () => {
     await one.readWriteLock('c').read.acquire();
     waitsFor(two.readWriteLock('c').write.acquire());
     const printers = viewer.semaphore('printers', { permits: 3 });
-    expect((await seen(printers.status())).permits).toEqual({ held: 0, limit: 3 });
+    expect((await readOnly(printers.status())).permits).toEqual({ held: 0, limit: 3 });
     await one.semaphore('printers', { permits: 3 }).acquire({ permits: 2 });
     await cluster.advance('1s');
-    const { holders, queue } = await seen(viewer.readWriteLock('c').status());
+    const { holders, queue } = await readOnly(viewer.readWriteLock('c').status());
     expect([...holders, ...queue].map(({ mode }) => mode)).toEqual(['shared', 'exclusive']);
-    const status = await seen(printers.status());
+    const status = await readOnly(printers.status());
     expect(status.permits).toEqual({ held: 2, limit: 3 });
     expect(status.holders).toMatchObject([{ process: 'one', permits: 2, mode: 'permit' }]);
   });
 
   test('several locks, in the order in which they were given', async () => {
     await one.lock('a').acquire();
-    const status = await seen(viewer.lockAll(['z', 'a']).status());
+    const status = await readOnly(viewer.lockAll(['z', 'a']).status());
     expect(status.map(({ name, held }) => [name, held])).toEqual([
       ['z', false],
       ['a', true],
@@ -82,21 +82,21 @@ describe('status() reports holders and waiters without writing, for', () => {
 
   test('an election', async () => {
     const election = viewer.election('controller');
-    expect(await seen(election.status())).toMatchObject({ ...FREE, name: 'controller' });
+    expect(await readOnly(election.status())).toMatchObject({ ...FREE, name: 'controller' });
     await one.election('controller', { priority: 2 }).acquire();
     waitsFor(two.election('controller', { priority: 1 }).acquire());
     await cluster.advance('1s');
-    const status = await seen(election.status());
+    const status = await readOnly(election.status());
     expect(status).toMatchObject({ held: true, state: 'led' });
-    expect(who(status.holders)).toEqual([one.election('controller').identity]);
-    expect(who(status.queue)).toEqual([two.election('controller').identity]);
+    expect(processesOf(status.holders)).toEqual([one.election('controller').identity]);
+    expect(processesOf(status.queue)).toEqual([two.election('controller').identity]);
     expect(status.holders[0]?.remainingSeconds).toBeGreaterThan(0);
   });
 
   test('a job', async () => {
     const options = { every: '1h', atMost: '10m' } as const;
     const job = viewer.once('report', options);
-    expect(await seen(job.status())).toMatchObject({ ...FREE, state: 'idle' });
+    expect(await readOnly(job.status())).toMatchObject({ ...FREE, state: 'idle' });
     const begun: PromiseWithResolvers<void> = Promise.withResolvers();
     const ended: PromiseWithResolvers<void> = Promise.withResolvers();
     const run = one.once('report', options).tryRun(() => {
@@ -104,21 +104,21 @@ describe('status() reports holders and waiters without writing, for', () => {
       return ended.promise;
     });
     await cluster.settled(begun.promise);
-    const status = await seen(job.status());
+    const status = await readOnly(job.status());
     expect(status).toMatchObject({ held: true, state: 'running', holders: [{ process: 'one' }] });
     ended.resolve();
     await cluster.settled(run);
-    expect((await seen(job.status())).held).toBe(false);
+    expect((await readOnly(job.status())).held).toBe(false);
   });
 
   test('a group and shards', async () => {
     await one.group('workers').join({ metadata: { port: 1 } });
     waitsFor(one.shards('orders', { count: 3 }).run(() => new Promise(() => undefined)));
     await cluster.advance('10s');
-    const { holders } = await seen(viewer.group('workers').status());
+    const { holders } = await readOnly(viewer.group('workers').status());
     expect(holders).toMatchObject([{ process: 'one', metadata: { port: 1 }, mode: 'shared' }]);
-    const shards = await seen(viewer.shards('orders', { count: 3 }).status());
-    expect(shards.map(({ name, holders: owners }) => [name, ...who(owners)])).toEqual([
+    const shards = await readOnly(viewer.shards('orders', { count: 3 }).status());
+    expect(shards.map(({ name, holders: owners }) => [name, ...processesOf(owners)])).toEqual([
       ['orders.shard-0', 'one'],
       ['orders.shard-1', 'one'],
       ['orders.shard-2', 'one'],
@@ -127,9 +127,9 @@ describe('status() reports holders and waiters without writing, for', () => {
 
   test('a counter, a latch and a barrier', async () => {
     const states = async (): Promise<Status[]> => [
-      await seen(viewer.counter('n').status()),
-      await seen(viewer.latch('l', { count: 2 }).status()),
-      await seen(viewer.barrier('b', { parties: 3 }).status()),
+      await readOnly(viewer.counter('n').status()),
+      await readOnly(viewer.latch('l', { count: 2 }).status()),
+      await readOnly(viewer.barrier('b', { parties: 3 }).status()),
     ];
     expect((await states()).map(({ state }) => state)).toEqual([
       '0',
@@ -154,11 +154,11 @@ describe('status() reports holders and waiters without writing, for', () => {
     const held = await cluster.settled(order.acquire({ metadata: { order: 17 } }));
     waitsFor(two.server('orders').lock('order-17').acquire());
     await cluster.advance('1s');
-    const status = await seen(one.server('orders').lock('order-17').status());
+    const status = await readOnly(one.server('orders').lock('order-17').status());
     expect(status).toMatchObject({ held: true, state: 'held', holding: 1, waiting: 1 });
     const fence = String(held.fence);
     expect(status.holders).toMatchObject([{ process: 'one', fence, metadata: { order: 17 } }]);
-    expect(who(status.queue)).toEqual(['two']);
+    expect(processesOf(status.queue)).toEqual(['two']);
   });
 });
 

@@ -7,7 +7,7 @@ import {
   type Announcement,
 } from '../../../src/client/announcement.ts';
 import type { Cluster } from '../../../src/kube/cluster.ts';
-import { sealed } from '../../../src/client/sealed-lease.ts';
+import { withChecksum } from '../../../src/client/sealed-lease.ts';
 import { systemClock } from '../../../src/kube/system-clock.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { Transport } from '../../../src/kube/transport/transport.ts';
@@ -133,7 +133,7 @@ describe('an announcement', () => {
     announcement.seen('1f9a3c21-1', { metadata });
     const [file = ''] = readdirSync(directory()).filter((name) => name.includes('.'));
     const path = join(directory(), file);
-    const newer = sealed({ metadata: { ...metadata, resourceVersion: '2' } });
+    const newer = withChecksum({ metadata: { ...metadata, resourceVersion: '2' } });
     writeFileSync(path, newer.slice(0, 4_096), { flag: 'r+' });
     expect(announcements.read()[0]?.sessions[0]?.attempts[0]).toMatchObject({ seen: undefined });
     metadata.annotations.note = 'a'.repeat(100_000);

@@ -4,7 +4,7 @@ import type { LeaseholdEvent } from '../../../src/util/events.ts';
 import { logTo } from '../../../src/client/log.ts';
 import { fanOut } from '../../../src/client/observers.ts';
 import { openTelemetry } from '../../../src/client/open-telemetry.ts';
-import { notingLogger } from './told.ts';
+import { recordingLogger } from './told.ts';
 
 const acquired = {
   type: 'acquired',
@@ -16,7 +16,7 @@ const acquired = {
 } as const satisfies LeaseholdEvent;
 
 it('logTo writes one structured line per event, with the fence as text', () => {
-  const { logger, lines } = notingLogger();
+  const { logger, lines } = recordingLogger();
   logTo(logger)(acquired);
   logTo(logger)({ type: 'lost', lock: 'invoices', attempt: '1f9a3c21-1', reason: 'its end' });
   expect(lines.map(({ level, fields, message }) => [level, fields, message])).toEqual([

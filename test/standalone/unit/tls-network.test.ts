@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect as connectTcp, createServer } from 'node:net';
 import { connect } from 'node:tls';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Lines } from '../../../src/lock-server/server/messages.ts';
+import { LineSplitter } from '../../../src/lock-server/server/messages.ts';
 import { tlsNetwork } from '../../../src/lock-server/server/tls-network.ts';
 import { listen } from './local-server.ts';
 
@@ -85,12 +85,12 @@ describe('lock server connections', () => {
   it('yield the same lines regardless of chunking, and reject a line that is too long', () => {
     const text = 'one\n\nthree\nfo';
     for (let cut = 0; cut <= text.length; cut += 1) {
-      const read = (lines: Lines) =>
+      const read = (lines: LineSplitter) =>
         [text.slice(0, cut), text.slice(cut)].flatMap((piece) => lines.push(piece));
-      expect(read(new Lines(5))).toEqual(['one', '', 'three']);
-      expect(read(new Lines(4))).toContain(undefined);
+      expect(read(new LineSplitter(5))).toEqual(['one', '', 'three']);
+      expect(read(new LineSplitter(4))).toContain(undefined);
     }
-    expect(new Lines(4).push('endless')).toBeUndefined();
+    expect(new LineSplitter(4).push('endless')).toBeUndefined();
   });
 
   const silent = { received: () => undefined, closed: () => undefined };

@@ -19,7 +19,7 @@ export function processWarnings(): string[] {
 }
 
 /** A logger, and the lines that it has written. */
-export function notingLogger() {
+export function recordingLogger() {
   const lines: { level: string; fields: object; message: string }[] = [];
   const at = (level: string) => (fields: object, message: string) => {
     lines.push({ level, fields, message });

@@ -4,43 +4,43 @@ import { createServer as createTcpServer, type Socket } from 'node:net';
 import { expect, it } from 'vitest';
 import { createServingCertificate } from '../../../src/util/certificates.ts';
 import { LeaseholdError } from '../../../src/util/errors.ts';
-import { MOST_SOCKETS } from '../../../src/kube/transport/sockets.ts';
+import { MAX_SOCKETS } from '../../../src/kube/transport/sockets.ts';
 import { errorOf } from '../../../src/kube/status-error.ts';
 import { listen, transportTo } from './local-server.ts';
 
-const STANDING = { now: () => 0, wall: () => 0, schedule: () => () => undefined };
+const FROZEN_CLOCK = { now: () => 0, wall: () => 0, schedule: () => () => undefined };
 
 it('does not send a queued request that has too little of its timeout left', async () => {
-  const answers: ServerResponse[] = [];
+  const responses: ServerResponse[] = [];
   const arrived = Promise.withResolvers<undefined>();
-  const server = createServer((_, answer) => {
-    answers.push(answer);
-    if (answers.length === MOST_SOCKETS.requests) arrived.resolve(undefined);
+  const server = createServer((_, response) => {
+    responses.push(response);
+    if (responses.length === MAX_SOCKETS.requests) arrived.resolve(undefined);
   });
   let now = 0;
   const clock = { now: () => now, wall: () => now, schedule: () => () => undefined };
   const transport = transportTo(await listen(server), {}, clock);
   const post = (deadline: number) =>
     transport.request({ method: 'POST', path: '/leases', body: {}, deadline });
-  const early = Array.from({ length: MOST_SOCKETS.requests }, () => post(10_000));
+  const early = Array.from({ length: MAX_SOCKETS.requests }, () => post(10_000));
   await arrived.promise;
   const late = [post(2_000), transport.request({ method: 'GET', path: '/x', deadline: 2_000 })];
   now = 1_500;
-  for (const answer of answers) answer.writeHead(201).end('{}');
+  for (const response of responses) response.writeHead(201).end('{}');
   for (const one of late) expect(await one).toMatchObject({ kind: 'unknown', sent: false });
   expect((await Promise.all(early)).every(({ kind }) => kind === 'done')).toBe(true);
-  expect(answers).toHaveLength(MOST_SOCKETS.requests);
+  expect(responses).toHaveLength(MAX_SOCKETS.requests);
 });
 
 it('an abort ends the wait for credentials, and the request counts as unsent', async () => {
   // Like a plugin that waits for user input.
   const authorization = () => new Promise<never>(() => undefined);
-  const transport = transportTo(undefined, { authorization }, STANDING);
+  const transport = transportTo(undefined, { authorization }, FROZEN_CLOCK);
   const giveUp = new AbortController();
   const { signal } = giveUp;
-  const answer = transport.request({ method: 'PUT', path: '/leases/x', body: {}, signal });
+  const response = transport.request({ method: 'PUT', path: '/leases/x', body: {}, signal });
   setImmediate(() => giveUp.abort());
-  expect(await answer).toMatchObject({ kind: 'unknown', sent: false });
+  expect(await response).toMatchObject({ kind: 'unknown', sent: false });
 });
 
 it.each([
@@ -65,10 +65,10 @@ it('does not send a request if the client certificate is invalid', async () => {
 
 it('refreshes the impersonation headers together with the credentials', async () => {
   const received: unknown[] = [];
-  const server = createServer(({ headers }, answer) => {
+  const server = createServer(({ headers }, response) => {
     received.push([headers.authorization, headers['impersonate-user']]);
-    if (received.length > 1) answer.end('{}');
-    else answer.writeHead(401).end('{ "kind": "Status", "code": 401 }');
+    if (received.length > 1) response.end('{}');
+    else response.writeHead(401).end('{ "kind": "Status", "code": 401 }');
   });
   let user = 'jane';
   const transport = transportTo(await listen(server), {
@@ -97,13 +97,13 @@ it('reports a credential failure as such, not as an unreachable API server', () 
 
 it('after a reset of a reused connection, retries a read once but never a write', async () => {
   const requests: string[] = [];
-  const server = createServer((request, answer) => {
+  const server = createServer((request, response) => {
     requests.push(request.method ?? '');
     // Reset each connection on its second request, as if it had just been closed as idle.
     if (requests.length % 2 === 0) request.socket.destroy();
-    else answer.writeHead(200).end('{}');
+    else response.writeHead(200).end('{}');
   });
-  const transport = transportTo(await listen(server), {}, STANDING);
+  const transport = transportTo(await listen(server), {}, FROZEN_CLOCK);
   const send = (method: 'GET' | 'POST') =>
     transport.request({ method, path: '/leases', ...(method === 'POST' ? { body: {} } : {}) });
   expect(await send('GET')).toMatchObject({ kind: 'done' });
@@ -116,10 +116,10 @@ it('after a reset of a reused connection, retries a read once but never a write'
 
 it('after a 401 from a gateway, retries a read with new credentials but not a write', async () => {
   const requests: string[] = [];
-  const server = createServer(({ method = '', headers: { authorization = '' } }, answer) => {
+  const server = createServer(({ method = '', headers: { authorization = '' } }, response) => {
     requests.push(`${method} ${authorization}`);
     const isKnown = authorization === 'new';
-    answer.writeHead(isKnown ? 200 : 401).end(isKnown ? '{}' : 'who are you?');
+    response.writeHead(isKnown ? 200 : 401).end(isKnown ? '{}' : 'who are you?');
   });
   const transport = transportTo(await listen(server), {
     authorization: (refused) => (refused ? 'new' : 'old'),
@@ -132,25 +132,25 @@ it('after a 401 from a gateway, retries a read with new credentials but not a wr
 });
 
 it('a read succeeds even if all idle connections are dead', async () => {
-  const answers: ServerResponse[] = [];
+  const responses: ServerResponse[] = [];
   const isFull = Promise.withResolvers<undefined>();
   const cut = new Set<Socket>();
-  const server = createServer(({ socket }, answer) => {
+  const server = createServer(({ socket }, response) => {
     if (cut.has(socket)) {
       socket.destroy();
       return;
     }
-    answers.push(answer);
-    if (answers.length >= 3) isFull.resolve(undefined);
-    if (answers.length > 3) answer.writeHead(200).end('{}');
+    responses.push(response);
+    if (responses.length >= 3) isFull.resolve(undefined);
+    if (responses.length > 3) response.writeHead(200).end('{}');
   });
-  const transport = transportTo(await listen(server), {}, STANDING);
+  const transport = transportTo(await listen(server), {}, FROZEN_CLOCK);
   const read = () => transport.request({ method: 'GET', path: '/leases' });
   const reads = [read(), read(), read()];
   await isFull.promise;
-  for (const answer of answers) {
-    if (answer.socket) cut.add(answer.socket);
-    answer.writeHead(200).end('{}');
+  for (const response of responses) {
+    if (response.socket) cut.add(response.socket);
+    response.writeHead(200).end('{}');
   }
   await Promise.all(reads);
   expect(cut.size).toBe(3);
@@ -159,9 +159,9 @@ it('a read succeeds even if all idle connections are dead', async () => {
 
 it('keeps the path prefix of the server URL, as Rancher requires', async () => {
   const asked: (string | undefined)[] = [];
-  const server = createServer(({ url }, answer) => {
+  const server = createServer(({ url }, response) => {
     asked.push(url?.replace(/timeout=\d+ms/, 'timeout'));
-    answer.writeHead(200).end('{}');
+    response.writeHead(200).end('{}');
   });
   const transport = transportTo(undefined, {
     server: `http://127.0.0.1:${String(await listen(server))}/k8s/clusters/c-abc/`,
@@ -175,17 +175,17 @@ it('keeps the path prefix of the server URL, as Rancher requires', async () => {
 });
 
 it('reports the warnings of the API server, for requests and watches', async () => {
-  const server = createServer((_, answer) => {
-    answer.setHeader('warning', [
+  const server = createServer((_, response) => {
+    response.setHeader('warning', [
       '299 - "v1beta1 Lease is deprecated"',
       Buffer.from(
         '299 - "says \\"no\\", by C:\\\\ and ü" "Mon, 21 Dec 2026 06:00:00 GMT"',
       ).toString('latin1'),
     ]);
     // With a string body, Node would write the headers as UTF-8.
-    answer.end(Buffer.from('{}'));
+    response.end(Buffer.from('{}'));
   });
-  const transport = transportTo(await listen(server), {}, STANDING);
+  const transport = transportTo(await listen(server), {}, FROZEN_CLOCK);
   const warnings: string[] = [];
   transport.onWarning = (text) => warnings.push(text);
   const both = ['v1beta1 Lease is deprecated', 'says "no", by C:\\ and ü'];

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Barrier } from '../../../src/primitives/state/barrier.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { FAULTS, FORBIDDEN, TTL, endOf, on, rejection, sessionOf } from './world/helpers.ts';
+import { FAULTS, FORBIDDEN, TTL, outcomeOf, on, rejection, sessionOf } from './world/helpers.ts';
 import { SupervisedWorld } from './world/supervised.ts';
 import { World } from './world/world.ts';
 
@@ -15,8 +15,8 @@ function arrived(world: World): number {
 }
 
 /** The outcome of each arrival: `done` if it passed, or else its error code. */
-function fates(arriving: readonly Promise<void>[]): Promise<string[]> {
-  return Promise.all(arriving.map(endOf));
+function outcomes(arriving: readonly Promise<void>[]): Promise<string[]> {
+  return Promise.all(arriving.map(outcomeOf));
 }
 
 describe('a barrier', () => {
@@ -72,11 +72,11 @@ describe('a barrier', () => {
     const { time, a, b, c } = new World();
     const waiting = phase(a).arrive();
     const impatient = phase(b).arrive({ timeout: '3s' });
-    expect(await time.settled(fates([waiting, impatient]), 3_200)).toEqual(['BROKEN', 'TIMEOUT']);
-    expect(await time.settled(fates([phase(c).arrive()]))).toEqual(['BROKEN']);
+    expect(await time.settled(outcomes([waiting, impatient]), 3_200)).toEqual(['BROKEN', 'TIMEOUT']);
+    expect(await time.settled(outcomes([phase(c).arrive()]))).toEqual(['BROKEN']);
     await time.settled(phase(c).reset());
     const all = [a, b, c].map((process) => phase(process).arrive());
-    expect(await time.settled(fates(all))).toEqual(['done', 'done', 'done']);
+    expect(await time.settled(outcomes(all))).toEqual(['done', 'done', 'done']);
   });
 
   it('breaks when a party aborts, when a client closes, and on reset', async () => {
@@ -85,17 +85,17 @@ describe('a barrier', () => {
     const aborted = [phase(a).arrive(), phase(b).arrive({ signal: aborting.signal })];
     await time.advance(500);
     aborting.abort();
-    expect(await time.settled(fates(aborted), 100)).toEqual(['BROKEN', 'ABORTED']);
+    expect(await time.settled(outcomes(aborted), 100)).toEqual(['BROKEN', 'ABORTED']);
     await time.settled(phase(a).reset());
     const closing = [phase(a).arrive(), phase(b).arrive()];
     await time.advance(500);
     await time.settled(b.close(), 100);
-    expect(await time.settled(fates(closing), 100)).toEqual(['BROKEN', 'CLOSED']);
+    expect(await time.settled(outcomes(closing), 100)).toEqual(['BROKEN', 'CLOSED']);
     await time.settled(phase(a).reset());
     const reset = [phase(a).arrive()];
     await time.advance(500);
     await time.settled(phase(c).reset());
-    expect(await time.settled(fates(reset), 100)).toEqual(['BROKEN']);
+    expect(await time.settled(outcomes(reset), 100)).toEqual(['BROKEN']);
     expect(b.host.timers).toBe(0);
   });
 
@@ -108,15 +108,15 @@ describe('a barrier', () => {
       expect(arrived(world)).toBe(4);
       const living = arriving.filter((_, index) => !dead.includes(processes[index]?.name ?? ''));
       for (const process of processes) if (dead.includes(process.name)) process.crash();
-      const fate = await time.settled(fates(living), 2 * TTL);
+      const fate = await time.settled(outcomes(living), 2 * TTL);
       expect(new Set(fate)).toEqual(new Set(['BROKEN']));
     }
   });
 
   it('breaks immediately when the session of a party is revoked', async () => {
     const { world, time, a, b } = new World();
-    const waiting = fates([phase(a).arrive()]);
-    const other = fates([phase(b).arrive()]);
+    const waiting = outcomes([phase(a).arrive()]);
+    const other = outcomes([phase(b).arrive()]);
     await time.advance(3_000);
     world.store.editByHand(sessionOf(world, 'b').metadata.name, {}, { holderIdentity: '' });
     expect(await time.settled(waiting, 200)).toEqual(['BROKEN']);
@@ -133,11 +133,11 @@ describe('a barrier', () => {
       a.crash();
       b.crash();
       await time.advance(TTL + waits);
-      const fate = await time.settled(fates([phase(c).arrive()]), TTL + 2_000);
+      const fate = await time.settled(outcomes([phase(c).arrive()]), TTL + 2_000);
       expect(fate).toEqual(['BROKEN']);
       await time.settled(phase(c).reset());
       const all = [c, world.process('d'), world.process('e')].map((one) => phase(one).arrive());
-      expect(await time.settled(fates(all), 1_000)).toEqual(['done', 'done', 'done']);
+      expect(await time.settled(outcomes(all), 1_000)).toEqual(['done', 'done', 'done']);
     }
   });
 
@@ -146,7 +146,7 @@ describe('a barrier', () => {
     void phase(world.a, 2).arrive();
     await time.advance(500);
     await time.settled(world.die());
-    const last = fates([phase(world.process('b'), 2).arrive()]);
+    const last = outcomes([phase(world.process('b'), 2).arrive()]);
     expect(await time.settled(last, 200)).toEqual(['BROKEN']);
   });
 
@@ -156,7 +156,7 @@ describe('a barrier', () => {
     await time.advance(500);
     a.crash();
     world.store.editByHand(sessionOf(world, 'a').metadata.name, {}, { holderIdentity: '' });
-    expect(await time.settled(fates([phase(b, 2).arrive()]), 200)).toEqual(['BROKEN']);
+    expect(await time.settled(outcomes([phase(b, 2).arrive()]), 200)).toEqual(['BROKEN']);
   });
 
   it('lets the last party pass without a full TTL wait despite API server clock skew', async () => {
@@ -164,13 +164,13 @@ describe('a barrier', () => {
     const first = phase(a, 2).arrive();
     await time.advance(5_000);
     for (const server of world.controlPlane.servers) server.skew = 10 * TTL;
-    const both = fates([first, phase(b, 2).arrive()]);
+    const both = outcomes([first, phase(b, 2).arrive()]);
     expect(await time.settled(both, TTL / 2)).toEqual(['done', 'done']);
   });
 
   it('does not break if a party crashes after all have arrived', async () => {
     const { time, a, b } = new World();
-    const first = fates([phase(a, 2).arrive()]);
+    const first = outcomes([phase(a, 2).arrive()]);
     await time.advance(3_000);
     a.host.pause();
     await time.settled(phase(b, 2).arrive());
@@ -184,15 +184,15 @@ describe('a barrier', () => {
     for (const isBroken of [false, true]) {
       const { time, a, b, c, d } = new World();
       await time.settled(Promise.all([a, b, c].map((one) => phase(one).arrive())));
-      const sleeping = fates([phase(a).arrive()]);
+      const sleeping = outcomes([phase(a).arrive()]);
       await time.advance(500);
       a.host.pause();
       if (isBroken) {
-        expect(await time.settled(fates([phase(b).arrive({ timeout: 100 })]))).toEqual(['TIMEOUT']);
+        expect(await time.settled(outcomes([phase(b).arrive({ timeout: 100 })]))).toEqual(['TIMEOUT']);
       } else {
         await time.settled(Promise.all([b, c].map((one) => phase(one).arrive())));
         // Break the next generation.
-        await time.settled(fates([phase(b).arrive({ timeout: 100 })]));
+        await time.settled(outcomes([phase(b).arrive({ timeout: 100 })]));
       }
       await time.settled(phase(b).reset());
       await time.settled(Promise.all([b, c, d].map((one) => phase(one).arrive())));
@@ -204,12 +204,12 @@ describe('a barrier', () => {
   it('does not break when an API server with a stale cache returns an old state', async () => {
     const { world, time, a, b, c } = new World();
     await time.settled(Promise.all([a, b, c].map((one) => phase(one).arrive())));
-    await time.settled(fates([phase(a).arrive({ timeout: 100 })]));
+    await time.settled(outcomes([phase(a).arrive({ timeout: 100 })]));
     await time.settled(phase(a).reset());
     for (const server of world.controlPlane.servers) server.lag = 1;
     for (const cacheLag of [1, 2, 4]) {
       world.cacheLag = cacheLag;
-      const arriving = fates([a, b].map((one) => phase(one).arrive()));
+      const arriving = outcomes([a, b].map((one) => phase(one).arrive()));
       await time.advance(1_000);
       expect(arrived(world)).toBe(2);
       await time.settled(phase(c).arrive(), 1_000);
@@ -219,14 +219,14 @@ describe('a barrier', () => {
 
   it('breaks for waiting parties when deleted, even if a recreated barrier has passed since', async () => {
     const { world, time, a, b, c } = new World();
-    const waiting = fates([phase(a, 2).arrive()]);
+    const waiting = outcomes([phase(a, 2).arrive()]);
     await time.advance(500);
     a.host.pause();
     world.store.removeByHand(NAME);
     await time.settled(Promise.all([b, c].map((process) => phase(process, 2).arrive())));
     a.host.resume();
     expect(await time.settled(waiting, 1_000)).toEqual(['BROKEN']);
-    const again = fates([phase(a, 2).arrive()]);
+    const again = outcomes([phase(a, 2).arrive()]);
     await time.advance(500);
     world.store.removeByHand(NAME);
     expect(await time.settled(again, 1_000)).toEqual(['BROKEN']);
@@ -234,14 +234,14 @@ describe('a barrier', () => {
 
   it('rejects a different number of parties until a reset changes the number', async () => {
     const { time, a, b } = new World();
-    const waiting = fates([phase(a).arrive()]);
+    const waiting = outcomes([phase(a).arrive()]);
     await time.advance(100);
-    expect(await time.settled(fates([phase(b, 2).arrive()]))).toEqual(['STATE_DISAGREES']);
+    expect(await time.settled(outcomes([phase(b, 2).arrive()]))).toEqual(['STATE_DISAGREES']);
     await time.settled(phase(b, 2).reset());
     expect(await time.settled(waiting)).toEqual(['BROKEN']);
-    expect(await time.settled(fates([phase(a).arrive()]))).toEqual(['STATE_DISAGREES']);
+    expect(await time.settled(outcomes([phase(a).arrive()]))).toEqual(['STATE_DISAGREES']);
     const two = [a, b].map((process) => phase(process, 2).arrive());
-    expect(await time.settled(fates(two))).toEqual(['done', 'done']);
+    expect(await time.settled(outcomes(two))).toEqual(['done', 'done']);
   });
 
   it('rejects invalid arguments without sending a request', async () => {
@@ -249,8 +249,8 @@ describe('a barrier', () => {
     for (const parties of [0, -1, 0.5, 501, Number.NaN]) {
       expect(() => phase(a, parties)).toThrow(/from 1 to 500 parties/);
     }
-    expect(await endOf(phase(a).arrive({ timeout: -1 }))).toBe('INVALID_ARGUMENT');
-    expect(await endOf(phase(a).arrive({ signal: AbortSignal.abort() }))).toBe('ABORTED');
+    expect(await outcomeOf(phase(a).arrive({ timeout: -1 }))).toBe('INVALID_ARGUMENT');
+    expect(await outcomeOf(phase(a).arrive({ signal: AbortSignal.abort() }))).toBe('ABORTED');
     expect(world.requests).toEqual([]);
     await time.settled(a.close());
     expect(await rejection(phase(a).arrive())).toMatchObject({ code: 'CLOSED' });
@@ -269,7 +269,7 @@ describe('a barrier arrival during an API outage', () => {
       a.host.cut = false;
       await time.advance(5_000);
       all.push(phase(b).arrive(), phase(c).arrive());
-      expect(await time.settled(fates(all), 1_000)).toEqual(['done', 'done', 'done']);
+      expect(await time.settled(outcomes(all), 1_000)).toEqual(['done', 'done', 'done']);
       await time.settled(a.close());
       expect(a.host.timers).toBe(0);
     },
@@ -277,12 +277,12 @@ describe('a barrier arrival during an API outage', () => {
 
   it('fails with TIMEOUT for the last party, even if its liveness check has become outdated', async () => {
     const { world, time, a, b } = new World();
-    const first = fates([phase(a, 2).arrive()]);
+    const first = outcomes([phase(a, 2).arrive()]);
     await time.advance(1_000);
     world.injectOnce(on('b', 'replace', NAME), { kind: 'lose-request', after: 30 }, () =>
       time.schedule(1, () => (b.host.cut = true)),
     );
-    const last = fates([phase(b, 2).arrive({ timeout: '17s' })]);
+    const last = outcomes([phase(b, 2).arrive({ timeout: '17s' })]);
     await time.advance(18_000);
     b.host.cut = false;
     expect(await time.settled(last, 4_000)).toEqual(['TIMEOUT']);
@@ -310,18 +310,18 @@ describe('a barrier arrival during an API outage', () => {
     await time.advance(60_000);
     expect(entered).toEqual([]);
     const all = [a, b, c].map((process) => phase(process).arrive());
-    expect(await time.settled(fates(all), 1_000)).toEqual(['done', 'done', 'done']);
+    expect(await time.settled(outcomes(all), 1_000)).toEqual(['done', 'done', 'done']);
   });
 
   it('is marked as abandoned if it cannot be withdrawn, which breaks the barrier for the others', async () => {
     const { world, time, a, b } = new World();
-    const arriving = fates([phase(a).arrive({ timeout: '1s' })]);
+    const arriving = outcomes([phase(a).arrive({ timeout: '1s' })]);
     await time.advance(500);
     world.injectEach(on('a', 'replace', NAME), FORBIDDEN);
     expect(await time.settled(arriving, 6_100)).toEqual(['UNKNOWN_OUTCOME']);
     expect(arrived(world)).toBe(1);
     // A 403 for a request that was allowed before is retried for a few minutes before it counts as permanent.
-    expect(await time.settled(fates([phase(b).arrive()]), 6 * 60_000)).toEqual(['BROKEN']);
+    expect(await time.settled(outcomes([phase(b).arrive()]), 6 * 60_000)).toEqual(['BROKEN']);
   });
 });
 
@@ -336,11 +336,11 @@ describe('a barrier write that fails or loses its response', () => {
           world.injectOnce(on(victim, 'replace', NAME), fault);
           const two = processes.filter(({ name }) => name !== victim);
           const arriving = processes.filter(({ name }) => name === victim);
-          const waiting = fates([...arriving, ...two.slice(1)].map((one) => phase(one).arrive()));
+          const waiting = outcomes([...arriving, ...two.slice(1)].map((one) => phase(one).arrive()));
           await time.advance(5_000);
           // The two calls must count as two parties, not three.
           expect(arrived(world)).toBe(2);
-          const last = fates(two.slice(0, 1).map((one) => phase(one).arrive()));
+          const last = outcomes(two.slice(0, 1).map((one) => phase(one).arrive()));
           expect(await time.settled(waiting)).toEqual(['done', 'done']);
           expect(await time.settled(last)).toEqual(['done']);
         }
@@ -351,12 +351,12 @@ describe('a barrier write that fails or loses its response', () => {
       const { world, time, a, b, c } = new World();
       await time.settled(Promise.all([a, b, c].map((one) => phase(one).arrive())));
       world.injectOnce(on('a', 'replace', NAME), fault);
-      const gone = await time.settled(fates([phase(a).arrive({ timeout: 20 })]), 5_100);
+      const gone = await time.settled(outcomes([phase(a).arrive({ timeout: 20 })]), 5_100);
       expect(gone).toEqual(['TIMEOUT']);
       await time.advance(10_000);
       // Either the arrival was never stored, or the barrier was broken.
       expect(arrived(world)).toBe(0);
-      const others = fates([b, c].map((one) => phase(one).arrive({ timeout: '5s' })));
+      const others = outcomes([b, c].map((one) => phase(one).arrive({ timeout: '5s' })));
       expect(await time.settled(others)).not.toContain('done');
     });
   }

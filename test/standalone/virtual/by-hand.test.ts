@@ -9,10 +9,10 @@ import { World } from './world/world.ts';
 
 const HOUR = 3_600_000;
 /** Options for a process whose session is never closed for being idle. */
-const RESTLESS = { restAfter: Infinity };
+const NEVER_IDLE = { restAfter: Infinity };
 
 /** Process `a` releases lock `x`, and a restore from backup brings its entry back. Returns the released hold. */
-async function broughtBack({ time, store, a }: World): Promise<Held> {
+async function restoreReleasedEntry({ time, store, a }: World): Promise<Held> {
   const held = await time.settled(a.acquire('x'));
   const copy = must(store.peek('x'));
   await time.settled(held.release());
@@ -58,7 +58,7 @@ describe('after manual edits and restores', () => {
     const waiting = [b.acquire('x'), c.acquire('x')];
     await time.advance(2_000);
     world.store.removeByHand('x');
-    await world.passOn(Promise.race(waiting), 1_000);
+    await world.acquireAndRelease(Promise.race(waiting), 1_000);
     await time.settled(Promise.all(waiting), 2_000);
   });
 
@@ -89,7 +89,7 @@ describe('after manual edits and restores', () => {
     const { name } = sessionOf(world, 'a').metadata;
     world.store.editByHand(name, {}, { leaseDurationSeconds: 1 });
     // Pause the owner before it can restore the correct duration.
-    await world.standstill(a, TTL / 2);
+    await world.pauseFor(a, TTL / 2);
     expect(held.valid).toBe(true);
     expect(world.queue('x')).toHaveLength(1);
     await time.settled(held.release());
@@ -99,7 +99,7 @@ describe('after manual edits and restores', () => {
   it('a restored entry is challenged, abandoned by its owner and removed', async () => {
     const { world, time, a, b } = new World();
     const kept = await time.settled(a.acquire('kept'));
-    await broughtBack(world);
+    await restoreReleasedEntry(world);
     const next = await time.settled(b.acquire('x'), 3 * TTL);
     expect(b.eventsOf('challenge').length).toBeGreaterThan(0);
     expect(a.eventsOf('void').map(({ why }) => why)).toEqual(['challenged']);
@@ -131,7 +131,7 @@ describe('after manual edits and restores', () => {
   /** Simulates an etcd restore: `b` saw the session of `a` revoked an hour ago, but the session is alive again. */
   async function revived(): Promise<World> {
     const { world, time, store } = new World();
-    const [a, b] = [world.process('a', RESTLESS), world.process('b', RESTLESS)];
+    const [a, b] = [world.process('a', NEVER_IDLE), world.process('b', NEVER_IDLE)];
     const first = await time.settled(a.acquire('x'));
     const waiting = b.acquire('x');
     await time.advance(5_000);
@@ -154,7 +154,7 @@ describe('after manual edits and restores', () => {
     expect(again.valid).toBe(true);
     await time.settled(again.release());
     // If it then dies, its death is detected as usual.
-    await world.passOn(next);
+    await world.acquireAndRelease(next);
     await time.settled(a.acquire('x'));
     a.crash();
     await time.settled(b.acquire('x'), TTL + 3_000);
@@ -210,7 +210,7 @@ describe('after manual edits and restores', () => {
 
   it('restored entries of a holder and several waiters are all challenged and removed', async () => {
     const { world, time } = new World();
-    const processes = ['a', 'b', 'c', 'd'].map((name) => world.process(name, RESTLESS));
+    const processes = ['a', 'b', 'c', 'd'].map((name) => world.process(name, NEVER_IDLE));
     const held = await time.settled(world.a.acquire('x'));
     const waits = processes.slice(1).map(async (process) => (await process.acquire('x')).release());
     await time.advance(1_000);
@@ -229,7 +229,7 @@ describe('after manual edits and restores', () => {
   it('a waiter challenges a restored entry soon after it reaches the head of the queue', async () => {
     const { world, time, a } = new World();
     await time.settled(a.acquire('kept'));
-    await broughtBack(world);
+    await restoreReleasedEntry(world);
     for (let before = 0; before < 9; before += 1) {
       void rejection(world.process(`w${String(before)}`).acquire('x', { timeout: 5_000 }));
     }
@@ -248,7 +248,7 @@ describe('after manual edits and restores', () => {
 
   it('a challenge of a future attempt ID does not invalidate that attempt', async () => {
     const { world, time, a, b } = new World();
-    await world.passOn(a.acquire('x'));
+    await world.acquireAndRelease(a.acquire('x'));
     const { name } = sessionOf(world, 'a').metadata;
     const next = `${name.slice('a-'.length)}-2`;
     world.store.editByHand(name, { annotations: { 'leasehold.dev/challenge': next } });
@@ -260,7 +260,7 @@ describe('after manual edits and restores', () => {
 
   it('a process detects its own restored entry at once when it acquires the same lock', async () => {
     const { world, time, a } = new World();
-    const held = await broughtBack(world);
+    const held = await restoreReleasedEntry(world);
     await time.advance(10);
     const { value: next, took } = await world.timed(a.acquire('x'), 3 * TTL);
     expect(took).toBeLessThan(3_000);

@@ -48,7 +48,7 @@ describe('canceling a wait for a lock', () => {
       const outcome = Promise.race([waiting.catch(() => 'granted'), sleep(world, 500)]);
       await time.settled(Promise.all([outcome, releasing]));
       await time.settled(b.locks.close());
-      await world.passOn(c.acquire('x'), 1_000);
+      await world.acquireAndRelease(c.acquire('x'), 1_000);
       await world.closeAll(a, b, c);
     }
   });

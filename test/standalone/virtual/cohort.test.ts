@@ -72,7 +72,7 @@ describe('callers of one lock in the same process', () => {
   it('get lower fencing tokens than the next process, however many turns they take', async () => {
     const { world, time, a, b } = new World();
     // Create b's session first, so that its next grant is only two resourceVersions later.
-    await world.passOn(b.acquire('y'));
+    await world.acquireAndRelease(b.acquire('y'));
     let last = 0n;
     const work = async (): Promise<void> => {
       for (let turn = 0; turn < 75_000; turn += 1) {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { parseState } from '../../../src/protocol/state.ts';
 import type { Counter } from '../../../src/primitives/state/counter.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { FAULTS, FORBIDDEN, endOf, must, on, rejection } from './world/helpers.ts';
+import { FAULTS, FORBIDDEN, outcomeOf, must, on, rejection } from './world/helpers.ts';
 import { World } from './world/world.ts';
 
 const NAME = 'orders';
@@ -14,7 +14,7 @@ function stored(world: World): string | undefined {
 }
 
 /** A counter with the value 3 that both processes have written, `a` last. */
-async function begun() {
+async function usedCounter() {
   const { world, time, a, b } = new World();
   for (const process of [a, b, a]) await time.settled(orders(process).add(1));
   // Adding 0 changes nothing, but shows `a` that there is no concurrent writer.
@@ -40,7 +40,7 @@ describe('a counter', () => {
   });
 
   it('costs an extra PUT and GET after another process has written, and outlives its clients', async () => {
-    const { world, time, a, b } = await begun();
+    const { world, time, a, b } = await usedCounter();
     const from = world.requests.length;
     expect(await time.settled(orders(b).add(5))).toBe(8);
     expect(world.requestsOn(NAME, from)).toEqual(['b replace', 'b get', 'b replace']);
@@ -49,7 +49,7 @@ describe('a counter', () => {
   });
 
   it('costs an extra GET while writers alternate, and a single PUT once they stop', async () => {
-    const { world, time, a, b } = await begun();
+    const { world, time, a, b } = await usedCounter();
     await time.settled(orders(b).add(1));
     await time.settled(orders(a).add(1));
     const from = world.requests.length;
@@ -68,7 +68,7 @@ describe('a counter', () => {
   });
 
   it('batches the adds made during a write into one PUT, and returns each caller its own sum', async () => {
-    const { world, time, a } = await begun();
+    const { world, time, a } = await usedCounter();
     const from = world.requests.length;
     const counter = orders(a);
     const first = counter.add(1);
@@ -81,7 +81,7 @@ describe('a counter', () => {
   });
 
   it('is changed by compareAndSet only if it has the expected value', async () => {
-    const { world, time, a, b } = await begun();
+    const { world, time, a, b } = await usedCounter();
     expect(await time.settled(orders(b).compareAndSet(2, 9))).toBe(false);
     expect(await time.settled(orders(b).compareAndSet(3, 10))).toBe(true);
     const from = world.requests.length;
@@ -97,9 +97,9 @@ describe('a counter', () => {
     const { world, time, a } = new World();
     for (const n of [0.5, Number.NaN, Infinity, 2 ** 53, '1' as unknown as number]) {
       expect(await rejection(orders(a).add(n))).toMatchObject({ code: 'INVALID_ARGUMENT' });
-      expect(await endOf(orders(a).compareAndSet(n, 1))).toBe('INVALID_ARGUMENT');
+      expect(await outcomeOf(orders(a).compareAndSet(n, 1))).toBe('INVALID_ARGUMENT');
     }
-    expect(await endOf(orders(a).add(1, { timeout: 'soon' }))).toBe('INVALID_ARGUMENT');
+    expect(await outcomeOf(orders(a).add(1, { timeout: 'soon' }))).toBe('INVALID_ARGUMENT');
     expect(() => a.shared.counter('')).toThrow(/name/);
     expect(world.requests).toEqual([]);
     const most = Number.MAX_SAFE_INTEGER;
@@ -122,7 +122,7 @@ describe('a counter', () => {
   });
 
   it('continues from a manually edited value', async () => {
-    const { world, time, a } = await begun();
+    const { world, time, a } = await usedCounter();
     const text = must(world.store.peek(NAME)).metadata.annotations?.['leasehold.dev/state'] ?? '';
     const corrected = text.replace('value=3', 'value=100');
     world.store.editByHand(NAME, { annotations: { 'leasehold.dev/state': corrected } });
@@ -147,7 +147,7 @@ describe('a counter', () => {
       'v=1 value=1',
     ]) {
       world.store.editByHand(NAME, { annotations: { 'leasehold.dev/state': text } });
-      expect(await time.settled(endOf(orders(a).add(1)))).toBe('UNREADABLE_RECORD');
+      expect(await time.settled(outcomeOf(orders(a).add(1)))).toBe('UNREADABLE_RECORD');
     }
   });
 });
@@ -157,7 +157,7 @@ describe('a counter write that fails or loses its response', () => {
     const what = JSON.stringify(fault);
     it(`applies an add exactly once, with or without concurrent writers: ${what}`, async () => {
       for (const others of [0, 1, 5]) {
-        const { world, time, a, b } = await begun();
+        const { world, time, a, b } = await usedCounter();
         world.injectOnce(on('a', 'replace', NAME), fault);
         const adding = orders(a).add(10);
         for (let turn = 0; turn < others; turn += 1) {
@@ -183,7 +183,7 @@ describe('a counter write that fails or loses its response', () => {
   }
 
   it('returns true from a compareAndSet that was stored', async () => {
-    const { world, time, a, b } = await begun();
+    const { world, time, a, b } = await usedCounter();
     world.injectOnce(on('a', 'replace', NAME), { kind: 'lose-answer', after: 100 });
     const setting = orders(a).compareAndSet(3, 7);
     await time.advance(50);
@@ -193,7 +193,7 @@ describe('a counter write that fails or loses its response', () => {
 
   it('applies a delayed add exactly once, even if the next add cancels it out', async () => {
     for (let lands = 50; lands < 110; lands += 0.5) {
-      const { world, time, a } = await begun();
+      const { world, time, a } = await usedCounter();
       world.injectOnce(on('a', 'replace', NAME), { kind: 'late', after: 50, lands });
       const adding = orders(a).add(1);
       await time.advance(20);
@@ -204,7 +204,7 @@ describe('a counter write that fails or loses its response', () => {
   });
 
   it('fails with UNKNOWN_OUTCOME if the counter was deleted meanwhile', async () => {
-    const { world, time, a, b } = await begun();
+    const { world, time, a, b } = await usedCounter();
     world.injectOnce(on('a', 'replace', NAME), { kind: 'lose-answer', after: 100 });
     const adding = rejection(orders(a).add(1));
     await time.advance(50);
@@ -216,7 +216,7 @@ describe('a counter write that fails or loses its response', () => {
   });
 
   it('fails with UNKNOWN_OUTCOME if the writer annotations were corrupted meanwhile', async () => {
-    const { world, time, a } = await begun();
+    const { world, time, a } = await usedCounter();
     world.injectOnce(on('a', 'replace', NAME), { kind: 'lose-answer', after: 100 });
     const adding = rejection(orders(a).add(1));
     await time.advance(50);
@@ -229,7 +229,7 @@ describe('a counter write that fails or loses its response', () => {
   });
 
   it('fails with UNKNOWN_OUTCOME if 64 other writers have evicted its entry meanwhile', async () => {
-    const { world, time, a } = await begun();
+    const { world, time, a } = await usedCounter();
     world.injectOnce(on('a', 'replace', NAME), { kind: 'lose-answer', after: 5_000 });
     const adding = rejection(orders(a).add(1));
     await time.advance(50);
@@ -245,7 +245,7 @@ describe('a counter write that fails or loses its response', () => {
 
 describe('an interrupted counter add', () => {
   it('adds nothing if it never reached the API server', async () => {
-    const { world, time, a } = await begun();
+    const { world, time, a } = await usedCounter();
     a.host.cut = true;
     const stuck = orders(a).add(1, { timeout: '1s' });
     const [waiting, aborting] = [orders(a).add(10, { timeout: '500ms' }), new AbortController()];
@@ -268,7 +268,7 @@ describe('an interrupted counter add', () => {
   });
 
   it('is not resent with the other adds of its batch', async () => {
-    const { time, a } = await begun();
+    const { time, a } = await usedCounter();
     a.host.cut = true;
     const given = rejection(orders(a).add(10, { timeout: 500 }));
     const goesOn = orders(a).add(1);
@@ -279,7 +279,7 @@ describe('an interrupted counter add', () => {
   });
 
   it('with an unknown outcome cannot take effect after a later get', async () => {
-    const { world, time, a } = await begun();
+    const { world, time, a } = await usedCounter();
     // The delayed write arrives before, during or after the read.
     for (const lands of [100, 101, 102, 103, 104, 105, 110, 5_000]) {
       const before = await time.settled(orders(a).get());
@@ -294,7 +294,7 @@ describe('an interrupted counter add', () => {
   });
 
   it('adds nothing if it times out while all writes are rejected', async () => {
-    const { world, time, a } = await begun();
+    const { world, time, a } = await usedCounter();
     const stop = world.injectEach(on('a', 'replace', NAME), { kind: 'refuse', status: 429 });
     const refused = rejection(orders(a).add(1, { timeout: 3_000 }));
     expect(await time.settled(refused)).toMatchObject({ code: 'TIMEOUT' });
@@ -318,7 +318,7 @@ describe('an interrupted counter add', () => {
   });
 
   it('completes on close if it is in flight, fails with CLOSED otherwise, and leaves no timer', async () => {
-    const { world, time, a } = await begun();
+    const { world, time, a } = await usedCounter();
     world.injectOnce(on('a', 'replace', NAME), { kind: 'slow', there: 50, back: 50 });
     const first = orders(a).add(1);
     await time.advance(10);
@@ -335,7 +335,7 @@ describe('an interrupted counter add', () => {
   });
 
   it('fails with UNKNOWN_OUTCOME if the client closes and the response is lost', async () => {
-    const { world, time, a } = await begun();
+    const { world, time, a } = await usedCounter();
     world.injectOnce(on('a', 'replace', NAME), { kind: 'lose-answer', after: 50 });
     const adding = rejection(orders(a).add(1));
     await time.advance(10);
@@ -344,9 +344,9 @@ describe('an interrupted counter add', () => {
   });
 
   it('reports a permanent FORBIDDEN, or UNKNOWN_OUTCOME if it may have been stored', async () => {
-    const { world, time, a } = await begun();
+    const { world, time, a } = await usedCounter();
     const stop = world.injectEach(on('a', 'replace', NAME), FORBIDDEN);
-    expect(await time.settled(endOf(orders(a).add(1)))).toBe('FORBIDDEN');
+    expect(await time.settled(outcomeOf(orders(a).add(1)))).toBe('FORBIDDEN');
     stop();
     world.injectEach(on('a', 'replace', NAME), { kind: 'lose-answer', after: 10 });
     world.injectEach(on('a', 'get', NAME), FORBIDDEN);

@@ -4,7 +4,7 @@ import type { Held } from '../../../src/primitives/lock/held.ts';
 import type { AcquireOptions, Lock } from '../../../src/primitives/lock/lock.ts';
 import type { Semaphore } from '../../../src/primitives/lock/semaphore.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { TTL, endOf, on, rejection, sessionOf, sleep } from './world/helpers.ts';
+import { TTL, outcomeOf, on, rejection, sessionOf, sleep } from './world/helpers.ts';
 import { World } from './world/world.ts';
 
 const DETECT = { detectDeadlock: true } as const;
@@ -22,7 +22,7 @@ function nested(
     await sleep(world, 500);
     await second.run(() => sleep(world, 100), options);
   });
-  return endOf(running);
+  return outcomeOf(running);
 }
 
 function circle(world: World, options: readonly AcquireOptions[]): Promise<string>[] {
@@ -148,7 +148,7 @@ describe('deadlock detection', () => {
       await a.lock('y').run(() => sleep(world, 10), DETECT);
       await ahead;
     });
-    const ends = await time.settled(Promise.all([ofB, endOf(ofA)]), 4 * TTL);
+    const ends = await time.settled(Promise.all([ofB, outcomeOf(ofA)]), 4 * TTL);
     expect([...ends].sort()).toEqual(['DEADLOCK', 'done']);
   });
 
@@ -244,7 +244,7 @@ describe('deadlock detection', () => {
     expect(waiting).toHaveLength(2);
     expect(world.requests.filter(on('a', 'get', session))).toEqual([]);
     await time.settled(y.release());
-    for (const held of waiting) await world.passOn(held);
+    for (const held of waiting) await world.acquireAndRelease(held);
   });
 
   it('sends no requests while no lock is held, and few otherwise', async () => {

@@ -66,7 +66,7 @@ describe('a process whose session was deleted', () => {
     await time.advance(UNNOTICED_MS);
     expect(world.queue('x')).toHaveLength(2);
     await time.settled(held.release());
-    await world.passOn(third, 100);
+    await world.acquireAndRelease(third, 100);
     await time.settled(second, 100);
   });
 

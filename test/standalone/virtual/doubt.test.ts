@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { FAULTS, endOf, on, rejection, sessionOf, sessionsIn } from './world/helpers.ts';
+import { FAULTS, outcomeOf, on, rejection, sessionOf, sessionsIn } from './world/helpers.ts';
 import { contended, locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
@@ -45,7 +45,7 @@ describe('a write that fails or loses its response', () => {
       expect(held.valid).toBe(true);
       expect(world.holders('x')).toHaveLength(1);
       await time.settled(held.release());
-      await world.passOn(waiting, 1_000);
+      await world.acquireAndRelease(waiting, 1_000);
       expect(world.store.peek('x')).toBeUndefined();
     });
 
@@ -56,7 +56,7 @@ describe('a write that fails or loses its response', () => {
       await time.advance(15_000);
       expect(world.queue('x')).toHaveLength(1);
       await time.settled(held.release());
-      await world.passOn(waiting, 1_000);
+      await world.acquireAndRelease(waiting, 1_000);
       expect(world.store.peek('x')).toBeUndefined();
     });
 
@@ -99,7 +99,7 @@ describe('a lock CREATE that arrives after its caller gave up', () => {
 
     await time.advance(10_000);
     expect(world.holders('x')).toEqual(voided);
-    await world.passOn(b.acquire('x'), 5_000);
+    await world.acquireAndRelease(b.acquire('x'), 5_000);
     expect(world.store.peek('x')).toBeUndefined();
     await time.settled(Promise.all([a.close(), b.close()]));
     // A session with an abandoned attempt is revoked instead of deleted.
@@ -146,7 +146,7 @@ describe('a session with too many abandoned attempts', () => {
       after: 1,
     });
     for (let turn = 0; turn < 256; turn += 1) {
-      await time.settled(endOf(a.lock('x').tryAcquire()));
+      await time.settled(outcomeOf(a.lock('x').tryAcquire()));
       // Pause, because immediate retries would be treated as a busy loop.
       await time.advance(40);
     }

@@ -3,14 +3,14 @@ import { firstAbort } from '../../../src/util/abort.ts';
 import type { Leadership } from '../../../src/primitives/election/term.ts';
 import { editInLoop } from '../sim/life/edit-loop.ts';
 import { notesOf } from '../unit/notes-of.ts';
-import { candidate, contested, led, leaseOf, unled } from './world/candidates.ts';
-import { guardSays, on, rejection } from './world/helpers.ts';
+import { candidate, contested, withLeader, leaseOf, withoutLeader } from './world/candidates.ts';
+import { guardDenial, on, rejection } from './world/helpers.ts';
 import { LEASE_DURATION, RENEW_DEADLINE, RETRY_PERIOD } from './world/times.ts';
 import { World } from './world/world.ts';
 
 describe('an election', () => {
   it('without a Lease is won by a single CREATE in the format of client-go', async () => {
-    const { world, time, term } = await led();
+    const { world, time, term } = await withLeader();
     expect(world.requestsOn('controller').filter((sent) => sent !== 'a watch')).toEqual([
       'a create',
     ]);
@@ -65,7 +65,7 @@ describe('an election', () => {
   });
 
   it('leaves a free Lease after a resignation if there is no other candidate', async () => {
-    const { world, time, a, term } = await led();
+    const { world, time, a, term } = await withLeader();
     await time.settled(term.resign());
     expect(leaseOf(world).spec).toMatchObject({ holderIdentity: '', leaseDurationSeconds: 1 });
     await time.settled(a.process.close());
@@ -75,7 +75,7 @@ describe('an election', () => {
 
   it('is transferred to the named successor if it campaigns within one retry period', async () => {
     for (const named of ['c_1', 'nobody']) {
-      const { world, time, b, term } = await led();
+      const { world, time, b, term } = await withLeader();
       const c = candidate(world, 'c');
       const leaders: string[] = [];
       const stand = async (who: ReturnType<typeof candidate>): Promise<Leadership> => {
@@ -100,7 +100,7 @@ describe('an election', () => {
   });
 
   it('is transferred to the named successor even if the work resigns on abort', async () => {
-    const { world, time, b, term } = await led();
+    const { world, time, b, term } = await withLeader();
     const c = candidate(world, 'c');
     void b.lead();
     const wanted = c.lead();
@@ -112,7 +112,7 @@ describe('an election', () => {
   });
 
   it('keeps its leader through an outage shorter than the renew deadline', async () => {
-    const { world, time, a, b, term } = await led();
+    const { world, time, a, b, term } = await withLeader();
     void b.lead();
     for (let round = 0; round < 5; round += 1) {
       await time.advance(20_000);
@@ -136,7 +136,7 @@ describe('an election', () => {
   });
 
   it('keeps its leader when the labels of the Lease are edited', async () => {
-    const { world, time, term } = await led();
+    const { world, time, term } = await withLeader();
     for (let edits = 0; edits < 20; edits += 1) {
       await time.advance(700);
       world.store.editByHand('controller', { labels: { edits: String(edits) } });
@@ -146,7 +146,7 @@ describe('an election', () => {
   });
 
   it('replaces a dead leader even if the labels of the Lease keep changing', async () => {
-    const { world, time, a, b } = await led();
+    const { world, time, a, b } = await withLeader();
     a.process.crash();
     editInLoop(world, 'controller', () => 900);
     await time.settled(b.lead(), LEASE_DURATION + 3_000);
@@ -156,13 +156,13 @@ describe('an election', () => {
     const { world, a, term } = await contested(5_000);
     world.store.editByHand('controller', {}, { leaseDurationSeconds: 1 });
     // Pause the leader before it can restore the correct duration.
-    await world.standstill(a.process, 6_000);
+    await world.pauseFor(a.process, 6_000);
     expect(term.valid).toBe(true);
     expect(leaseOf(world).spec?.holderIdentity).toBe('a_1');
   });
 
   it('retries at most once per second while the guard denies a takeover, and reports that once', async () => {
-    const { world, time, a, b } = await led();
+    const { world, time, a, b } = await withLeader();
     a.process.crash();
     const waiting = b.lead();
     const isTaking = on('b', 'replace');
@@ -170,7 +170,7 @@ describe('an election', () => {
     world.inject((request) => {
       if (!isTaking(request)) return undefined;
       until ??= time.now + 20_000;
-      return time.now < until ? guardSays('held') : undefined;
+      return time.now < until ? guardDenial('held') : undefined;
     });
     await time.settled(waiting, 45_000);
     expect(world.requests.filter(isTaking).length).toBeLessThanOrEqual(22);
@@ -178,7 +178,7 @@ describe('an election', () => {
   });
 
   it('reports an API error once per incident, even if reads succeed in between', async () => {
-    const { world, time, a, b } = await led();
+    const { world, time, a, b } = await withLeader();
     a.process.crash();
     const waiting = b.lead();
     const stop = world.injectEach(on('b', 'replace'), { kind: 'refuse', status: 429 });
@@ -199,7 +199,7 @@ describe('an election', () => {
   it('recognizes its own winning write after the response was lost', async () => {
     const given = new World();
     given.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 50 });
-    const { world, time, a, b, term } = await led(given);
+    const { world, time, a, b, term } = await withLeader(given);
     expect(world.requests.filter(on('a', 'create'))).toHaveLength(1);
     const waiting = b.lead();
     await time.advance(1_000);
@@ -234,7 +234,7 @@ describe('an election', () => {
   });
 
   it('releases the Lease if the client closes while the response to its winning write is lost', async () => {
-    const { world, time, a, b } = unled();
+    const { world, time, a, b } = withoutLeader();
     world.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 2_000 });
     const campaign = rejection(a.lead());
     await time.advance(1_000);
@@ -245,7 +245,7 @@ describe('an election', () => {
   });
 
   it('releases a Lease won by any aborted campaign before the client closes', async () => {
-    const { world, time, a } = unled();
+    const { world, time, a } = withoutLeader();
     world.injectOnce(on('a', 'create'), { kind: 'slow', there: 3_000, back: 1 });
     const stop = new AbortController();
     const campaign = rejection(a.election.acquire({ signal: stop.signal }));
@@ -258,7 +258,7 @@ describe('an election', () => {
   });
 
   it('ends a term whose Lease was taken or deleted by hand', async () => {
-    const { world, time, a, term } = await led();
+    const { world, time, a, term } = await withLeader();
     const taken = { ...leaseOf(world), spec: { holderIdentity: 'thief' } };
     world.store.replace(taken, { manager: 'kubectl-edit' });
     await time.advance(RETRY_PERIOD + 100);
@@ -299,7 +299,7 @@ describe('an election', () => {
     'does not take a %s Lease of the same name, even if it looks free or expired',
     async (role) => {
       const labels = { 'leasehold.dev/role': role };
-      const { world, time, a } = unled();
+      const { world, time, a } = withoutLeader();
       for (const holderIdentity of ['', 'somebody']) {
         const spec = { holderIdentity, leaseDurationSeconds: 1, leaseTransitions: 0 };
         world.store.create({ metadata: { name: 'controller', labels }, spec });
@@ -316,7 +316,7 @@ describe('an election', () => {
   );
 
   it('is not overwritten by a counter, latch, barrier or job of the same name', async () => {
-    const { world, time, b, term } = await led();
+    const { world, time, b, term } = await withLeader();
     const { shared, schedules } = b.process;
     for (const use of [
       shared.counter('controller').add(1),
@@ -332,7 +332,7 @@ describe('an election', () => {
 
   it('is not taken from a live leader by a candidate that resumes after a long pause', async () => {
     const { world, time, b, term } = await contested(10_000);
-    await world.standstill(b.process, 60_000);
+    await world.pauseFor(b.process, 60_000);
     await time.advance(60_000);
     expect(term.valid).toBe(true);
     expect(b.election.leadership).toBeUndefined();

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Election } from '../../../src/primitives/election/election.ts';
 import type { Leadership } from '../../../src/primitives/election/term.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { candidate, contested, led, leaseOf } from './world/candidates.ts';
+import { candidate, contested, withLeader, leaseOf } from './world/candidates.ts';
 import { on, sleep } from './world/helpers.ts';
 import { LEASE_DURATION } from './world/times.ts';
 import { World } from './world/world.ts';
@@ -73,7 +73,7 @@ describe('a former leader', () => {
   });
 
   it('that used acquire() waits a lease duration from its last renewal, because its work may still run', async () => {
-    const { world, time, a } = await led();
+    const { world, time, a } = await withLeader();
     await time.advance(30_000);
     const cutAt = time.now;
     await world.outage(a.process, OUTAGE);
@@ -160,7 +160,7 @@ describe('a former leader', () => {
 
 describe('a candidate that compares its lease duration with that of the leader', () => {
   it('warns once per term if they differ', async () => {
-    const { world, time, term } = await led();
+    const { world, time, term } = await withLeader();
     const b = candidate(world, 'b', { leaseDuration: '20s' });
     const next = b.lead();
     await time.advance(60_000);

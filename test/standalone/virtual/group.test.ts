@@ -16,7 +16,7 @@ async function seenBy(world: World, process: VirtualProcess): Promise<string[]> 
 }
 
 /** Collects the group states that an observer receives. */
-function told(process: VirtualProcess): GroupState[] {
+function observedStates(process: VirtualProcess): GroupState[] {
   return collected(process.groups.group('workers').observe(), (state) => state);
 }
 
@@ -46,7 +46,7 @@ describe('a group', () => {
   it('notifies an observer of the initial members and of each join, leave and death', async () => {
     const { world, time } = new World();
     const [a, b, o] = [world.process('a'), world.process('b'), world.process('o')];
-    const states = told(o);
+    const states = observedStates(o);
     await time.advance(100);
     expect(states).toEqual([{ members: [], joined: [], left: [] }]);
     const first = await time.settled(join(a));
@@ -76,7 +76,7 @@ describe('a group', () => {
     stop();
     // Wait for the watch to reconnect.
     await time.advance(10_000);
-    const states = told(a);
+    const states = observedStates(a);
     await time.settled(join(world.process('b')));
     await time.advance(100);
     expect(states.map(({ members }) => members.length)).toEqual([1, 2]);
@@ -86,7 +86,7 @@ describe('a group', () => {
     const { world, time } = new World();
     const members = ['a', 'b', 'c'].map((name) => world.process(name));
     const o = world.process('o');
-    const states = told(o);
+    const states = observedStates(o);
     await time.settled(Promise.all(members.map((process) => join(process))));
     await time.advance(90_000);
     // One GET for the group, and one for the session of a member.
@@ -178,7 +178,7 @@ describe('a group', () => {
     for (let moment = 1; moment <= 25; moment += 1) {
       const { time, a } = new World();
       let left = moment;
-      a.host.hesitation = () => ((left -= 1) === 0 ? TTL : 0);
+      a.host.stallHook = () => ((left -= 1) === 0 ? TTL : 0);
       const member = await time.settled(join(a), 4 * TTL);
       await time.advance(1);
       if (a.eventsOf('membership-lost').length > 0) lost += 1;
@@ -230,7 +230,7 @@ describe('a group', () => {
     await time.settled(join(a));
     await time.settled(join(a));
     await time.settled(join(b));
-    const states = told(b);
+    const states = observedStates(b);
     await time.advance(3_000);
     await time.settled(a.close());
     await time.advance(100);

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { SentRequest } from '../sim/world/network.ts';
-import { FORBIDDEN, guardSays, on, rejection } from './world/helpers.ts';
+import { FORBIDDEN, guardDenial, on, rejection } from './world/helpers.ts';
 import { contended } from './world/locked.ts';
 import { World } from './world/world.ts';
 
 describe('when the guard denies writes to the entries of others', () => {
   it('a holder removes only its own entry, and the waiter gets the lock', async () => {
     const { world, time, held, waiting } = await contended(1_000);
-    world.injectEach(on('a', 'replace', 'x'), guardSays('settle'));
+    world.injectEach(on('a', 'replace', 'x'), guardDenial('settle'));
     await time.settled(held.release(), 10_000);
     // Five rejections in total, including the conflict of the initial DELETE.
     expect(world.requests.filter(on('a', 'replace', 'x'))).toHaveLength(4);

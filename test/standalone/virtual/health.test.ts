@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Leadership } from '../../../src/primitives/election/term.ts';
-import { alone, candidate, leaseOf, unled } from './world/candidates.ts';
+import { soleCandidate, candidate, leaseOf, withoutLeader } from './world/candidates.ts';
 import { rejection, sleep } from './world/helpers.ts';
 import { LEASE_DURATION, RENEW_DEADLINE, RETRY_PERIOD } from './world/times.ts';
 import { World } from './world/world.ts';
@@ -9,7 +9,7 @@ import { firstAbort } from '../../../src/util/abort.ts';
 describe('a candidate with a health check', () => {
   it('does not campaign until it is healthy', async () => {
     let healthy = false;
-    const { world, time, process, election, lead } = alone({ health: () => healthy });
+    const { world, time, process, election, lead } = soleCandidate({ health: () => healthy });
     const waiting = lead();
     await time.advance(60_000);
     expect(world.store.names()).toEqual([]);
@@ -30,18 +30,18 @@ describe('a candidate with a health check', () => {
     ['never returns', () => new Promise<boolean>(() => undefined), 'longer than 500 ms'],
     ['returns a value other than true', () => 'yes' as unknown as boolean, 'did not return true'],
   ])('counts as unhealthy if the check %s', async (_, health, detail) => {
-    const { world, time, process, lead } = alone({ health, healthTimeout: 500 });
+    const { world, time, process, lead } = soleCandidate({ health, healthTimeout: 500 });
     void lead();
     await time.advance(60_000);
     expect(world.store.names()).toEqual([]);
-    const [told, ...more] = process.eventsOf('unhealthy');
-    expect(told?.detail).toContain(detail);
+    const [reported, ...more] = process.eventsOf('unhealthy');
+    expect(reported?.detail).toContain(detail);
     expect(more).toEqual([]);
   });
 
   it('resigns after its work has stopped when it becomes unhealthy, and leads again once healthy', async () => {
     let healthy = true;
-    const { world, time, a, b } = unled({ health: () => Promise.resolve(healthy) });
+    const { world, time, a, b } = withoutLeader({ health: () => Promise.resolve(healthy) });
     const terms: string[] = [];
     void a.election.run(async (term) => {
       terms.push(term.identity);
@@ -70,7 +70,7 @@ describe('a candidate with a health check', () => {
 
   it('loses its term if it is unhealthy and its work does not stop, and is replaced after the lease duration', async () => {
     let healthy = true;
-    const { world, time, a, b } = unled({ health: () => healthy });
+    const { world, time, a, b } = withoutLeader({ health: () => healthy });
     let term: Leadership | undefined;
     void a.election.run((led) => {
       term = led;
@@ -87,18 +87,18 @@ describe('a candidate with a health check', () => {
   });
 
   it('does not call the check again while a call is pending', async () => {
-    let asked = 0;
-    let answer: (healthy: boolean) => void = () => undefined;
+    let calls = 0;
+    let respond: (healthy: boolean) => void = () => undefined;
     const health = (): Promise<boolean> => {
-      asked += 1;
-      return asked === 1 ? new Promise((resolve) => (answer = resolve)) : Promise.resolve(true);
+      calls += 1;
+      return calls === 1 ? new Promise((resolve) => (respond = resolve)) : Promise.resolve(true);
     };
-    const { world, time, lead } = alone({ health });
+    const { world, time, lead } = soleCandidate({ health });
     const waiting = lead();
     await time.advance(60_000);
-    expect(asked).toBe(1);
+    expect(calls).toBe(1);
     expect(world.store.names()).toEqual([]);
-    answer(true);
+    respond(true);
     await time.settled(waiting, RETRY_PERIOD + 100);
   });
 
@@ -116,17 +116,17 @@ describe('a candidate with a health check', () => {
   });
 
   it('stops calling the check after close', async () => {
-    let asked = 0;
+    let calls = 0;
     const health = (): boolean => {
-      asked += 1;
+      calls += 1;
       return true;
     };
-    const { time, a } = unled({ health });
+    const { time, a } = withoutLeader({ health });
     await time.settled(a.lead());
     await time.settled(a.process.close());
-    const before = asked;
+    const before = calls;
     await time.advance(60_000);
-    expect(asked).toBe(before);
+    expect(calls).toBe(before);
     expect(a.process.host.timers).toBe(0);
   });
 });
@@ -134,7 +134,7 @@ describe('a candidate with a health check', () => {
 describe('a candidate with standFor', () => {
   it('does not take a free Lease until it has been continuously healthy for that long', async () => {
     let healthy = true;
-    const { world, time, election, lead } = alone({ standFor: '5s', health: () => healthy });
+    const { world, time, election, lead } = soleCandidate({ standFor: '5s', health: () => healthy });
     const waiting = lead();
     await time.advance(3_500);
     expect(world.store.names()).toEqual([]);
@@ -148,7 +148,7 @@ describe('a candidate with standFor', () => {
   });
 
   it('does not wait again after a term', async () => {
-    const { time, election, lead } = alone({ standFor: '60s' });
+    const { time, election, lead } = soleCandidate({ standFor: '60s' });
     const term = await time.settled(lead(), 61_000);
     await time.settled(term.resign());
     await time.settled(lead(), RETRY_PERIOD + 100);

@@ -8,10 +8,10 @@ import {
 } from '../../../src/primitives/schedule/pause-and-trigger.ts';
 import type { OnceOptions } from '../../../src/primitives/schedule/options.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { type Crew, EVERY_MINUTE, UNTIL_FIRST_MS } from './world/crew.ts';
+import { type JobRunners, EVERY_MINUTE, UNTIL_FIRST_MS } from './world/crew.ts';
 import { MINUTE, must, on, rejection, sleep } from './world/helpers.ts';
-import { hired } from './world/hired.ts';
-import { tools } from './world/tools.ts';
+import { withRunningJob } from './world/hired.ts';
+import { adminTools } from './world/tools.ts';
 import { World } from './world/world.ts';
 
 const HOURLY: OnceOptions = { cron: '0 * * * *', atMost: '10m' };
@@ -23,12 +23,12 @@ const jobOf = ({ schedules }: VirtualProcess, options = EVERY_MINUTE) =>
 describe('a paused job', () => {
   it('skips its ticks in all processes until it is resumed', async () => {
     const { time, crew } = new World();
-    const [a, b] = [crew.hire('a'), crew.hire('b')];
+    const [a, b] = [crew.start('a'), crew.start('b')];
     await time.advance(UNTIL_FIRST_MS + 1_000);
     await time.settled(jobOf(a).pause());
     await time.settled(jobOf(b).pause());
     await time.advance(3 * MINUTE);
-    crew.hire('late');
+    crew.start('late');
     expect(await crew.ticksAfter(MINUTE)).toEqual(['00:17:00']);
     expect(a.eventsOf('tick-paused')).toHaveLength(4);
     await time.settled(jobOf(b).resume());
@@ -37,12 +37,12 @@ describe('a paused job', () => {
 
   it('does not catch up skipped ticks after it is resumed, even with catchUp last', async () => {
     const last: OnceOptions = { ...HOURLY, catchUp: 'last' };
-    const { time, crew, a } = await hired(45 * MINUTE, last);
+    const { time, crew, a } = await withRunningJob(45 * MINUTE, last);
     expect(crew.ticks).toEqual(['01:00:00']);
     await time.settled(jobOf(a, last).pause());
     await time.advance(60 * MINUTE);
     await time.settled(jobOf(a, last).resume());
-    crew.hire('b', last);
+    crew.start('b', last);
     expect(await crew.ticksAfter(30 * MINUTE)).toEqual(['01:00:00']);
     expect(await crew.ticksAfter(30 * MINUTE)).toEqual(['01:00:00', '03:00:00']);
   });
@@ -54,7 +54,7 @@ describe('a paused job', () => {
       throw new Error('no paper');
     };
     const again: OnceOptions = { ...EVERY_MINUTE, retries: 3, backoff: '1s' };
-    const a = crew.hire('a', again);
+    const a = crew.start('a', again);
     await time.advance(UNTIL_FIRST_MS + 1_000);
     await time.settled(jobOf(a, again).pause());
     expect(await crew.ticksAfter(30_000)).toHaveLength(1);
@@ -64,7 +64,7 @@ describe('a paused job', () => {
   it('stays paused if it was paused before any process started, with any annotation value', async () => {
     const { world, time, crew } = new World();
     await time.settled(jobOf(world.process('early')).pause());
-    crew.hire('a');
+    crew.start('a');
     await time.advance(2 * MINUTE);
     const lease = must(world.store.peek('report'));
     const annotations = { ...lease.metadata.annotations, [PAUSED]: 'by Mia' };
@@ -78,12 +78,12 @@ describe('a paused job', () => {
     'starts a run that races with the pause only if its write was stored first: %s',
     async (kind) => {
       const { world, time, crew } = new World();
-      crew.hire('a');
-      const op = tools(world);
+      crew.start('a');
+      const op = adminTools(world);
       await time.advance(UNTIL_FIRST_MS - 1_000);
       const paused: string[] = [];
       world.injectOnce(on('a', 'replace', 'report'), { kind, after: 2_000 }, () => {
-        void setPaused(op.workshop, 'report', 0, {}).then((result) => paused.push(result));
+        void setPaused(op.casContext, 'report', 0, {}).then((result) => paused.push(result));
       });
       await time.advance(MINUTE);
       expect(paused).toEqual(['changed']);
@@ -96,7 +96,7 @@ describe('a paused job', () => {
 describe('a manually triggered job', () => {
   it('runs immediately in exactly one process, and then follows its schedule', async () => {
     const { time, crew } = new World();
-    const crowd = ['a', 'b', 'c', 'd'].map((name) => crew.hire(name, HOURLY));
+    const crowd = ['a', 'b', 'c', 'd'].map((name) => crew.start(name, HOURLY));
     await time.advance(5 * MINUTE);
     await time.settled(jobOf(must(crowd[2]), HOURLY).trigger());
     expect(await crew.ticksAfter(1_000)).toEqual(['00:21:40']);
@@ -106,7 +106,7 @@ describe('a manually triggered job', () => {
 
   it('runs even while it is paused', async () => {
     const { time, crew } = new World();
-    const a = crew.hire('a');
+    const a = crew.start('a');
     await time.settled(jobOf(a).pause());
     await time.settled(jobOf(a).trigger());
     expect(await crew.ticksAfter(5 * MINUTE)).toHaveLength(1);
@@ -115,7 +115,7 @@ describe('a manually triggered job', () => {
   it('does not replace a scheduled tick that is due at the same time', async () => {
     for (const before of [50, 5, 0, -5, -50]) {
       const { time, crew } = new World();
-      const [a] = [crew.hire('a'), crew.hire('b')];
+      const [a] = [crew.start('a'), crew.start('b')];
       await time.advance(UNTIL_FIRST_MS - before);
       const asking = jobOf(a).trigger();
       await time.advance(10_000);
@@ -133,8 +133,8 @@ describe('a manually triggered job', () => {
       await sleep(world, 20_000);
       running -= 1;
     };
-    const a = crew.hire('a', HOURLY);
-    crew.hire('b', HOURLY);
+    const a = crew.start('a', HOURLY);
+    crew.start('b', HOURLY);
     await time.advance(1_000);
     for (const wait of [5_000, 30_000]) {
       await time.settled(jobOf(a, HOURLY).trigger());
@@ -149,7 +149,7 @@ describe('a manually triggered job', () => {
     crew.work = () => {
       throw new Error('no paper');
     };
-    const a = crew.hire('a', again);
+    const a = crew.start('a', again);
     await time.advance(1_000);
     await time.settled(jobOf(a, again).trigger());
     await time.advance(5 * MINUTE);
@@ -163,16 +163,16 @@ describe('a manually triggered job', () => {
 
   it('runs exactly once if a process closes while its start write has an unknown outcome', async () => {
     for (const kind of ['lose-answer', 'lose-request'] as const) {
-      const { world, time, crew, a } = await hired(1_000, HOURLY);
-      const op = tools(world);
+      const { world, time, crew, a } = await withRunningJob(1_000, HOURLY);
+      const op = adminTools(world);
       world.injectOnce(on('a', 'replace', 'report'), { kind, after: 1_000 });
-      const { now } = must(await time.settled(findJob(op.workshop, 'report')));
-      await time.settled(requestRun(op.workshop, 'report', { id: 'x', at: now() }));
+      const { now } = must(await time.settled(findJob(op.casContext, 'report')));
+      await time.settled(requestRun(op.casContext, 'report', { id: 'x', at: now() }));
       await time.advance(500);
       // Process a closes before it knows the outcome and rolls its run back, which restores the request for others.
       const closing = a.close();
       await time.advance(1_000);
-      crew.hire('b', HOURLY);
+      crew.start('b', HOURLY);
       await time.settled(closing);
       await time.advance(5_000);
       expect(crew.done.map(({ by }) => by)).toEqual(['b']);
@@ -181,36 +181,36 @@ describe('a manually triggered job', () => {
 });
 
 describe('the caller that triggers a job', () => {
-  const ask = async (crew: Crew): Promise<RequestOutcome> => {
+  const ask = async (crew: JobRunners): Promise<RequestOutcome> => {
     const { world } = crew;
-    const { workshop } = tools(world);
-    const { now } = must(await world.time.settled(findJob(workshop, 'report')));
+    const { casContext } = adminTools(world);
+    const { now } = must(await world.time.settled(findJob(casContext, 'report')));
     const request = { id: 'x', at: now() };
-    const open = must(await world.time.settled(requestRun(workshop, 'report', request)));
-    return world.time.settled(awaitRun(workshop, 'report', open), 70_000);
+    const open = must(await world.time.settled(requestRun(casContext, 'report', request)));
+    return world.time.settled(awaitRun(casContext, 'report', open), 70_000);
   };
 
   it('learns which process runs it', async () => {
-    const { crew } = await hired(1_000, HOURLY);
+    const { crew } = await withRunningJob(1_000, HOURLY);
     expect(await ask(crew)).toMatchObject({ kind: 'began', run: { process: 'a' } });
   });
 
   it('learns that no process started the run, and the request is withdrawn', async () => {
-    const { time, crew, a } = await hired(1_000, HOURLY);
+    const { time, crew, a } = await withRunningJob(1_000, HOURLY);
     await time.settled(a.close());
     expect(await ask(crew)).toEqual({ kind: 'not-begun' });
     expect(crew.annotation('request')).toBeUndefined();
-    crew.hire('b', HOURLY);
+    crew.start('b', HOURLY);
     await time.advance(10_000);
     expect(crew.done).toEqual([]);
   });
 
   it('shares one run with concurrent callers', async () => {
-    const { world, time, crew, a } = await hired(1_000, HOURLY);
+    const { world, time, crew, a } = await withRunningJob(1_000, HOURLY);
     a.host.pause();
-    const { workshop } = tools(world);
-    const { now } = must(await time.settled(findJob(workshop, 'report')));
-    const asked = ['x', 'y'].map((id) => requestRun(workshop, 'report', { id, at: now() }));
+    const { casContext } = adminTools(world);
+    const { now } = must(await time.settled(findJob(casContext, 'report')));
+    const asked = ['x', 'y'].map((id) => requestRun(casContext, 'report', { id, at: now() }));
     const ids = (await time.settled(Promise.all(asked))).map((request) => request?.id);
     expect(new Set(ids).size).toBe(1);
     a.host.resume();
@@ -220,7 +220,7 @@ describe('the caller that triggers a job', () => {
 
   it('gets ABORTED when its signal aborts, and CLOSED when the client closes', async () => {
     const { time, crew } = new World();
-    const a = crew.hire('a', HOURLY);
+    const a = crew.start('a', HOURLY);
     a.host.cut = true;
     const signal = AbortSignal.abort();
     const given = rejection(jobOf(a, HOURLY).pause({ signal }));

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { withResignRequest } from '../../../src/protocol/election-lease.ts';
 import { lastTerm } from '../../../src/protocol/last-term.ts';
-import { candidate, type Candidate, stands, leaseOf } from './world/candidates.ts';
+import { candidate, type Candidate, runCandidate, leaseOf } from './world/candidates.ts';
 import { World } from './world/world.ts';
 
 const ENDINGS: Record<string, (world: World, leader: Candidate, health: { ok: boolean }) => void> =
@@ -22,7 +22,7 @@ it.each(Object.entries(ENDINGS))(
   async (reason, end) => {
     const { world, time } = new World();
     const health = { ok: true };
-    const a = stands(world, 'a', { health: () => health.ok });
+    const a = runCandidate(world, 'a', { health: () => health.ok });
     await time.advance(1_000);
     const leader = leaseOf(world).spec?.holderIdentity;
     const next = candidate(world, 'b').lead();

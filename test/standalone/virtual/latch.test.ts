@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Latch } from '../../../src/primitives/state/latch.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { FORBIDDEN, on, rejection, endOf } from './world/helpers.ts';
+import { FORBIDDEN, on, rejection, outcomeOf } from './world/helpers.ts';
 import { World } from './world/world.ts';
 
 const NAME = 'imported';
@@ -9,7 +9,7 @@ const imported = (process: VirtualProcess, count = 3): Latch =>
   process.shared.latch(NAME, { count });
 
 /** Returns a function that reports whether the promise has settled. */
-function followed(promise: Promise<unknown>): () => boolean {
+function trackSettled(promise: Promise<unknown>): () => boolean {
   let isOver = false;
   const finish = (): void => void (isOver = true);
   promise.then(finish, finish);
@@ -20,7 +20,7 @@ describe('a latch', () => {
   it('opens for all waiters when its count reaches zero, and stays open', async () => {
     const { world, time, a, b, c } = new World();
     const waiting = Promise.all([imported(a).wait(), imported(b).wait()]);
-    const isOpen = followed(waiting);
+    const isOpen = trackSettled(waiting);
     await time.advance(1_000);
     expect(await time.settled(imported(c).countDown())).toBe(2);
     expect(await time.settled(imported(a).countDown())).toBe(1);
@@ -73,7 +73,7 @@ describe('a latch', () => {
       await time.settled(imported(a).countDown());
       world.injectOnce(on('a', 'replace', NAME), { kind: 'late', after: 50, lands });
       const counting = imported(a).countDown();
-      const waiting = followed(imported(b).wait());
+      const waiting = trackSettled(imported(b).wait());
       await time.settled(counting);
       await time.advance(5_000);
       expect(waiting()).toBe(false);
@@ -87,7 +87,7 @@ describe('a latch', () => {
     await time.settled(imported(b).reset());
     expect(await time.settled(imported(a).count())).toBe(3);
     const waiting = imported(a).wait();
-    const isOpen = followed(waiting);
+    const isOpen = trackSettled(waiting);
     await time.settled(imported(b).countDown(2));
     // Reset before the latch opens: the waiter keeps waiting for the new count.
     await time.settled(imported(b).reset());
@@ -126,7 +126,7 @@ describe('a latch', () => {
     await time.settled(imported(b).reset());
     await time.settled(imported(b).countDown(1));
     const waiting = imported(a).wait();
-    const isOpen = followed(waiting);
+    const isOpen = trackSettled(waiting);
     await time.advance(100);
     world.store.removeByHand(NAME);
     expect(await time.settled(imported(b).countDown(2))).toBe(1);
@@ -144,7 +144,7 @@ describe('a latch', () => {
     for (const server of world.controlPlane.servers) server.lag = 1;
     world.cacheLag = 3;
     const waiting = imported(a).wait();
-    const isOpen = followed(waiting);
+    const isOpen = trackSettled(waiting);
     await time.advance(1_000);
     expect(isOpen()).toBe(false);
     await time.settled(imported(b).countDown(2));
@@ -202,7 +202,7 @@ describe('a latch', () => {
     const { world, time, a } = new World();
     let mayWatch = false;
     world.injectEach(({ verb }) => verb === 'watch' && !mayWatch, FORBIDDEN);
-    expect(await time.settled(endOf(imported(a).wait()))).toBe('FORBIDDEN');
+    expect(await time.settled(outcomeOf(imported(a).wait()))).toBe('FORBIDDEN');
     mayWatch = true;
     const waiting = imported(a).wait();
     await time.advance(1_000);
@@ -214,7 +214,7 @@ describe('a latch', () => {
     const { world, a } = new World();
     for (const count of [0, -1, 0.5, 2e9, Number.NaN]) {
       expect(() => imported(a, count)).toThrow(/counted down from 1/);
-      expect(await endOf(imported(a).countDown(count))).toBe('INVALID_ARGUMENT');
+      expect(await outcomeOf(imported(a).countDown(count))).toBe('INVALID_ARGUMENT');
     }
     expect(world.requests).toEqual([]);
   });

@@ -4,7 +4,7 @@ import { candidateOf, type Candidate } from './world/candidates.ts';
 import { World } from './world/world.ts';
 
 /** How long a response is valid: the lease duration minus the renew deadline. */
-const ANSWER_COUNTS = 5_000;
+const RESPONSE_VALIDITY_MS = 5_000;
 const TIMES = { leaseDuration: 15_000, renewDeadline: 10_000, retryPeriod: 2_000 };
 const STEP_MS = 50;
 
@@ -17,8 +17,8 @@ interface Sidecar extends Candidate {
 /** Starts a candidate that serves the leader endpoint. */
 function sidecar(world: World, name: string, times = TIMES, rate = 1): Sidecar {
   const one = candidateOf(world.process(name, { rate }), times);
-  const parts = { clock: one.process.host, log: () => undefined };
-  const server = new LeaderServer(times, parts);
+  const deps = { clock: one.process.host, log: () => undefined };
+  const server = new LeaderServer(times, deps);
   void server.follow(one.election);
   const stopping = new AbortController();
   const ended = one.election.run(server.lead, { signal: stopping.signal });
@@ -26,11 +26,11 @@ function sidecar(world: World, name: string, times = TIMES, rate = 1): Sidecar {
 }
 
 function leads({ server }: Sidecar): boolean {
-  return server.answer('GET', '/leader').status === 200;
+  return server.handle('GET', '/leader').status === 200;
 }
 
-function named({ server }: Sidecar): unknown {
-  return (JSON.parse(server.answer('GET', '/').body) as { name: unknown }).name;
+function reportedName({ server }: Sidecar): unknown {
+  return (JSON.parse(server.handle('GET', '/').body) as { name: unknown }).name;
 }
 
 async function pair(): Promise<{ world: World; a: Sidecar; b: Sidecar }> {
@@ -50,7 +50,7 @@ async function untilNext(world: World, a: Sidecar, b: Sidecar): Promise<number> 
   let lastOfA = Number.NaN;
   while (!leads(b)) {
     const isA = leads(a);
-    expect(named(a) === a.election.identity).toBe(isA);
+    expect(reportedName(a) === a.election.identity).toBe(isA);
     if (isA) lastOfA = world.time.now;
     await world.time.advance(STEP_MS);
   }
@@ -61,31 +61,31 @@ async function untilNext(world: World, a: Sidecar, b: Sidecar): Promise<number> 
 describe('the leader endpoint', () => {
   it('reports no leader before the Lease has been read', () => {
     const server = new LeaderServer(TIMES);
-    expect(server.answer('GET', '/')).toEqual({
+    expect(server.handle('GET', '/')).toEqual({
       status: 200,
       type: 'application/json',
       body: '{"name":""}',
     });
-    expect(server.answer('GET', '/leader').status).toBe(503);
-    expect(server.answer('HEAD', '/healthz?verbose').status).toBe(200);
-    expect(server.answer('GET', '/nothing').status).toBe(404);
-    expect(server.answer('POST', '/').status).toBe(405);
+    expect(server.handle('GET', '/leader').status).toBe(503);
+    expect(server.handle('HEAD', '/healthz?verbose').status).toBe(200);
+    expect(server.handle('GET', '/nothing').status).toBe(404);
+    expect(server.handle('POST', '/').status).toBe(405);
   });
 
   it('reports the same leader on all candidates', async () => {
     const { a, b } = await pair();
-    expect([named(a), named(b)]).toEqual([a.election.identity, a.election.identity]);
+    expect([reportedName(a), reportedName(b)]).toEqual([a.election.identity, a.election.identity]);
     expect([leads(a), leads(b)]).toEqual([true, false]);
   });
 
   it('stops reporting a partitioned leader well before the next one takes over', async () => {
     const { world, a, b } = await pair();
     a.process.host.cut = true;
-    expect(await untilNext(world, a, b)).toBeGreaterThanOrEqual(ANSWER_COUNTS);
-    expect([named(a), named(b)]).toEqual(['', b.election.identity]);
+    expect(await untilNext(world, a, b)).toBeGreaterThanOrEqual(RESPONSE_VALIDITY_MS);
+    expect([reportedName(a), reportedName(b)]).toEqual(['', b.election.identity]);
     a.process.host.cut = false;
     await world.time.advance(60_000);
-    expect(named(a)).toBe(b.election.identity);
+    expect(reportedName(a)).toBe(b.election.identity);
   });
 
   it.each([
@@ -106,8 +106,8 @@ describe('the leader endpoint', () => {
         await time.advance(STEP_MS);
       }
       a.process.host.cut = true;
-      const answerCounts = times.leaseDuration - times.renewDeadline;
-      expect(await untilNext(world, a, b)).toBeGreaterThanOrEqual(answerCounts);
+      const responseValidityMs = times.leaseDuration - times.renewDeadline;
+      expect(await untilNext(world, a, b)).toBeGreaterThanOrEqual(responseValidityMs);
     },
   );
 
@@ -117,10 +117,10 @@ describe('the leader endpoint', () => {
     const server = new LeaderServer(TIMES, { clock: process.host, log: () => undefined });
     void server.follow(election);
     const term = await time.settled(lead());
-    expect(server.answer('GET', '/leader').status).toBe(200);
+    expect(server.handle('GET', '/leader').status).toBe(200);
     const draining = server.drain(term);
-    expect(server.answer('GET', '/leader').status).toBe(503);
-    expect((await world.timed(draining)).took).toBeCloseTo(ANSWER_COUNTS, -1);
+    expect(server.handle('GET', '/leader').status).toBe(503);
+    expect((await world.timed(draining)).took).toBeCloseTo(RESPONSE_VALIDITY_MS, -1);
   });
 
   it('keeps the term until its last response has expired, on shutdown and on a transfer request', async () => {
@@ -134,8 +134,8 @@ describe('the leader endpoint', () => {
       end(a);
       expect(leads(a)).toBe(false);
       await untilNext(world, a, b);
-      expect(world.time.now - askedAt).toBeGreaterThanOrEqual(ANSWER_COUNTS);
-      expect(world.time.now - askedAt).toBeLessThan(ANSWER_COUNTS + 1_000);
+      expect(world.time.now - askedAt).toBeGreaterThanOrEqual(RESPONSE_VALIDITY_MS);
+      expect(world.time.now - askedAt).toBeLessThan(RESPONSE_VALIDITY_MS + 1_000);
     }
   });
 

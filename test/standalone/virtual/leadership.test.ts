@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { alone, led, leaseOf, unled } from './world/candidates.ts';
+import { soleCandidate, withLeader, leaseOf, withoutLeader } from './world/candidates.ts';
 import { collected, rejection, sleep } from './world/helpers.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
 import { firstAbort } from '../../../src/util/abort.ts';
@@ -7,7 +7,7 @@ import { LEASE_DURATION } from './world/times.ts';
 
 describe('Election.run', () => {
   it('campaigns again after losing a term, and resigns when the signal aborts', async () => {
-    const { world, time, a } = unled();
+    const { world, time, a } = withoutLeader();
     const stop = new AbortController();
     const terms: bigint[] = [];
     const running = a.election.run(
@@ -29,7 +29,7 @@ describe('Election.run', () => {
   it.each(['returns', 'throws'])(
     'campaigns again if its work %s after the term expired during a stall',
     async (end) => {
-      const { time, process, election } = alone();
+      const { time, process, election } = soleCandidate();
       let terms = 0;
       const running = election.run(() => {
         terms += 1;
@@ -43,7 +43,7 @@ describe('Election.run', () => {
   );
 
   it('releases the Lease and rethrows an error of the work', async () => {
-    const { world, time, a } = unled();
+    const { world, time, a } = withoutLeader();
     const running = rejection(
       a.election.run(async () => {
         await sleep(world, 100);
@@ -57,7 +57,7 @@ describe('Election.run', () => {
 
 describe('Election.observe', () => {
   it('yields each leader, and undefined when there is none', async () => {
-    const { world, time, a, b, term } = await led();
+    const { world, time, a, b, term } = await withLeader();
     const seen = observed(world.process('o'));
     await time.advance(100);
     expect(seen).toEqual(['a_1']);
@@ -76,7 +76,7 @@ describe('Election.observe', () => {
   });
 
   it('does not mistake a stalled watch for a dead leader', async () => {
-    const { world, time, term } = await led();
+    const { world, time, term } = await withLeader();
     const observer = world.process('o');
     const seen = observed(observer);
     await time.advance(5_000);

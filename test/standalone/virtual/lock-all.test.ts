@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { firstAbort } from '../../../src/util/abort.ts';
 import { isLeaseholdError } from '../../../src/util/errors.ts';
-import { inside } from '../../../src/primitives/lock/run-inside.ts';
+import { enclosingHolds } from '../../../src/primitives/lock/run-inside.ts';
 import { TTL, on, rejection, sleep } from './world/helpers.ts';
 import { World } from './world/world.ts';
 
@@ -198,7 +198,7 @@ describe('lockAll', () => {
         await inner.release();
         expect(held.valid).toBe(true);
         expect(world.holders('y')).toHaveLength(1);
-        expect(inside.getStore()?.size).toBe(2);
+        expect(enclosingHolds.getStore()?.size).toBe(2);
       }),
     );
     expect(locksIn(world)).toEqual([]);

@@ -5,12 +5,12 @@ import type { VirtualProcess } from '../sim/world/process.ts';
 import { TTL, must, on, rejection, sessionOf, sessionsIn } from './world/helpers.ts';
 import { contended, locked } from './world/locked.ts';
 import { SupervisedWorld } from './world/supervised.ts';
-import { present, tools } from './world/tools.ts';
+import { present, adminTools } from './world/tools.ts';
 import { World } from './world/world.ts';
 
 const DELAY = 30_000;
-const ask = { mode: 'exclusive', lockDelay: 30 } as const;
-const readerAsk = { ...ask, mode: 'shared' } as const;
+const delayedSpec = { mode: 'exclusive', lockDelay: 30 } as const;
+const delayedReadSpec = { ...delayedSpec, mode: 'shared' } as const;
 
 /** The time at which the process detected a death and revoked the session. */
 function sawDeath(process: VirtualProcess): number {
@@ -21,7 +21,7 @@ function sawDeath(process: VirtualProcess): number {
 
 describe('a lock with a lock-delay', () => {
   it('stays taken for exactly that delay after a waiter has detected the death of the holder', async () => {
-    const { world, time, a, b, waiting } = await contended(5_000, { ask });
+    const { world, time, a, b, waiting } = await contended(5_000, { ask: delayedSpec });
     a.crash();
     const next = await time.settled(waiting, 2 * TTL + DELAY);
     expect(time.now - sawDeath(b)).toBeGreaterThanOrEqual(DELAY);
@@ -34,7 +34,7 @@ describe('a lock with a lock-delay', () => {
     // Floating-point precision halves when virtual time passes 2^20 ms, which happens during the delay.
     for (let seed = 1; seed <= 12; seed += 1) {
       const { time, a, b } = await locked({
-        ask: { ...ask, lockDelay: 60 },
+        ask: { ...delayedSpec, lockDelay: 60 },
         world: new World({ seed }),
       });
       a.crash();
@@ -44,8 +44,8 @@ describe('a lock with a lock-delay', () => {
   });
 
   it('is handed over immediately on a normal release, without extra requests', async () => {
-    const { world, time, b, held } = await locked({ ask });
-    const waiting = b.acquire('x', {}, ask);
+    const { world, time, b, held } = await locked({ ask: delayedSpec });
+    const waiting = b.acquire('x', {}, delayedSpec);
     await time.advance(2_000);
     const releasedAt = time.now;
     await time.settled(held.release());
@@ -59,7 +59,7 @@ describe('a lock with a lock-delay', () => {
 
   it('detects a nested acquisition that specifies a different lock-delay', async () => {
     const { time, a } = new World();
-    const working = a.lock('x', ask).run(async () => {
+    const working = a.lock('x', delayedSpec).run(async () => {
       expect(await rejection(a.lock('x').acquire())).toMatchObject({ code: 'REENTRANT' });
       expect((await a.lock('x').acquire({ reentrant: true })).valid).toBe(true);
       const reading = a.lock('x', { mode: 'shared' }).acquire();
@@ -69,7 +69,7 @@ describe('a lock with a lock-delay', () => {
   });
 
   it('is granted to tryAcquire only after the delay', async () => {
-    const { time, a, b } = await locked({ ask });
+    const { time, a, b } = await locked({ ask: delayedSpec });
     a.crash();
     await time.advance(3 * TTL);
     const held = await time.settled(b.lock('x').tryAcquire(), 2 * TTL + DELAY);
@@ -79,7 +79,7 @@ describe('a lock with a lock-delay', () => {
   });
 
   it('lets a caller queue while a tryAcquire of the same process waits for the delay', async () => {
-    const { world, time, a, b, c } = await locked({ ask });
+    const { world, time, a, b, c } = await locked({ ask: delayedSpec });
     a.crash();
     await time.advance(3 * TTL);
     const trying = b.lock('x').tryAcquire();
@@ -88,13 +88,13 @@ describe('a lock with a lock-delay', () => {
     expect(await time.settled(trying)).toBeUndefined();
     await time.advance(1_000);
     const second = c.acquire('x');
-    await world.passOn(first, 2 * TTL + DELAY);
-    await world.passOn(second);
+    await world.acquireAndRelease(first, 2 * TTL + DELAY);
+    await world.acquireAndRelease(second);
   });
 
   it('is not freed early when a live reader releases it while another reader is dead', async () => {
-    const { time, a, b, c } = await locked({ ask: readerAsk });
-    const reading = await time.settled(b.acquire('x', {}, readerAsk));
+    const { time, a, b, c } = await locked({ ask: delayedReadSpec });
+    const reading = await time.settled(b.acquire('x', {}, delayedReadSpec));
     const writing = c.acquire('x');
     await time.advance(2_000);
     a.crash();
@@ -107,7 +107,7 @@ describe('a lock with a lock-delay', () => {
   });
 
   it('becomes free even if the waiter dies too, after the next waiter has counted the full delay', async () => {
-    const { world, time, a, b, c } = await locked({ ask });
+    const { world, time, a, b, c } = await locked({ ask: delayedSpec });
     void b.acquire('x').catch(() => undefined);
     a.crash();
     await time.runUntil(() => b.eventsOf('session-revoked').length > 0, 2 * TTL);
@@ -123,7 +123,7 @@ describe('a lock with a lock-delay', () => {
     const { world, time, a, b } = new World();
     // The CREATE takes effect long after the attempt has timed out.
     world.injectEach(on('a', 'create', 'x'), { kind: 'late', after: 500, lands: 4_000 });
-    const trying = a.acquire('x', { timeout: '2s' }, ask).catch(() => undefined);
+    const trying = a.acquire('x', { timeout: '2s' }, delayedSpec).catch(() => undefined);
     await time.settled(trying, 30_000);
     await time.runUntil(() => world.store.peek('x') !== undefined, 30_000);
     const { value: held, took } = await world.timed(b.acquire('x'), TTL);
@@ -134,7 +134,7 @@ describe('a lock with a lock-delay', () => {
 
 describe('cleaning up after a dead holder with a lock-delay', () => {
   it('the supervisor leaves the entry and the revoked session, so that waiters count the delay', async () => {
-    const { world, time, a, b } = await locked({ world: new SupervisedWorld(), ask });
+    const { world, time, a, b } = await locked({ world: new SupervisedWorld(), ask: delayedSpec });
     const other = await time.settled(a.acquire('y'));
     expect(other.valid).toBe(true);
     const waiting = b.acquire('x');
@@ -151,22 +151,22 @@ describe('cleaning up after a dead holder with a lock-delay', () => {
 
   it('a manual revocation keeps the delay, but a forced release frees the lock immediately', async () => {
     const { world, time, a, b } = new World();
-    const { workshop, list } = tools(world);
-    await time.settled(a.acquire('x', {}, ask));
+    const { casContext, list } = adminTools(world);
+    await time.settled(a.acquire('x', {}, delayedSpec));
     const waiting = b.acquire('x');
     await time.advance(2_000);
     a.crash();
-    const session = await present(world, workshop, 'a');
-    await time.settled(revoke(workshop, session, true));
+    const session = await present(world, casContext, 'a');
+    await time.settled(revoke(casContext, session, true));
     const { name, uid = '' } = session.lease.metadata;
-    const settled = await time.settled(settleLocks(workshop, list, { name, uid }));
+    const settled = await time.settled(settleLocks(casContext, list, { name, uid }));
     expect(settled.map(({ held, holders }) => [held, holders.map((one) => one.session)])).toEqual([
       [true, [name]],
     ]);
     await time.advance(DELAY / 2);
     expect(b.eventsOf('acquired')).toEqual([]);
-    const { holder } = await time.settled(findHolder(workshop, 'x'));
-    await time.settled(releaseHolder(workshop, must(holder)));
-    await world.passOn(waiting, 1_000);
+    const { holder } = await time.settled(findHolder(casContext, 'x'));
+    await time.settled(releaseHolder(casContext, must(holder)));
+    await world.acquireAndRelease(waiting, 1_000);
   });
 });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Held } from '../../../src/primitives/lock/held.ts';
 import type { Semaphore } from '../../../src/primitives/lock/semaphore.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { ServerWorld, served, occupied, acquire, SERVICE } from './world/lock-servers.ts';
+import { ServerWorld, served, withHolder, acquire, SERVICE } from './world/lock-servers.ts';
 import { rejection } from './world/helpers.ts';
 
 describe('a client of lock servers', () => {
@@ -29,7 +29,7 @@ describe('a client of lock servers', () => {
   });
 
   it('finishes a pending release as unconfirmed when it closes', async () => {
-    const { world, time, a, held } = await occupied();
+    const { world, time, a, held } = await withHolder();
     world.cutOff(a);
     await time.advance(5_000);
     const released = held.release();
@@ -123,7 +123,7 @@ describe('a client of lock servers', () => {
     const [before] = world.connections.openOf(client.host);
     world.latency = () => 300;
     for (let pauses = 0; pauses < 3; pauses += 1) {
-      await world.standstill(client, 3_300);
+      await world.pauseFor(client, 3_300);
       // The client sends its overdue heartbeat, and reads the response only after the next pause.
       await time.advance(200);
     }

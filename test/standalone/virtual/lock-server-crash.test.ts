@@ -2,11 +2,11 @@ import { describe, expect, it } from 'vitest';
 import type { VirtualProcess } from '../sim/world/process.ts';
 import type { Fault } from '../sim/world/network.ts';
 import { FAILS, on, FORBIDDEN } from './world/helpers.ts';
-import { PARTITION, ServerWorld, acquire, occupied, LOCK, served } from './world/lock-servers.ts';
+import { PARTITION, ServerWorld, acquire, withHolder, LOCK, served } from './world/lock-servers.ts';
 import { partitionOf } from '../../../src/lock-server/server/messages.ts';
 
-function listIn({ told }: ServerWorld): string | undefined {
-  return / clients=(\S*)/.exec(told)?.[1];
+function listIn({ partitionState }: ServerWorld): string | undefined {
+  return / clients=(\S*)/.exec(partitionState)?.[1];
 }
 
 /** Starts a second server, then disconnects the client and crashes the first server. */
@@ -18,7 +18,7 @@ async function loseBoth(world: ReturnType<typeof served>, client: VirtualProcess
 
 describe('after the crash of a lock server', () => {
   it('the next owner grants locks as soon as all clients have reported their holds', async () => {
-    const { world, time, first, b, held } = await occupied();
+    const { world, time, first, b, held } = await withHolder();
     const waiting = acquire(b);
     await world.serveFor('second', 1_500);
     world.crash(first);
@@ -29,12 +29,12 @@ describe('after the crash of a lock server', () => {
   });
 
   it('the next owner grants the lock of a crashed client once its session is revoked', async () => {
-    const { world, time, first, a, b } = await occupied();
+    const { world, time, first, a, b } = await withHolder();
     const next = acquire(b);
     await world.serveFor('second', 1_500);
     a.crash();
     world.crash(first);
-    world.blank(a);
+    world.revokeSessions(a);
     await time.settled(next, 1_000);
   });
 
@@ -69,9 +69,9 @@ describe('after the crash of a lock server', () => {
 
   it('a client that released its locks and acquired again is still protected', async () => {
     const { world, time, first, a, b, c } = served();
-    await world.passOn(acquire(a));
+    await world.acquireAndRelease(acquire(a));
     // A second client makes the server write a new list.
-    await world.passOn(acquire(b));
+    await world.acquireAndRelease(acquire(b));
     await world.serveFor('second', 1_500);
     const held = await time.settled(acquire(a));
     world.cutOff(a);
@@ -80,7 +80,7 @@ describe('after the crash of a lock server', () => {
   });
 
   it('a disconnected holder is still protected if the next owner crashes too', async () => {
-    const { world, time, first, a, b, held } = await occupied();
+    const { world, time, first, a, b, held } = await withHolder();
     const second = await world.serveFor('second', 1_500);
     world.cutOff(a);
     world.crash(first);
@@ -115,7 +115,7 @@ describe('the list of clients in the Lease of a partition', () => {
     await time.settled(acquire(a, 'elsewhere'));
     await time.advance(1_000);
     expect(listIn(world)).toBe('');
-    await world.passOn(acquire(a));
+    await world.acquireAndRelease(acquire(a));
     await time.settled(acquire(b));
     expect(listIn(world)).toMatch(/^a-[^,]*:\*:\*,b-[^,]*:\*:\*$/);
     await time.settled(a.close());
@@ -136,7 +136,7 @@ describe('the list of clients in the Lease of a partition', () => {
   });
 
   it('is rewritten after a recovery that started without a list', async () => {
-    const { world, time, first, held } = await occupied();
+    const { world, time, first, held } = await withHolder();
     await world.serveFor('second', 1_500);
     world.removeList();
     world.crash(first);
@@ -163,10 +163,10 @@ describe('the list of clients in the Lease of a partition', () => {
   ])('is removed if a manual edit leaves an annotation %s', async (_, text) => {
     const { world, time, a, b } = served();
     await time.advance(1_000);
-    world.told = text;
+    world.partitionState = text;
     const held = await time.settled(acquire(a));
     expect(listIn(world)).toBeUndefined();
-    world.told = 'v=1 epoch=7 ttl=12500';
+    world.partitionState = 'v=1 epoch=7 ttl=12500';
     await loseBoth(world, a);
     await world.untilNext(held, acquire(b));
   });
@@ -180,10 +180,10 @@ it.each([
 ])(
   'a lock never has two holders after a takeover from a partition Lease %s',
   async (_, part, damage) => {
-    const { world, time, first, a, b, held } = await occupied({ ttl: 20 });
+    const { world, time, first, a, b, held } = await withHolder({ ttl: 20 });
     first.process.crash();
     world.cutOff(a);
-    world.told = world.told.replace(part, damage);
+    world.partitionState = world.partitionState.replace(part, damage);
     const second = world.serve('second');
     let isHeldByTwo = false;
     void acquire(b).then(() => (isHeldByTwo = held.valid));

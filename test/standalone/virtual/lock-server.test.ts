@@ -4,7 +4,7 @@ import { leaseName } from '../../../src/protocol/lease-name.ts';
 import type { Duration, Lock } from '../../../src/index.ts';
 import { listServed } from '../../../src/inspect/served.ts';
 import { PARTITIONS } from '../../../src/lock-server/server/messages.ts';
-import type { ToldLock } from '../../../src/lock-server/server/questions.ts';
+import type { LockSnapshot } from '../../../src/lock-server/server/questions.ts';
 import { on } from './world/helpers.ts';
 import { SERVICE, served } from './world/lock-servers.ts';
 
@@ -151,19 +151,19 @@ describe('admin queries to a lock server', () => {
       orders.lock(name).acquire(n < 3_000 ? { metadata } : {}),
     );
     await cluster.settled(Promise.all(acquired));
-    const asker = cluster.process('asker').leasehold.server('orders');
-    const reached = await cluster.settled(asker.reach());
+    const admin = cluster.process('asker').leasehold.server('orders');
+    const reached = await cluster.settled(admin.reach());
     expect(reached).toMatchObject({
       servers: [{ trouble: undefined }, { trouble: undefined }],
       partitions: { length: PARTITIONS },
     });
-    const { told } = await cluster.settled(listServed(asker, reached.partitions, Infinity));
-    expect(told.map(({ lock }) => lock).sort()).toEqual(names.sort());
-    expect(told.filter(({ holders: [holder] }) => holder?.data?.includes(text))).toHaveLength(
+    const { reported } = await cluster.settled(listServed(admin, reached.partitions, Infinity));
+    expect(reported.map(({ lock }) => lock).sort()).toEqual(names.sort());
+    expect(reported.filter(({ holders: [holder] }) => holder?.data?.includes(text))).toHaveLength(
       3_000,
     );
     // The connection still works.
-    await cluster.settled(asker.lock('another').acquire());
+    await cluster.settled(admin.lock('another').acquire());
   });
 
   it('reach the server even if looking it up at the API server takes seconds', async () => {
@@ -181,34 +181,34 @@ describe('admin queries to a lock server', () => {
     const held = await cluster.settled(orders.lock('order-17').acquire());
     const next = waiter.lock('order-17').acquire();
     await cluster.advance('1s');
-    const asker = cluster.process('asker').leasehold.server('orders');
+    const admin = cluster.process('asker').leasehold.server('orders');
     const name = 'order-17';
-    const about = async (): Promise<ToldLock> => {
-      const answer = await cluster.settled(asker.query({ what: 'lock', name }, name));
-      return (answer as { lock: ToldLock }).lock;
+    const about = async (): Promise<LockSnapshot> => {
+      const answer = await cluster.settled(admin.query({ what: 'lock', name }, name));
+      return (answer as { lock: LockSnapshot }).lock;
     };
     const [holder] = (await about()).holders;
     const { session, id } = holder ?? {};
     const one = { name, session, id };
     const reason = 'a deployment waits';
-    const asked = await cluster.settled(asker.query({ what: 'ask', ...one, reason }, name));
+    const asked = await cluster.settled(admin.query({ what: 'ask', ...one, reason }, name));
     expect(asked).toEqual({ asked: 1 });
     expect(held.releaseRequested.aborted).toBe(true);
     expect(await about()).toMatchObject({ holders: [{ asked: reason }], waiting: 1 });
-    const taken = await cluster.settled(asker.query({ what: 'take', ...one, reason }, name));
+    const taken = await cluster.settled(admin.query({ what: 'take', ...one, reason }, name));
     expect(taken).toMatchObject({ taken: true, lock: { holders: [{ asked: null }], waiting: 0 } });
     expect((await cluster.settled(next)).valid).toBe(true);
     expect(held.valid).toBe(false);
-    expect(await cluster.settled(asker.query({ what: 'take', ...one }, name))).toMatchObject({
+    expect(await cluster.settled(admin.query({ what: 'take', ...one }, name))).toMatchObject({
       taken: false,
     });
-    const state = await cluster.settled(asker.query({ what: 'state', partition: 3 }, 3));
+    const state = await cluster.settled(admin.query({ what: 'state', partition: 3 }, 3));
     expect(state.limits.ofLock).toBeGreaterThan(0);
   });
 });
 
 /** The outage and recovery events that the process has reported for its lock servers. */
-function told({ events }: TestProcess): string[] {
+function reported({ events }: TestProcess): string[] {
   return events.flatMap((event) => {
     if (event.type === 'server-trouble') return [`${event.server}: ${event.error}`];
     return event.type === 'server-answers' ? [`${event.server} answers`] : [];
@@ -225,15 +225,15 @@ describe('an unreachable lock server', () => {
     const orders = client.leasehold.server('orders');
     const acquired = ['a', 'b', 'c', 'd'].map((name) => orders.lock(name).acquire());
     await cluster.advance('4s');
-    expect(told(client)).toEqual([]);
+    expect(reported(client)).toEqual([]);
     await cluster.advance('4m');
-    expect(told(client)).toEqual([NONE]);
+    expect(reported(client)).toEqual([NONE]);
     await cluster.advance('2m');
-    expect(told(client)).toEqual([NONE, NONE]);
+    expect(reported(client)).toEqual([NONE, NONE]);
     cluster.server('orders');
     await cluster.settled(Promise.all(acquired));
     await cluster.advance('10m');
-    expect(told(client)).toEqual([NONE, NONE, 'orders answers']);
+    expect(reported(client)).toEqual([NONE, NONE, 'orders answers']);
   });
 
   it('is reported with the connection error', async () => {
@@ -244,10 +244,10 @@ describe('an unreachable lock server', () => {
     void lock.acquire();
     server.disconnect();
     await cluster.advance('1m');
-    expect(told(client)[0]).toMatch(/does not answer: .* cannot be used: /);
+    expect(reported(client)[0]).toMatch(/does not answer: .* cannot be used: /);
     server.reconnect();
     await cluster.advance('1m');
-    expect(told(client).at(-1)).toBe('orders answers');
+    expect(reported(client).at(-1)).toBe('orders answers');
   });
 
   it("is the cause of a waiter's TIMEOUT error", async () => {
@@ -268,6 +268,6 @@ describe('an unreachable lock server', () => {
     const failed = lock.tryAcquire().catch((error: unknown) => error);
     expect(await cluster.settled(failed)).toMatchObject({ code: 'SERVER_UNREACHABLE' });
     await cluster.advance('10m');
-    expect(told(client)).toEqual([]);
+    expect(reported(client)).toEqual([]);
   });
 });

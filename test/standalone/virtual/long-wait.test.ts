@@ -3,12 +3,12 @@ import { TestCluster, type TestProcess } from '../../../src/testing/index.ts';
 import type { Duration } from '../../../src/index.ts';
 import { TEXTS } from '../../../src/client/log.ts';
 
-const TOLD = ['long-wait', 'holder-silent', 'close-waits'] as const;
+const WAIT_EVENTS = ['long-wait', 'holder-silent', 'close-waits'] as const;
 
 /** The log lines that a process has written about long waits. */
-function told({ events }: TestProcess): string[] {
+function waitLogLines({ events }: TestProcess): string[] {
   return events.flatMap((event) => {
-    const type = TOLD.find((one) => one === event.type);
+    const type = WAIT_EVENTS.find((one) => one === event.type);
     return type ? [(TEXTS[type] as (of: typeof event) => string)(event)] : [];
   });
 }
@@ -22,7 +22,7 @@ async function errorsOf(
   return results.map((result) => (result.status === 'rejected' ? String(result.reason) : 'none'));
 }
 
-const stubborn = (): Promise<void> => new Promise(() => undefined);
+const neverEnds = (): Promise<void> => new Promise(() => undefined);
 
 describe('a long wait', () => {
   it('logs a live holder once, and does not report it as dead', async () => {
@@ -32,9 +32,9 @@ describe('a long wait', () => {
     await cluster.advance('3m');
     void waiter.leasehold.lock('x').acquire();
     await cluster.advance('4s');
-    expect(told(waiter)).toEqual([]);
+    expect(waitLogLines(waiter)).toEqual([]);
     await cluster.advance('10m');
-    expect(told(waiter)).toEqual([
+    expect(waitLogLines(waiter)).toEqual([
       expect.stringMatching(
         /^still waiting for lock x after 5\.\d s: held by web-1-\w+ for 3 min$/,
       ),
@@ -48,14 +48,14 @@ describe('a long wait', () => {
     holder.crash();
     const acquired = waiter.leasehold.lock('x').acquire();
     await cluster.advance('10s');
-    expect(told(waiter)).toEqual([
+    expect(waitLogLines(waiter)).toEqual([
       expect.stringMatching(/^still waiting for lock x after 5\.\d s: held by web-1-\w+ for 5 s$/),
       expect.stringMatching(
         /^waiting for lock x: its holder web-1-\w+ seems dead, and loses it in 7\.\d s unless/,
       ),
     ]);
     await cluster.settled(acquired);
-    expect(told(waiter)).toHaveLength(2);
+    expect(waitLogLines(waiter)).toHaveLength(2);
   });
 
   it('keeps checking the holder even if the next check is due within the clock precision', async () => {
@@ -69,18 +69,18 @@ describe('a long wait', () => {
       holder.crash();
       const acquired = waiter.leasehold.lock('x').acquire();
       await cluster.settled(acquired);
-      expect(told(waiter)).toHaveLength(2);
+      expect(waitLogLines(waiter)).toHaveLength(2);
     }
   });
 
   it('in close() reports the work that ignores its signal', async () => {
     await using cluster = new TestCluster();
     const { leasehold, events } = cluster.process('web-1');
-    void leasehold.lock('x').run(stubborn);
-    void leasehold.server('orders').lock('y').run(stubborn);
-    void leasehold.semaphore('z', { permits: 2 }).run(stubborn);
-    void leasehold.job('report', { every: '1s', atMost: '1h' }).run(stubborn);
-    void leasehold.election('leader').run(stubborn);
+    void leasehold.lock('x').run(neverEnds);
+    void leasehold.server('orders').lock('y').run(neverEnds);
+    void leasehold.semaphore('z', { permits: 2 }).run(neverEnds);
+    void leasehold.job('report', { every: '1s', atMost: '1h' }).run(neverEnds);
+    void leasehold.election('leader').run(neverEnds);
     cluster.server('orders');
     await cluster.advance('10s');
     void leasehold.close();
@@ -107,7 +107,7 @@ describe('the message of a TIMEOUT error', () => {
     await cluster.settled(holder.semaphore('s', { permits: 1 }).acquire());
     await cluster.advance('3m');
     const waits = [
-      waiter.lock('x').run(stubborn, { timeout: '2s' }),
+      waiter.lock('x').run(neverEnds, { timeout: '2s' }),
       waiter.readWriteLock('x').read.acquire({ timeout: '2s' }),
       waiter.semaphore('s', { permits: 1 }).acquire({ timeout: '2s' }),
       waiter.lockAll(['a', 'x']).acquire({ timeout: '2s' }),

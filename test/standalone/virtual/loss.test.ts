@@ -3,7 +3,7 @@ import { firstAbort } from '../../../src/util/abort.ts';
 import type { Fault } from '../sim/world/network.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
 import { failure } from '../unit/told.ts';
-import { FAILS, TTL, endOf, on, rejection, sessionOf } from './world/helpers.ts';
+import { FAILS, TTL, outcomeOf, on, rejection, sessionOf } from './world/helpers.ts';
 import { contended, locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
@@ -117,7 +117,7 @@ describe('a paused process', () => {
 
   it('ignores a grant whose response it processes after its session has expired', async () => {
     const { world, time, a, b } = new World();
-    await world.passOn(a.acquire('warm-up'));
+    await world.acquireAndRelease(a.acquire('warm-up'));
     const late = a.acquire('x');
     await time.runUntil(() => world.requests.some(on('a', 'create', 'x')), 100);
     a.host.pause();
@@ -159,7 +159,7 @@ describe('a lost session', () => {
     await time.advance(TTL);
     await time.settled(held.release());
     b.host.cut = false;
-    world.mend();
+    world.heal();
     await time.advance(4 * TTL);
     await time.settled(c.acquire('x'), 100);
   });
@@ -172,7 +172,7 @@ describe('a lost session', () => {
       if (what === 'released') void held.release();
       await time.advance(4 * TTL);
       a.host.cut = false;
-      world.mend();
+      world.heal();
       await time.advance(2 * TTL);
       expect(held.valid).toBe(false);
       expect(world.store.peek('x')).toBeUndefined();
@@ -187,7 +187,7 @@ describe('a lost session', () => {
     if (what === 'left') void membership.leave();
     await time.advance(4 * TTL);
     a.host.cut = false;
-    world.mend();
+    world.heal();
     await time.advance(2 * TTL);
     expect(world.store.peek('x')).toBeUndefined();
   });
@@ -210,14 +210,14 @@ describe('a lost session', () => {
     const { world, time, a, held } = await locked();
     await time.settled(held.release());
     world.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 10 });
-    const asking = endOf(ask(a));
+    const asking = outcomeOf(ask(a));
     await time.runUntil(() => world.holders('x').length > 0, 100);
     a.host.cut = requests === 'hang';
     const heal = a.host.cut ? undefined : world.injectEach(() => true, { kind: 'unsent' });
     await time.advance(8 * TTL);
     heal?.();
     a.host.cut = false;
-    world.mend();
+    world.heal();
     await time.settled(asking);
     await time.advance(4 * TTL);
     expect(world.store.peek('x')).toBeUndefined();

@@ -7,7 +7,7 @@ import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
 /** The metadata in the holder entries of lock `x`, or in its queue entries. */
-function said(world: World, prefix = HOLDER_PREFIX): (Metadata | undefined)[] {
+function storedMetadata(world: World, prefix = HOLDER_PREFIX): (Metadata | undefined)[] {
   const annotations = Object.entries(world.store.peek('x')?.metadata.annotations ?? {});
   return annotations.flatMap(([key, text]) => {
     const entry = key.startsWith(prefix) && parseEntry(key.slice(prefix.length), text);
@@ -21,16 +21,16 @@ const backup = { why: 'backup' };
 describe('lock metadata', () => {
   it('is stored in the queue entry, and carried over to the holder entry', async () => {
     const { world, time, a, b, held } = await locked({ metadata: migration });
-    expect(said(world)).toEqual([migration]);
+    expect(storedMetadata(world)).toEqual([migration]);
     const next = b.acquire('x', { metadata: backup });
     await time.runUntil(() => world.queue('x').length === 1, 1_000);
-    expect(said(world, QUEUE_PREFIX)).toEqual([backup]);
+    expect(storedMetadata(world, QUEUE_PREFIX)).toEqual([backup]);
     await time.settled(held.release());
     const second = await time.settled(next);
-    expect(said(world)).toEqual([backup]);
+    expect(storedMetadata(world)).toEqual([backup]);
     await time.settled(second.release());
     await time.settled(a.lock('x').tryAcquire({ metadata: backup }));
-    expect(said(world)).toEqual([backup]);
+    expect(storedMetadata(world)).toEqual([backup]);
   });
 
   it('costs no requests while callers of one process take short turns', async () => {
@@ -51,17 +51,17 @@ describe('lock metadata', () => {
     const third = a.acquire('x');
     await time.settled(first.release());
     const turn = await time.settled(second);
-    expect(said(world)).toEqual([migration]);
+    expect(storedMetadata(world)).toEqual([migration]);
     await time.advance(1_500);
-    expect(said(world)).toEqual([backup]);
+    expect(storedMetadata(world)).toEqual([backup]);
     await time.settled(turn.release());
     const last = await time.settled(third);
     const waiting = b.acquire('x');
     world.injectOnce(on('a', 'replace', 'x'), { kind: 'refuse', status: 409, reason: 'Conflict' });
     await time.advance(1_500);
-    expect(said(world)).toEqual([undefined]);
+    expect(storedMetadata(world)).toEqual([undefined]);
     await time.settled(last.release());
-    await world.passOn(waiting);
+    await world.acquireAndRelease(waiting);
     await world.closeAll(a, b);
   });
 
@@ -72,11 +72,11 @@ describe('lock metadata', () => {
     await time.settled(first.release());
     world.injectOnce(on('a', 'replace', 'x'), { kind: 'lose-answer' });
     await time.advance(1_500);
-    expect(said(world)).toEqual([backup]);
+    expect(storedMetadata(world)).toEqual([backup]);
     await time.settled((await second).release());
     const last = await time.settled(third);
     await time.advance(1_500);
-    expect(said(world)).toEqual([migration]);
+    expect(storedMetadata(world)).toEqual([migration]);
     await time.settled(last.release());
   });
 
@@ -110,10 +110,10 @@ describe('lock metadata', () => {
     const first = await time.settled(a.acquire('x', { metadata: migration }, read));
     const second = await time.settled(a.acquire('x', { metadata: backup }, read));
     await time.advance(2_000);
-    expect(said(world)).toEqual([migration]);
+    expect(storedMetadata(world)).toEqual([migration]);
     await time.settled(first.release());
     await time.advance(1_500);
-    expect(said(world)).toEqual([backup]);
+    expect(storedMetadata(world)).toEqual([backup]);
     await time.settled(second.release());
   });
 

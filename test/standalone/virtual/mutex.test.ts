@@ -49,7 +49,7 @@ describe('a contended lock', () => {
     await time.advance(100);
     expect(world.queue('x')).toHaveLength(2);
     await time.settled(held.release());
-    await world.passOn(third, 50);
+    await world.acquireAndRelease(third, 50);
     await time.settled(last, 50);
   });
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { candidate, stands, leaseOf } from './world/candidates.ts';
-import { guardSays, on, sessionOf } from './world/helpers.ts';
+import { candidate, runCandidate, leaseOf } from './world/candidates.ts';
+import { guardDenial, on, sessionOf } from './world/helpers.ts';
 import { RETRY_PERIOD } from './world/times.ts';
 import { World } from './world/world.ts';
 
@@ -14,7 +14,7 @@ function listLease(world: World): string {
 /** Sets up an election whose only candidate is process `a`, with the given priority. */
 async function ledWith(priority: number | undefined, duration = 1_000): Promise<World> {
   const world = new World();
-  stands(world, 'a', priority === undefined ? {} : { priority });
+  runCandidate(world, 'a', priority === undefined ? {} : { priority });
   await world.time.advance(duration);
   return world;
 }
@@ -22,8 +22,8 @@ async function ledWith(priority: number | undefined, duration = 1_000): Promise<
 describe('a candidate of higher priority', () => {
   it('takes over gracefully after preemptAfter', async () => {
     const { world, time } = await ledWith(1, 5_000);
-    const b = stands(world, 'b', { priority: 2 });
-    const c = stands(world, 'c', {});
+    const b = runCandidate(world, 'b', { priority: 2 });
+    const c = runCandidate(world, 'c', {});
     await time.advance(PREEMPT_AFTER - 200);
     expect(leaseOf(world).spec?.holderIdentity).toBe('a_1');
     await time.advance(2 * RETRY_PERIOD);
@@ -37,7 +37,7 @@ describe('a candidate of higher priority', () => {
   it('preempts the leader with one read of the candidate list and one PATCH', async () => {
     // Start at a time that does not coincide with a renewal.
     const { world, time } = await ledWith(1, 5_500);
-    stands(world, 'b', { priority: 2 });
+    runCandidate(world, 'b', { priority: 2 });
     await time.advance(10_000);
     const before = world.requests.length;
     await time.advance(10_000);
@@ -50,7 +50,7 @@ describe('a candidate of higher priority', () => {
   it('does not preempt a leader with the same priority or with none', async () => {
     for (const priority of [2, undefined]) {
       const { world, time } = await ledWith(priority);
-      const b = stands(world, 'b', { priority: 2 });
+      const b = runCandidate(world, 'b', { priority: 2 });
       await time.advance(300_000);
       expect(leaseOf(world).spec).toMatchObject({ holderIdentity: 'a_1', leaseTransitions: 0 });
       expect(b.process.eventsOf('preempting')).toEqual([]);
@@ -59,16 +59,16 @@ describe('a candidate of higher priority', () => {
 
   it('takes over in a single transition if it has the highest priority of several', async () => {
     const { world, time } = await ledWith(-5);
-    for (const priority of [3, 9, 7]) stands(world, `p${String(priority)}`, { priority });
+    for (const priority of [3, 9, 7]) runCandidate(world, `p${String(priority)}`, { priority });
     await time.advance(PREEMPT_AFTER + 3 * RETRY_PERIOD);
     expect(leaseOf(world).spec).toMatchObject({ holderIdentity: 'p9_1', leaseTransitions: 1 });
   });
 
   it('still takes over if an even higher candidate is listed but cannot act', async () => {
     const { world, time } = await ledWith(1);
-    const best = stands(world, 'best', { priority: 9 });
-    stands(world, 'b', { priority: 2 });
-    world.injectEach(on('best', 'patch', 'controller'), guardSays('held'));
+    const best = runCandidate(world, 'best', { priority: 9 });
+    runCandidate(world, 'b', { priority: 2 });
+    world.injectEach(on('best', 'patch', 'controller'), guardDenial('held'));
     await time.advance(PREEMPT_AFTER + 4 * RETRY_PERIOD);
     expect(leaseOf(world).spec?.holderIdentity).toBe('b_1');
     expect(best.process.eventsOf('preempting')).toEqual([]);
@@ -76,7 +76,7 @@ describe('a candidate of higher priority', () => {
 
   it('preempts at most once per preemptAfter', async () => {
     const { world, time } = await ledWith(1);
-    const { election } = stands(world, 'b', { priority: 2 });
+    const { election } = runCandidate(world, 'b', { priority: 2 });
     for (let round = 0; round < 20; round += 1) {
       await time.advance(15_000);
       // The preferred candidate keeps resigning.
@@ -89,7 +89,7 @@ describe('a candidate of higher priority', () => {
 
   it('resends its resign request if that was lost', async () => {
     const { world, time } = await ledWith(1);
-    const b = stands(world, 'b', { priority: 2 });
+    const b = runCandidate(world, 'b', { priority: 2 });
     let lost = 0;
     world.inject((request) => {
       if (!on('b', 'patch', 'controller')(request) || lost === 3) return undefined;
@@ -104,8 +104,8 @@ describe('a candidate of higher priority', () => {
 
   it('does not affect a later leader if its resign request arrives late', async () => {
     const { world, time } = await ledWith(1);
-    stands(world, 'b', { priority: 2 });
-    const c = stands(world, 'c', { priority: 2 });
+    runCandidate(world, 'b', { priority: 2 });
+    const c = runCandidate(world, 'c', { priority: 2 });
     world.injectOnce(on('b', 'patch', 'controller'), { kind: 'late', after: 100, lands: 60_000 });
     await time.advance(100_000);
     const { leaseTransitions } = leaseOf(world).spec ?? {};
@@ -118,9 +118,9 @@ describe('a candidate of higher priority', () => {
 describe('the list of candidates', () => {
   it('contains only candidates with a priority, the highest first', async () => {
     const { world, time } = new World();
-    stands(world, 'a', { priority: 0 });
-    stands(world, 'b', { priority: 7, identity: 'pod b/1 ü' });
-    stands(world, 'c', {});
+    runCandidate(world, 'a', { priority: 0 });
+    runCandidate(world, 'b', { priority: 7, identity: 'pod b/1 ü' });
+    runCandidate(world, 'c', {});
     await time.advance(1_000);
     const observer = world.process('o').election('controller');
     const before = world.requests.length;
@@ -141,9 +141,9 @@ describe('the list of candidates', () => {
   it('omits candidates that are unhealthy, dead, or still waiting for standFor', async () => {
     const { world, time } = new World();
     let healthy = true;
-    stands(world, 'a', { priority: 1, health: () => healthy });
-    const b = stands(world, 'b', { priority: 2 });
-    stands(world, 'c', { priority: 3, standFor: '60s' });
+    runCandidate(world, 'a', { priority: 1, health: () => healthy });
+    const b = runCandidate(world, 'b', { priority: 2 });
+    runCandidate(world, 'c', { priority: 3, standFor: '60s' });
     await time.advance(10_000);
     const { election } = candidate(world, 'o');
     const listed = async (): Promise<string[]> =>
@@ -164,13 +164,13 @@ describe('the list of candidates', () => {
     'has the dead candidate %s removed by the next one to join, and is deleted when the last one leaves',
     async (dead) => {
       const { world, time } = new World();
-      const [a, b] = [stands(world, 'a', { priority: 1 }), stands(world, 'b', { priority: 2 })];
+      const [a, b] = [runCandidate(world, 'a', { priority: 1 }), runCandidate(world, 'b', { priority: 2 })];
       const [crashing, living] = dead === 'a' ? [a, b] : [b, a];
       await time.advance(5_000);
       crashing.process.crash();
       await time.advance(60_000);
       expect(world.holders(listLease(world))).toHaveLength(2);
-      const c = stands(world, 'c', { priority: 3 });
+      const c = runCandidate(world, 'c', { priority: 3 });
       await time.advance(60_000);
       expect(world.holders(listLease(world))).toHaveLength(2);
       await time.settled(Promise.all([living.process.close(), c.process.close()]), 30_000);
@@ -182,7 +182,7 @@ describe('the list of candidates', () => {
 
   it('lists a candidate again after its session was lost', async () => {
     const { world, time } = new World();
-    const a = stands(world, 'a', { priority: 1 });
+    const a = runCandidate(world, 'a', { priority: 1 });
     await time.advance(5_000);
     const session = sessionOf(world, 'a').metadata.name;
     world.store.removeByHand(session);
@@ -200,11 +200,11 @@ describe('the list of candidates', () => {
         .slice(since)
         .filter(({ process, name }) => process === of && name !== 'controller')
         .map(({ verb }) => verb);
-    const a = stands(world, 'a', { priority: 1 });
+    const a = runCandidate(world, 'a', { priority: 1 });
     await time.advance(3_000);
     // It creates its session and the list, and then checks the list for dead entries.
     expect(sent('a', 0)).toEqual(['create', 'create', 'get', 'watch']);
-    stands(world, 'b', { priority: 1 });
+    runCandidate(world, 'b', { priority: 1 });
     await time.advance(3_000);
     const [own, ...entry] = sent('b', 0);
     expect(own).toBe('create');
@@ -217,7 +217,7 @@ describe('the list of candidates', () => {
 
   it('costs a candidate without a priority nothing', async () => {
     const { world, time } = new World();
-    stands(world, 'a', { standFor: '1s', health: () => true });
+    runCandidate(world, 'a', { standFor: '1s', health: () => true });
     await time.advance(60_000);
     expect(world.store.names()).toEqual(['controller']);
   });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Leader } from '../../../src/primitives/election/observe.ts';
-import { alone, candidate, led, leaseOf } from './world/candidates.ts';
-import { collected, on, rejection, endOf } from './world/helpers.ts';
+import { soleCandidate, candidate, withLeader, leaseOf } from './world/candidates.ts';
+import { collected, on, rejection, outcomeOf } from './world/helpers.ts';
 import { LEASE_DURATION, RENEW_DEADLINE } from './world/times.ts';
 import type { World } from './world/world.ts';
 
@@ -21,7 +21,7 @@ function textOf(leader: Leader | undefined): string {
 
 describe('a value that a leader publishes', () => {
   it('is part of the winning write, and costs no extra request', async () => {
-    const { world, time, election, process } = alone();
+    const { world, time, election, process } = soleCandidate();
     const term = await time.settled(election.acquire({ value: 'http://a:80' }));
     expect(world.requestsOn('controller').filter((sent) => !sent.endsWith('watch'))).toEqual([
       'a create',
@@ -36,7 +36,7 @@ describe('a value that a leader publishes', () => {
   });
 
   it('is updated by one write, which observers see without a leader change', async () => {
-    const { world, time, term } = await led();
+    const { world, time, term } = await withLeader();
     const seen = observed(world);
     await time.advance(100);
     const before = world.requests.length;
@@ -53,7 +53,7 @@ describe('a value that a leader publishes', () => {
   });
 
   it('resolves once a later value is stored, if several were published during a renewal', async () => {
-    const { world, time, term } = await led();
+    const { world, time, term } = await withLeader();
     world.injectOnce(on('a', 'replace'), { kind: 'slow', there: 300, back: 300 });
     const all = ['1', '2', '3'].map((value) => term.publish(value));
     await time.settled(Promise.all(all), 2_000);
@@ -61,7 +61,7 @@ describe('a value that a leader publishes', () => {
   });
 
   it('is confirmed as stored even if the response was lost', async () => {
-    const { world, time, term } = await led();
+    const { world, time, term } = await withLeader();
     world.injectOnce(on('a', 'replace'), { kind: 'lose-answer', after: 50 });
     const before = world.requests.length;
     await time.settled(term.publish('v1'), 3_000);
@@ -70,7 +70,7 @@ describe('a value that a leader publishes', () => {
   });
 
   it('fails with LOST if it cannot be stored before the term ends', async () => {
-    const { time, a, term } = await led();
+    const { time, a, term } = await withLeader();
     a.process.host.cut = true;
     const error = await time.settled(rejection(term.publish('v1')), RENEW_DEADLINE + 100);
     expect(error).toMatchObject({ code: 'LOST' });
@@ -78,7 +78,7 @@ describe('a value that a leader publishes', () => {
   });
 
   it('is never attributed to another leader', async () => {
-    const { world, time, election, process } = alone();
+    const { world, time, election, process } = soleCandidate();
     await time.settled(election.acquire({ value: 'of a' }));
     const seen = observed(world);
     await time.advance(5_000);
@@ -98,7 +98,7 @@ describe('a value that a leader publishes', () => {
   });
 
   it('is restored after a manual edit', async () => {
-    const { world, time, term } = await led();
+    const { world, time, term } = await withLeader();
     await time.settled(term.publish('mine'));
     world.store.editByHand('controller', { annotations: { 'leasehold.dev/value': 'theirs' } });
     await time.advance(3_000);
@@ -107,7 +107,7 @@ describe('a value that a leader publishes', () => {
   });
 
   it('is rejected without a request if it is too long or not valid text', async () => {
-    const { world, time, election } = alone();
+    const { world, time, election } = soleCandidate();
     for (const value of ['ä'.repeat(513), '\ud800', 7 as unknown as string]) {
       const refused = [election.acquire({ value }), election.run(() => undefined, { value })];
       for (const one of refused) {
@@ -116,6 +116,6 @@ describe('a value that a leader publishes', () => {
     }
     expect(world.requests).toEqual([]);
     const term = await time.settled(election.acquire({ value: 'ä'.repeat(512) }));
-    expect(await endOf(term.publish('ä'.repeat(513)))).toBe('INVALID_ARGUMENT');
+    expect(await outcomeOf(term.publish('ä'.repeat(513)))).toBe('INVALID_ARGUMENT');
   });
 });

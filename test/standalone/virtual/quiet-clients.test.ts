@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Held } from '../../../src/primitives/lock/held.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
 import { MINUTE } from './world/helpers.ts';
-import { ServerWorld, acquire, occupied, served } from './world/lock-servers.ts';
+import { ServerWorld, acquire, withHolder, served } from './world/lock-servers.ts';
 
 /** Two locks of the same partition. */
 const [HELD, FREE] = ['order-17', 'order-5'];
@@ -30,8 +30,8 @@ async function given<T>(begin: (quiet: VirtualProcess, other: VirtualProcess) =>
 }
 
 /** The quiet client's entry in the client list of the partition's Lease. */
-function listed({ told }: ServerWorld): string | undefined {
-  return /quiet-\w+:([^, ]*)/.exec(told)?.[1];
+function listed({ partitionState }: ServerWorld): string | undefined {
+  return /quiet-\w+:([^, ]*)/.exec(partitionState)?.[1];
 }
 
 const die = (process: VirtualProcess): void => process.crash();
@@ -87,7 +87,7 @@ describe('a quiet client (one that has requested no lock for a while)', () => {
 
 it('a server does not mark a client as quiet before the client has reported its holds', async () => {
   // The first server's TTL is longer than the time after which the next servers mark clients as quiet.
-  const { world, time, first, a, b, held } = await occupied({ ttl: 18 });
+  const { world, time, first, a, b, held } = await withHolder({ ttl: 18 });
   const second = await world.serveFor('second', 1_500);
   world.cutOff(a);
   world.crash(first);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Held } from '../../../src/primitives/lock/held.ts';
 import type { Lock } from '../../../src/primitives/lock/lock.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { TTL, on, rejection, endOf } from './world/helpers.ts';
+import { TTL, on, rejection, outcomeOf } from './world/helpers.ts';
 import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
@@ -120,8 +120,8 @@ describe('a read-write lock', () => {
     // A reader that arrives now waits behind the writer, so that the writer is overtaken at most once.
     const late = reader(b).acquire();
     for (const one of reading) await time.settled(one.release());
-    await world.passOn(next, 50);
-    await world.passOn(late, 50);
+    await world.acquireAndRelease(next, 50);
+    await world.acquireAndRelease(late, 50);
   });
 
   it('does not let the readers of one process starve a writer', async () => {
@@ -194,8 +194,8 @@ describe('a read-write lock', () => {
     expect(reading.valid).toBe(true);
     await time.settled(reading.release());
     await time.settled(joined.release());
-    await world.passOn(writer, 50);
-    await world.passOn(third, 50);
+    await world.acquireAndRelease(writer, 50);
+    await world.acquireAndRelease(third, 50);
     expect(world.store.peek('x')).toBeUndefined();
   });
 
@@ -211,7 +211,7 @@ describe('a read-write lock', () => {
   it('fails a downgrade with LOST if the Lease was deleted', async () => {
     const { world, time, a, held: writing } = await locked();
     world.store.removeByHand('x');
-    expect(await endOf(time.settled(a.downgrade('x', writing), TTL))).toBe('LOST');
+    expect(await outcomeOf(time.settled(a.downgrade('x', writing), TTL))).toBe('LOST');
     // The lock can be acquired again.
     await time.settled(a.acquire('x'), 1_000);
   });
@@ -275,7 +275,7 @@ describe('a read-write lock', () => {
       ]),
     );
     expect(codes.map(({ code }) => code)).toEqual(['DEADLOCK', 'DEADLOCK']);
-    expect(await time.settled(write.run(() => endOf(read.acquire())))).toBe('DEADLOCK');
+    expect(await time.settled(write.run(() => outcomeOf(read.acquire())))).toBe('DEADLOCK');
     expect(world.store.peek('x')).toBeUndefined();
   });
 });

@@ -91,13 +91,13 @@ describe('a lock from acquire()', () => {
 
   it.each(['disconnect', 'pause'] as const)(
     'expires before another process can acquire it, after %s() of its holder',
-    async (trouble) => {
+    async (fault) => {
       const lock = await a.redlock.acquire(['x'], 600_000);
       await cluster.advance('60s');
       const { clock } = b.process.leasehold;
       const promised = lock.expiration;
       expect(promised).toBeGreaterThan(clock.wall());
-      a.process[trouble]();
+      a.process[fault]();
       await cluster.settled(b.redlock.acquire(['x'], 600_000, { retryCount: -1 }));
       expect(promised).toBeLessThan(clock.wall());
       expect(lock.expiration).toBe(0);

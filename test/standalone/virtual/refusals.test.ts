@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { WaitOptions } from '../../../src/primitives/state/patience.ts';
 import type { Fault, SentRequest } from '../sim/world/network.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { FORBIDDEN, MINUTE, guardSays, on, rejection, sleep } from './world/helpers.ts';
+import { FORBIDDEN, MINUTE, guardDenial, on, rejection, sleep } from './world/helpers.ts';
 import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
@@ -53,33 +53,33 @@ it('a new process retries a 403 if only one of two API servers has just restarte
 });
 
 /** Sets up a world in which process `a` has already made successful requests. */
-async function begun(): Promise<World> {
+async function warmedUp(): Promise<World> {
   const { world, time, a } = new World();
   await time.settled(a.shared.latch('open', { count: 1 }).countDown());
   return world;
 }
 
 /** Makes the API server respond to all further requests of process `a` with `fault`. */
-async function refusing(fault: Fault) {
-  const { world, a } = await begun();
+async function rejectingWith(fault: Fault) {
+  const { world, a } = await warmedUp();
   const stop = world.inject(({ process }) => (process === 'a' ? fault : undefined));
   return { world, a, stop };
 }
 
 describe.each(Object.entries(WAITS))('a waiting call: %s', (_, begin) => {
   it('survives an API server restart during which all requests are denied', async () => {
-    const { world, a, stop } = await refusing(FORBIDDEN);
+    const { world, a, stop } = await rejectingWith(FORBIDDEN);
     const waiting = begin(a);
     await world.time.advance(2 * MINUTE);
-    const told = a.eventsOf('api-trouble');
-    expect(told[0]?.error).toContain('not permitted for now');
-    expect(told.length).toBeLessThan(5);
+    const reported = a.eventsOf('api-trouble');
+    expect(reported[0]?.error).toContain('not permitted for now');
+    expect(reported.length).toBeLessThan(5);
     stop();
     await world.time.settled(waiting, 20_000);
   });
 
   it('fails with FORBIDDEN if a permission stays revoked for minutes', async () => {
-    const { world, a } = await refusing(FORBIDDEN);
+    const { world, a } = await rejectingWith(FORBIDDEN);
     const startedAt = world.time.now;
     const error = await world.time.settled(rejection(begin(a)), 6 * MINUTE);
     expect(error).toMatchObject({ code: 'FORBIDDEN' });
@@ -97,15 +97,15 @@ describe.each(Object.entries(WAITS))('a waiting call: %s', (_, begin) => {
     ['that rejects the credentials', UNAUTHORIZED, '401'],
     ['that is unavailable', UNAVAILABLE, '503'],
   ])('reports within seconds an API server %s', async (__, fault, status) => {
-    const { world, a, stop } = await refusing(fault);
+    const { world, a, stop } = await rejectingWith(fault);
     const waiting = begin(a);
     await world.time.advance(3_000);
-    const told = a.eventsOf('api-trouble');
-    expect(told[0]?.error).toContain(status);
+    const reported = a.eventsOf('api-trouble');
+    expect(reported[0]?.error).toContain(status);
     await world.time.advance(MINUTE);
     expect(a.eventsOf('api-trouble').length).toBeLessThan(5);
     await world.time.advance(10 * MINUTE);
-    expect(a.eventsOf('api-trouble').length).toBeGreaterThan(told.length);
+    expect(a.eventsOf('api-trouble').length).toBeGreaterThan(reported.length);
     stop();
     await world.time.settled(waiting, 20_000);
   });
@@ -113,7 +113,7 @@ describe.each(Object.entries(WAITS))('a waiting call: %s', (_, begin) => {
 
 describe('an API error', () => {
   it('is reported again when it changes, but not on each retry', async () => {
-    const { world, a, stop } = await refusing(UNAVAILABLE);
+    const { world, a, stop } = await rejectingWith(UNAVAILABLE);
     const adding = a.shared.counter('x').add(1);
     await world.time.advance(10_000);
     stop();
@@ -124,8 +124,8 @@ describe('an API error', () => {
       return process === 'a' ? faults[requests % faults.length] : undefined;
     });
     await world.time.advance(MINUTE);
-    const told = a.eventsOf('api-trouble').map(({ error }) => /503|401|403/.exec(error)?.[0]);
-    expect(told.sort()).toEqual(['401', '403', '503']);
+    const reported = a.eventsOf('api-trouble').map(({ error }) => /503|401|403/.exec(error)?.[0]);
+    expect(reported.sort()).toEqual(['401', '403', '503']);
     stopAll();
     await world.time.settled(adding, 5_000);
   });
@@ -194,7 +194,7 @@ describe('a 403 response', () => {
   });
 
   it('fails immediately for a verb that was never allowed, even if other verbs were', async () => {
-    const { world, a } = await begun();
+    const { world, a } = await warmedUp();
     world.inject((request) => (on('a', 'patch')(request) ? FORBIDDEN : undefined));
     await world.time.settled(world.process('b').acquire('x'));
     const error = await world.time.settled(rejection(a.lock('x').acquire()), 1_000);
@@ -206,7 +206,7 @@ describe('a 403 response', () => {
     'exceeded quota: leases',
     'admission webhook "labels" denied the request: no label',
   ])('fails immediately if it comes from admission control: %s', async (message) => {
-    const { world, a } = await refusing({ ...FORBIDDEN, message });
+    const { world, a } = await rejectingWith({ ...FORBIDDEN, message });
     const error = await world.time.settled(rejection(a.shared.counter('x').add(1)), 1_000);
     expect(error).toMatchObject({ code: 'FORBIDDEN' });
     expect((error as Error).message).not.toContain('any more');
@@ -235,7 +235,7 @@ describe('the error of a call that gives up', () => {
       [UNAUTHORIZED, 'UNAUTHORIZED'],
       [UNAVAILABLE, 'API_UNREACHABLE'],
     ] as const) {
-      const { world, a } = await refusing(fault);
+      const { world, a } = await rejectingWith(fault);
       const error = await world.time.settled(rejection(call(a, { timeout: '10s' })), 16_000);
       expect(codes(error)).toContain('TIMEOUT');
       expect(codes(error)).toContain(code);
@@ -246,7 +246,7 @@ describe('the error of a call that gives up', () => {
     ['another process holds the lock', (process, how) => process.lock('x').acquire(how)],
     ['the latch is closed', (process, how) => process.shared.latch('y', { count: 1 }).wait(how)],
   ])('omits an API error that is already resolved, if it times out because %s', async (_, wait) => {
-    const { world, a } = await begun();
+    const { world, a } = await warmedUp();
     await world.time.settled(world.process('b').acquire('x'));
     const stop = world.inject(({ process }) => (process === 'a' ? UNAVAILABLE : undefined));
     const waiting = rejection(wait(a, { timeout: '10s' }));
@@ -258,7 +258,7 @@ describe('the error of a call that gives up', () => {
   });
 
   it('is an immediate FORBIDDEN for tryAcquire', async () => {
-    const { world, a } = await refusing(FORBIDDEN);
+    const { world, a } = await rejectingWith(FORBIDDEN);
     const error = await world.time.settled(rejection(a.lock('x').tryAcquire()), 1_000);
     expect(error).toMatchObject({ code: 'FORBIDDEN' });
     expect((error as Error).message).toContain('not permitted for now');
@@ -275,7 +275,7 @@ describe('a write that the guard denies temporarily', () => {
     world.inject((request) => {
       if (!isSettling(request)) return undefined;
       until ??= time.now + 20_000;
-      return time.now < until ? guardSays('settle') : undefined;
+      return time.now < until ? guardDenial('settle') : undefined;
     });
     await time.settled(b.acquire('x'), 60_000);
     const asked = world.requests.filter(isSettling).map(({ at }) => at);

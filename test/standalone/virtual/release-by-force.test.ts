@@ -3,43 +3,43 @@ import { HOLDER_PREFIX } from '../../../src/protocol/record.ts';
 import {
   findHolder,
   releaseHolder,
-  tellHolder,
+  notifyHolder,
   type Holder,
 } from '../../../src/admin/repair/release-by-force.ts';
 import { revoke } from '../../../src/admin/repair/revoke.ts';
 import { failure } from '../unit/told.ts';
-import { TTL, guardSays, must, on, rejection, sessionOf } from './world/helpers.ts';
-import { peek, present, tools } from './world/tools.ts';
+import { TTL, guardDenial, must, on, rejection, sessionOf } from './world/helpers.ts';
+import { peek, present, adminTools } from './world/tools.ts';
 import { World } from './world/world.ts';
 
 const GARBAGE = (id: string) => ({ [HOLDER_PREFIX + id]: 'garbage' });
 
 /** The actions of an administrator on lock `x`. */
-function onCall(world: World) {
-  const { workshop, host } = tools(world);
+function adminActions(world: World) {
+  const { casContext, host } = adminTools(world);
   const { time } = world;
-  const find = (attempt?: string) => time.settled(findHolder(workshop, 'x', attempt));
+  const find = (attempt?: string) => time.settled(findHolder(casContext, 'x', attempt));
   return {
-    workshop,
+    workshop: casContext,
     host,
     find,
     look: async (attempt?: string) => must((await find(attempt)).holder),
     release: (holder: Holder, limit?: number) =>
-      time.settled(releaseHolder(workshop, holder), limit),
+      time.settled(releaseHolder(casContext, holder), limit),
     refusal: (holder: Holder, limit?: number) =>
-      time.settled(rejection(releaseHolder(workshop, holder)), limit),
-    tell: (holder: Holder) => time.settled(tellHolder(workshop, holder)),
+      time.settled(rejection(releaseHolder(casContext, holder)), limit),
+    tell: (holder: Holder) => time.settled(notifyHolder(casContext, holder)),
   };
 }
 
 /** Process `a` holds the lock, `b` optionally waits for it, and an administrator has looked up the holder. */
-async function seen({ isAwaited = false } = {}) {
+async function setUp({ isAwaited = false } = {}) {
   const world = new World();
   const { time, a, b } = world;
   const held = await time.settled(a.lock('x').acquire());
   const waiting = isAwaited ? b.lock('x').acquire() : undefined;
   await time.advance(3_000);
-  const op = onCall(world);
+  const op = adminActions(world);
   const holder = await op.look();
   const next = (limit: number) => time.settled(must(waiting), limit);
   return { world, time, a, b, held, next, op, holder };
@@ -47,7 +47,7 @@ async function seen({ isAwaited = false } = {}) {
 
 describe('release by force', () => {
   it('grants the lock to the next waiter in one write, and a holder with a watch notices at once', async () => {
-    const { world, time, a, held, next, op, holder } = await seen({ isAwaited: true });
+    const { world, time, a, held, next, op, holder } = await setUp({ isAwaited: true });
     expect(holder.session).toMatchObject({ state: 'present', identity: 'a' });
     const before = world.requests.length;
     const released = await op.release(holder);
@@ -67,7 +67,7 @@ describe('release by force', () => {
   });
 
   it('deletes the Lease if there are no waiters', async () => {
-    const { world, op, holder } = await seen();
+    const { world, op, holder } = await setUp();
     expect(await op.release(holder)).toMatchObject({ deleted: true, granted: [] });
     expect(world.store.peek('x')).toBeUndefined();
   });
@@ -75,20 +75,20 @@ describe('release by force', () => {
   it.each(['remove', 'replace'] as const)(
     'fails at once with FORBIDDEN if the guard rejects the %s request',
     async (verb) => {
-      const { world, op, holder } = await seen({ isAwaited: verb === 'replace' });
-      world.injectEach(on('op', verb, 'x'), guardSays('settle'));
+      const { world, op, holder } = await setUp({ isAwaited: verb === 'replace' });
+      world.injectEach(on('op', verb, 'x'), guardDenial('settle'));
       expect(await op.refusal(holder, 100)).toMatchObject({ code: 'FORBIDDEN' });
     },
   );
 
   it('reports an unconfirmed release if it empties the record but the following DELETE conflicts', async () => {
-    const { world, op, holder } = await seen();
+    const { world, op, holder } = await setUp();
     let removals = 0;
     world.inject((request) => {
       if (!on('op', 'remove', 'x')(request)) return undefined;
       removals += 1;
       return removals === 1
-        ? guardSays('delete')
+        ? guardDenial('delete')
         : { kind: 'refuse', status: 409, reason: 'Conflict' };
     });
     const released = await op.release(holder, 100);
@@ -104,7 +104,7 @@ describe('release by force', () => {
     await time.advance(2_000);
     const held = await time.settled(a.lock('x').acquire());
     await time.advance(2_000);
-    const op = onCall(world);
+    const op = adminActions(world);
     const holder = await op.look();
     await op.release(holder);
     await time.advance(20);
@@ -118,7 +118,7 @@ describe('release by force', () => {
   });
 
   it('is noticed by a paused holder when it resumes', async () => {
-    const { time, a, held, next, op, holder } = await seen({ isAwaited: true });
+    const { time, a, held, next, op, holder } = await setUp({ isAwaited: true });
     a.host.pause();
     await op.release(holder);
     await op.tell(holder);
@@ -131,7 +131,7 @@ describe('release by force', () => {
   });
 
   it('does not remove a new holder that got the lock while the user was confirming', async () => {
-    const { time, b, held, next, op, holder } = await seen({ isAwaited: true });
+    const { time, b, held, next, op, holder } = await setUp({ isAwaited: true });
     await time.settled(held.release());
     const following = await next(1_000);
     expect(await op.release(holder)).toMatchObject({ kind: 'gone', holders: [{}] });
@@ -144,7 +144,7 @@ describe('release by force', () => {
   });
 
   it('succeeds despite concurrent joins and edits, and does nothing when repeated', async () => {
-    const { world, time, b, op, holder } = await seen();
+    const { world, time, b, op, holder } = await setUp();
     const waiting = b.lock('x').acquire();
     await time.advance(3_000);
     world.store.editByHand('x', { labels: { team: 'billing' } });
@@ -159,7 +159,7 @@ describe('release by force', () => {
     'recognizes its own %s request after a lost response',
     async (verb) => {
       const isAwaited = verb === 'replace';
-      const { world, next, op, holder } = await seen({ isAwaited });
+      const { world, next, op, holder } = await setUp({ isAwaited });
       world.injectOnce(on('op', verb, 'x'), { kind: 'lose-answer', after: 50 });
       expect(await op.release(holder)).toMatchObject({
         kind: 'released',
@@ -172,7 +172,7 @@ describe('release by force', () => {
   );
 
   it('fails with API_UNREACHABLE if the outcome of its write is unknown', async () => {
-    const { world, held, op, holder } = await seen();
+    const { world, held, op, holder } = await setUp();
     world.inject((request) => {
       if (!on('op', 'remove', 'x')(request)) return undefined;
       op.host.cut = true;
@@ -188,7 +188,7 @@ describe('release by force', () => {
     await time.advance(5_100);
     a.host.cut = true;
     await time.advance(9_000);
-    const op = onCall(world);
+    const op = adminActions(world);
     const holder = await op.look();
     a.host.cut = false;
     await time.advance(4_000);
@@ -198,7 +198,7 @@ describe('release by force', () => {
   });
 
   it('skips waiters whose session was revoked', async () => {
-    const { world, time, b, op } = await seen();
+    const { world, time, b, op } = await setUp();
     void rejection(b.lock('x').acquire());
     await time.advance(100);
     const waiting = world.c.lock('x').acquire();
@@ -213,7 +213,7 @@ describe('release by force', () => {
     const { world, time, a } = new World();
     const metadata = { name: 'x', annotations: { ...GARBAGE('0a-1'), ...GARBAGE('0c-1') } };
     world.store.create({ metadata }, { manager: 'kubectl' });
-    const op = onCall(world);
+    const op = adminActions(world);
     const holder = await op.look('0a-1');
     expect(holder).toMatchObject({ entry: undefined, session: undefined });
     await op.release(holder);
@@ -230,7 +230,7 @@ describe('release by force', () => {
 
   it('finds no holder for a free lock or an unknown attempt, and rejects a foreign Lease', async () => {
     const { world, time } = new World();
-    const op = onCall(world);
+    const op = adminActions(world);
     expect(await op.find()).toEqual({ record: undefined, holder: undefined });
     await time.settled(world.process('a').lock('x').acquire());
     const other = await op.find('ffffffff-1');

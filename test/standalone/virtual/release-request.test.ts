@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { askToRelease } from '../../../src/primitives/lock/release-request.ts';
+import { writeReleaseRequests } from '../../../src/primitives/lock/release-request.ts';
 import { rejection } from './world/helpers.ts';
 import { contended, locked } from './world/locked.ts';
-import { peek, tools } from './world/tools.ts';
+import { peek, adminTools } from './world/tools.ts';
 import { World } from './world/world.ts';
 
 const REQUEST = 'release.leasehold.dev/';
@@ -91,13 +91,13 @@ describe('a request to release a lock', () => {
 
   it('is not written if the targeted holder has already released the lock', async () => {
     const { world, time, a, b } = new World();
-    const { workshop } = tools(world);
+    const { casContext } = adminTools(world);
     const held = await time.settled(a.acquire('x'));
     const shown = peek(world, 'x').metadata.annotations ?? {};
     const attempt = Object.keys(shown)[0]?.split('/')[1] ?? '';
     await time.settled(held.release());
     const other = await time.settled(b.acquire('x'));
-    expect(await time.settled(askToRelease(workshop, 'x', '', [attempt]))).toEqual([]);
+    expect(await time.settled(writeReleaseRequests(casContext, 'x', '', [attempt]))).toEqual([]);
     expect(requests(world)).toEqual([]);
     await time.settled(other.release());
   });

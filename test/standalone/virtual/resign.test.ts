@@ -2,28 +2,28 @@ import { describe, expect, it } from 'vitest';
 import { firstAbort } from '../../../src/util/abort.ts';
 import { resignRequest, withResignRequest } from '../../../src/protocol/election-lease.ts';
 import {
-  askToResign,
+  requestResignation,
   awaitResignation,
   findLeader,
   forceResign,
-  type Asked,
+  type ResignWriteResult,
 } from '../../../src/admin/repair/resign.ts';
 import { notesOf } from '../unit/notes-of.ts';
 import type { Fault } from '../sim/world/network.ts';
-import { alone, candidate, contested, led, leaseOf, unled } from './world/candidates.ts';
+import { soleCandidate, candidate, contested, withLeader, leaseOf, withoutLeader } from './world/candidates.ts';
 import { FORBIDDEN, must, on, rejection, sleep } from './world/helpers.ts';
 import { RETRY_PERIOD } from './world/times.ts';
 import { World } from './world/world.ts';
 
 /** Writes a resignation request, as `leasehold resign` does. */
-function ask(world: World, to?: string): void {
+function requestByHand(world: World, to?: string): void {
   const asked = withResignRequest(leaseOf(world), to);
   expect(world.store.replace(asked, { manager: 'kubectl' }).kind).toBe('done');
 }
 
 describe('a leader that is asked to resign', () => {
   it('stops its work, renews the Lease until the work has ended, and then releases it', async () => {
-    const { world, time, a, b } = unled();
+    const { world, time, a, b } = withoutLeader();
     let stoppedAt = 0;
     void a.election.run(async ({ signal }) => {
       await firstAbort(signal);
@@ -35,7 +35,7 @@ describe('a leader that is asked to resign', () => {
     const waiting = b.lead();
     await time.advance(1_000);
     const askedAt = time.now;
-    ask(world);
+    requestByHand(world);
     await time.advance(RETRY_PERIOD + 100);
     expect(a.process.eventsOf('resign-requested')).toHaveLength(1);
     expect(a.election.leadership?.signal.aborted).toBe(true);
@@ -55,10 +55,10 @@ describe('a leader that is asked to resign', () => {
   });
 
   it('releases the Lease with one write after the renewal that found the request', async () => {
-    const { world, time, term } = await led();
+    const { world, time, term } = await withLeader();
     await time.advance(1_000);
     term.signal.addEventListener('abort', () => void term.resign());
-    ask(world);
+    requestByHand(world);
     const from = world.requests.length;
     await time.runUntil(() => leaseOf(world).spec?.holderIdentity === '', RETRY_PERIOD);
     expect(world.requestsOn('controller', from)).toEqual([
@@ -70,7 +70,7 @@ describe('a leader that is asked to resign', () => {
   });
 
   it('waits for one retry period after its work has ended before it campaigns again', async () => {
-    const { world, time, a } = unled();
+    const { world, time, a } = withoutLeader();
     let resignedAt: number | undefined;
     const again = new Promise<number>((resolve) => {
       void a.election.run(async ({ signal }) => {
@@ -81,18 +81,18 @@ describe('a leader that is asked to resign', () => {
       });
     });
     await time.advance(5_000);
-    ask(world);
+    requestByHand(world);
     const backAt = await time.settled(again);
     expect(backAt - (resignedAt ?? 0)).toBeGreaterThanOrEqual(RETRY_PERIOD);
   });
 
   it('hands over to the candidate that the request names', async () => {
-    const { world, time, a, b, term } = await led();
+    const { world, time, a, b, term } = await withLeader();
     const c = candidate(world, 'c');
     void b.lead();
     const wanted = c.lead();
     await time.advance(1_000);
-    ask(world, 'c');
+    requestByHand(world, 'c');
     await time.runUntil(() => term.signal.aborted, RETRY_PERIOD + 100);
     expect(term.valid).toBe(true);
     await time.settled(term.resign());
@@ -104,7 +104,7 @@ describe('a leader that is asked to resign', () => {
   it('while it is paused honors the request if it resumes within its term', async () => {
     const { world, time, a, b, term } = await contested(1_000);
     a.process.host.pause();
-    ask(world);
+    requestByHand(world);
     await time.advance(5_000);
     a.process.host.resume();
     await time.advance(RETRY_PERIOD);
@@ -115,7 +115,7 @@ describe('a leader that is asked to resign', () => {
   });
 
   it('ignores a request for another term, which is removed when the term ends', async () => {
-    const { world, time, a, term } = await led();
+    const { world, time, a, term } = await withLeader();
     const annotations = { 'leasehold.dev/resign': 'a_1/7', 'leasehold.dev/resign-to': 'b' };
     world.store.editByHand('controller', { annotations });
     await time.advance(30_000);
@@ -128,9 +128,9 @@ describe('a leader that is asked to resign', () => {
   });
 
   it('leaves no stale request for its successor if it crashes instead', async () => {
-    const { world, time, a, b } = await led();
+    const { world, time, a, b } = await withLeader();
     a.process.crash();
-    ask(world, 'a');
+    requestByHand(world, 'a');
     const next = await time.settled(b.lead());
     expect(notesOf(leaseOf(world))).toEqual({});
     await time.advance(30_000);
@@ -161,7 +161,7 @@ describe('when a leader ends its own term, the callback of run()', () => {
   it.each(['directly', 'from its abort listener'])(
     'can call resign() %s without a deadlock',
     async (how) => {
-      const { world, time, a, b } = unled();
+      const { world, time, a, b } = withoutLeader();
       let endedAt = Number.POSITIVE_INFINITY;
       void a.election.run(async ({ signal }) => {
         if (how === 'directly') await a.election.resign();
@@ -184,7 +184,7 @@ describe('when a leader ends its own term, the callback of run()', () => {
 
 describe('a resignation request', () => {
   it('applies to one term, and can be written by hand', async () => {
-    const { world, time, term } = await led();
+    const { world, time, term } = await withLeader();
     const annotations = { 'leasehold.dev/resign': 'a_1/0', 'leasehold.dev/resign-to': '' };
     world.store.editByHand('controller', { annotations });
     expect(resignRequest(leaseOf(world))).toEqual({ transferTo: undefined });
@@ -197,27 +197,27 @@ describe('a resignation request', () => {
 
 describe('the resign command', () => {
   /** The actions of an administrator who has looked up the current term. */
-  async function onCall(world: World) {
-    const { workshop } = world.process('op');
+  async function adminActions(world: World) {
+    const { casContext } = world.process('op');
     const { time } = world;
-    const find = () => findLeader(workshop, 'controller');
+    const find = () => findLeader(casContext, 'controller');
     const term = await time.settled(find());
-    const act = (how: typeof askToResign, to?: string) =>
-      time.settled(how(workshop, must(term), to));
-    const next = (asked: Asked, timeout = 15_000) =>
-      awaitResignation(workshop, must(term), must(asked.lease), { timeout, settle: 2_000 });
+    const act = (how: typeof requestResignation, to?: string) =>
+      time.settled(how(casContext, must(term), to));
+    const next = (asked: ResignWriteResult, timeout = 15_000) =>
+      awaitResignation(casContext, must(term), must(asked.lease), { timeout, settle: 2_000 });
     return { find, act, next };
   }
 
   it('reports the next leader', async () => {
-    const { world, time, b, term } = await led();
+    const { world, time, b, term } = await withLeader();
     term.signal.addEventListener('abort', () => void term.resign(), { once: true });
     void b.lead();
     await time.advance(1_000);
-    const { act, next } = await onCall(world);
+    const { act, next } = await adminActions(world);
     // Another client edits the Lease between the read and the write.
     world.store.editByHand('controller', { labels: { team: 'billing' } });
-    const asked = await act(askToResign);
+    const asked = await act(requestResignation);
     expect(asked.kind).toBe('written');
     expect(await time.settled(next(asked))).toMatchObject({
       kind: 'resigned',
@@ -226,12 +226,12 @@ describe('the resign command', () => {
   });
 
   it('affects only the leader that was shown to the user', async () => {
-    const { world, time, b, term } = await led();
-    const { act } = await onCall(world);
+    const { world, time, b, term } = await withLeader();
+    const { act } = await adminActions(world);
     await time.settled(term.resign());
     const next = await time.settled(b.lead());
     const lease = { spec: { holderIdentity: 'b_1' } };
-    for (const how of [askToResign, forceResign]) {
+    for (const how of [requestResignation, forceResign]) {
       expect(await act(how)).toMatchObject({ kind: 'over', inDoubt: false, lease });
     }
     await time.advance(30_000);
@@ -242,18 +242,18 @@ describe('the resign command', () => {
   it.each([false, true])(
     'reports a leader that does not resign, and whether it still renews (leader paused: %s)',
     async (isAway) => {
-      const { world, time, a, term } = await led();
-      const { act, next } = await onCall(world);
+      const { world, time, a, term } = await withLeader();
+      const { act, next } = await adminActions(world);
       if (isAway) a.process.host.pause();
-      const awaited = await time.settled(next(await act(askToResign, 'b'), 5_000));
+      const awaited = await time.settled(next(await act(requestResignation, 'b'), 5_000));
       expect(awaited).toEqual({ kind: 'still-leads', renewed: !isAway });
       expect(term.signal.aborted).toBe(!isAway);
     },
   );
 
   it('fails instead of reporting that the leader still leads if the Lease cannot be read', async () => {
-    const { world, time } = await led();
-    const { act, next } = await onCall(world);
+    const { world, time } = await withLeader();
+    const { act, next } = await adminActions(world);
     const forced = await act(forceResign);
     world.injectEach(on('op', 'get'), { kind: 'lose-answer', after: 50 });
     const error = await time.settled(rejection(next(forced)));
@@ -261,20 +261,20 @@ describe('the resign command', () => {
   });
 
   it('writes the request only once if the response is lost', async () => {
-    const { world } = await led();
-    const { act } = await onCall(world);
+    const { world } = await withLeader();
+    const { act } = await adminActions(world);
     world.injectOnce(on('op', 'replace'), { kind: 'lose-answer', after: 50 });
-    expect((await act(askToResign)).kind).toBe('written');
+    expect((await act(requestResignation)).kind).toBe('written');
     expect(world.requests.filter(on('op', 'replace'))).toHaveLength(1);
   });
 
   it('can force a release, which the leader notices at its next renewal', async () => {
-    const { world, time, a, b } = unled();
+    const { world, time, a, b } = withoutLeader();
     // Bypass the invariant checks, because two processes briefly believe that they lead.
     const leading = await time.settled(a.election.acquire());
     const waiting = b.election.acquire();
     await time.advance(1_000);
-    const { act } = await onCall(world);
+    const { act } = await adminActions(world);
     world.injectOnce(on('op', 'replace'), { kind: 'lose-answer', after: 50 });
     expect(await act(forceResign)).toMatchObject({ kind: 'over', inDoubt: true });
     await time.settled(waiting, 100);
@@ -285,7 +285,7 @@ describe('the resign command', () => {
 
   it('rejects locks, heartbeat Leases and coordinated elections', async () => {
     const { world, time, a } = new World();
-    const { find } = await onCall(world);
+    const { find } = await adminActions(world);
     expect(await time.settled(find())).toBeUndefined();
     await time.settled(a.lock('controller').acquire());
     expect(await time.settled(rejection(find()))).toMatchObject({ code: 'FOREIGN_LEASE' });
@@ -301,7 +301,7 @@ describe('the resign command', () => {
 });
 
 /** Faults that the API server shows for one second. */
-const TROUBLES: Record<string, Fault> = {
+const API_FAULTS: Record<string, Fault> = {
   'denies everything, as after a restart': FORBIDDEN,
   'returns 429 with a long Retry-After': { kind: 'refuse', status: 429, retryAfter: 30_000 },
   'does not accept the credentials': { kind: 'refuse', status: 401 },
@@ -314,10 +314,10 @@ const TROUBLES: Record<string, Fault> = {
 };
 
 describe('a resignation', () => {
-  it.each(Object.entries(TROUBLES))(
+  it.each(Object.entries(API_FAULTS))(
     'is stored soon after the API server recovers from a second in which it %s',
     async (_, fault) => {
-      const { world, time, a, term } = await led();
+      const { world, time, a, term } = await withLeader();
       await time.advance(5_000);
       const stop = world.inject(({ process }) => (process === 'a' ? fault : undefined));
       void term.resign();
@@ -331,7 +331,7 @@ describe('a resignation', () => {
 
   it('is stored if the API server recovers shortly before the end of a short term', async () => {
     const times = { leaseDuration: '3s', renewDeadline: '2s', retryPeriod: '500ms' } as const;
-    const { world, time, process, lead } = alone(times);
+    const { world, time, process, lead } = soleCandidate(times);
     const term = await time.settled(lead());
     process.host.cut = true;
     void term.resign();

@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
 import { NAME_ANNOTATION, PERMITS_ANNOTATION } from '../../../src/protocol/lease.ts';
 import { QUEUE_PREFIX } from '../../../src/protocol/record.ts';
-import { findSemaphore, resize, type ShownSemaphore } from '../../../src/primitives/lock/resize.ts';
+import { findSemaphore, resize, type SemaphoreSnapshot } from '../../../src/primitives/lock/resize.ts';
 import type { Held } from '../../../src/primitives/lock/held.ts';
 import { revoke } from '../../../src/admin/repair/revoke.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
 import { failure } from '../unit/told.ts';
-import { guardSays, must, on, rejection } from './world/helpers.ts';
-import { peek, present, tools } from './world/tools.ts';
+import { guardDenial, must, on, rejection } from './world/helpers.ts';
+import { peek, present, adminTools } from './world/tools.ts';
 import { World as AnyWorld } from './world/world.ts';
 
 /** A world in which processes declare 2 permits for semaphore `gpu`, and an administrator resizes it. */
 class World extends AnyWorld {
-  readonly workshop = tools(this).workshop;
+  readonly casContext = adminTools(this).casContext;
 
   acquire(process: VirtualProcess, permits = 1): Promise<Held> {
     return this.time.settled(process.locks.semaphore('gpu', 2).acquire({ permits }));
@@ -26,16 +26,16 @@ class World extends AnyWorld {
     return state;
   }
 
-  async look(stated?: number): Promise<ShownSemaphore> {
-    return must(await this.time.settled(findSemaphore(this.workshop, 'gpu', stated)));
+  async snapshot(stated?: number): Promise<SemaphoreSnapshot> {
+    return must(await this.time.settled(findSemaphore(this.casContext, 'gpu', stated)));
   }
 
-  resize(shown: ShownSemaphore, permits: number) {
-    return this.time.settled(resize(this.workshop, shown, permits));
+  resize(shown: SemaphoreSnapshot, permits: number) {
+    return this.time.settled(resize(this.casContext, shown, permits));
   }
 
-  async lookAndResize(permits: number, stated?: number) {
-    return this.resize(await this.look(stated), permits);
+  async readAndResize(permits: number, stated?: number) {
+    return this.resize(await this.snapshot(stated), permits);
   }
 
   get annotation(): string | undefined {
@@ -53,7 +53,7 @@ describe('resizing a semaphore', () => {
       await time.advance(5_000);
     }
     const before = world.requests.length;
-    const semaphore = await world.look();
+    const semaphore = await world.snapshot();
     expect(semaphore).toMatchObject({ stated: 2, limit: 2 });
     const spec = structuredClone(peek(world, 'gpu').spec);
     expect(await world.resize(semaphore, 4)).toMatchObject({
@@ -70,14 +70,14 @@ describe('resizing a semaphore', () => {
     await time.advance(50);
     expect(waiters.map(({ waits }) => waits)).toEqual([false, false, true]);
     expect(world.annotation).toBe('limit=4 stated=2');
-    expect(await world.look()).toMatchObject({ stated: 2, limit: 4 });
+    expect(await world.snapshot()).toMatchObject({ stated: 2, limit: 4 });
   });
 
   it('keeps current holders when it shrinks, and admits no waiter until there is capacity', async () => {
     const { world, time, a, b, c } = new World();
     const [first, second] = [await world.acquire(a), await world.acquire(b)];
     const next = world.waiter(c);
-    await world.lookAndResize(1);
+    await world.readAndResize(1);
     await time.advance(5_000);
     expect([first.valid, second.valid]).toEqual([true, true]);
     await time.settled(first.release());
@@ -90,7 +90,7 @@ describe('resizing a semaphore', () => {
   it('to 0 blocks all callers, and the limit persists without holders', async () => {
     const { world, time, a, b } = new World();
     const held = await world.acquire(a);
-    await world.lookAndResize(0);
+    await world.readAndResize(0);
     const tried = b.locks.semaphore('gpu', 2).tryAcquire();
     expect(await time.settled(tried)).toBeUndefined();
     await time.settled(held.release());
@@ -101,28 +101,28 @@ describe('resizing a semaphore', () => {
     await time.advance(30_000);
     expect(next.waits).toBe(true);
     // Without any entries, the declared number comes from the resize annotation.
-    expect(await world.look()).toMatchObject({ stated: 2, limit: 0 });
-    await world.lookAndResize(1);
+    expect(await world.snapshot()).toMatchObject({ stated: 2, limit: 0 });
+    await world.readAndResize(1);
     await time.settled(next.waiting, 50);
   });
 
   it('back to the declared number removes the annotation, and deletes an unused Lease', async () => {
     const { world, time, a } = new World();
     const held = await world.acquire(a);
-    await world.lookAndResize(5);
-    expect(await world.lookAndResize(2)).toMatchObject({ kind: 'resized', deleted: false });
+    await world.readAndResize(5);
+    expect(await world.readAndResize(2)).toMatchObject({ kind: 'resized', deleted: false });
     expect(world.annotation).toBeUndefined();
-    await world.lookAndResize(5);
+    await world.readAndResize(5);
     await time.settled(held.release());
-    expect(await world.lookAndResize(2)).toMatchObject({ kind: 'resized', deleted: true });
+    expect(await world.readAndResize(2)).toMatchObject({ kind: 'resized', deleted: true });
     expect(world.store.peek('gpu')).toBeUndefined();
     await world.acquire(a, 2);
   });
 
   it('works before the semaphore is first used', async () => {
-    const { world, time, workshop } = new World();
-    expect(await time.settled(findSemaphore(workshop, 'Gpu / EU'))).toBeUndefined();
-    const found = must(await time.settled(findSemaphore(workshop, 'Gpu / EU', 2)));
+    const { world, time, casContext } = new World();
+    expect(await time.settled(findSemaphore(casContext, 'Gpu / EU'))).toBeUndefined();
+    const found = must(await time.settled(findSemaphore(casContext, 'Gpu / EU', 2)));
     expect(await world.resize(found, 2)).toEqual({ kind: 'already' });
     const created = await world.resize(found, 3);
     expect(created).toMatchObject({ kind: 'resized', created: true, confirmed: true });
@@ -140,7 +140,7 @@ describe('resizing a semaphore', () => {
   it('writes nothing if the limit is already correct or was changed concurrently', async () => {
     const { world, a } = new World();
     await world.acquire(a);
-    const [mine, theirs] = [await world.look(), await world.look()];
+    const [mine, theirs] = [await world.snapshot(), await world.snapshot()];
     const before = world.requests.length;
     expect(await world.resize(mine, 2)).toEqual({ kind: 'already' });
     expect(world.requestsOn('gpu', before)).toEqual([]);
@@ -154,14 +154,14 @@ describe('resizing a semaphore', () => {
   it('succeeds while holders come and go, even if the Lease is deleted meanwhile', async () => {
     const { world, time, a, b } = new World();
     const held = await world.acquire(a);
-    const semaphore = await world.look();
+    const semaphore = await world.snapshot();
     await world.acquire(b);
     world.store.editByHand('gpu', { labels: { team: 'billing' } });
     await world.resize(semaphore, 3);
     expect(peek(world, 'gpu').metadata.labels).toMatchObject({ team: 'billing' });
     expect(world.holders('gpu')).toHaveLength(2);
-    await world.lookAndResize(2);
-    const again = await world.look();
+    await world.readAndResize(2);
+    const again = await world.snapshot();
     await time.settled(held.release());
     await time.settled(b.close());
     expect(world.store.peek('gpu')).toBeUndefined();
@@ -174,9 +174,9 @@ describe('resizing a semaphore', () => {
     async (verb) => {
       const { world, a } = new World();
       if (verb === 'replace') await world.acquire(a);
-      if (verb === 'remove') await world.lookAndResize(3, 2);
+      if (verb === 'remove') await world.readAndResize(3, 2);
       world.injectOnce(on('op', verb, 'gpu'), { kind: 'lose-answer', after: 50 });
-      expect(await world.lookAndResize(verb === 'remove' ? 2 : 4, 2)).toMatchObject({
+      expect(await world.readAndResize(verb === 'remove' ? 2 : 4, 2)).toMatchObject({
         kind: 'resized',
         created: verb === 'create',
         deleted: verb === 'remove',
@@ -186,53 +186,53 @@ describe('resizing a semaphore', () => {
   );
 
   it('fails with FORBIDDEN if the guard denies the write', async () => {
-    const { world, time, workshop, a } = new World();
+    const { world, time, casContext, a } = new World();
     await world.acquire(a);
-    const semaphore = await world.look();
-    world.injectEach(on('op', 'replace', 'gpu'), guardSays('queue'));
-    const error = await time.settled(rejection(resize(workshop, semaphore, 3)), 100);
+    const semaphore = await world.snapshot();
+    world.injectEach(on('op', 'replace', 'gpu'), guardDenial('queue'));
+    const error = await time.settled(rejection(resize(casContext, semaphore, 3)), 100);
     expect(error).toMatchObject({ code: 'FORBIDDEN' });
   });
 });
 
 describe('the declared number of permits', () => {
   it('is taken from live processes if the entries disagree', async () => {
-    const { world, time, workshop, a, b } = new World();
+    const { world, time, casContext, a, b } = new World();
     await world.acquire(a, 2);
     void rejection(world.waiter(b).waiting);
     await time.advance(3_000);
     const entries = Object.entries(peek(world, 'gpu').metadata.annotations ?? {});
     const [key = '', text = ''] = entries.find(([name]) => name.startsWith(QUEUE_PREFIX)) ?? [];
     world.store.editByHand('gpu', { annotations: { [key]: text.replace('of=2', 'of=3') } });
-    expect(await time.settled(rejection(findSemaphore(workshop, 'gpu')))).toEqual(
+    expect(await time.settled(rejection(findSemaphore(casContext, 'gpu')))).toEqual(
       failure('INVALID_ARGUMENT', /state different numbers .* 2 \(a-.*\) and 3 \(b-/),
     );
-    expect(await world.look(3)).toMatchObject({ stated: 3, limit: 3 });
+    expect(await world.snapshot(3)).toMatchObject({ stated: 3, limit: 3 });
     b.crash();
-    await time.settled(revoke(workshop, await present(world, workshop, 'b'), true));
-    expect(await world.look()).toMatchObject({ stated: 2 });
+    await time.settled(revoke(casContext, await present(world, casContext, 'b'), true));
+    expect(await world.snapshot()).toMatchObject({ stated: 2 });
   });
 
   it('overrides a resize that was made for a different declared number', async () => {
     const { world, a } = new World();
-    await world.lookAndResize(9, 3);
+    await world.readAndResize(9, 3);
     await world.acquire(a, 2);
-    expect(await world.look()).toMatchObject({ stated: 2, limit: 2 });
-    expect(await world.lookAndResize(2)).toEqual({ kind: 'already' });
-    await world.lookAndResize(4);
+    expect(await world.snapshot()).toMatchObject({ stated: 2, limit: 2 });
+    expect(await world.readAndResize(2)).toEqual({ kind: 'already' });
+    await world.readAndResize(4);
     expect(world.annotation).toBe('limit=4 stated=2');
   });
 
   it('is rejected if it is out of range, or if the Lease is not a semaphore', async () => {
-    const { world, time, workshop, a } = new World();
+    const { world, time, casContext, a } = new World();
     const find = (stated?: number) =>
-      time.settled(rejection(findSemaphore(workshop, 'gpu', stated)));
+      time.settled(rejection(findSemaphore(casContext, 'gpu', stated)));
     for (const stated of [0, 1.5, 1_000_001]) {
       expect(await find(stated)).toMatchObject({ code: 'INVALID_ARGUMENT' });
     }
-    const semaphore = await world.look(2);
+    const semaphore = await world.snapshot(2);
     for (const permits of [-1, 1.5, 1_000_001, Number.NaN]) {
-      const error = await rejection(resize(workshop, semaphore, permits));
+      const error = await rejection(resize(casContext, semaphore, permits));
       expect(error).toMatchObject({ code: 'INVALID_ARGUMENT' });
     }
     const held = await time.settled(a.lock('gpu').acquire());

@@ -23,7 +23,7 @@ it('an idle session is deleted, and the next lock creates a new one', async () =
   expect(a.host.timers).toBe(0);
 });
 
-const LIVES: Record<string, (world: World) => void> = {
+const ACTIVITIES: Record<string, (world: World) => void> = {
   'holds a lock, or waits for it': (world) => {
     for (const name of ['a', 'b']) void world.process(name).acquire('x');
   },
@@ -36,7 +36,7 @@ const LIVES: Record<string, (world: World) => void> = {
   },
 };
 
-it.each(Object.entries(LIVES))('a process that %s keeps its session', async (_, begin) => {
+it.each(Object.entries(ACTIVITIES))('a process that %s keeps its session', async (_, begin) => {
   const world = new World();
   begin(world);
   await world.time.advance(61 * MINUTE);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { firstAbort } from '../../../src/util/abort.ts';
 import type { OnceOptions } from '../../../src/primitives/schedule/options.ts';
 import { failure } from '../unit/told.ts';
-import { type Crew, UNTIL_FIRST_MS } from './world/crew.ts';
+import { type JobRunners, UNTIL_FIRST_MS } from './world/crew.ts';
 import { MINUTE, rejection, sleep } from './world/helpers.ts';
 import { SupervisedWorld } from './world/supervised.ts';
 import { World } from './world/world.ts';
@@ -24,7 +24,7 @@ function failing(times: number) {
 describe('a failed job run', () => {
   it('is retried with exponential backoff, the same tick and a higher fencing token', async () => {
     const { crew, tries } = failing(2);
-    for (const name of ['a', 'b', 'c']) crew.hire(name, HOURLY);
+    for (const name of ['a', 'b', 'c']) crew.start(name, HOURLY);
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + 5 * MINUTE)).toEqual([TICK, TICK, TICK]);
     expect(tries).toEqual([1, 2, 3]);
     const [first, second, third] = crew.done;
@@ -41,7 +41,7 @@ describe('a failed job run', () => {
 
   it('is retried at most as often as retries allows', async () => {
     const { crew, tries, world } = failing(99);
-    for (const name of ['a', 'b']) crew.hire(name, HOURLY);
+    for (const name of ['a', 'b']) crew.start(name, HOURLY);
     await world.time.advance(UNTIL_FIRST_MS + 20 * MINUTE);
     expect(tries).toEqual([1, 2, 3]);
   });
@@ -52,7 +52,7 @@ describe('a failed job run', () => {
       { every: '1h', atMost: '1m', retries: 9, backoff: '40s' },
     ] as const) {
       const { crew, tries, world } = failing(99);
-      crew.hire('a', options);
+      crew.start('a', options);
       const first = options.every === '1m' ? UNTIL_FIRST_MS : 44 * MINUTE - 40_000;
       await world.time.advance(first + MINUTE - 1_000);
       expect(tries).toEqual([1, 2]);
@@ -67,7 +67,7 @@ describe('a failed job run', () => {
       await firstAbort(run.signal);
       signalled.push(time.now);
     };
-    crew.hire('a', { ...HOURLY, atMost: '1m' });
+    crew.start('a', { ...HOURLY, atMost: '1m' });
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + 3 * MINUTE)).toEqual([TICK, TICK]);
     const took = (signalled[0] ?? 0) - (crew.done[0]?.at ?? 0);
     expect(Math.abs(took - MINUTE)).toBeLessThan(200);
@@ -76,10 +76,10 @@ describe('a failed job run', () => {
 
   it('is not retried if its own process has no retries configured, even if others do', async () => {
     const { crew, tries, world } = failing(99);
-    crew.hire('old', { ...HOURLY, retries: 0 });
+    crew.start('old', { ...HOURLY, retries: 0 });
     await world.time.advance(UNTIL_FIRST_MS + 1_000);
     expect(crew.annotation('last')).not.toHaveProperty('retries');
-    crew.hire('new', HOURLY);
+    crew.start('new', HOURLY);
     await world.time.advance(10 * MINUTE);
     expect(tries).toEqual([1]);
   });
@@ -88,7 +88,7 @@ describe('a failed job run', () => {
     const { crew, tries, world } = failing(1);
     for (const [index, rate] of [0.9, 1, 1.1].entries()) {
       const how = { rate, skew: (index - 1) * 7 * MINUTE + 400 };
-      crew.hire(
+      crew.start(
         `p${String(index)}`,
         { every: '1m', atMost: '30s', retries: 2, backoff: '1s' },
         how,
@@ -107,9 +107,9 @@ describe('a failed job run', () => {
       if (by !== 'a') return;
       await firstAbort(run.signal);
     };
-    const a = crew.hire('a', HOURLY);
+    const a = crew.start('a', HOURLY);
     await time.advance(UNTIL_FIRST_MS + 1_000);
-    crew.hire('b', HOURLY);
+    crew.start('b', HOURLY);
     await time.settled(a.close());
     await time.advance(MINUTE);
     expect(crew.done.map(({ by, tick }) => `${by} ${tick}`)).toEqual([`a ${TICK}`, `b ${TICK}`]);
@@ -119,7 +119,7 @@ describe('a failed job run', () => {
     'is retried exactly once despite a network fault: %s',
     async (kind) => {
       const { crew, tries, world } = failing(1);
-      for (const name of ['a', 'b']) crew.hire(name, HOURLY);
+      for (const name of ['a', 'b']) crew.start(name, HOURLY);
       await world.time.advance(UNTIL_FIRST_MS + 1_000);
       const isTry = ({ verb, name }: { verb: string; name: string }): boolean =>
         verb === 'replace' && name === 'report';
@@ -131,7 +131,7 @@ describe('a failed job run', () => {
 });
 
 describe('a job run whose process dies', () => {
-  const stuck = (crew: Crew): void => {
+  const stuck = (crew: JobRunners): void => {
     crew.work = async (by) => {
       if (by === 'a') await sleep(crew.world, 5 * MINUTE);
     };
@@ -140,9 +140,9 @@ describe('a job run whose process dies', () => {
   it('is retried by another process within two TTLs', async () => {
     const { time, crew } = new World();
     stuck(crew);
-    const a = crew.hire('a', HOURLY, { ttl: 15 });
+    const a = crew.start('a', HOURLY, { ttl: 15 });
     await time.advance(UNTIL_FIRST_MS + 1_000);
-    for (const name of ['b', 'c']) crew.hire(name, HOURLY, { ttl: 15 });
+    for (const name of ['b', 'c']) crew.start(name, HOURLY, { ttl: 15 });
     expect(await crew.ticksAfter(MINUTE)).toEqual([TICK]);
     a.crash();
     const died = time.now;
@@ -156,9 +156,9 @@ describe('a job run whose process dies', () => {
     const { time, crew } = new World();
     stuck(crew);
     const once = { ...HOURLY, retries: 0 };
-    const a = crew.hire('a', once);
+    const a = crew.start('a', once);
     await time.advance(UNTIL_FIRST_MS + 1_000);
-    crew.hire('b', once);
+    crew.start('b', once);
     a.crash();
     expect(await crew.ticksAfter(9 * MINUTE)).toEqual([TICK]);
   });
@@ -166,9 +166,9 @@ describe('a job run whose process dies', () => {
   it('is monitored by other processes with at most two reads per TTL', async () => {
     const { world, time, crew } = new World();
     stuck(crew);
-    crew.hire('a', HOURLY, { ttl: 15 });
+    crew.start('a', HOURLY, { ttl: 15 });
     await time.advance(UNTIL_FIRST_MS + 1_000);
-    crew.hire('b', HOURLY, { ttl: 15 });
+    crew.start('b', HOURLY, { ttl: 15 });
     await time.advance(1_000);
     const sent = (await world.sentWithin(2 * MINUTE)).filter(({ process }) => process === 'b');
     expect(sent.length).toBeGreaterThanOrEqual(8);

@@ -1,21 +1,21 @@
 import { describe, expect, it } from 'vitest';
 import { ROLE_LABEL, VOID_ANNOTATION } from '../../../src/protocol/lease.ts';
-import { bury, locksOf, revoke, settleLocks } from '../../../src/admin/repair/revoke.ts';
+import { deleteRevokedSession, locksOf, revoke, settleLocks } from '../../../src/admin/repair/revoke.ts';
 import { observeSession } from '../../../src/session/session-state.ts';
 import { failure } from '../unit/told.ts';
-import { TTL, guardSays, on, rejection, sessionOf } from './world/helpers.ts';
-import { peek, present, tools } from './world/tools.ts';
+import { TTL, guardDenial, on, rejection, sessionOf } from './world/helpers.ts';
+import { peek, present, adminTools } from './world/tools.ts';
 import { World } from './world/world.ts';
 
 /** Edits of a session that do not end it. */
 const EDITS = [{ annotations: { [VOID_ANNOTATION]: '0a-1' } }, { labels: { [ROLE_LABEL]: null } }];
 
 /** Process `a` holds these locks, and an administrator has looked up its session. */
-async function seen(locks = ['x'], world = new World()) {
+async function setUp(locks = ['x'], world = new World()) {
   const { time, a, b } = world;
   const [held] = await time.settled(Promise.all(locks.map((lock) => a.lock(lock).acquire())));
-  const { workshop, list } = tools(world);
-  const session = await present(world, workshop, 'a');
+  const { casContext, list } = adminTools(world);
+  const session = await present(world, casContext, 'a');
   const { name, uid = '' } = session.lease.metadata;
   return {
     world,
@@ -23,14 +23,14 @@ async function seen(locks = ['x'], world = new World()) {
     a,
     b,
     held,
-    workshop,
+    workshop: casContext,
     list,
     session,
     name,
     uid,
-    observe: () => time.settled(observeSession(workshop, session)),
-    revoke: (isAlive: boolean) => time.settled(revoke(workshop, session, isAlive)),
-    settle: () => time.settled(settleLocks(workshop, list, { name, uid }), 10_000),
+    observe: () => time.settled(observeSession(casContext, session)),
+    revoke: (isAlive: boolean) => time.settled(revoke(casContext, session, isAlive)),
+    settle: () => time.settled(settleLocks(casContext, list, { name, uid }), 10_000),
   };
 }
 
@@ -41,7 +41,7 @@ describe('revoke', () => {
       const { world, time, a, b } = new World();
       const other = await time.settled(b.lock('w').acquire());
       world.store.editByHand(sessionOf(world, 'b').metadata.name, edit);
-      const { list, name, uid, observe, ...person } = await seen(['x', 'y', 'z'], world);
+      const { list, name, uid, observe, ...admin } = await setUp(['x', 'y', 'z'], world);
       void rejection(a.lock('w').acquire());
       const waiting = [b.lock('x').acquire(), b.lock('y').acquire()];
       await time.advance(3_000);
@@ -52,84 +52,84 @@ describe('revoke', () => {
       );
       expect(numbers.toSorted()).toEqual(['0/1', '1/0', '1/0', '1/0']);
       expect(await observe()).toMatchObject({ renewed: false, session: { state: 'present' } });
-      const revoked = await person.revoke(false);
+      const revoked = await admin.revoke(false);
       expect(revoked).toMatchObject({ kind: 'revoked', lease: { spec: { holderIdentity: '' } } });
-      const settled = await person.settle();
+      const settled = await admin.settle();
       expect(settled.map(({ lease }) => lease.metadata.name).sort()).toEqual(['w', 'x', 'y', 'z']);
       await time.settled(Promise.all(waiting), 100);
       expect(world.store.peek('z')).toBeUndefined();
       expect(world.queue('w')).toEqual([]);
       expect(other.valid).toBe(true);
-      expect(await person.revoke(false)).toMatchObject({ kind: 'already' });
+      expect(await admin.revoke(false)).toMatchObject({ kind: 'already' });
       if (revoked.kind !== 'revoked') throw new Error(revoked.kind);
-      expect(await time.settled(bury(person.workshop, revoked.lease))).toBe(true);
+      expect(await time.settled(deleteRevokedSession(admin.workshop, revoked.lease))).toBe(true);
     },
   );
 
   it('empties a lock before deleting it if the guard requires that', async () => {
-    const { world, a, name, ...person } = await seen(['x', 'y']);
+    const { world, a, name, ...admin } = await setUp(['x', 'y']);
     a.crash();
-    await person.revoke(true);
+    await admin.revoke(true);
     world.injectEach(
       (request) => request.verb === 'remove' && world.holders(request.name).length > 0,
-      guardSays('delete'),
+      guardDenial('delete'),
     );
     const done = { held: true, deleted: true, error: undefined };
-    expect(await person.settle()).toMatchObject([done, done]);
+    expect(await admin.settle()).toMatchObject([done, done]);
     expect(world.store.names()).toEqual([name]);
   });
 
   it('retries with backoff while the guard has not seen the revocation yet', async () => {
-    const { world, time, a, ...person } = await seen();
+    const { world, time, a, ...admin } = await setUp();
     a.crash();
-    await person.revoke(true);
+    await admin.revoke(true);
     const until = time.now + 5_000;
-    world.injectEach(({ verb }) => verb === 'remove' && time.now < until, guardSays('settle'));
+    world.injectEach(({ verb }) => verb === 'remove' && time.now < until, guardDenial('settle'));
     const before = world.requests.length;
-    expect(await person.settle()).toMatchObject([{ deleted: true, error: undefined }]);
+    expect(await admin.settle()).toMatchObject([{ deleted: true, error: undefined }]);
     const writes = world.requestsOn('x', before).filter((sent) => sent === 'op remove');
     expect(writes.length).toBeLessThanOrEqual(6);
   });
 
   it('fails at once with FORBIDDEN if the guard rejects revoking an unexpired session', async () => {
-    const { world, time, workshop, session } = await seen();
-    world.inject(({ process }) => (process === 'op' ? guardSays('held') : undefined));
-    const error = await time.settled(rejection(revoke(workshop, session, true)), 100);
+    const { world, time, workshop: casContext, session } = await setUp();
+    world.inject(({ process }) => (process === 'op' ? guardDenial('held') : undefined));
+    const error = await time.settled(rejection(revoke(casContext, session, true)), 100);
     expect(error).toEqual(failure('FORBIDDEN', /held.*the verb steal/));
   });
 
   it('is noticed by a live process at its next renewal', async () => {
-    const { time, a, held, ...person } = await seen();
-    expect((await person.observe()).renewed).toBe(true);
-    await person.revoke(true);
+    const { time, a, held, ...admin } = await setUp();
+    expect((await admin.observe()).renewed).toBe(true);
+    await admin.revoke(true);
     await time.runUntil(() => !held?.valid, TTL / 3 + 100);
     expect(a.eventsOf('session-lost')[0]?.reason).toBe('taken');
   });
 
   it('does nothing if a session that was shown as dead has renewed since', async () => {
-    const { time, held, ...person } = await seen();
+    const { time, held, ...admin } = await setUp();
     await time.advance(6_000);
-    expect(await person.revoke(false)).toEqual({ kind: 'revived' });
+    expect(await admin.revoke(false)).toEqual({ kind: 'revived' });
     await time.advance(6_000);
     expect(held?.valid).toBe(true);
   });
 
   it('does nothing if the session has lost its label, was deleted or was recreated', async () => {
-    const { world, name, ...person } = await seen();
+    const { world, name, ...admin } = await setUp();
     const metadata = { name, labels: { [ROLE_LABEL]: 'session' } };
     world.store.editByHand(name, { labels: { [ROLE_LABEL]: null } });
-    expect(await person.revoke(true)).toEqual({ kind: 'gone' });
+    expect(await admin.revoke(true)).toEqual({ kind: 'gone' });
     expect(peek(world, name).spec?.holderIdentity).toBe('a');
     world.store.removeByHand(name);
-    expect(await person.revoke(true)).toEqual({ kind: 'gone' });
+    expect(await admin.revoke(true)).toEqual({ kind: 'gone' });
     world.store.create({ metadata, spec: { holderIdentity: 'somebody' } });
-    expect(await person.revoke(true)).toEqual({ kind: 'gone' });
+    expect(await admin.revoke(true)).toEqual({ kind: 'gone' });
     expect(peek(world, name).spec?.holderIdentity).toBe('somebody');
   });
 
   it('reports success after a lost response if the session is revoked', async () => {
-    const { world, ...person } = await seen();
+    const { world, ...admin } = await setUp();
     world.injectOnce(on('op', 'replace'), { kind: 'lose-answer', after: 50 });
-    expect(await person.revoke(true)).toMatchObject({ kind: 'revoked' });
+    expect(await admin.revoke(true)).toMatchObject({ kind: 'revoked' });
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { notesOf } from '../unit/notes-of.ts';
-import { alone, candidate, contested, type Candidate, leaseOf } from './world/candidates.ts';
+import { soleCandidate, candidate, contested, type Candidate, leaseOf } from './world/candidates.ts';
 import { World } from './world/world.ts';
 import { firstAbort } from '../../../src/util/abort.ts';
 
@@ -61,7 +61,7 @@ describe('a leader that shuts down', () => {
   });
 
   it('by its abort signal records in the Lease how long it was a candidate', async () => {
-    const { world, time, process, election } = alone();
+    const { world, time, process, election } = soleCandidate();
     const stop = new AbortController();
     const running = election.run(({ signal }) => firstAbort(signal), { signal: stop.signal });
     await time.advance(60_000);

@@ -3,9 +3,9 @@ import type { ScheduledRun } from '../../../src/primitives/schedule/live-run.ts'
 import type { OnceOptions } from '../../../src/primitives/schedule/options.ts';
 import type { Fault } from '../sim/world/network.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { type Crew, EVERY_MINUTE, UNTIL_FIRST_MS } from './world/crew.ts';
+import { type JobRunners, EVERY_MINUTE, UNTIL_FIRST_MS } from './world/crew.ts';
 import { MINUTE, TTL, must, on, rejection, sessionsIn, sleep } from './world/helpers.ts';
-import { hired } from './world/hired.ts';
+import { withRunningJob } from './world/hired.ts';
 import { SupervisedWorld } from './world/supervised.ts';
 import { World } from './world/world.ts';
 import { firstAbort } from '../../../src/util/abort.ts';
@@ -16,7 +16,7 @@ const BUSY: Fault = { kind: 'refuse', status: 429, retryAfter: 60_000 };
 describe('a job shared by several processes', () => {
   it('runs exactly once per tick', async () => {
     const { crew } = new World();
-    for (const name of ['a', 'b', 'c']) crew.hire(name);
+    for (const name of ['a', 'b', 'c']) crew.start(name);
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + 4 * MINUTE + 1_000)).toEqual([
       '00:17:00',
       '00:18:00',
@@ -36,7 +36,7 @@ describe('a job shared by several processes', () => {
 
   it('costs one GET per process and two PUTs per tick, and no requests between ticks', async () => {
     const { world, time, crew } = new World();
-    for (const name of ['a', 'b', 'c']) crew.hire(name);
+    for (const name of ['a', 'b', 'c']) crew.start(name);
     await time.advance(UNTIL_FIRST_MS + 10_000);
     const before = world.requests.length;
     await time.advance(MINUTE - 20_000);
@@ -50,10 +50,10 @@ describe('a job shared by several processes', () => {
 
   it('leaves no timer, watch or session behind', async () => {
     const { world, time, crew } = new World();
-    const processes = ['a', 'b'].map((name) => crew.hire(name));
+    const processes = ['a', 'b'].map((name) => crew.start(name));
     await time.advance(UNTIL_FIRST_MS + MINUTE);
     for (const process of processes) await time.settled(process.close());
-    await time.settled(Promise.all(crew.lives));
+    await time.settled(Promise.all(crew.loops));
     expect(world.store.names()).toEqual(['report']);
     expect(processes.map(({ host }) => host.timers)).toEqual([0, 0]);
     await expect(processes[0]?.schedules.job('report', EVERY_MINUTE).run(() => 0)).rejects.toThrow(
@@ -63,9 +63,9 @@ describe('a job shared by several processes', () => {
 
   it('runs once per tick, on time by the API server clock, even if their clocks are skewed', async () => {
     const { crew } = new World();
-    crew.hire('ahead', EVERY_MINUTE, { skew: 45 * MINUTE });
-    crew.hire('right');
-    crew.hire('behind', EVERY_MINUTE, { skew: -45 * MINUTE });
+    crew.start('ahead', EVERY_MINUTE, { skew: 45 * MINUTE });
+    crew.start('right');
+    crew.start('behind', EVERY_MINUTE, { skew: -45 * MINUTE });
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + 5 * MINUTE + 1_000)).toEqual([
       '00:17:00',
       '00:18:00',
@@ -84,7 +84,7 @@ describe('a job shared by several processes', () => {
   it('follows the API server clock if the clock of the only process is wrong', async () => {
     for (const skew of [-600, 600]) {
       const { crew } = new World();
-      crew.hire('only', EVERY_MINUTE, { skew: skew * MINUTE });
+      crew.start('only', EVERY_MINUTE, { skew: skew * MINUTE });
       expect(await crew.ticksAfter(UNTIL_FIRST_MS + 2 * MINUTE + 3_000)).toEqual([
         '00:17:00',
         '00:18:00',
@@ -96,7 +96,7 @@ describe('a job shared by several processes', () => {
   it('runs on time after the clocks of all processes have jumped', async () => {
     for (const set of [-20 * MINUTE, 20 * MINUTE]) {
       const { time, crew } = new World();
-      const processes = ['a', 'b'].map((name) => crew.hire(name));
+      const processes = ['a', 'b'].map((name) => crew.start(name));
       await time.advance(UNTIL_FIRST_MS + 5_000);
       for (const { host } of processes) host.skew = set;
       expect(await crew.ticksAfter(2 * MINUTE)).toEqual(['00:17:00', '00:18:00', '00:19:00']);
@@ -104,14 +104,14 @@ describe('a job shared by several processes', () => {
   });
 
   it('runs on time after the machine was suspended together with its clocks', async () => {
-    const { world, crew, a } = await hired(1_000, { cron: '30 * * * *', atMost: '30s' });
+    const { world, crew, a } = await withRunningJob(1_000, { cron: '30 * * * *', atMost: '30s' });
     // Simulate the clock correction after the suspension.
     for (const machine of [a.host, ...world.controlPlane.servers]) machine.skew = 5 * MINUTE;
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + 8 * MINUTE)).toEqual(['00:30:00']);
   });
 
   it('costs at most one request per minute while the clock keeps jumping', async () => {
-    const { world, time, a } = await hired(1_000, { cron: '0 * * * *', atMost: '30s' });
+    const { world, time, a } = await withRunningJob(1_000, { cron: '0 * * * *', atMost: '30s' });
     const before = world.requests.length;
     for (let set = 0; set < 60; set += 1) {
       a.host.skew = set * 10_000;
@@ -122,12 +122,12 @@ describe('a job shared by several processes', () => {
 
   it('continues in other processes after one dies during a run, without repeating that tick', async () => {
     const { world, time, crew } = new World();
-    const a = crew.hire('a');
+    const a = crew.start('a');
     crew.work = (by) => (by === 'a' ? sleep(world, 20_000) : undefined);
     await time.advance(UNTIL_FIRST_MS + 1_000);
     a.crash();
-    crew.hire('b');
-    crew.hire('c');
+    crew.start('b');
+    crew.start('c');
     expect(await crew.ticksAfter(2 * MINUTE)).toEqual(['00:17:00', '00:18:00', '00:19:00']);
     expect(crew.annotation('last')).toMatchObject({ outcome: 'done' });
   });
@@ -152,11 +152,11 @@ describe('a job shared by several processes', () => {
 
   it('records the run of a dead process as lost when the next run starts', async () => {
     const { world, time, crew } = new World();
-    const a = crew.hire('a');
+    const a = crew.start('a');
     crew.work = () => sleep(world, 20_000);
     await time.advance(UNTIL_FIRST_MS + 1_000);
     a.crash();
-    crew.hire('b');
+    crew.start('b');
     await time.advance(MINUTE);
     expect(crew.annotation('last')).toMatchObject({ outcome: 'lost', process: 'a' });
     expect(crew.annotation('run')).toMatchObject({
@@ -169,7 +169,7 @@ describe('a job shared by several processes', () => {
     const { world, crew } = new World();
     crew.work = () => sleep(world, 2.5 * MINUTE);
     const long: OnceOptions = { every: '1m', atMost: '10m' };
-    const [a, b] = [crew.hire('a', long), crew.hire('b', long)];
+    const [a, b] = [crew.start('a', long), crew.start('b', long)];
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + 3 * MINUTE + 1_000)).toEqual([
       '00:17:00',
       '00:20:00',
@@ -183,8 +183,8 @@ describe('a job shared by several processes', () => {
   it('does not start a run sooner than atLeast after the start of the previous one', async () => {
     const { world, time, crew } = new World();
     const spaced: OnceOptions = { every: '1m', atMost: '30s', atLeast: '50s' };
-    crew.hire('a', spaced);
-    crew.hire('b', spaced);
+    crew.start('a', spaced);
+    crew.start('b', spaced);
     // Delay the first tick by half a minute.
     const stop = world.injectEach(
       (request) => request.name === 'report' && time.now > 1_000_000 + UNTIL_FIRST_MS - 5,
@@ -199,7 +199,7 @@ describe('a job shared by several processes', () => {
 
   it('does not poll excessively while it waits for atLeast with a skewed clock', async () => {
     const { world, time, crew } = new World();
-    const a = crew.hire('a', { every: '1m', atMost: '30s', atLeast: '50s' });
+    const a = crew.start('a', { every: '1m', atMost: '30s', atLeast: '50s' });
     a.host.skew = -3_300;
     // Delay the first tick by half a minute.
     await time.advance(UNTIL_FIRST_MS - 5);
@@ -218,31 +218,31 @@ describe('a job shared by several processes', () => {
 describe('missed ticks', () => {
   it('are skipped by default', async () => {
     const seldom: OnceOptions = { every: '5m', atMost: '30s' };
-    const { time, crew, a } = await hired(UNTIL_FIRST_MS + 3 * MINUTE + 1_000, seldom);
+    const { time, crew, a } = await withRunningJob(UNTIL_FIRST_MS + 3 * MINUTE + 1_000, seldom);
     await time.settled(a.close());
     await time.advance(11.5 * MINUTE);
-    const b = crew.hire('b', seldom);
+    const b = crew.start('b', seldom);
     expect(await crew.ticksAfter(3 * MINUTE)).toEqual(['00:20:00']);
     expect(await crew.ticksAfter(MINUTE)).toEqual(['00:20:00', '00:35:00']);
     expect(b.eventsOf('tick-missed')).toEqual([]);
   });
 
   it('still run if a process starts within a minute, as in a redeployment', async () => {
-    const { time, crew, a } = await hired(UNTIL_FIRST_MS - 1_000, HOURLY);
+    const { time, crew, a } = await withRunningJob(UNTIL_FIRST_MS - 1_000, HOURLY);
     await time.settled(a.close());
     await time.advance(30_000);
-    crew.hire('b', HOURLY);
-    crew.hire('c', HOURLY);
+    crew.start('b', HOURLY);
+    crew.start('c', HOURLY);
     expect(await crew.ticksAfter(1_000)).toEqual(['00:17:00']);
   });
 
   it('are caught up with a single run of the latest one if catchUp is last', async () => {
     const last: OnceOptions = { ...EVERY_MINUTE, catchUp: 'last' };
-    const { time, crew, a } = await hired(UNTIL_FIRST_MS + 1_000, last);
+    const { time, crew, a } = await withRunningJob(UNTIL_FIRST_MS + 1_000, last);
     await time.settled(a.close());
     await time.advance(10 * MINUTE);
-    crew.hire('b', last);
-    crew.hire('c', last);
+    crew.start('b', last);
+    crew.start('c', last);
     expect(await crew.ticksAfter(5_000)).toEqual(['00:17:00', '00:27:00']);
   });
 
@@ -252,8 +252,8 @@ describe('missed ticks', () => {
       if (crew.done.length === 1) await sleep(world, 2.5 * MINUTE);
     };
     const last: OnceOptions = { every: '1m', atMost: '10m', catchUp: 'last' };
-    crew.hire('a', last);
-    crew.hire('b', last);
+    crew.start('a', last);
+    crew.start('b', last);
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + 2.5 * MINUTE + 1_000)).toEqual([
       '00:17:00',
       '00:19:00',
@@ -261,12 +261,12 @@ describe('missed ticks', () => {
   });
 
   it('are not caught up from before the schedule was created', async () => {
-    const { crew } = await hired(UNTIL_FIRST_MS - 1_000, { ...EVERY_MINUTE, catchUp: 'last' });
+    const { crew } = await withRunningJob(UNTIL_FIRST_MS - 1_000, { ...EVERY_MINUTE, catchUp: 'last' });
     expect(crew.ticks).toEqual([]);
   });
 
   it('are reported if the API server was unreachable for over a minute', async () => {
-    const { world, crew, a } = await hired(UNTIL_FIRST_MS - 1_000, HOURLY);
+    const { world, crew, a } = await withRunningJob(UNTIL_FIRST_MS - 1_000, HOURLY);
     await world.outage(a, 2 * MINUTE);
     expect(await crew.ticksAfter(MINUTE)).toEqual([]);
     expect(a.eventsOf('tick-missed')).toMatchObject([{ reason: 'late' }]);
@@ -277,7 +277,7 @@ describe('an outage between reading the schedule and starting a run', () => {
   it.each(['lose-request', 'lose-answer'] as const)(
     'does not skip the tick, even if the session expires: %s',
     async (kind) => {
-      const { world, time, crew, a } = await hired(UNTIL_FIRST_MS + MINUTE - 1_000);
+      const { world, time, crew, a } = await withRunningJob(UNTIL_FIRST_MS + MINUTE - 1_000);
       expect(sessionsIn(world)).toHaveLength(1);
       world.injectOnce(on('a', 'replace', 'report'), { kind, after: 30 }, () =>
         time.schedule(1, () => (a.host.cut = true)),
@@ -291,7 +291,7 @@ describe('an outage between reading the schedule and starting a run', () => {
 
   it('makes the tick a missed one if it lasts over a minute', async () => {
     const { world, time, crew } = new World();
-    const a = crew.hire('a', HOURLY);
+    const a = crew.start('a', HOURLY);
     const stop = world.injectEach(on('a', 'replace', 'report'), { kind: 'refuse', status: 429 });
     await time.advance(UNTIL_FIRST_MS + 2 * MINUTE);
     stop();
@@ -303,10 +303,10 @@ describe('an outage between reading the schedule and starting a run', () => {
 describe('a process that was paused while others ran the job', () => {
   it('does not report missed ticks', async () => {
     const { world, time, crew } = new World();
-    const a = crew.hire('a', HOURLY);
-    crew.hire('b', HOURLY);
+    const a = crew.start('a', HOURLY);
+    crew.start('b', HOURLY);
     await time.advance(1_000);
-    await world.standstill(a, UNTIL_FIRST_MS + 2 * MINUTE);
+    await world.pauseFor(a, UNTIL_FIRST_MS + 2 * MINUTE);
     await time.advance(5_000);
     expect(crew.done.map(({ by }) => by)).toEqual(['b']);
     expect(a.eventsOf('tick-missed')).toEqual([]);
@@ -338,7 +338,7 @@ describe('the work of a job', () => {
       crew.work = () => {
         throw thrown;
       };
-      const a = crew.hire('a');
+      const a = crew.start('a');
       expect(await crew.ticksAfter(UNTIL_FIRST_MS + MINUTE + 1_000)).toEqual([
         '00:17:00',
         '00:18:00',
@@ -360,7 +360,7 @@ describe('the work of a job', () => {
       expect(run.signal.reason).toMatchObject({ code: 'TIMEOUT' });
       expect(run.valid).toBe(false);
     };
-    crew.hire('a');
+    crew.start('a');
     await time.advance(UNTIL_FIRST_MS + 29_000);
     expect(crew.annotation('run')).toMatchObject({ process: 'a' });
     await time.advance(2_000);
@@ -371,7 +371,7 @@ describe('the work of a job', () => {
   it('that ignores its timeout does not block the next tick', async () => {
     const { crew } = new World();
     crew.work = () => new Promise(() => undefined);
-    crew.hire('a');
+    crew.start('a');
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + MINUTE + 1_000)).toEqual([
       '00:17:00',
       '00:18:00',
@@ -385,10 +385,10 @@ describe('the work of a job', () => {
       await firstAbort(run.signal);
       expect(run.signal.reason).toMatchObject({ code: 'CLOSED' });
     };
-    const a = crew.hire('a');
+    const a = crew.start('a');
     await time.advance(UNTIL_FIRST_MS + 1_000);
     await time.settled(a.close());
-    await time.settled(Promise.all(crew.lives));
+    await time.settled(Promise.all(crew.loops));
     expect(crew.annotation('last')).toMatchObject({ outcome: 'stopped' });
     expect(sessionsIn(world)).toEqual([]);
   });
@@ -396,7 +396,7 @@ describe('the work of a job', () => {
   it('does not delay close for a long Retry-After when its outcome cannot be stored', async () => {
     const { world, time, crew } = new World();
     crew.work = () => world.injectOnce(on('a', 'replace', 'report'), BUSY);
-    const a = crew.hire('a');
+    const a = crew.start('a');
     await time.advance(UNTIL_FIRST_MS + 1_000);
     await time.settled(a.close(), 16_000);
     expect(a.eventsOf('run-ended')).toMatchObject([{ outcome: 'done', confirmed: false }]);
@@ -404,7 +404,7 @@ describe('the work of a job', () => {
 
   it('can close its own client from an abort listener', async () => {
     const { time, crew } = new World();
-    const a: VirtualProcess = crew.hire('a');
+    const a: VirtualProcess = crew.start('a');
     const ended: string[] = [];
     crew.work = async (by, { signal }) => {
       await new Promise<void>((resolve) =>
@@ -414,7 +414,7 @@ describe('the work of a job', () => {
     };
     await time.advance(UNTIL_FIRST_MS + 1_000);
     await time.settled(a.close(), 5_000);
-    await time.settled(Promise.all(crew.lives), 5_000);
+    await time.settled(Promise.all(crew.loops), 5_000);
     expect(ended).toEqual(['a']);
     expect(crew.annotation('last')).toMatchObject({ outcome: 'stopped' });
   });
@@ -422,7 +422,7 @@ describe('the work of a job', () => {
   it('is still awaited by its own client after it has closed another client', async () => {
     const { world, time, crew } = new World();
     const other = world.process('other');
-    const a = crew.hire('a');
+    const a = crew.start('a');
     crew.work = async () => {
       await other.close();
       await sleep(world, 10_000);
@@ -435,10 +435,10 @@ describe('the work of a job', () => {
 
   it('can close its own client as its first action', async () => {
     const { world, time, crew } = new World();
-    const a: VirtualProcess = crew.hire('a');
+    const a: VirtualProcess = crew.start('a');
     crew.work = () => a.close();
     await time.advance(UNTIL_FIRST_MS + 1_000);
-    await time.settled(Promise.all(crew.lives), 5_000);
+    await time.settled(Promise.all(crew.loops), 5_000);
     expect(crew.annotation('last')).toMatchObject({ outcome: 'stopped' });
     expect(world.store.names()).toEqual(['report']);
   });
@@ -451,9 +451,9 @@ describe('the work of a job', () => {
       runs.push(run);
       await firstAbort(run.signal);
     };
-    const a = crew.hire('a', { every: '1m', atMost: '20m' });
+    const a = crew.start('a', { every: '1m', atMost: '20m' });
     await time.advance(UNTIL_FIRST_MS + 1_000);
-    crew.hire('b');
+    crew.start('b');
     expect(runs[0]?.valid).toBe(true);
     a.host.pause();
     await time.advance(2 * MINUTE);
@@ -479,7 +479,7 @@ describe('a schedule write that fails or loses its response', () => {
 
   it.each(faults)('starts the run exactly once if the write %s', async (_, fault) => {
     const { world, crew } = new World();
-    crew.hire('a');
+    crew.start('a');
     world.injectOnce(on('a', 'replace', 'report'), fault);
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + 50_000)).toEqual(['00:17:00']);
     expect(crew.annotation('last')).toMatchObject({ outcome: 'done' });
@@ -497,7 +497,7 @@ describe('a schedule write that fails or loses its response', () => {
       await sleep(world, 2_900);
       wasValid.push(run.valid);
     };
-    crew.hire('a', { every: '1m', atMost: '3s' });
+    crew.start('a', { every: '1m', atMost: '3s' });
     world.injectOnce(on('a', 'replace', 'report'), fault);
     await time.advance(UNTIL_FIRST_MS + 50_000);
     expect(wasValid).toEqual([true]);
@@ -508,7 +508,7 @@ describe('a schedule write that fails or loses its response', () => {
     const { world, time, crew } = new World();
     const attempts: unknown[] = [];
     crew.work = () => attempts.push(crew.annotation('run')?.attempt);
-    crew.hire('a', { every: '1m', atMost: '3s' });
+    crew.start('a', { every: '1m', atMost: '3s' });
     world.injectOnce(on('a', 'replace', 'report'), { kind: 'lose-answer', after: 5_000 });
     await time.advance(UNTIL_FIRST_MS + 4_000);
     const seen = crew.annotation('run')?.attempt;
@@ -522,7 +522,7 @@ describe('a schedule write that fails or loses its response', () => {
     crew.work = () => {
       world.injectOnce(on('a', 'replace', 'report'), fault);
     };
-    const a = crew.hire('a');
+    const a = crew.start('a');
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + 50_000)).toEqual(['00:17:00']);
     expect(crew.annotation('last')).toMatchObject({ outcome: 'done' });
     expect(crew.annotation('run')).toBeUndefined();
@@ -541,7 +541,7 @@ describe('a schedule write that fails or loses its response', () => {
     await time.advance(UNTIL_FIRST_MS - 1_000);
     world.injectOnce(on('a', 'replace', 'report'), fault, () => stopping.abort());
     await time.settled(life);
-    crew.hire('b');
+    crew.start('b');
     await time.advance(MINUTE);
     // Process a never ran the tick, so the next process runs it.
     expect(crew.done.map(({ by, tick }) => `${by} ${tick}`)).toEqual(['b 00:17:00', 'b 00:18:00']);
@@ -551,12 +551,12 @@ describe('a schedule write that fails or loses its response', () => {
   });
 
   it('does not delay close for a long Retry-After during the rollback', async () => {
-    const { world, time, crew, a } = await hired(UNTIL_FIRST_MS - 1_000);
+    const { world, time, crew, a } = await withRunningJob(UNTIL_FIRST_MS - 1_000);
     world.injectOnce(on('a', 'replace', 'report'), { kind: 'lose-answer', after: 1_500 });
     await time.advance(2_000);
     world.injectOnce(on('a', 'replace', 'report'), BUSY);
     await time.settled(a.close(), 17_000);
-    crew.hire('b');
+    crew.start('b');
     await time.advance(MINUTE);
     expect(crew.done.map(({ by, tick }) => `${by} ${tick}`)).toEqual(['b 00:18:00']);
   });
@@ -570,7 +570,7 @@ describe('the Lease of a job', () => {
       const labels = { ...lease.metadata.labels, team: 'billing' };
       world.store.replace({ ...lease, metadata: { ...lease.metadata, labels } });
     };
-    crew.hire('a');
+    crew.start('a');
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + MINUTE + 1_000)).toHaveLength(2);
     expect(world.store.peek('report')?.metadata.labels).toMatchObject({ team: 'billing' });
     expect(crew.annotation('run')).toBeUndefined();
@@ -581,7 +581,7 @@ describe('the Lease of a job', () => {
     crew.work = () => {
       if (crew.done.length === 1) world.store.removeByHand('report');
     };
-    crew.hire('a');
+    crew.start('a');
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + 2 * MINUTE + 1_000)).toHaveLength(3);
   });
 
@@ -591,8 +591,8 @@ describe('the Lease of a job', () => {
     crew.work = () => {
       if (crew.done.length === 1) brought = { ...world.store.peek('report')?.metadata.annotations };
     };
-    const a = crew.hire('a');
-    crew.hire('b');
+    const a = crew.start('a');
+    crew.start('b');
     await time.advance(UNTIL_FIRST_MS + 1_000);
     const lease = must(world.store.peek('report'));
     world.store.replace({ ...lease, metadata: { ...lease.metadata, annotations: brought } });
@@ -615,7 +615,7 @@ describe('the Lease of a job', () => {
     await time.settled(life);
     const lease = must(world.store.peek('report'));
     world.store.replace({ ...lease, metadata: { ...lease.metadata, annotations: brought } });
-    crew.hire('b');
+    crew.start('b');
     expect(await crew.ticksAfter(3 * MINUTE + 1_000)).toEqual(['00:19:00', '00:20:00']);
     await time.settled(a.close());
   });
@@ -643,13 +643,13 @@ describe('the Lease of a job', () => {
     const labels = { 'leasehold.dev/role': 'state' };
     const annotations = { 'schedule.leasehold.dev/plan': '{"v":2}' };
     world.store.create({ metadata: { name: 'report', labels, annotations }, spec: {} });
-    crew.hire('a');
+    crew.start('a');
     expect(await crew.ticksAfter(2 * MINUTE)).toEqual([]);
   });
 });
 
 describe('ScheduledJob.tryRun', () => {
-  const start = (crew: Crew, name: string) => {
+  const start = (crew: JobRunners, name: string) => {
     const job = crew.world.process(name).schedules.job('report', EVERY_MINUTE);
     return job.tryRun((run) => {
       crew.note(name, run);

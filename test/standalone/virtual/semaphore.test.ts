@@ -68,7 +68,7 @@ describe('a semaphore', () => {
     await time.advance(100);
     expect(world.holders('gpu')).toHaveLength(1);
     await time.settled(one.release());
-    await world.passOn(many, 50);
+    await world.acquireAndRelease(many, 50);
     await time.settled(few, 50);
   });
 
@@ -167,7 +167,7 @@ describe('a semaphore', () => {
     await time.settled(held.release());
     await time.advance(6_000);
     const before = world.requests.length;
-    await world.passOn(gpu(a).acquire());
+    await world.acquireAndRelease(gpu(a).acquire());
     // No state was cached any more, so the first request is a CREATE.
     expect(world.requestsOn('gpu', before)).toEqual(['a create', 'a remove']);
     await time.settled(a.close());
@@ -206,7 +206,7 @@ describe('a semaphore', () => {
     // The Lease and its resize annotation are kept even without holders.
     expect(world.holders('gpu')).toEqual([]);
     expect(world.store.peek('gpu')).toBeDefined();
-    await world.passOn(gpu(c).acquire(), 1_000);
+    await world.acquireAndRelease(gpu(c).acquire(), 1_000);
     permits('limit=0 stated=3');
     expect(await time.settled(gpu(c).tryAcquire())).toBeUndefined();
   });

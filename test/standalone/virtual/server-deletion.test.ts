@@ -26,7 +26,7 @@ it('a lock server that shuts down hands over one partition at a time, and keeps 
   const first = world.serve('first');
   await world.serveFor('second', 5_000);
   const last = must(ofFirst(world).at(-1));
-  await world.passOn(acquire(a, last));
+  await world.acquireAndRelease(acquire(a, last));
   first.handOver();
   await time.runUntil(() => ofFirst(world).length < PARTITIONS / 2, 1_000);
   await time.settled(acquire(a, last), 20);
@@ -80,7 +80,7 @@ describe('a lock server whose Pod is deleted by force', () => {
     const { world, time, a } = new ServerWorld();
     const first = world.serve('first');
     await world.serveFor('second', 5_000);
-    await time.settled(Promise.all(LOCKS.map((lock) => world.passOn(acquire(a, lock)))));
+    await time.settled(Promise.all(LOCKS.map((lock) => world.acquireAndRelease(acquire(a, lock)))));
     // The server can leave the group, but all its other requests are rejected.
     const isRefused = (request: SentRequest): boolean =>
       on('first')(request) && request.name !== `${SERVICE}.server.members`;

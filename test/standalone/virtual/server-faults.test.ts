@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Held } from '../../../src/primitives/lock/held.ts';
-import type { ToldLock } from '../../../src/lock-server/server/questions.ts';
+import type { LockSnapshot } from '../../../src/lock-server/server/questions.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
 import { deleteSessions, must, on, sleep } from './world/helpers.ts';
 import {
@@ -10,8 +10,8 @@ import {
   ServerWorld,
   TURN_MS,
   acquire,
-  awaited,
-  occupied,
+  withWaiter,
+  withHolder,
   served,
 } from './world/lock-servers.ts';
 import type { Pipe } from '../sim/world/connections.ts';
@@ -27,7 +27,7 @@ describe('a lock server', () => {
   });
 
   it("keeps a client's locks for the longest TTL that any previous owner has promised", async () => {
-    const { world, time, first, a, b, held } = await occupied({ ttl: 16 });
+    const { world, time, first, a, b, held } = await withHolder({ ttl: 16 });
     const next = acquire(b);
     const second = world.serve('second', { ttl: 2 });
     await time.advance(3_000);
@@ -41,7 +41,7 @@ describe('a lock server', () => {
   });
 
   it('does not treat a client as dead because its session is missing', async () => {
-    const { world, a, held, next } = await awaited(1_000);
+    const { world, a, held, next } = await withWaiter(1_000);
     world.cutOff(a);
     // Cut the client off from the API server too, or it would notice the deletion immediately.
     a.host.cut = true;
@@ -69,7 +69,7 @@ describe('a lock server', () => {
     ['keeps unreported clients on the list if it hands over during a recovery', false],
     ['writes no client list if it hands over during a recovery without a list', true],
   ])('%s', async (_, isListLost) => {
-    const { world, time, first, a, b, held } = await occupied();
+    const { world, time, first, a, b, held } = await withHolder();
     const next = acquire(b);
     world.cutOff(a);
     await time.advance(100);
@@ -82,7 +82,7 @@ describe('a lock server', () => {
   });
 
   it('waits for the holders to report after a handover', async () => {
-    const { world, first, a, held, next } = await awaited(500);
+    const { world, first, a, held, next } = await withWaiter(500);
     world.cutOff(a);
     await world.serveFor('second', 500);
     first.handOver();
@@ -90,7 +90,7 @@ describe('a lock server', () => {
   });
 
   it("frees the holds that a client's hello omits", async () => {
-    const { world, time, connections, a, held, next } = await awaited(500);
+    const { world, time, connections, a, held, next } = await withWaiter(500);
     world.cutOff(a);
     world.breakAll(a);
     await time.advance(100);
@@ -100,7 +100,7 @@ describe('a lock server', () => {
   });
 
   it('resends a grant that the client has not received', async () => {
-    const { world, time, connections, b, held, next } = await awaited(500);
+    const { world, time, connections, b, held, next } = await withWaiter(500);
     world.cutOff(b);
     await time.settled(held.release());
     world.breakAll(b);
@@ -110,7 +110,7 @@ describe('a lock server', () => {
 
   it('grants no lock while it writes the client list for a handover', async () => {
     const { world, time, first, a, b } = served();
-    await world.passOn(acquire(a));
+    await world.acquireAndRelease(acquire(a));
     await world.serveFor('second', 1_500);
     world.injectEach(on('first', 'replace', PARTITION), { kind: 'slow', there: 1, back: 1_000 });
     first.handOver();
@@ -127,7 +127,7 @@ describe('a lock server', () => {
     ['is released before its waiter has reconnected', 100],
     ['is released after its waiter has reconnected', 2_000],
   ])('keeps the queue order across a handover if the lock %s', async (_, heldFor) => {
-    const { world, time, connections, first, b, held } = await occupied();
+    const { world, time, connections, first, b, held } = await withHolder();
     const order: string[] = [];
     const take = async (process: VirtualProcess): Promise<void> => {
       const its = await acquire(process);
@@ -136,7 +136,7 @@ describe('a lock server', () => {
     };
     const waiting = take(b);
     const late = world.client('late');
-    await world.passOn(acquire(late, 'other'));
+    await world.acquireAndRelease(acquire(late, 'other'));
     await world.serveFor('second', 1_500);
     first.handOver();
     for (const connection of connections.openOf(b.host)) connection.hold(TURN_MS + 400);
@@ -154,7 +154,7 @@ describe('a lock server', () => {
     const other = acquire(a, 'other');
     const hello = (): Pipe | undefined =>
       connections.openOf(a.host).find(({ near }) => {
-        return near.way.some((it) => it.kind === 'text' && it.text.includes('hello'));
+        return near.inFlight.some((it) => it.kind === 'text' && it.text.includes('hello'));
       });
     await time.runUntil(() => hello() !== undefined, 5_000);
     // Delay the first hello, which lists only one lock, until the client has reconnected and holds a second lock.
@@ -169,7 +169,7 @@ describe('a lock server', () => {
   });
 
   it('grants higher fencing tokens than a previous owner whose clock was ahead', async () => {
-    const { world, time, first, b, held } = await occupied({ skew: 3_600_000 });
+    const { world, time, first, b, held } = await withHolder({ skew: 3_600_000 });
     await time.settled(held.release());
     await world.serveFor('second', 3_000);
     first.handOver();
@@ -196,7 +196,7 @@ describe('a client of lock servers', () => {
     const next = acquire(b);
     await time.advance(20_000);
     const answer = (): Pipe | undefined =>
-      connections.openOf(a.host).find(({ far }) => far.way.length > 0);
+      connections.openOf(a.host).find(({ far }) => far.inFlight.length > 0);
     await time.runUntil(() => answer() !== undefined, 5_000);
     answer()?.hold(2_000);
     await time.advance(2_300);
@@ -218,7 +218,7 @@ describe('a client of lock servers', () => {
   });
 
   it('does not regain an expired hold after it reconnects', async () => {
-    const { world, time, connections, a, held } = await occupied();
+    const { world, time, connections, a, held } = await withHolder();
     await time.advance(1_000);
     world.cutOff(a);
     // The hold expires at the client while the server still has it.
@@ -230,11 +230,11 @@ describe('a client of lock servers', () => {
 
   it("loses its holds when its session expires, even if the server's TTL is longer", async () => {
     // The server's TTL is longer than the TTL of the client's session.
-    const { world, time, a, held, next } = await awaited(500, { ttl: 600 });
+    const { world, time, a, held, next } = await withWaiter(500, { ttl: 600 });
     a.host.pause();
     await time.advance(900_000);
     // Revoke the session, as another process would after a TTL without a renewal.
-    world.blank(a);
+    world.revokeSessions(a);
     world.breakAll(a);
     await world.untilNext(held, next);
   });
@@ -255,22 +255,22 @@ describe('a client of lock servers', () => {
   });
 
   it('notices immediately that its session was revoked', async () => {
-    const { world, time, a, held } = await occupied();
+    const { world, time, a, held } = await withHolder();
     await time.advance(60_000);
-    world.blank(a);
+    world.revokeSessions(a);
     await time.advance(1_000);
     expect(held.signal.reason).toMatchObject({ code: 'LOST' });
     expect((await time.settled(acquire(a))).valid).toBe(true);
   });
 
   it('treats a hold as expired even if its timers have not fired', async () => {
-    const { world, a, b, held } = await occupied();
+    const { world, a, b, held } = await withHolder();
     a.host.pause();
     await world.untilNext(held, acquire(b));
   });
 
   it('learns on reconnect that its lock was taken by force', async () => {
-    const { world, time, connections, first, a, b, held } = await occupied();
+    const { world, time, connections, first, a, b, held } = await withHolder();
     await world.serveFor('second', 1_000);
     first.handOver();
     await time.advance(1_000);
@@ -284,7 +284,7 @@ describe('a client of lock servers', () => {
   });
 
   it('ignores a grant that was taken back while the client was paused', async () => {
-    const { world, time, a, b, c, held: first, next: waiting } = await awaited(5_000);
+    const { world, time, a, b, c, held: first, next: waiting } = await withWaiter(5_000);
     const next = acquire(c);
     await time.advance(1_000);
     // Pause the client until its validity has ended, but not so long that the server forgets it.
@@ -303,7 +303,7 @@ describe('a client of lock servers', () => {
   });
 
   it('ignores a delayed grant from a server that has handed the partition over', async () => {
-    const { world, time, connections, first, a, b, held, next: waiting } = await awaited(100);
+    const { world, time, connections, first, a, b, held, next: waiting } = await withWaiter(100);
     const next = acquire(world.client('c'));
     await world.serveFor('second', 1_500);
     const late = connections.openOf(b.host).find((it) => it.isOf(first.process.host));
@@ -327,7 +327,7 @@ async function take({ time }: ServerWorld, by: VirtualProcess): Promise<void> {
   const name = LOCK;
   const locks = by.server(SERVICE);
   const told = (await time.settled(locks.query({ what: 'lock', name }, name))) as {
-    lock: ToldLock;
+    lock: LockSnapshot;
   };
   const { session, id } = told.lock.holders[0] ?? {};
   await time.settled(locks.query({ what: 'take', name, session, id }, name));

@@ -6,7 +6,7 @@ import { World } from './world/world.ts';
 import { firstAbort } from '../../../src/util/abort.ts';
 
 /** Tracks which process works on which shard, as reported by the work callbacks. */
-class Floor {
+class ShardTracker {
   readonly world: World;
   readonly count: number;
   /** For each shard, the processes that are currently working on it. */
@@ -98,70 +98,70 @@ class Floor {
 /** Starts the named processes with `count` shards. `a` is the first process. */
 async function started(count: number, ...names: readonly string[]) {
   const { world, time } = new World();
-  const floor = new Floor(world, count);
-  const members = names.map((name) => floor.enter(name));
-  await floor.expectCompleteAfter(5_000 + count * 20);
-  return { world, time, floor, members, a: must(members[0]) };
+  const tracker = new ShardTracker(world, count);
+  const members = names.map((name) => tracker.enter(name));
+  await tracker.expectCompleteAfter(5_000 + count * 20);
+  return { world, time, floor: tracker, members, a: must(members[0]) };
 }
 
 describe('shards', () => {
   it('are all owned by a sole member, and each starts once', async () => {
-    const { world, time, floor, a } = await started(10, 'a');
-    expect(floor.loads()).toEqual({ a: 10 });
-    expect(floor.starts).toBe(10);
-    await time.settled(floor.leave(a), 5_000);
-    expect(floor.loads()).toEqual({});
+    const { world, time, floor: tracker, a } = await started(10, 'a');
+    expect(tracker.loads()).toEqual({ a: 10 });
+    expect(tracker.starts).toBe(10);
+    await time.settled(tracker.leave(a), 5_000);
+    expect(tracker.loads()).toEqual({});
     await world.closeAll(a);
   });
 
   it('are spread evenly, without handovers, among members that start together', async () => {
-    const { floor } = await started(60, 'a', 'b', 'c');
-    for (const load of Object.values(floor.loads())) expect(load).toBeLessThanOrEqual(24);
-    expect(Object.keys(floor.loads())).toHaveLength(3);
-    expect(floor.starts).toBe(60);
+    const { floor: tracker } = await started(60, 'a', 'b', 'c');
+    for (const load of Object.values(tracker.loads())) expect(load).toBeLessThanOrEqual(24);
+    expect(Object.keys(tracker.loads())).toHaveLength(3);
+    expect(tracker.starts).toBe(60);
   });
 
   it('move only to a joining member, each with a short handover', async () => {
-    const { floor } = await started(60, 'a', 'b', 'c');
-    const before = floor.owners();
-    floor.starts = 0;
-    floor.enter('d');
-    await floor.expectCompleteAfter(10_000);
-    const moved = floor.owners().filter((owner, shard) => owner !== before[shard]);
+    const { floor: tracker } = await started(60, 'a', 'b', 'c');
+    const before = tracker.owners();
+    tracker.starts = 0;
+    tracker.enter('d');
+    await tracker.expectCompleteAfter(10_000);
+    const moved = tracker.owners().filter((owner, shard) => owner !== before[shard]);
     expect(new Set(moved)).toEqual(new Set(['d']));
     expect(moved.length).toBeGreaterThan(8);
-    expect(floor.starts).toBe(moved.length);
+    expect(tracker.starts).toBe(moved.length);
     // The gap is the time that the work takes to stop, plus one lock handoff.
-    expect(floor.longestIdle).toBeLessThan(50);
-    expect(floor.reasons).toHaveLength(moved.length);
-    expect(floor.reasons[0]).toMatchObject({ code: 'ABORTED' });
-    expect(String(floor.reasons[0])).toContain('goes to another member');
+    expect(tracker.longestIdle).toBeLessThan(50);
+    expect(tracker.reasons).toHaveLength(moved.length);
+    expect(tracker.reasons[0]).toMatchObject({ code: 'ABORTED' });
+    expect(String(tracker.reasons[0])).toContain('goes to another member');
   });
 
   it('of a leaving member move to the others, each with a short handover', async () => {
-    const { time, floor, a } = await started(60, 'a', 'b', 'c');
-    const before = floor.owners();
-    floor.starts = 0;
-    await time.settled(floor.leave(a), 9_000);
-    await floor.expectCompleteAfter(2_000);
+    const { time, floor: tracker, a } = await started(60, 'a', 'b', 'c');
+    const before = tracker.owners();
+    tracker.starts = 0;
+    await time.settled(tracker.leave(a), 9_000);
+    await tracker.expectCompleteAfter(2_000);
     const stayed = before.filter(
-      (owner, shard) => owner !== 'a' && owner === floor.owners()[shard],
+      (owner, shard) => owner !== 'a' && owner === tracker.owners()[shard],
     );
     expect(stayed).toHaveLength(before.filter((owner) => owner !== 'a').length);
-    expect(floor.longestIdle).toBeLessThan(50);
+    expect(tracker.longestIdle).toBeLessThan(50);
   });
 
   it('are handed over without long gaps in a rolling update', async () => {
-    const { world, time, floor, members } = await started(40, 'a1', 'b1', 'c1');
-    floor.longestIdle = 0;
+    const { world, time, floor: tracker, members } = await started(40, 'a1', 'b1', 'c1');
+    tracker.longestIdle = 0;
     for (const name of ['a2', 'b2', 'c2']) {
-      members.push(floor.enter(name));
+      members.push(tracker.enter(name));
       await time.advance(4_000);
       await time.settled(must(members.shift()).close(), 10_000);
-      await floor.expectCompleteAfter(2_000);
+      await tracker.expectCompleteAfter(2_000);
     }
-    expect(floor.longestIdle).toBeLessThan(60);
-    expect(Object.keys(floor.loads()).sort()).toEqual(['a2', 'b2', 'c2']);
+    expect(tracker.longestIdle).toBeLessThan(60);
+    expect(Object.keys(tracker.loads()).sort()).toEqual(['a2', 'b2', 'c2']);
     for (const member of members) await time.settled(member.close(), 20_000);
     expect(world.store.names()).toEqual([]);
     for (const { host, requests } of members) {
@@ -171,34 +171,34 @@ describe('shards', () => {
 
   it('are spread evenly at 1,000 shards on 20 members, and few move when a member leaves', async () => {
     const { world, time } = new World();
-    const floor = new Floor(world, 1_000);
+    const tracker = new ShardTracker(world, 1_000);
     const names = Array.from({ length: 20 }, (_, index) => `p${String(index)}`);
-    const members = names.map((name) => floor.enter(name));
-    await floor.expectCompleteAfter(8_000);
-    expect(floor.starts).toBe(1_000);
-    expect(Math.max(...Object.values(floor.loads()))).toBeLessThanOrEqual(60);
+    const members = names.map((name) => tracker.enter(name));
+    await tracker.expectCompleteAfter(8_000);
+    expect(tracker.starts).toBe(1_000);
+    expect(Math.max(...Object.values(tracker.loads()))).toBeLessThanOrEqual(60);
     const writes = world.requests.filter(({ verb }) => !['get', 'watch'].includes(verb));
     // One write for each shard, a few for each member, and the session renewals.
     expect(writes.length).toBeLessThan(1_200);
 
-    const before = floor.owners();
+    const before = tracker.owners();
     const [leaver] = members;
-    floor.starts = 0;
+    tracker.starts = 0;
     if (leaver) await time.settled(leaver.close(), 10_000);
-    await floor.expectCompleteAfter(2_000);
+    await tracker.expectCompleteAfter(2_000);
     const its = before.filter((owner) => owner === 'p0').length;
-    expect(floor.starts).toBeLessThanOrEqual(its + 5);
-    expect(floor.longestIdle).toBeLessThan(50);
+    expect(tracker.starts).toBeLessThanOrEqual(its + 5);
+    expect(tracker.longestIdle).toBeLessThan(50);
   });
 
   it('all get an owner quickly if members join while the first one is still starting shards', async () => {
     const { world, time } = new World();
-    const floor = new Floor(world, 400);
-    floor.enter('a');
+    const tracker = new ShardTracker(world, 400);
+    tracker.enter('a');
     await time.advance(1_200);
-    for (const name of ['b', 'c', 'd', 'e']) floor.enter(name);
-    await floor.expectCompleteAfter(2_500);
-    expect(Object.keys(floor.loads())).toHaveLength(5);
+    for (const name of ['b', 'c', 'd', 'e']) tracker.enter(name);
+    await tracker.expectCompleteAfter(2_500);
+    expect(Object.keys(tracker.loads())).toHaveLength(5);
   });
 
   it('are released immediately if all members leave at the same time', async () => {
@@ -208,64 +208,64 @@ describe('shards', () => {
   });
 
   it('of a crashed member are taken over after its TTL, and no other shards move', async () => {
-    const { floor, a } = await started(30, 'a', 'b', 'c');
-    const before = floor.owners();
+    const { floor: tracker, a } = await started(30, 'a', 'b', 'c');
+    const before = tracker.owners();
     a.crash();
-    floor.died(a);
-    await floor.expectCompleteAfter(TTL + 4_000);
+    tracker.died(a);
+    await tracker.expectCompleteAfter(TTL + 4_000);
     for (const [shard, owner] of before.entries()) {
-      if (owner !== 'a') expect(floor.owners()[shard]).toBe(owner);
+      if (owner !== 'a') expect(tracker.owners()[shard]).toBe(owner);
     }
   });
 
   it('of a member that is paused past its TTL are taken over, and it rejoins as a new member', async () => {
-    const { floor, a } = await started(30, 'a', 'b', 'c');
+    const { floor: tracker, a } = await started(30, 'a', 'b', 'c');
     a.host.pause();
-    floor.died(a);
-    await floor.expectCompleteAfter(2 * TTL);
-    expect(floor.loads().a).toBeUndefined();
+    tracker.died(a);
+    await tracker.expectCompleteAfter(2 * TTL);
+    expect(tracker.loads().a).toBeUndefined();
     a.host.resume();
-    await floor.expectCompleteAfter(10_000);
-    expect(floor.loads().a).toBeGreaterThan(4);
-    expect(floor.reasons).toContainEqual(expect.objectContaining({ code: 'LOST' }));
+    await tracker.expectCompleteAfter(10_000);
+    expect(tracker.loads().a).toBeGreaterThan(4);
+    expect(tracker.reasons).toContainEqual(expect.objectContaining({ code: 'LOST' }));
   });
 
   it('all have an owner again after a member has lost responses for a while', async () => {
-    const { world, time, floor } = await started(20, 'a', 'b');
+    const { world, time, floor: tracker } = await started(20, 'a', 'b');
     const heal = world.injectEach(
       ({ process, verb }) => process === 'a' && verb !== 'watch' && world.random() < 0.5,
       { kind: 'lose-answer' },
     );
-    floor.enter('c');
+    tracker.enter('c');
     await time.advance(60_000);
     heal();
-    await floor.expectCompleteAfter(60_000);
-    expect(Object.keys(floor.loads()).sort()).toEqual(['a', 'b', 'c']);
+    await tracker.expectCompleteAfter(60_000);
+    expect(Object.keys(tracker.loads()).sort()).toEqual(['a', 'b', 'c']);
   });
 
   it('stay with their owner if a new member leaves before it takes them over', async () => {
-    const { time, floor } = await started(20, 'a');
-    const b = floor.enter('b');
+    const { time, floor: tracker } = await started(20, 'a');
+    const b = tracker.enter('b');
     // Process b is now a member, but still in its startup delay.
     await time.advance(600);
-    await time.settled(floor.leave(b), 5_000);
+    await time.settled(tracker.leave(b), 5_000);
     await time.advance(12_000);
-    expect(floor.loads()).toEqual({ a: 20 });
-    expect(floor.starts).toBe(20);
+    expect(tracker.loads()).toEqual({ a: 20 });
+    expect(tracker.starts).toBe(20);
   });
 
   it('stay with their owner until the next one queues, but for at most 10 s if the owner leaves', async () => {
-    const { world, time, floor, a } = await started(8, 'a');
+    const { world, time, floor: tracker, a } = await started(8, 'a');
     const b = world.process('b');
     // Join the group as a shard member that never takes any shard.
     await time.settled(b.groups.group('orders.members').join({ metadata: { shards: 8 } }));
     await time.advance(120_000);
-    expect(floor.loads().a).toBe(8);
-    const leaving = floor.leave(a);
+    expect(tracker.loads().a).toBe(8);
+    const leaving = tracker.leave(a);
     await time.advance(9_000);
-    expect(floor.loads().a).toBe(8);
+    expect(tracker.loads().a).toBe(8);
     await time.settled(leaving, 2_000);
-    expect(floor.loads()).toEqual({});
+    expect(tracker.loads()).toEqual({});
   });
 
   it.each([
@@ -307,19 +307,19 @@ describe('shards', () => {
   });
 
   it('restart when their Lease is deleted by hand, but not when the group Lease is', async () => {
-    const { world, time, floor } = await started(3, 'a');
+    const { world, time, floor: tracker } = await started(3, 'a');
     world.store.removeByHand('orders.shard-1');
     await time.advance(3_000);
-    expect(floor.loads()).toEqual({ a: 3 });
-    expect(floor.starts).toBe(4);
+    expect(tracker.loads()).toEqual({ a: 3 });
+    expect(tracker.starts).toBe(4);
     world.store.removeByHand('orders.members');
     await time.advance(5_000);
-    expect(floor.loads()).toEqual({ a: 3 });
-    expect(floor.starts).toBe(4);
+    expect(tracker.loads()).toEqual({ a: 3 });
+    expect(tracker.starts).toBe(4);
   });
 
   it('do not start while an older member uses a different count', async () => {
-    const { world, time, floor, a } = await started(6, 'a');
+    const { world, time, floor: tracker, a } = await started(6, 'a');
     const begun: number[] = [];
     void world.b.shards.shards('orders', { count: 12 }).run(({ shard, signal }) => {
       begun.push(shard);
@@ -327,27 +327,27 @@ describe('shards', () => {
     });
     await time.advance(30_000);
     expect(begun).toEqual([]);
-    expect(floor.loads()).toEqual({ a: 6 });
-    await time.settled(floor.leave(a), 20_000);
+    expect(tracker.loads()).toEqual({ a: 6 });
+    await time.settled(tracker.leave(a), 20_000);
     await time.advance(5_000);
     expect(begun.sort((x, y) => x - y)).toEqual(Array.from({ length: 12 }, (_, shard) => shard));
   });
 
   it('stop immediately when a member with a different count becomes the oldest', async () => {
-    const { world, time, floor, a } = await started(6, 'a');
+    const { world, time, floor: tracker, a } = await started(6, 'a');
     const begun: number[] = [];
     void world.b.shards.shards('orders', { count: 2 }).run(({ shard, signal }) => {
       begun.push(shard);
       return firstAbort(signal);
     });
     await time.advance(100);
-    floor.enter('c');
+    tracker.enter('c');
     await time.advance(10_000);
-    expect(Object.keys(floor.loads())).toEqual(['a', 'c']);
-    await time.settled(floor.leave(a), 20_000);
+    expect(Object.keys(tracker.loads())).toEqual(['a', 'c']);
+    await time.settled(tracker.leave(a), 20_000);
     await time.advance(3_000);
     // Shards 2 to 5 stop too, although b does not claim them: they do not exist with the new count.
-    expect(floor.loads()).toEqual({});
+    expect(tracker.loads()).toEqual({});
     expect(begun.sort()).toEqual([0, 1]);
   });
 
@@ -364,15 +364,15 @@ describe('shards', () => {
 
   it('cost two writes each and no requests while owned, and start at 100 per second', async () => {
     const { world, time } = new World();
-    const floor = new Floor(world, 300);
-    const a = floor.enter('a');
+    const tracker = new ShardTracker(world, 300);
+    const a = tracker.enter('a');
     await time.advance(2_500);
-    expect(floor.loads().a).toBeLessThan(200);
-    await floor.expectCompleteAfter(5_000);
+    expect(tracker.loads().a).toBeLessThan(200);
+    await tracker.expectCompleteAfter(5_000);
     const idle = (await world.sentWithin(60_000)).filter(({ name }) => !name.startsWith('a-'));
     // The only request is one poll of the group per minute.
     expect(idle.map(({ verb, name }) => `${verb} ${name}`)).toEqual(['get orders.members']);
-    await time.settled(floor.leave(a), 20_000);
+    await time.settled(tracker.leave(a), 20_000);
     for (const shard of [0, 150, 299]) {
       const name = `orders.shard-${String(shard)}`;
       expect(world.requestsOn(name).filter((request) => request !== 'a watch')).toEqual([
@@ -409,13 +409,13 @@ describe('shards', () => {
   });
 
   it('are handed over even if the responses to the handover writes are lost', async () => {
-    const { world, floor } = await started(6, 'a');
+    const { world, floor: tracker } = await started(6, 'a');
     const lost = on('a', 'replace');
     world.injectEach((request) => lost(request) && request.name.startsWith('orders.shard-'), {
       kind: 'lose-answer',
     });
-    floor.enter('b');
-    await floor.expectCompleteAfter(40_000);
-    expect(floor.loads().b).toBeGreaterThan(1);
+    tracker.enter('b');
+    await tracker.expectCompleteAfter(40_000);
+    expect(tracker.loads().b).toBeGreaterThan(1);
   });
 });

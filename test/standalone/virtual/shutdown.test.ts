@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { firstAbort } from '../../../src/util/abort.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { FAILS, endOf, on, sleep } from './world/helpers.ts';
+import { FAILS, outcomeOf, on, sleep } from './world/helpers.ts';
 import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
 /** Work that takes `winding` milliseconds to stop after its signal aborts. */
-function stubborn(world: World, winding: number) {
+function slowToStop(world: World, winding: number) {
   return async ({ signal }: { signal: AbortSignal }): Promise<number> => {
     await firstAbort(signal);
     await sleep(world, winding);
@@ -40,7 +40,7 @@ describe('closing a client', () => {
   it('deletes a session that was still being created', async () => {
     const { world, time, a } = new World();
     world.injectEach(on('a', 'create'), { kind: 'slow', there: 100, back: 100 });
-    const waiting = endOf(a.acquire('x'));
+    const waiting = outcomeOf(a.acquire('x'));
     await time.advance(150);
     await time.settled(a.close());
     expect(await waiting).toBe('CLOSED');
@@ -50,7 +50,7 @@ describe('closing a client', () => {
   it('waits at most a few seconds for a session that is being created', async () => {
     const { world, time, a } = new World();
     world.inject(() => ({ kind: 'lose-request' }));
-    const waiting = endOf(a.acquire('x'));
+    const waiting = outcomeOf(a.acquire('x'));
     await time.advance(50);
     await time.settled(a.close(), 4_000);
     expect(await waiting).toBe('CLOSED');
@@ -58,7 +58,7 @@ describe('closing a client', () => {
 
   it('aborts the work of run(), and releases its lock only after the work has ended', async () => {
     const { world, time, a, b } = new World();
-    const working = a.lock('x').run(stubborn(world, 3_000));
+    const working = a.lock('x').run(slowToStop(world, 3_000));
     await time.advance(100);
     const waiting = b.acquire('x');
     await time.advance(100);
@@ -111,7 +111,7 @@ describe('closing a client', () => {
         }),
       );
       const others = [a, b].map((process) =>
-        process.lock(process.name).run(stubborn(world, 3_000)),
+        process.lock(process.name).run(slowToStop(world, 3_000)),
       );
       while (begun.size < 2) await time.advance(1_000);
       const closing = Promise.all([a.close(), b.close()]);
@@ -152,7 +152,7 @@ describe('closing a client', () => {
           await sleep(world, 3_000);
           running -= 1;
         });
-        const ended = endOf(working);
+        const ended = outcomeOf(working);
         // The lock is handed over within the process, and the work begins a few microtasks later.
         void before.release();
         for (let step = 0; step < steps; step += 1) await Promise.resolve();
@@ -193,7 +193,7 @@ describe('closing a client', () => {
               await a.downgrade('x', writing);
               await closing();
             });
-      await time.settled(endOf(working), 10_000);
+      await time.settled(outcomeOf(working), 10_000);
       await time.settled(a.close(), 1_000);
     },
   );
@@ -219,7 +219,7 @@ describe('closing a client', () => {
   it('from the work of another client waits until it is fully closed', async () => {
     const { world, time, a, b } = new World();
     const working = a.lock('x').run(async () => {
-      const other = b.lock('y').run(stubborn(world, 3_000));
+      const other = b.lock('y').run(slowToStop(world, 3_000));
       await sleep(world, 100);
       await b.close();
       expect(world.store.peek('y')).toBeUndefined();
@@ -232,11 +232,11 @@ describe('closing a client', () => {
     const { world, time, a, b } = new World();
     for (const process of [a, b]) {
       const running = process.shards.shards('orders', { count: 4 }).run(async ({ signal }) => {
-        await stubborn(world, 3_000)({ signal });
+        await slowToStop(world, 3_000)({ signal });
       });
       running.catch((error: unknown) => world.fail(error));
     }
-    const working = a.lock('x').run(stubborn(world, 0));
+    const working = a.lock('x').run(slowToStop(world, 0));
     await time.advance(5_000);
     const closing = a.close();
     await time.settled(working, 100);
@@ -265,7 +265,7 @@ describe('stopping a leader', () => {
       const { world, time, a, b } = new World();
       const stop = new AbortController();
       let endedAt = Number.POSITIVE_INFINITY;
-      const work = stubborn(world, 3_000);
+      const work = slowToStop(world, 3_000);
       const running = a.election('e').run(
         async (term) => {
           endedAt = await work(term);

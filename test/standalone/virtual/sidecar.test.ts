@@ -1,13 +1,13 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import type { Answer } from '../../../src/sidecar/http-server.ts';
-import { refused } from '../../../src/sidecar/refusal.ts';
+import type { HttpResponse } from '../../../src/sidecar/http-server.ts';
+import { toErrorResponse } from '../../../src/sidecar/refusal.ts';
 import { readRequest } from '../../../src/sidecar/request.ts';
 import { Sidecar } from '../../../src/sidecar/sidecar.ts';
 import { TestCluster } from '../../../src/testing/test-cluster.ts';
 import type { TestProcess } from '../../../src/testing/test-process.ts';
 import { seeded } from '../../../harness/util/random.ts';
 
-interface Told {
+interface SidecarResponse {
   readonly status: number;
   readonly fence?: string;
   readonly heldFor: number;
@@ -37,50 +37,50 @@ function now(): number {
 }
 
 /** Sends a request such as `PUT /locks/x/a` to the sidecar. */
-async function ask(
+async function call(
   request: string,
   gone = new AbortController().signal,
   asked = sidecar,
-): Promise<Told> {
+): Promise<SidecarResponse> {
   const [method = '', url = ''] = request.split(' ');
   const sent = now();
-  const answer = await answerOf(asked, method, url, { arrivedAt: sent, gone });
-  const told = answer.json as Omit<Told, 'status' | 'until'>;
-  return { status: answer.status, ...told, until: sent + (told.waited + told.heldFor) * 1_000 };
+  const response = await responseOf(asked, method, url, { arrivedAt: sent, gone });
+  const body = response.json as Omit<SidecarResponse, 'status' | 'until'>;
+  return { status: response.status, ...body, until: sent + (body.waited + body.heldFor) * 1_000 };
 }
 
-async function answerOf(
+async function responseOf(
   asked: Sidecar,
   method: string,
   url: string,
   request: Parameters<Sidecar['handle']>[1],
-): Promise<Answer> {
+): Promise<HttpResponse> {
   try {
     return await asked.handle(readRequest(method, url, ''), request);
   } catch (error) {
-    const { status, code } = refused(error);
+    const { status, code } = toErrorResponse(error);
     return { status, json: { code }, text: '' };
   }
 }
 
 describe('the heldFor guarantee of a sidecar response', () => {
   test('expires before another process gets the lock, if the sidecar freezes after responding', async () => {
-    const { until } = await ask('POST /locks/x?id=a&hold=10m');
+    const { until } = await call('POST /locks/x?id=a&hold=10m');
     pod.pause();
     const next = await cluster.settled(other.leasehold.lock('x').acquire());
     expect(next.valid).toBe(true);
     expect(now()).toBeGreaterThan(until);
     pod.resume();
-    expect(await ask('PUT /locks/x/a')).toMatchObject({ status: 410, code: 'LOST' });
-    expect(await ask('GET /locks/x/a')).toMatchObject({ status: 410, code: 'LOST' });
+    expect(await call('PUT /locks/x/a')).toMatchObject({ status: 410, code: 'LOST' });
+    expect(await call('GET /locks/x/a')).toMatchObject({ status: 410, code: 'LOST' });
   });
 
   test('is measured from when the request was sent, including the time spent waiting', async () => {
     const held = await other.leasehold.lock('x').acquire();
-    const asking = ask('POST /locks/x?id=a&wait=1m');
+    const pending = call('POST /locks/x?id=a&wait=1m');
     await cluster.advance('40s');
     void held.release();
-    const { waited, heldFor, until } = await cluster.settled(asking);
+    const { waited, heldFor, until } = await cluster.settled(pending);
     expect(waited).toBeGreaterThanOrEqual(40);
     expect(heldFor).toBeGreaterThan(5);
     expect(heldFor).toBeLessThanOrEqual(12);
@@ -88,10 +88,10 @@ describe('the heldFor guarantee of a sidecar response', () => {
   });
 
   test('never exceeds the remaining hold, and is kept even if a renewal requests a shorter hold', async () => {
-    const { until, heldFor } = await ask('POST /locks/x?id=a&hold=9s');
+    const { until, heldFor } = await call('POST /locks/x?id=a&hold=9s');
     expect(heldFor).toBe(9);
     await cluster.advance('1s');
-    expect(await ask('PUT /locks/x/a?hold=1s')).toMatchObject({ status: 200, until });
+    expect(await call('PUT /locks/x/a?hold=1s')).toMatchObject({ status: 200, until });
     const next = other.leasehold.lock('x').acquire();
     await cluster.settled(next);
     expect(now()).toBeGreaterThanOrEqual(until);
@@ -100,28 +100,28 @@ describe('the heldFor guarantee of a sidecar response', () => {
 
 describe('a program that holds a lock through the sidecar', () => {
   test('loses the lock when the hold ends without a renewal, although the sidecar is alive', async () => {
-    await ask('POST /locks/x?id=a&hold=20s');
+    await call('POST /locks/x?id=a&hold=20s');
     const next = other.leasehold.lock('x').acquire();
     await cluster.advance('19s');
     expect(cluster.holders('x')).toEqual(['pod']);
-    expect(await ask('GET /locks/x/a')).toMatchObject({ status: 200, heldFor: 1 });
+    expect(await call('GET /locks/x/a')).toMatchObject({ status: 200, heldFor: 1 });
     await cluster.advance('1s');
-    expect(await ask('GET /locks/x/a')).toMatchObject({ status: 410, code: 'EXPIRED' });
+    expect(await call('GET /locks/x/a')).toMatchObject({ status: 410, code: 'EXPIRED' });
     await cluster.advance(2_999);
     expect(cluster.holders('x')).toEqual(['pod']);
     await cluster.advance(1);
     expect(cluster.holders('x')).toEqual(['other']);
     await next;
-    expect(await ask('PUT /locks/x/a')).toMatchObject({ status: 410, code: 'EXPIRED' });
-    expect(await ask('POST /locks/x?id=a')).toMatchObject({ status: 410, code: 'EXPIRED' });
+    expect(await call('PUT /locks/x/a')).toMatchObject({ status: 410, code: 'EXPIRED' });
+    expect(await call('POST /locks/x?id=a')).toMatchObject({ status: 410, code: 'EXPIRED' });
   });
 
   test('keeps the lock while it renews, reusing the last hold duration', async () => {
-    const { fence } = await ask('POST /locks/x?id=a&hold=1s');
-    expect(await ask('PUT /locks/x/a?hold=20s')).toMatchObject({ status: 200, fence });
+    const { fence } = await call('POST /locks/x?id=a&hold=1s');
+    expect(await call('PUT /locks/x/a?hold=20s')).toMatchObject({ status: 200, fence });
     for (let turn = 0; turn < 10; turn += 1) {
       await cluster.advance('19s');
-      expect(await ask('PUT /locks/x/a')).toMatchObject({ status: 200, fence });
+      expect(await call('PUT /locks/x/a')).toMatchObject({ status: 200, fence });
     }
   });
 });
@@ -130,113 +130,113 @@ describe('a lost connection', () => {
   test("keeps the program's place in the queue if it reconnects with the same id", async () => {
     const held = await other.leasehold.lock('x').acquire();
     const cut = new AbortController();
-    const first = ask('POST /locks/x?id=a', cut.signal);
+    const first = call('POST /locks/x?id=a', cut.signal);
     await cluster.advance('1s');
     const later = cluster.process('later').leasehold.lock('x').acquire();
     cut.abort();
     await first;
     await cluster.advance('4s');
     expect(cluster.waiters('x')).toEqual(['pod', 'later']);
-    const again = ask('POST /locks/x?id=a');
+    const again = call('POST /locks/x?id=a');
     await cluster.advance('10s');
     await held.release();
     const { fence } = await cluster.settled(again);
     expect(fence).toBeDefined();
     // A retry after a lost response gets the same hold.
-    expect(await ask('POST /locks/x?id=a')).toMatchObject({ status: 200, fence });
-    await ask('DELETE /locks/x/a');
+    expect(await call('POST /locks/x?id=a')).toMatchObject({ status: 200, fence });
+    await call('DELETE /locks/x/a');
     expect((await cluster.settled(later)).valid).toBe(true);
   });
 
   test('cancels the wait after a few seconds if the program does not reconnect', async () => {
     const held = await other.leasehold.lock('x').acquire();
     const cut = new AbortController();
-    const asking = ask('POST /locks/x?id=a&wait=10m', cut.signal);
+    const pending = call('POST /locks/x?id=a&wait=10m', cut.signal);
     await cluster.advance('1s');
     cut.abort();
-    await asking;
+    await pending;
     await cluster.advance('6s');
     expect(cluster.waiters('x')).toEqual([]);
     await held.release();
     // The lock was never granted, so the id can be reused.
-    expect(await ask('POST /locks/x?id=a')).toMatchObject({ status: 200 });
+    expect(await call('POST /locks/x?id=a')).toMatchObject({ status: 200 });
   });
 
   test('releases a lock whose grant was never delivered to the program', async () => {
     const held = await other.leasehold.lock('x').acquire();
     const cut = new AbortController();
-    const asking = ask('POST /locks/x?id=a&hold=10m', cut.signal);
+    const pending = call('POST /locks/x?id=a&hold=10m', cut.signal);
     await cluster.advance('1s');
     cut.abort();
-    await asking;
+    await pending;
     await held.release();
     const next = await cluster.settled(other.leasehold.lock('x').acquire({ timeout: '6s' }));
     await next.release();
-    expect(await ask('POST /locks/x?id=a')).toMatchObject({ status: 200 });
+    expect(await call('POST /locks/x?id=a')).toMatchObject({ status: 200 });
   });
 });
 
 describe('a release', () => {
   test('is harmless when it arrives late or twice', async () => {
-    expect(await ask('DELETE /locks/x/a')).toMatchObject({ status: 200 });
-    await ask('POST /locks/x?id=a');
-    expect(await ask('DELETE /locks/x/a')).toMatchObject({ status: 200 });
+    expect(await call('DELETE /locks/x/a')).toMatchObject({ status: 200 });
+    await call('POST /locks/x?id=a');
+    expect(await call('DELETE /locks/x/a')).toMatchObject({ status: 200 });
     // The id cannot be reused, because a delayed DELETE could release the new hold.
-    expect(await ask('POST /locks/x?id=a')).toMatchObject({ status: 410 });
-    const { fence } = await ask('POST /locks/x?id=b');
-    expect(await ask('DELETE /locks/x/a')).toMatchObject({ status: 200 });
-    expect(await ask('GET /locks/x/b')).toMatchObject({ status: 200, fence });
-    expect(await ask('DELETE /locks/y/b')).toMatchObject({ status: 409 });
+    expect(await call('POST /locks/x?id=a')).toMatchObject({ status: 410 });
+    const { fence } = await call('POST /locks/x?id=b');
+    expect(await call('DELETE /locks/x/a')).toMatchObject({ status: 200 });
+    expect(await call('GET /locks/x/b')).toMatchObject({ status: 200, fence });
+    expect(await call('DELETE /locks/y/b')).toMatchObject({ status: 409 });
   });
 
   test('cancels a pending wait', async () => {
-    await ask('POST /locks/x?id=a');
-    const waiting = ask('POST /locks/x?id=b');
-    expect(await ask('GET /locks/x/b')).toMatchObject({ status: 423 });
-    await ask('DELETE /locks/x/b');
+    await call('POST /locks/x?id=a');
+    const waiting = call('POST /locks/x?id=b');
+    expect(await call('GET /locks/x/b')).toMatchObject({ status: 423 });
+    await call('DELETE /locks/x/b');
     expect(await waiting).toMatchObject({ status: 410 });
   });
 });
 
 describe('a long poll on a held lock', () => {
   test('returns as soon as the lock is lost', async () => {
-    await ask('POST /locks/x?id=a&hold=10m');
-    const news = ask('GET /locks/x/a?wait=10m');
+    await call('POST /locks/x?id=a&hold=10m');
+    const longPoll = call('GET /locks/x/a?wait=10m');
     pod.disconnect();
     const started = now();
-    expect(await cluster.settled(news)).toMatchObject({ status: 410, code: 'LOST' });
+    expect(await cluster.settled(longPoll)).toMatchObject({ status: 410, code: 'LOST' });
     expect(now() - started).toBeLessThanOrEqual(12_000);
-    expect(await ask('PUT /locks/x/a')).toMatchObject({ status: 410, code: 'LOST' });
+    expect(await call('PUT /locks/x/a')).toMatchObject({ status: 410, code: 'LOST' });
   });
 
   test('returns early only once for a release request', async () => {
-    await ask('POST /locks/x?id=a&hold=10m');
-    const news = ask('GET /locks/x/a?wait=10m');
+    await call('POST /locks/x?id=a&hold=10m');
+    const longPoll = call('GET /locks/x/a?wait=10m');
     await cluster.settled(other.leasehold.lock('x').requestRelease({ reason: 'a deployment' }));
-    const told = {
+    const body = {
       status: 200,
       releaseRequested: expect.stringContaining('a deployment') as string,
     };
-    expect(await cluster.settled(news)).toMatchObject(told);
-    const more = await cluster.settled(ask('GET /locks/x/a?wait=1m'));
-    expect(more).toMatchObject({ ...told, waited: 60 });
+    expect(await cluster.settled(longPoll)).toMatchObject(body);
+    const more = await cluster.settled(call('GET /locks/x/a?wait=1m'));
+    expect(more).toMatchObject({ ...body, waited: 60 });
   });
 });
 
 describe('a sidecar that shuts down', () => {
   test('keeps locks until their guarantees expire, and grants nothing new', async () => {
-    await ask('POST /locks/x?id=a&hold=10m');
-    await ask('POST /locks/y?id=b');
-    const waiting = ask('POST /locks/x?id=c');
-    const news = ask('GET /locks/x/a?wait=10m');
+    await call('POST /locks/x?id=a&hold=10m');
+    await call('POST /locks/y?id=b');
+    const waiting = call('POST /locks/x?id=c');
+    const longPoll = call('GET /locks/x/a?wait=10m');
     const closing = sidecar.close();
     const next = other.leasehold.lock('x').acquire();
     expect(await waiting).toMatchObject({ status: 503, code: 'CLOSED' });
-    expect(await news).toMatchObject({ status: 200, releaseRequested: 'the sidecar ends' });
-    expect(await ask('POST /locks/z')).toMatchObject({ status: 503, code: 'CLOSED' });
-    await ask('DELETE /locks/y/b');
+    expect(await longPoll).toMatchObject({ status: 200, releaseRequested: 'the sidecar ends' });
+    expect(await call('POST /locks/z')).toMatchObject({ status: 503, code: 'CLOSED' });
+    await call('DELETE /locks/y/b');
     await cluster.advance('3s');
-    const { until } = await ask('PUT /locks/x/a');
+    const { until } = await call('PUT /locks/x/a');
     expect(until).toBeGreaterThan(now());
     await cluster.settled(next);
     expect(now()).toBeGreaterThanOrEqual(until);
@@ -245,47 +245,47 @@ describe('a sidecar that shuts down', () => {
 });
 
 test('an id cannot be reused for another lock or mode', async () => {
-  await ask('POST /locks/x?id=a&mode=read');
-  expect(await ask('POST /locks/x?id=b&mode=read')).toMatchObject({ status: 200 });
-  expect(await ask('POST /locks/x?id=a')).toMatchObject({ status: 409 });
-  expect(await ask('POST /locks/y?id=a&mode=read')).toMatchObject({ status: 409 });
-  expect(await ask('PUT /locks/y/a')).toMatchObject({ status: 409 });
-  expect(await ask('POST /locks/x?wait=0')).toMatchObject({ status: 423, code: 'TIMEOUT' });
+  await call('POST /locks/x?id=a&mode=read');
+  expect(await call('POST /locks/x?id=b&mode=read')).toMatchObject({ status: 200 });
+  expect(await call('POST /locks/x?id=a')).toMatchObject({ status: 409 });
+  expect(await call('POST /locks/y?id=a&mode=read')).toMatchObject({ status: 409 });
+  expect(await call('PUT /locks/y/a')).toMatchObject({ status: 409 });
+  expect(await call('POST /locks/x?wait=0')).toMatchObject({ status: 423, code: 'TIMEOUT' });
 });
 
 test('a lock on a lock server is separate from the Lease lock of the same name', async () => {
   cluster.server('orders');
-  await ask('POST /locks/x?id=a');
-  const asked = await cluster.settled(ask('POST /servers/orders/locks/x?id=b'));
+  await call('POST /locks/x?id=a');
+  const asked = await cluster.settled(call('POST /servers/orders/locks/x?id=b'));
   expect(asked).toMatchObject({ status: 200 });
   expect(cluster.holders('x', { server: 'orders' })).toEqual(['pod']);
-  expect(await ask('GET /servers/orders/locks/x/a')).toMatchObject({ status: 409 });
+  expect(await call('GET /servers/orders/locks/x/a')).toMatchObject({ status: 409 });
 });
 
 test('a wait that times out during an API server outage gets 503, not 423', async () => {
-  await ask('POST /locks/x?id=a');
+  await call('POST /locks/x?id=a');
   pod.disconnect();
   await cluster.advance('1m');
-  const asked = await cluster.settled(ask('POST /locks/y?wait=30s'));
+  const asked = await cluster.settled(call('POST /locks/y?wait=30s'));
   expect(asked).toMatchObject({ status: 503, code: 'API_UNREACHABLE' });
 });
 
 test('the sidecar responds with 429 beyond 1,000 concurrent claims', async () => {
   await Promise.all(
-    Array.from({ length: 1_000 }, (_, n) => ask(`POST /locks/x?mode=read&id=${String(n)}`)),
+    Array.from({ length: 1_000 }, (_, n) => call(`POST /locks/x?mode=read&id=${String(n)}`)),
   );
-  expect(await ask('POST /locks/x?mode=read')).toMatchObject({ status: 429, code: 'SERVER_LIMIT' });
-  await ask('DELETE /locks/x/7');
-  expect(await ask('POST /locks/x?mode=read')).toMatchObject({ status: 200 });
+  expect(await call('POST /locks/x?mode=read')).toMatchObject({ status: 429, code: 'SERVER_LIMIT' });
+  await call('DELETE /locks/x/7');
+  expect(await call('POST /locks/x?mode=read')).toMatchObject({ status: 200 });
 });
 
 test('failed elections do not count towards the election limit', async () => {
   for (let n = 0; n < 100; n += 1) {
     await other.leasehold.lock(`x${String(n)}`).acquire();
-    await ask(`GET /leader/x${String(n)}`);
+    await call(`GET /leader/x${String(n)}`);
   }
   await cluster.advance('1m');
-  expect(await ask('GET /leader/y')).toMatchObject({ status: 200, name: 'pod' });
+  expect(await call('GET /leader/y')).toMatchObject({ status: 200, name: 'pod' });
 });
 
 test.each([1, 2, 3, 4, 5, 6, 7, 8])(
@@ -305,7 +305,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
     const send = async (id: string, request: string): Promise<void> => {
       const cut = new AbortController();
       if (random() < 0.2) setImmediate(() => cut.abort());
-      const { status, until } = await ask(request, cut.signal, known.get(id));
+      const { status, until } = await call(request, cut.signal, known.get(id));
       if (status === 410) relied.delete(id);
       if (status !== 200 || cut.signal.aborted || !known.has(id)) return;
       if (!relied.has(id)) grants += 1;
@@ -328,7 +328,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
         relied.delete(id);
         const at = known.get(id);
         known.delete(id);
-        void ask(`DELETE /locks/x/${id}`, undefined, at);
+        void call(`DELETE /locks/x/${id}`, undefined, at);
       } else if (dice < 0.72) pods[one]?.pause();
       else if (dice < 0.75) pods[one]?.resume();
       else if (dice < 0.77) pods[one]?.disconnect();

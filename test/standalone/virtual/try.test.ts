@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Held } from '../../../src/primitives/lock/held.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { FAILS, TTL, guardSays, on, rejection } from './world/helpers.ts';
+import { FAILS, TTL, guardDenial, on, rejection } from './world/helpers.ts';
 import { World } from './world/world.ts';
 
 type Try = (process: VirtualProcess, signal?: AbortSignal) => Promise<Held | undefined>;
@@ -52,11 +52,11 @@ describe.each(kinds)('tryAcquire of %s', (_, tryAcquire) => {
   it('returns undefined if the session expired before the response, and others can reclaim its entry', async () => {
     const { world, time, a, b } = new World();
     // Create the session first.
-    await world.passOn(a.acquire('y'));
+    await world.acquireAndRelease(a.acquire('y'));
     world.injectOnce(on('a', 'create', 'x'), { kind: 'slow', there: 10, back: 10 });
     const trying = tryAcquire(a);
     await time.advance(15);
-    await world.standstill(a, 2 * TTL);
+    await world.pauseFor(a, 2 * TTL);
     expect(await time.settled(trying, TTL)).toBeUndefined();
     // Starting a new session revokes the lost one, which proves its death immediately. Deleting it would take one more
     // TTL.
@@ -80,7 +80,7 @@ describe.each(kinds.slice(1))('tryAcquire of %s with existing holders', (_, tryA
   it('returns undefined if the guard temporarily denies the write', async () => {
     const { world, time, a, b } = new World();
     await time.settled(tryAcquire(b));
-    world.injectEach(on('a', 'replace', 'x'), guardSays('settle'));
+    world.injectEach(on('a', 'replace', 'x'), guardDenial('settle'));
     expect(await time.settled(tryAcquire(a), TTL)).toBeUndefined();
     expect(world.requests.filter(on('a', 'replace', 'x'))).toHaveLength(1);
   });

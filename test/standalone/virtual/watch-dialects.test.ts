@@ -4,7 +4,7 @@ import { firstAbort } from '../../../src/util/abort.ts';
 import type { WatchDialect } from '../../../src/testing/api-server/watches.ts';
 import { DirectNetwork } from '../../../src/testing/virtual/direct-network.ts';
 import { TestProcess } from '../../../src/testing/test-process.ts';
-import { LEASES, Served } from '../unit/api-server-served.ts';
+import { LEASES, TestApiServer } from '../unit/api-server-served.ts';
 import { TTL, collected, rejection } from './world/helpers.ts';
 
 /** Something that one process holds and the next one waits for. */
@@ -43,7 +43,7 @@ async function lead(client: Leasehold): Promise<Held> {
   return { release: () => term.resign() };
 }
 
-let served: Served;
+let served: TestApiServer;
 let requests: number;
 
 function process(name: string): TestProcess {
@@ -62,7 +62,7 @@ async function timeOf(promise: Promise<unknown>): Promise<number> {
 }
 
 beforeEach(() => {
-  served = new Served();
+  served = new TestApiServer();
   requests = 0;
   const handle = served.handler.handle.bind(served.handler);
   served.handler.handle = (...given) => {
@@ -75,7 +75,7 @@ afterEach(() => {
   served.handler.close();
 });
 
-interface Most {
+interface Limits {
   /** The upper bounds for a handover, a notification and the detection of a death, in milliseconds. */
   readonly release: number;
   readonly news: number;
@@ -84,9 +84,9 @@ interface Most {
   readonly quiet: number;
 }
 
-const BY_WATCH: Most = { release: 10, news: 10, death: TTL + 3_000, quiet: 60 };
+const BY_WATCH: Limits = { release: 10, news: 10, death: TTL + 3_000, quiet: 60 };
 
-describe.each<[WatchDialect, Most]>([
+describe.each<[WatchDialect, Limits]>([
   ['full', BY_WATCH],
   ['no-watch-list', BY_WATCH],
   ['no-watch-progress', BY_WATCH],
@@ -94,7 +94,7 @@ describe.each<[WatchDialect, Most]>([
   ['held-back', { release: 5_000, news: 5_000, death: 2 * TTL, quiet: 240 }],
   // Passive observers cannot tell that their watch is stale, and poll once per minute.
   ['begun', { release: 5_000, news: 60_000, death: 2 * TTL, quiet: 240 }],
-])('with watch behavior %s', (dialect, most) => {
+])('with watch behavior %s', (dialect, limits) => {
   let first: TestProcess;
   let next: TestProcess;
 
@@ -109,7 +109,7 @@ describe.each<[WatchDialect, Most]>([
     const waiting = takeNext(next.leasehold);
     await served.time.advance(30_000);
     await served.time.settled(held.release());
-    expect(await timeOf(waiting)).toBeLessThanOrEqual(most.release);
+    expect(await timeOf(waiting)).toBeLessThanOrEqual(limits.release);
   });
 
   it.each(HELD)('%s goes to the next waiter after the holder dies', async (_, take, takeNext) => {
@@ -117,7 +117,7 @@ describe.each<[WatchDialect, Most]>([
     const waiting = takeNext(next.leasehold);
     await served.time.advance(30_000);
     first.crash();
-    expect(await timeOf(waiting)).toBeLessThanOrEqual(most.death);
+    expect(await timeOf(waiting)).toBeLessThanOrEqual(limits.death);
   });
 
   it.each(HELD)('%s is never taken from a live holder', async (_, take, takeNext) => {
@@ -158,7 +158,7 @@ describe.each<[WatchDialect, Most]>([
     await served.time.advance(60_000);
     const before = requests;
     await served.time.advance(60_000);
-    expect(requests - before).toBeLessThan(most.quiet);
+    expect(requests - before).toBeLessThan(limits.quiet);
   });
 
   it('a group reports joins, leaves and deaths', async () => {
@@ -169,14 +169,14 @@ describe.each<[WatchDialect, Most]>([
     await served.time.advance(30_000);
     const joined = await served.time.settled(third.leasehold.group('x').join());
     await served.time.settled(first.leasehold.group('x').join());
-    await served.time.advance(most.release);
+    await served.time.advance(limits.release);
     expect(seen.at(-1)).toBe(3);
     await served.time.settled(joined.leave());
-    await served.time.advance(most.release);
+    await served.time.advance(limits.release);
     expect(seen.at(-1)).toBe(2);
     await served.time.advance(30_000);
     first.crash();
-    await served.time.advance(most.death);
+    await served.time.advance(limits.death);
     expect(seen.at(-1)).toBe(1);
   });
 
@@ -208,7 +208,7 @@ describe.each<[WatchDialect, Most]>([
     expect([...working.values()].map(({ size }) => size)).toEqual([2, 2]);
     first.crash();
     // The member's death is detected first, and then the locks of its shards are recovered.
-    await served.time.advance(most.death + most.release);
+    await served.time.advance(limits.death + limits.release);
     expect(working.get('next')?.size).toBe(4);
   });
 
@@ -216,7 +216,7 @@ describe.each<[WatchDialect, Most]>([
     const waiting = next.leasehold.latch('x', { count: 1 }).wait();
     await served.time.advance(30_000);
     await served.time.settled(first.leasehold.latch('x', { count: 1 }).countDown());
-    expect(await timeOf(waiting)).toBeLessThanOrEqual(most.news);
+    expect(await timeOf(waiting)).toBeLessThanOrEqual(limits.news);
   });
 
   it('an outage is reported while it lasts, and not afterwards', async () => {
@@ -225,10 +225,10 @@ describe.each<[WatchDialect, Most]>([
     await served.time.advance(30_000);
     next.reconnect();
     await served.time.advance(30_000);
-    const told = [...next.events];
-    expect(told).toMatchObject([{ type: 'api-trouble' }]);
+    const reported = [...next.events];
+    expect(reported).toMatchObject([{ type: 'api-trouble' }]);
     await served.time.advance(600_000);
-    expect(next.events).toEqual(told);
+    expect(next.events).toEqual(reported);
   });
 
   it('observers survive API server restarts during which all requests are denied', async () => {
@@ -258,12 +258,12 @@ describe.each<[WatchDialect, Most]>([
     const passing = [arrive(first), arrive(next)];
     await served.time.advance(30_000);
     await served.time.settled(arrive(third));
-    expect(await timeOf(Promise.all(passing))).toBeLessThanOrEqual(most.news);
+    expect(await timeOf(Promise.all(passing))).toBeLessThanOrEqual(limits.news);
     void arrive(first);
     const breaking = rejection(arrive(next));
     await served.time.advance(30_000);
     first.crash();
-    expect(await timeOf(breaking)).toBeLessThanOrEqual(most.death);
+    expect(await timeOf(breaking)).toBeLessThanOrEqual(limits.death);
     expect(await breaking).toMatchObject({ code: 'BROKEN' });
   });
 });

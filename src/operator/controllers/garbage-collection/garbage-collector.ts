@@ -1,7 +1,7 @@
-import { bury, revoke } from '../../../admin/repair/revoke.ts';
+import { deleteRevokedSession, revoke } from '../../../admin/repair/revoke.ts';
 import { collectLeases, listError } from '../../../kube/lease/lease-list.ts';
 import { ROLE_LABEL, type Lease } from '../../../protocol/lease.ts';
-import { heartbeat, isBlank, isSession, renewedAtServer } from '../../../protocol/session-lease.ts';
+import { heartbeat, isSessionRevoked, isSession, renewedAtServer } from '../../../protocol/session-lease.ts';
 import { readSession } from '../../../session/session-state.ts';
 import { isAborted } from '../../../util/abort.ts';
 import { pause } from '../../../util/clock.ts';
@@ -176,7 +176,7 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
       beat: heartbeat(lease, uid),
       renewedAt: renewedAtServer(lease),
       mayRun: present !== undefined && !isSuspect && mayRunIn(present, lease),
-      blank: isBlank(lease) ? { ...lease, metadata } : undefined,
+      blank: isSessionRevoked(lease) ? { ...lease, metadata } : undefined,
       suspect: isSuspect ? { lease, pod } : undefined,
     };
   }
@@ -221,7 +221,7 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
       settler.markDead(session, undefined);
       await settler.settleLocksOf(session);
     } else if (revokedMs > KEEP_REVOKED_MS) {
-      const isDeleted = await bury({ api: apiOf(session.namespace) }, lease);
+      const isDeleted = await deleteRevokedSession({ api: apiOf(session.namespace) }, lease);
       if (isDeleted) report({ type: 'deleted', session });
     }
   }

@@ -1,7 +1,7 @@
 import { REVOKER } from '../../../kube/lease/lease-api.ts';
 import { isMissing } from '../../../kube/outcome.ts';
 import type { Lease } from '../../../protocol/lease.ts';
-import { isBlank, isSession, revokerOf } from '../../../protocol/session-lease.ts';
+import { isSessionRevoked, isSession, revokerOf } from '../../../protocol/session-lease.ts';
 import { sessionState } from '../../../session/session-state.ts';
 import { isAborted } from '../../../util/abort.ts';
 import { pause } from '../../../util/clock.ts';
@@ -109,7 +109,7 @@ export class LockEventController implements Controller<EndedHold> {
    */
   async #lossCauseOf(change: EndedHold, session: Lease): Promise<LossCause | undefined> {
     const { before, after } = change;
-    if (isBlank(session)) {
+    if (isSessionRevoked(session)) {
       const by = revokerOf(session);
       if (by === undefined) return undefined;
       if (by === REVOKER.waiter) return { how: 'expired', by };
@@ -125,7 +125,7 @@ export class LockEventController implements Controller<EndedHold> {
     const [next] = before.queue;
     if (after || !next) return undefined;
     const waiter = await this.#sessionLease(sessionOf(before, next));
-    return waiter && !isBlank(waiter) ? { how: 'stolen', by: '' } : undefined;
+    return waiter && !isSessionRevoked(waiter) ? { how: 'stolen', by: '' } : undefined;
   }
 
   async #pollStuckQueues(signal: AbortSignal): Promise<void> {

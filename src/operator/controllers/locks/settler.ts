@@ -3,7 +3,7 @@ import { foundBy } from '../../../kube/status-error.ts';
 import { FORMAT_VERSION, type Entry } from '../../../protocol/entry.ts';
 import { lockDelayOf } from '../../../protocol/lock-delay.ts';
 import { parseRecord } from '../../../protocol/record.ts';
-import { mapSome } from '../../../util/map-some.ts';
+import { mapConcurrently } from '../../../util/map-some.ts';
 import { sessionKey, type CachedLock, type SessionRef } from '../../cache/lock-store.ts';
 import { keyOfName } from '../../cache/store.ts';
 import { failFastContext, type Context } from '../../context.ts';
@@ -93,7 +93,7 @@ export class Settler {
   async settleLocksOf(session: SessionRef): Promise<boolean> {
     const awaited = (lock: CachedLock): number => (lock.queue.length > 0 ? 0 : 1);
     const locks = this.#context.lockStore.locksOf(session).sort((a, b) => awaited(a) - awaited(b));
-    const results = await mapSome(locks, CONCURRENCY, (lock) => this.settle(lock));
+    const results = await mapConcurrently(locks, CONCURRENCY, (lock) => this.settle(lock));
     return results.every(Boolean);
   }
 

@@ -1,14 +1,14 @@
 import { about, type Case, conform } from '../case.ts';
-import type { Answer, Conversation } from '../conversation.ts';
+import type { ApiResponse, RecordingClient } from '../conversation.ts';
 import { HELD, lease, RENEWED_LATER } from '../objects.ts';
 
 /** Server-side apply: the manager owns what it sends, and removes what it no longer sends. */
 async function apply(
-  api: Conversation,
+  api: RecordingClient,
   manager: string,
   body: unknown,
   query = '',
-): Promise<Answer> {
+): Promise<ApiResponse> {
   const headers = { 'content-type': 'application/apply-patch+yaml' };
   return api.send('PATCH', `leases/a?fieldManager=${manager}${query}`, body, { headers });
 }

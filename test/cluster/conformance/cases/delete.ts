@@ -1,8 +1,8 @@
 import { about, type Case, conform, conformEach } from '../case.ts';
-import type { Conversation } from '../conversation.ts';
+import type { RecordingClient } from '../conversation.ts';
 import { HELD, lease, RENEWED_LATER, UNKNOWN_UID, type ApiObject } from '../objects.ts';
 
-async function held(api: Conversation, metadata: object = {}): Promise<ApiObject> {
+async function held(api: RecordingClient, metadata: object = {}): Promise<ApiObject> {
   return (await api.post('leases', lease('a', HELD, { ...metadata }))).body;
 }
 

@@ -1,16 +1,16 @@
 import { about, type Case, conform, conformEach } from '../case.ts';
-import type { Answer, Conversation } from '../conversation.ts';
+import type { ApiResponse, RecordingClient } from '../conversation.ts';
 import { FUTURE_VERSION, lease } from '../objects.ts';
 
 /** Creates Leases with different labels, so that each selector matches a subset. */
-async function several(api: Conversation): Promise<void> {
+async function several(api: RecordingClient): Promise<void> {
   await api.post('leases', lease('a', {}, { labels: { role: 'lock', tier: 'gold' } }));
   await api.post('leases', lease('b', {}, { labels: { role: 'session' } }));
   await api.post('leases', lease('c', {}, { labels: { role: 'lock', tier: '' } }));
   await api.post('leases', lease('d'));
 }
 
-async function page(api: Conversation, limit: number, before?: Answer): Promise<Answer> {
+async function page(api: RecordingClient, limit: number, before?: ApiResponse): Promise<ApiResponse> {
   const token = before?.body.metadata.continue;
   const from = token === undefined ? '' : `&continue=${encodeURIComponent(token)}`;
   return api.get(`leases?limit=${String(limit)}${from}`);

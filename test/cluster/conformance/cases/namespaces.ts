@@ -1,5 +1,5 @@
 import { about, type Case, conform } from '../case.ts';
-import type { Conversation } from '../conversation.ts';
+import type { RecordingClient } from '../conversation.ts';
 import { configMap, HELD, lease, namespaceObject, type ApiObject } from '../objects.ts';
 
 const NAMESPACES = '/api/v1/namespaces';
@@ -8,7 +8,7 @@ const NAMESPACES = '/api/v1/namespaces';
  * Puts the case's namespace into the Terminating phase. A Lease with a finalizer keeps it there: the real test cluster
  * has no namespace controller, but the embedded server would delete the namespace immediately.
  */
-async function terminate(api: Conversation): Promise<void> {
+async function terminate(api: RecordingClient): Promise<void> {
   await api.post('leases', lease('kept', HELD, { finalizers: ['example.com/keep'] }));
   await api.delete(`${NAMESPACES}/${api.namespace}`, undefined, { unrecorded: true });
 }

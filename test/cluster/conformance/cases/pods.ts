@@ -1,12 +1,12 @@
 import { about, type Case, conform } from '../case.ts';
-import type { Conversation } from '../conversation.ts';
+import type { RecordingClient } from '../conversation.ts';
 import { HELD, lease, type ApiObject } from '../objects.ts';
 
 /**
  * Creates the default ServiceAccount. Pods are rejected without it, and the real test cluster has no controller to
  * create it.
  */
-async function prepare(api: Conversation): Promise<void> {
+async function prepare(api: RecordingClient): Promise<void> {
   const account = { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'default' } };
   await api.post('serviceaccounts', account, { unrecorded: true });
 }

@@ -1,12 +1,12 @@
 import { about, type Case, conform, conformEach } from '../case.ts';
-import type { Conversation } from '../conversation.ts';
+import type { RecordingClient } from '../conversation.ts';
 import { HELD, lease } from '../objects.ts';
 
 const TABLE = 'application/json;as=Table;v=v1;g=meta.k8s.io';
 const PARTIAL = 'application/json;as=PartialObjectMetadata;v=v1;g=meta.k8s.io';
 const PARTIAL_LIST = 'application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io';
 
-async function two(api: Conversation): Promise<void> {
+async function two(api: RecordingClient): Promise<void> {
   await api.post('leases', lease('a', HELD, { labels: { role: 'lock' } }));
   await api.post('leases', lease('b'));
 }

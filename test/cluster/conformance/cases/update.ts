@@ -1,5 +1,5 @@
 import { about, type Case, conform, conformEach } from '../case.ts';
-import type { Conversation } from '../conversation.ts';
+import type { RecordingClient } from '../conversation.ts';
 import {
   FUTURE_VERSION,
   FORGED,
@@ -12,7 +12,7 @@ import {
 } from '../objects.ts';
 
 /** Creates the Lease `a` and returns the response body. */
-async function held(api: Conversation): Promise<ApiObject> {
+async function held(api: RecordingClient): Promise<ApiObject> {
   return (await api.post('leases', lease('a', HELD))).body;
 }
 

@@ -1,10 +1,10 @@
 import { about, conform, conformEach, type Case } from '../case.ts';
-import type { Conversation, WatchEvent } from '../conversation.ts';
+import type { RecordingClient, WatchEvent } from '../conversation.ts';
 import { FUTURE_VERSION, HELD, lease, RENEWED_LATER, seenByCache } from '../objects.ts';
 
 const INITIAL = 'resourceVersionMatch=NotOlderThan&sendInitialEvents=true&allowWatchBookmarks=true';
 
-async function create(api: Conversation, name: string, labels = {}): Promise<string> {
+async function create(api: RecordingClient, name: string, labels = {}): Promise<string> {
   return (await api.post('leases', lease(name, HELD, { labels }))).body.metadata.resourceVersion;
 }
 

@@ -3,7 +3,7 @@ import { connect } from 'leasehold';
 import { TestCluster } from 'leasehold/testing';
 
 /** The global `test` of Jest or Vitest. */
-declare function test(name: string, run: () => Promise<void>, mostMs: number): void;
+declare function test(name: string, run: () => Promise<void>, timeoutMs: number): void;
 
 test('works with the globals of jsdom', async () => {
   const cluster = new TestCluster();

@@ -23,10 +23,10 @@ const all: Settings = {
 
 /** Uses explicit type annotations, to cover all the types that programs refer to by name. */
 export async function transfer(redlock: Redlock): Promise<string> {
-  const told: string[] = [];
+  const errors: string[] = [];
   redlock.on('error', (error) => {
     if (error instanceof ResourceLockedError) return;
-    told.push(String(error));
+    errors.push(String(error));
   });
   const retries: number = redlock.settings.retryCount;
 
@@ -38,7 +38,7 @@ export async function transfer(redlock: Redlock): Promise<string> {
   const names: string[] = [...lock.resources, lock.value];
   const refusal = await refusalOf(redlock.acquire(['to'], 1_000, { retryCount: 0 }));
   const released: ExecutionResult = await lock.release();
-  for (const stats of await Promise.all([...refusal.attempts, ...released.attempts])) tell(stats);
+  for (const stats of await Promise.all([...refusal.attempts, ...released.attempts])) checkVotes(stats);
   await refusalOf(redlock.release(lock));
 
   const work = async (signal: RedlockAbortSignal): Promise<number> => {
@@ -49,7 +49,7 @@ export async function transfer(redlock: Redlock): Promise<string> {
   await redlock.using(['from'], 5_000, patient, async (_, context: RedlockUsingContext) => {
     await context.lock.redlock.using(['to'], 5_000, { retryCount: -1 }, work);
   });
-  return `${String(count)} of ${String(retries)}: ${told.join()}`;
+  return `${String(count)} of ${String(retries)}: ${errors.join()}`;
 }
 
 async function refusalOf(refused: Promise<unknown>): Promise<ExecutionError> {
@@ -61,7 +61,7 @@ async function refusalOf(refused: Promise<unknown>): Promise<ExecutionError> {
   throw new Error(`this was not refused: ${String(error)}`);
 }
 
-function tell({ membershipSize, quorumSize, votesFor, votesAgainst }: ExecutionStats): void {
+function checkVotes({ membershipSize, quorumSize, votesFor, votesAgainst }: ExecutionStats): void {
   const votes: ClientExecutionResult[] = [...votesFor].map((client) => ({
     client,
     vote: 'for',

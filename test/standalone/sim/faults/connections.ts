@@ -1,11 +1,11 @@
-import type { Mishap } from './mishap.ts';
+import type { FaultKind } from './mishap.ts';
 
 /** Faults of the connections between processes. */
 export const CONNECTIONS = {
   /** Data in flight is lost, and one side may notice the break late. */
   'connection broken': {
     weight: 1.5,
-    befall: ({ world, victim, dice }) => {
+    inject: ({ world, victim, dice }) => {
       const connection = dice.pick(world.connections.openOf(victim.host));
       connection?.break();
       return connection && victim.name;
@@ -14,7 +14,7 @@ export const CONNECTIONS = {
   /** Data is held back, and then arrives all at once. */
   'connection stuck': {
     weight: 1.5,
-    befall: ({ world, victim, dice, duration }) => {
+    inject: ({ world, victim, dice, duration }) => {
       const connection = dice.pick(world.connections.openOf(victim.host));
       connection?.hold(duration);
       return connection && victim.name;
@@ -23,7 +23,7 @@ export const CONNECTIONS = {
   /** The process can reach the API servers, but no other process. */
   'cut off from processes': {
     weight: 1.5,
-    befall: ({ world, victim, duration, later }) => {
+    inject: ({ world, victim, duration, later }) => {
       const { cutOff } = world.connections;
       if (cutOff.has(victim.host)) return undefined;
       cutOff.add(victim.host);
@@ -31,4 +31,4 @@ export const CONNECTIONS = {
       return victim.name;
     },
   },
-} satisfies Record<string, Mishap>;
+} satisfies Record<string, FaultKind>;

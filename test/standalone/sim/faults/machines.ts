@@ -1,10 +1,10 @@
-import type { Mishap } from './mishap.ts';
+import type { FaultKind } from './mishap.ts';
 
 /** Faults of processes and their machines. */
 export const MACHINES = {
   pause: {
     weight: 2,
-    befall: ({ victim, duration, later }) => {
+    inject: ({ victim, duration, later }) => {
       victim.host.pause();
       later(duration, () => victim.host.resume());
       return victim.name;
@@ -13,14 +13,14 @@ export const MACHINES = {
   /** The event loop is blocked: timers and incoming data are delayed. */
   stall: {
     weight: 1,
-    befall: ({ victim, duration }) => {
+    inject: ({ victim, duration }) => {
       victim.host.stall(duration / 3);
       return victim.name;
     },
   },
   cut: {
     weight: 2,
-    befall: ({ victim, duration, later }) => {
+    inject: ({ victim, duration, later }) => {
       victim.host.cut = true;
       later(duration, () => (victim.host.cut = false));
       return victim.name;
@@ -29,7 +29,7 @@ export const MACHINES = {
   /** All requests are slow for a while, and then the network is cut, so the last renewal was confirmed late. */
   'slow, then cut': {
     weight: 1,
-    befall: ({ victim, duration, dice, later }) => {
+    inject: ({ victim, duration, dice, later }) => {
       const { network } = victim.requests;
       const slowness = dice.between(200, 1_600);
       network.slowness = dice.chance(0.5)
@@ -45,7 +45,7 @@ export const MACHINES = {
   },
   'slow, then paused': {
     weight: 1,
-    befall: ({ victim, duration, dice, later }) => {
+    inject: ({ victim, duration, dice, later }) => {
       const { network } = victim.requests;
       network.slowness = { there: 0, back: dice.between(200, 1_600) };
       later(duration / 2, () => {
@@ -58,7 +58,7 @@ export const MACHINES = {
   },
   crash: {
     weight: 1.5,
-    befall: ({ victim, crashed }) => {
+    inject: ({ victim, crashed }) => {
       victim.crash();
       crashed(victim);
       return victim.name;
@@ -66,9 +66,9 @@ export const MACHINES = {
   },
   'wall clock set': {
     weight: 0.5,
-    befall: ({ victim, dice }) => {
+    inject: ({ victim, dice }) => {
       victim.host.skew = dice.between(-600_000, 600_000);
       return victim.name;
     },
   },
-} satisfies Record<string, Mishap>;
+} satisfies Record<string, FaultKind>;

@@ -3,7 +3,7 @@ import type { VirtualProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
 
 /** The context in which a fault is injected. */
-export interface Scene {
+export interface FaultContext {
   readonly world: World;
   readonly dice: Dice;
   /** A running process, chosen at random. */
@@ -19,7 +19,7 @@ export interface Scene {
 /**
  * A kind of randomly injected fault. `inject` returns the name of the affected target, or undefined if there was none.
  */
-export interface Mishap {
+export interface FaultKind {
   readonly weight: number;
-  readonly befall: (scene: Scene) => string | undefined;
+  readonly inject: (scene: FaultContext) => string | undefined;
 }

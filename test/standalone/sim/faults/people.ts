@@ -3,15 +3,15 @@ import { CHALLENGE_ANNOTATION, type Lease } from '../../../../src/protocol/lease
 import { HOLDER_PREFIX } from '../../../../src/protocol/record.ts';
 import { editInLoop } from '../life/edit-loop.ts';
 import { OnCall } from '../life/on-call.ts';
-import type { Mishap, Scene } from './mishap.ts';
+import type { FaultKind, FaultContext } from './mishap.ts';
 
 type Role = 'session' | 'lock' | 'election';
 
 /** Changes that users and third-party controllers make to Leases. */
-export const PEOPLE = {
+export const MANUAL_EDITS = {
   'label edited': {
     weight: 1,
-    befall: ({ world, dice }) => {
+    inject: ({ world, dice }) => {
       const name = dice.pick(world.store.names());
       if (name === undefined) return undefined;
       const labels = { edited: String(Math.round(world.time.now)) };
@@ -23,7 +23,7 @@ export const PEOPLE = {
   /** A Lease is edited in a loop, so compare-and-swap writes get conflicts. */
   'conflict storm (409)': {
     weight: 0.5,
-    befall: ({ world, dice, duration, later }) => {
+    inject: ({ world, dice, duration, later }) => {
       const name = dice.pick(world.store.names());
       if (name === undefined) return undefined;
       const stop = editInLoop(world, name, () => 1 + dice.random() * 8);
@@ -33,16 +33,16 @@ export const PEOPLE = {
   },
   'session deleted': {
     weight: 0.7,
-    befall: (scene) => {
-      const name = pick(scene, 'session');
-      if (name !== undefined) scene.world.store.removeByHand(name);
+    inject: (context) => {
+      const name = pick(context, 'session');
+      if (name !== undefined) context.world.store.removeByHand(name);
       return name;
     },
   },
   /** The garbage collector deletes the Pod's sessions while its process is still running. */
   'pod force-deleted': {
     weight: 0.4,
-    befall: ({ world, victim }) => {
+    inject: ({ world, victim }) => {
       const own = world.store.names().filter((name) => name.startsWith(`${victim.name}-`));
       for (const name of own) world.store.removeByHand(name);
       return own.length > 0 ? victim.name : undefined;
@@ -50,18 +50,18 @@ export const PEOPLE = {
   },
   'duration edited': {
     weight: 0.4,
-    befall: (scene) => {
-      const name = pick(scene, scene.dice.chance(0.5) ? 'session' : 'election');
-      if (name !== undefined) scene.world.store.editByHand(name, {}, { leaseDurationSeconds: 1 });
+    inject: (context) => {
+      const name = pick(context, context.dice.chance(0.5) ? 'session' : 'election');
+      if (name !== undefined) context.world.store.editByHand(name, {}, { leaseDurationSeconds: 1 });
       return name;
     },
   },
   /** Challenges the session with the attempt id of a random holder, which may belong to another session. */
   challenge: {
     weight: 1.2,
-    befall: (scene) => {
-      const { world, dice } = scene;
-      const name = pick(scene, 'session');
+    inject: (context) => {
+      const { world, dice } = context;
+      const name = pick(context, 'session');
       if (name === undefined) return undefined;
       const holders = world.store
         .names()
@@ -75,9 +75,9 @@ export const PEOPLE = {
   /** Requests a resignation for the current term or for a past one. */
   'asked to resign': {
     weight: 1,
-    befall: (scene) => {
-      const { world, dice } = scene;
-      const name = pick(scene, 'election');
+    inject: (context) => {
+      const { world, dice } = context;
+      const name = pick(context, 'election');
       const lease = name === undefined ? undefined : world.store.peek(name);
       if (!lease) return undefined;
       const to = dice.pick(world.processes)?.name;
@@ -91,38 +91,38 @@ export const PEOPLE = {
       return name;
     },
   },
-} satisfies Record<string, Mishap>;
+} satisfies Record<string, FaultKind>;
 
 /** Unsafe manual actions, after which a lock may briefly have two holders. */
-export const CLUMSY = {
+export const UNSAFE_ACTIONS = {
   'lock deleted': {
     weight: 0.4,
-    befall: (scene) => {
-      const name = pick(scene, 'lock');
-      if (name !== undefined) scene.world.store.removeByHand(name);
+    inject: (context) => {
+      const name = pick(context, 'lock');
+      if (name !== undefined) context.world.store.removeByHand(name);
       return name;
     },
   },
   'session revoked, dead or not': {
     weight: 0.4,
-    befall: (scene) => repair(scene, (onCall) => onCall.revokeAny(scene.dice)),
+    inject: (context) => repair(context, (onCall) => onCall.revokeAny(context.dice)),
   },
   'lock released by force': {
     weight: 0.4,
-    befall: (scene) => repair(scene, (onCall) => onCall.releaseAny(scene.dice)),
+    inject: (context) => repair(context, (onCall) => onCall.releaseAny(context.dice)),
   },
   'leader asked by a command': {
     weight: 0.4,
-    befall: (scene) => repair(scene, (onCall) => onCall.resignAny(scene.dice)),
+    inject: (context) => repair(context, (onCall) => onCall.resignAny(context.dice)),
   },
-} satisfies Record<string, Mishap>;
+} satisfies Record<string, FaultKind>;
 
-function repair({ world }: Scene, how: (onCall: OnCall) => Promise<void>): string {
+function repair({ world }: FaultContext, how: (onCall: OnCall) => Promise<void>): string {
   how(new OnCall(world)).catch((error: unknown) => world.fail(error));
   return 'somebody on call';
 }
 
-function pick({ world, dice }: Scene, role: Role): string | undefined {
+function pick({ world, dice }: FaultContext, role: Role): string | undefined {
   return dice.pick(world.store.names().filter((name) => roleOf(world.store.peek(name)) === role));
 }
 

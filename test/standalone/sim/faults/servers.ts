@@ -1,12 +1,12 @@
 import { READS, type Verb } from '../world/network.ts';
 import type { ApiServer } from '../world/control-plane.ts';
-import type { Mishap, Scene } from './mishap.ts';
+import type { FaultKind, FaultContext } from './mishap.ts';
 
 /** Faults of API servers, etcd and watches. */
 export const SERVERS = {
   'watch cut': {
     weight: 1,
-    befall: ({ victim, dice }) => {
+    inject: ({ victim, dice }) => {
       const watch = dice.pick([...victim.requests.watches]);
       watch?.cut();
       return watch && victim.name;
@@ -14,7 +14,7 @@ export const SERVERS = {
   },
   'watch silent': {
     weight: 0.7,
-    befall: ({ victim, dice, duration, later }) => {
+    inject: ({ victim, dice, duration, later }) => {
       const watch = dice.pick([...victim.requests.watches]);
       if (!watch) return undefined;
       watch.silence();
@@ -24,7 +24,7 @@ export const SERVERS = {
   },
   'watch expired (410)': {
     weight: 0.5,
-    befall: ({ victim, dice }) => {
+    inject: ({ victim, dice }) => {
       const watch = dice.pick([...victim.requests.watches]);
       watch?.expire();
       return watch && victim.name;
@@ -32,7 +32,7 @@ export const SERVERS = {
   },
   'events repeated': {
     weight: 1,
-    befall: ({ victim, dice }) => {
+    inject: ({ victim, dice }) => {
       const watch = dice.pick([...victim.requests.watches]);
       watch?.repeat(1 + dice.below(3));
       return watch && victim.name;
@@ -41,7 +41,7 @@ export const SERVERS = {
   /** The watch cache lags, so changes of two different objects may be delivered out of order. */
   'watch cache behind': {
     weight: 0.5,
-    befall: ({ world, dice, duration, later }) => {
+    inject: ({ world, dice, duration, later }) => {
       const server = dice.pick(world.controlPlane.servers);
       if (!server || server.lag > 0) return undefined;
       server.lag = dice.between(100, 3_000);
@@ -55,11 +55,11 @@ export const SERVERS = {
   },
   'API server restarted': {
     weight: 0.4,
-    befall: (scene) => {
-      const { world, dice } = scene;
+    inject: (context) => {
+      const { world, dice } = context;
       const server = dice.pick(world.controlPlane.servers);
       if (!server?.up) return undefined;
-      restart(scene, server);
+      restart(context, server);
       if (dice.chance(0.3)) world.compactedBefore = world.store.revision;
       return 'an API server';
     },
@@ -67,12 +67,12 @@ export const SERVERS = {
   /** One API server restarts, and its clients switch to the other one. */
   'API server failed over': {
     weight: 0.4,
-    befall: (scene) => {
-      const { world, dice } = scene;
+    inject: (context) => {
+      const { world, dice } = context;
       const [a, b] = world.controlPlane.servers;
       const [from, to] = dice.chance(0.5) ? [a, b] : [b, a];
       if (!from?.up || !to?.up) return undefined;
-      restart(scene, from);
+      restart(context, from);
       for (const { requests } of world.processes) {
         if (requests.network.server === from) requests.network.server = to;
       }
@@ -81,7 +81,7 @@ export const SERVERS = {
   },
   'too many requests (429)': {
     weight: 0.3,
-    befall: ({ world, dice, duration, later }) => {
+    inject: ({ world, dice, duration, later }) => {
       const stop = world.inject(() =>
         dice.chance(0.8)
           ? { kind: 'refuse', status: 429, retryAfter: dice.below(2) * 1_000 }
@@ -93,7 +93,7 @@ export const SERVERS = {
   },
   'server errors (5xx)': {
     weight: 0.3,
-    befall: ({ world, dice, duration, later }) => {
+    inject: ({ world, dice, duration, later }) => {
       const stop = world.inject(() =>
         dice.chance(0.8) ? { kind: 'fail', status: 503, done: dice.chance(0.3) } : undefined,
       );
@@ -101,22 +101,22 @@ export const SERVERS = {
       return 'everybody';
     },
   },
-} satisfies Record<string, Mishap>;
+} satisfies Record<string, FaultKind>;
 
 /** Either all reads or all writes fail for a while. A client that retries without backoff would run in a hot loop. */
-export const HALVES = {
+export const PARTIAL_OUTAGES = {
   /** The disk of etcd is full. */
   'only reads served': {
     weight: 1,
-    befall: (scene) => failAll(scene, (verb) => !READS.has(verb)),
+    inject: (context) => failAll(context, (verb) => !READS.has(verb)),
   },
   'only writes served': {
     weight: 1,
-    befall: (scene) => failAll(scene, (verb) => READS.has(verb)),
+    inject: (context) => failAll(context, (verb) => READS.has(verb)),
   },
-} satisfies Record<string, Mishap>;
+} satisfies Record<string, FaultKind>;
 
-function failAll({ world, duration, later }: Scene, fails: (verb: Verb) => boolean): string {
+function failAll({ world, duration, later }: FaultContext, fails: (verb: Verb) => boolean): string {
   const stop = world.inject(({ verb }) =>
     fails(verb) ? { kind: 'fail', status: 500, done: false } : undefined,
   );
@@ -125,12 +125,12 @@ function failAll({ world, duration, later }: Scene, fails: (verb: Verb) => boole
 }
 
 /** Maximum time for which a restarted API server responds with 403. It also stops when fault injection ends. */
-const MOST_FORBIDDEN_MS = 60_000;
+const MAX_FORBIDDEN_MS = 60_000;
 
 /** Stops an API server and starts it again later. It responds with 403 at first. */
-function restart({ world, dice, duration, later }: Scene, server: ApiServer): void {
+function restart({ world, dice, duration, later }: FaultContext, server: ApiServer): void {
   server.stop();
-  const forbidden = dice.mostlyShort(MOST_FORBIDDEN_MS);
+  const forbidden = dice.mostlyShort(MAX_FORBIDDEN_MS);
   later(duration / 3, () => {
     server.start(world.store.revision);
     server.forbids = true;
@@ -138,17 +138,17 @@ function restart({ world, dice, duration, later }: Scene, server: ApiServer): vo
   });
 }
 
-const RESTORE_AT_MOST_EVERY_MS = 20_000;
+const MIN_RESTORE_INTERVAL_MS = 20_000;
 
 /** An etcd restore, which temporarily breaks the safety guarantees. */
 export const ETCD = {
   'etcd restored': {
     weight: 0.6,
-    befall: ({ world, dice }) => {
+    inject: ({ world, dice }) => {
       const { now } = world.time;
-      if (now - world.restoredAt < RESTORE_AT_MOST_EVERY_MS) return undefined;
+      if (now - world.restoredAt < MIN_RESTORE_INTERVAL_MS) return undefined;
       world.restore(world.store.revision - dice.below(60));
       return 'etcd';
     },
   },
-} satisfies Record<string, Mishap>;
+} satisfies Record<string, FaultKind>;

@@ -1,11 +1,11 @@
 import type { Dice } from '../world/dice.ts';
 import type { VirtualProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
-import type { Mishap } from './mishap.ts';
+import type { FaultKind } from './mishap.ts';
 import { REQUEST_FAULTS, requestFault, type RequestFault } from './request-faults.ts';
 
-export interface TroubleOptions {
-  readonly mishaps: Readonly<Record<string, Mishap>>;
+export interface FaultOptions {
+  readonly faults: Readonly<Record<string, FaultKind>>;
   /** The kinds of request faults to inject; all by default. */
   readonly requests?: readonly RequestFault[];
   /** Maximum duration of a pause, network cut or similar fault, in ms; 15 s by default. */
@@ -17,45 +17,45 @@ export interface TroubleOptions {
 const ALL_REQUEST_FAULTS = Object.keys(REQUEST_FAULTS) as RequestFault[];
 
 /** Injects random faults for `during` ms, or until the function `during` has finished. */
-export async function troubled(
+export async function withFaults(
   world: World,
   dice: Dice,
-  options: TroubleOptions,
+  options: FaultOptions,
   during: number | (() => Promise<void>),
 ): Promise<void> {
-  const trouble = new Trouble(world, dice, options);
+  const injector = new FaultInjector(world, dice, options);
   await (typeof during === 'number' ? world.time.advance(during) : during());
-  trouble.end();
-  world.mend();
+  injector.end();
+  world.heal();
 }
 
 /**
  * Injects faults until {@link FaultInjector.end}. Each seed omits some kinds and favors others, so that every kind is
  * frequent in some seed.
  */
-class Trouble {
+class FaultInjector {
   readonly #world: World;
   readonly #dice: Dice;
-  readonly #options: TroubleOptions;
-  readonly #mishaps: readonly (Mishap & { readonly kind: string })[];
+  readonly #options: FaultOptions;
+  readonly #faults: readonly (FaultKind & { readonly kind: string })[];
   readonly #undone = new Set<() => void>();
-  readonly #pace: number;
+  readonly #maxInterval: number;
   #active = true;
 
-  constructor(world: World, dice: Dice, options: TroubleOptions) {
+  constructor(world: World, dice: Dice, options: FaultOptions) {
     this.#world = world;
     this.#dice = dice;
     this.#options = options;
-    this.#mishaps = Object.entries(options.mishaps)
+    this.#faults = Object.entries(options.faults)
       .filter(() => dice.chance(0.8))
-      .map(([kind, mishap]) => ({ ...mishap, kind, weight: mishap.weight * dice.between(0.3, 2) }));
-    this.#pace = dice.between(400, 3_000);
+      .map(([kind, fault]) => ({ ...fault, kind, weight: fault.weight * dice.between(0.3, 2) }));
+    this.#maxInterval = dice.between(400, 3_000);
     const requests = (options.requests ?? ALL_REQUEST_FAULTS).filter(() => dice.chance(0.8));
     const rate = dice.pick([0, 0.03, 0.08, 0.15]) ?? 0;
     this.#undone.add(world.inject(requestFault(requests, rate, dice)));
     const slow = dice.pick([0, 0.01, 0.05]) ?? 0;
     world.latency = () => (dice.chance(slow) ? 60 : 0.2 + dice.random() * 4);
-    this.#hesitate(dice.pick([0, 0, 0.0005, 0.002]) ?? 0);
+    this.#stallAtAwaits(dice.pick([0, 0, 0.0005, 0.002]) ?? 0);
     this.#next();
   }
 
@@ -63,21 +63,21 @@ class Trouble {
   end(): void {
     this.#active = false;
     for (const undo of this.#undone) undo();
-    this.#hesitate(0);
+    this.#stallAtAwaits(0);
     this.#world.latency = () => 1;
   }
 
-  get #longest(): number {
+  get #maxDuration(): number {
     return this.#options.longest ?? 15_000;
   }
 
   /** Makes processes stall at any `await` with this probability. */
-  #hesitate(probability: number): void {
+  #stallAtAwaits(probability: number): void {
     const dice = this.#dice;
     const hesitation = (): number => {
       if (!dice.chance(probability)) return 0;
       this.#world.count('stopped at an await');
-      return dice.mostlyShort(this.#longest);
+      return dice.mostlyShort(this.#maxDuration);
     };
     this.#world.hesitation = probability === 0 ? undefined : hesitation;
   }
@@ -87,19 +87,19 @@ class Trouble {
     const world = this.#world;
     const dice = this.#dice;
     const victim = dice.pick(world.processes.filter(({ host }) => host.state === 'running'));
-    const mishap = dice.weighted(this.#mishaps);
-    if (victim && mishap) {
-      const whom = mishap.befall({
+    const fault = dice.weighted(this.#faults);
+    if (victim && fault) {
+      const target = fault.inject({
         world,
         dice,
         victim,
-        duration: dice.random() ** 2 * this.#longest,
+        duration: dice.random() ** 2 * this.#maxDuration,
         crashed: this.#options.crashed,
         later: (delay, undo) => this.#later(delay, undo),
       });
-      if (whom !== undefined) world.befall(mishap.kind, whom);
+      if (target !== undefined) world.recordFault(fault.kind, target);
     }
-    world.time.schedule(dice.random() * this.#pace, () => this.#next());
+    world.time.schedule(dice.random() * this.#maxInterval, () => this.#next());
   }
 
   #later(delay: number, undo: () => void): void {

@@ -9,7 +9,7 @@ export interface Claim {
   /** Whether the process relies on the grant at this moment of simulated time. Has no side effects. */
   isRelied(): boolean;
   /** How the grant may be shared with other holders; exclusive if undefined. */
-  readonly beside?: Company;
+  readonly beside?: SharedMode;
   /** Whether a manual action took the grant away. Until the process notices, only the fencing token protects. */
   readonly isStolen: boolean;
   /** Whether the grant counts as stolen only because an etcd restore has revived its session. */
@@ -22,7 +22,7 @@ export interface Claim {
 }
 
 /** The mode of a grant that may be held together with others. */
-interface Company {
+interface SharedMode {
   readonly mode: 'shared' | 'permit';
   /** For a semaphore: the permits that this grant takes, and the total number. */
   readonly weight: number;
@@ -30,11 +30,11 @@ interface Company {
 }
 
 /** The most recent holders of a lock: one exclusive holder, or a group that shares it. */
-interface Standing {
+interface LatestHolders {
   /** The last of these holders. */
   who: string;
   /** The mode that the holders share; undefined for an exclusive holder. */
-  readonly mode: Company['mode'] | undefined;
+  readonly mode: SharedMode['mode'] | undefined;
   /** The grants of these holders that have not ended. */
   readonly newest: Set<Claim>;
   /** `fence` is the highest fence of these holders, and `floor` the highest of all earlier ones. */
@@ -48,8 +48,8 @@ interface Standing {
  * grant, so it is enough to check the grants that have been superseded.
  */
 export class Claims {
-  readonly #standing = new Map<string, Standing>();
-  readonly #followed = new Set<Claim>();
+  readonly #latest = new Map<string, LatestHolders>();
+  readonly #superseded = new Set<Claim>();
   /** Grants that a manual action has taken away, even if only temporarily. */
   readonly #taken = new WeakSet<Claim>();
   readonly #orders = new WeakMap<Claim, number>();
@@ -66,14 +66,14 @@ export class Claims {
   granted(claim: Claim): void {
     this.grants += 1;
     const { name, fence, who } = claim;
-    const last = this.#standing.get(name);
+    const last = this.#latest.get(name);
     const mode = claim.beside?.mode;
     const joins = last !== undefined && mode !== undefined && last.mode === mode;
     const count = (last?.count ?? 0) + (joins ? 0 : 1);
     this.#eras.set(claim, this.#era);
     // The grant was stolen before its process learned of it, so the lock may have later grants already.
     if (claim.isStolen) {
-      this.#followed.add(claim);
+      this.#superseded.add(claim);
       this.#taken.add(claim);
       return;
     }
@@ -91,18 +91,18 @@ export class Claims {
       last.who = who;
       if (least > last.fence) last.fence = least;
     } else {
-      for (const earlier of last?.newest ?? []) this.#followed.add(earlier);
+      for (const earlier of last?.newest ?? []) this.#superseded.add(earlier);
       const newest = new Set([claim]);
-      this.#standing.set(name, { who, mode, newest, fence: least, floor: highest, count });
+      this.#latest.set(name, { who, mode, newest, fence: least, floor: highest, count });
     }
     this.check();
   }
 
   /** Called when the grant is released, or its process knows that it is lost. */
   ended(claim: Claim): void {
-    this.#followed.delete(claim);
+    this.#superseded.delete(claim);
     this.#unaware.delete(claim);
-    this.#standing.get(claim.name)?.newest.delete(claim);
+    this.#latest.get(claim.name)?.newest.delete(claim);
   }
 
   /**
@@ -112,7 +112,7 @@ export class Claims {
    */
   used(claim: Claim): void {
     if (this.#restores > 0 || claim.isStolen) return;
-    const last = this.#standing.get(claim.name);
+    const last = this.#latest.get(claim.name);
     const order = this.orderOf(claim);
     if (!last || order === undefined || order >= last.count) return;
     throw new Violation('overlap', `${claim.name}: ${claim.who} works, after ${last.who}`);
@@ -133,7 +133,7 @@ export class Claims {
 
   /** Whether any process relies on a grant of this lock or election at this moment. */
   isRelied(name: string): boolean {
-    return [...(this.#standing.get(name)?.newest ?? [])].some((claim) => claim.isRelied());
+    return [...(this.#latest.get(name)?.newest ?? [])].some((claim) => claim.isRelied());
   }
 
   /**
@@ -143,9 +143,9 @@ export class Claims {
    */
   forgive(): () => void {
     this.#restores += 1;
-    for (const standing of this.#standing.values()) {
-      standing.fence = -1n;
-      standing.floor = -1n;
+    for (const latest of this.#latest.values()) {
+      latest.fence = -1n;
+      latest.floor = -1n;
     }
     return () => {
       this.#restores -= 1;
@@ -159,9 +159,9 @@ export class Claims {
    * @param since - time before this moment is not counted
    * @throws Violation `steal-unnoticed` if a process has not noticed for longer than `maxMs`
    */
-  look(now: number, since: number, most: number): void {
-    const newest = [...this.#standing.values()].flatMap((standing) => [...standing.newest]);
-    for (const claim of [...this.#followed, ...newest]) {
+  checkStolen(now: number, since: number, maxMs: number): void {
+    const newest = [...this.#latest.values()].flatMap((latest) => [...latest.newest]);
+    for (const claim of [...this.#superseded, ...newest]) {
       if (!claim.isStolen || claim.isRevived || !claim.isRelied()) {
         this.#unaware.delete(claim);
         continue;
@@ -169,7 +169,7 @@ export class Claims {
       const from = this.#unaware.get(claim) ?? now;
       this.#unaware.set(claim, from);
       const unaware = Math.round(now - Math.max(from, since));
-      if (unaware <= most) continue;
+      if (unaware <= maxMs) continue;
       const lost = `${claim.name}: ${claim.who} works on`;
       throw new Violation('steal-unnoticed', `${lost} for ${String(unaware)} ms`);
     }
@@ -182,14 +182,14 @@ export class Claims {
   #isBack(claim: Claim): boolean {
     if (!this.#taken.has(claim)) return false;
     const first = { fence: claim.fence, floor: -1n, count: 1, newest: new Set<Claim>() };
-    const standing = this.#standing.get(claim.name) ?? first;
-    if ([...standing.newest].some((other) => !other.isStolen && other.isRelied())) return false;
-    for (const earlier of standing.newest) this.#followed.add(earlier);
-    this.#followed.delete(claim);
-    this.#orders.set(claim, standing.count);
+    const latest = this.#latest.get(claim.name) ?? first;
+    if ([...latest.newest].some((other) => !other.isStolen && other.isRelied())) return false;
+    for (const earlier of latest.newest) this.#superseded.add(earlier);
+    this.#superseded.delete(claim);
+    this.#orders.set(claim, latest.count);
     const { who, beside } = claim;
-    this.#standing.set(claim.name, {
-      ...standing,
+    this.#latest.set(claim.name, {
+      ...latest,
       who,
       mode: beside?.mode,
       newest: new Set([claim]),
@@ -200,13 +200,13 @@ export class Claims {
   /** @throws Violation `overlap` */
   check(): void {
     if (this.#restores > 0) return;
-    for (const claim of this.#followed) {
+    for (const claim of this.#superseded) {
       if (claim.isStolen) this.#taken.add(claim);
       if (claim.isStolen || !claim.isRelied() || this.#isBack(claim)) continue;
-      const next = this.#standing.get(claim.name)?.who;
+      const next = this.#latest.get(claim.name)?.who;
       throw new Violation('overlap', `${claim.name}: ${claim.who} and ${next ?? 'another'}`);
     }
-    for (const [name, { mode, newest }] of this.#standing) {
+    for (const [name, { mode, newest }] of this.#latest) {
       if (mode === 'permit') checkPermits(name, [...newest]);
     }
   }

@@ -14,9 +14,9 @@ interface Account {
  * overlap, and each process must have written at least its acknowledged amount, and at most that plus its amount with
  * unknown outcome.
  */
-export class Counted {
+export class CounterChecker {
   readonly #name: string;
-  readonly #stretches: { readonly from: number; readonly to: number; readonly who: string }[] = [];
+  readonly #ranges: { readonly from: number; readonly to: number; readonly who: string }[] = [];
   readonly #accounts = new Map<string, Account>();
 
   constructor(name: string) {
@@ -25,7 +25,7 @@ export class Counted {
 
   /** Records an acknowledged addition that changed the counter from `from` to `to`. */
   acknowledged(from: number, to: number, who: string): void {
-    this.#stretches.push({ from, to, who });
+    this.#ranges.push({ from, to, who });
     this.#accountOf(who).acknowledged += to - from;
   }
 
@@ -41,20 +41,20 @@ export class Counted {
   /** @throws Violation */
   judge(value: number): void {
     let reached = 0;
-    for (const { from, to, who } of [...this.#stretches].sort((a, b) => a.from - b.from)) {
-      if (from < reached) throw this.#wrong(`${String(to)} of ${who} overlaps`);
+    for (const { from, to, who } of [...this.#ranges].sort((a, b) => a.from - b.from)) {
+      if (from < reached) throw this.#violation(`${String(to)} of ${who} overlaps`);
       reached = to;
     }
     if (value < reached)
-      throw this.#wrong(`${String(value)}, but an acknowledged value was ${String(reached)}`);
+      throw this.#violation(`${String(value)}, but an acknowledged value was ${String(reached)}`);
     for (const [who, { written, acknowledged, possible }] of this.#accounts) {
       if (written >= acknowledged && written <= acknowledged + possible) continue;
-      const told = `${String(acknowledged)} acknowledged, ${String(possible)} unknown`;
-      throw this.#wrong(`${who} wrote ${String(written)}, ${told}`);
+      const summary = `${String(acknowledged)} acknowledged, ${String(possible)} unknown`;
+      throw this.#violation(`${who} wrote ${String(written)}, ${summary}`);
     }
   }
 
-  #wrong(what: string): Violation {
+  #violation(what: string): Violation {
     return new Violation('counted-once', `${this.#name}: ${what}`);
   }
 

@@ -1,7 +1,7 @@
 import { Violation } from './violation.ts';
 
 /** Higher than the rate of legitimate retries, and far lower than that of a loop without backoff. */
-const MOST = 150;
+const MAX_REQUESTS = 150;
 const WITHIN_MS = 5_000;
 
 interface Series {
@@ -26,7 +26,7 @@ export class FutileRequests {
       return;
     }
     series.count += 1;
-    if (series.count <= MOST) return;
-    throw new Violation('requests', `${what}: ${String(MOST)} in ${String(now - series.since)} ms`);
+    if (series.count <= MAX_REQUESTS) return;
+    throw new Violation('requests', `${what}: ${String(MAX_REQUESTS)} in ${String(now - series.since)} ms`);
   }
 }

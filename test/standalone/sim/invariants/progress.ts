@@ -32,7 +32,7 @@ export class Progress {
    * @returns the longest current idle time, in ms
    * @throws Violation `stuck` if that exceeds `maxMs`
    */
-  look(now: number, since: number, most: number): number {
+  check(now: number, since: number, maxMs: number): number {
     let longest = 0;
     for (const [name, waits] of this.#waits) {
       const isIdle = [...waits].some((wait) => wait.isLive()) && !this.#isRelied(name);
@@ -43,7 +43,7 @@ export class Progress {
       const from = this.#idleSince.get(name) ?? now;
       this.#idleSince.set(name, from);
       const idle = now - Math.max(from, since);
-      if (idle > most) {
+      if (idle > maxMs) {
         throw new Violation('stuck', `${name}: held by nobody for ${String(Math.round(idle))} ms`);
       }
       longest = Math.max(longest, idle);

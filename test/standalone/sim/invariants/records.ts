@@ -1,7 +1,7 @@
 import type { Entry } from '../../../../src/protocol/entry.ts';
 import type { Lease } from '../../../../src/protocol/lease.ts';
 import { parseRecord, type LockRecord } from '../../../../src/protocol/record.ts';
-import { isBlank, isSession } from '../../../../src/protocol/session-lease.ts';
+import { isSessionRevoked, isSession } from '../../../../src/protocol/session-lease.ts';
 import { Violation } from './violation.ts';
 
 /** One write of a Lease, as etcd sees it. */
@@ -14,13 +14,13 @@ export interface Write {
 }
 
 /** The true state of all sessions, regardless of what the processes know. */
-export interface Knowledge {
+export interface GroundTruth {
   /** The process that owns the session; undefined if its creation was never confirmed. */
   ownerOf(sessionUid: string): string | undefined;
   /** Whether the session's process relies on it at this moment. */
   isRelied(sessionUid: string): boolean;
   /** Whether the entry is a current attempt of a process whose session is valid. */
-  isStoodFor(entry: Entry): boolean;
+  isEntryCurrent(entry: Entry): boolean;
 }
 
 const RECORDS = new WeakMap<Lease, LockRecord>();
@@ -31,19 +31,19 @@ const RECORDS = new WeakMap<Lease, LockRecord>();
  *
  * @throws Violation
  */
-export function judgeWrite(write: Write, knowledge: Knowledge): void {
+export function checkWrite(write: Write, truth: GroundTruth): void {
   const { before, after } = write;
-  if (before && after) judgeKept(before, after);
-  if (before && isSession(before)) judgeSession(before, write, knowledge);
+  if (before && after) checkPreserved(before, after);
+  if (before && isSession(before)) checkSession(before, write, truth);
   const records = { before: recordOf(before), after: recordOf(after) };
-  if (records.before ?? records.after) judgeRecord(records, write, knowledge);
-  else if (after && !isSession(after)) judgeElection(before, after);
+  if (records.before ?? records.after) checkRecord(records, write, truth);
+  else if (after && !isSession(after)) checkElection(before, after);
 }
 
-function judgeRecord(
+function checkRecord(
   { before, after }: { before: LockRecord | undefined; after: LockRecord | undefined },
   { process }: Write,
-  knowledge: Knowledge,
+  truth: GroundTruth,
 ): void {
   const holders = after?.holders ?? [];
   const queue = after?.queue ?? [];
@@ -54,8 +54,8 @@ function judgeRecord(
   }
   const left = new Set([...holders, ...queue].map(({ id }) => id));
   for (const entry of [...(before?.holders ?? []), ...(before?.queue ?? [])]) {
-    if (left.has(entry.id) || knowledge.ownerOf(entry.sessionUid) === process) continue;
-    if (!knowledge.isStoodFor(entry)) continue;
+    if (left.has(entry.id) || truth.ownerOf(entry.sessionUid) === process) continue;
+    if (!truth.isEntryCurrent(entry)) continue;
     throw new Violation('dropped', `${lock}: ${entry.id} by ${process ?? 'nobody'}`);
   }
   const waiting = new Set(queue.map(({ id }) => id));
@@ -70,7 +70,7 @@ function judgeRecord(
   }
   const known = new Set([...(before?.holders ?? []), ...(before?.queue ?? [])].map(({ id }) => id));
   for (const entry of [...holders, ...queue]) {
-    if (known.has(entry.id) || knowledge.ownerOf(entry.sessionUid) !== undefined) continue;
+    if (known.has(entry.id) || truth.ownerOf(entry.sessionUid) !== undefined) continue;
     throw new Violation('unconfirmed', `${lock}: ${entry.id} names session ${entry.session}`);
   }
 }
@@ -92,14 +92,14 @@ function isBefore(a: Entry, b: Entry): boolean {
   return left === right ? a.id < b.id : left < right;
 }
 
-function judgeSession(before: Lease, { after, process }: Write, knowledge: Knowledge): void {
+function checkSession(before: Lease, { after, process }: Write, truth: GroundTruth): void {
   const { name, uid = '' } = before.metadata;
-  if (isBlank(before) || (after && !isBlank(after)) || knowledge.ownerOf(uid) === process) return;
-  if (!knowledge.isRelied(uid)) return;
+  if (isSessionRevoked(before) || (after && !isSessionRevoked(after)) || truth.ownerOf(uid) === process) return;
+  if (!truth.isRelied(uid)) return;
   throw new Violation('revoked', `${name} by ${process ?? 'nobody'}`);
 }
 
-function judgeElection(before: Lease | undefined, { metadata, spec }: Lease): void {
+function checkElection(before: Lease | undefined, { metadata, spec }: Lease): void {
   const last = before?.spec;
   const isCounted = typeof spec?.leaseTransitions === 'number';
   // A Lease without `leaseTransitions` is a heartbeat, not an election.
@@ -114,7 +114,7 @@ function judgeElection(before: Lease | undefined, { metadata, spec }: Lease): vo
 }
 
 /** Checks that a write preserves all labels and annotations that do not belong to leasehold. */
-function judgeKept(before: Lease, after: Lease): void {
+function checkPreserved(before: Lease, after: Lease): void {
   for (const group of ['labels', 'annotations'] as const) {
     for (const [key, value] of Object.entries(before.metadata[group] ?? {})) {
       if (key.includes('leasehold.dev/') || after.metadata[group]?.[key] === value) continue;

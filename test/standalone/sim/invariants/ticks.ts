@@ -19,8 +19,8 @@ export class Ticks {
   readonly #retries: number;
   readonly #begun = new Map<number, Tries>();
   #last = -Infinity;
-  #asked = 0;
-  #answered = 0;
+  #triggers = 0;
+  #triggeredRuns = 0;
 
   constructor(name: string, every: number, retries = 0) {
     this.#name = name;
@@ -29,8 +29,8 @@ export class Ticks {
   }
 
   /** Records a manual trigger of the job, which may have no effect. */
-  ask(): void {
-    this.#asked += 1;
+  recordTrigger(): void {
+    this.#triggers += 1;
   }
 
   /**
@@ -48,8 +48,8 @@ export class Ticks {
     }
     if (tick < this.#last) this.#violate('tick-twice', tick, `by ${who} after a later one`);
     if (!before && tick % this.#every !== 0) {
-      this.#answered += 1;
-      if (this.#answered > this.#asked) this.#violate('tick-unasked', tick, `by ${who}`);
+      this.#triggeredRuns += 1;
+      if (this.#triggeredRuns > this.#triggers) this.#violate('tick-unasked', tick, `by ${who}`);
     }
     this.#begun.set(tick, { number, by: who, end: undefined });
     this.#last = tick;

@@ -2,9 +2,9 @@ import type { Dice } from '../world/dice.ts';
 import type { VirtualProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
 import { OnCall } from './on-call.ts';
-import { Notebook, superviseEnd } from './supervisor.ts';
+import { AnnouncementLog, superviseEnd } from './supervisor.ts';
 
-export interface ArrivalOptions {
+export interface SpawnOptions {
   /** The session TTLs in seconds; each process gets one of them at random. */
   readonly ttls: readonly number[];
   /** The probability that a process runs under a supervisor; 0 by default. */
@@ -18,46 +18,46 @@ export interface ArrivalOptions {
 }
 
 /** Starts new simulated processes, each connected to a random API server. */
-export class Arrivals {
+export class ProcessSpawner {
   readonly #world: World;
   readonly #dice: Dice;
-  readonly #options: ArrivalOptions;
-  readonly #notebooks = new Map<VirtualProcess, Notebook>();
+  readonly #options: SpawnOptions;
+  readonly #announcements = new Map<VirtualProcess, AnnouncementLog>();
   #count = 0;
 
-  constructor(world: World, dice: Dice, options: ArrivalOptions) {
+  constructor(world: World, dice: Dice, options: SpawnOptions) {
     this.#world = world;
     this.#dice = dice;
     this.#options = options;
   }
 
-  next(changes: Partial<ArrivalOptions> = {}): VirtualProcess {
+  next(changes: Partial<SpawnOptions> = {}): VirtualProcess {
     const dice = this.#dice;
-    const { ttls, supervised, isSkewed, restAfter } = { ...this.#options, ...changes };
+    const { ttls, supervised, isSkewed, restAfter: idleTimeoutMs } = { ...this.#options, ...changes };
     this.#count += 1;
     const announcer =
-      supervised !== undefined && dice.chance(supervised) ? new Notebook() : undefined;
+      supervised !== undefined && dice.chance(supervised) ? new AnnouncementLog() : undefined;
     const process = this.#world.process(`p${String(this.#count)}`, {
       ttl: dice.pick(ttls) ?? 5,
-      restAfter,
+      restAfter: idleTimeoutMs,
       ...(announcer ? { announcer } : {}),
       ...(isSkewed ? this.#clocks() : {}),
     });
-    if (announcer) this.#notebooks.set(process, announcer);
+    if (announcer) this.#announcements.set(process, announcer);
     const server = dice.pick(this.#world.controlPlane.servers);
     if (server) process.requests.network.server = server;
     return process;
   }
 
   /** Cleans up after a crashed process, as its supervisor or an administrator would. */
-  help(victim: VirtualProcess): void {
-    const notebook = this.#notebooks.get(victim);
-    const help = notebook
-      ? superviseEnd(this.#world, victim.name, notebook)
+  cleanUp(victim: VirtualProcess): void {
+    const announcements = this.#announcements.get(victim);
+    const cleanUp = announcements
+      ? superviseEnd(this.#world, victim.name, announcements)
       : this.#dice.chance(this.#options.mended ?? 0)
-        ? new OnCall(this.#world).mend(victim)
+        ? new OnCall(this.#world).revokeCrashed(victim)
         : undefined;
-    help?.catch((error: unknown) => this.#world.fail(error));
+    cleanUp?.catch((error: unknown) => this.#world.fail(error));
   }
 
   #clocks(): { rate: number; skew: number } {
@@ -81,14 +81,14 @@ export function rollOut(
   dice: Dice,
   pause: readonly [number, number],
   members: Map<VirtualProcess, { readonly stop: AbortController }>,
-  enter: () => void,
+  startMember: () => void,
 ): () => void {
-  let goesOn = true;
+  let isRunning = true;
   const next = (): void => {
     world.time.schedule(dice.between(...pause), () => {
-      if (!goesOn) return;
+      if (!isRunning) return;
       const oldest = [...members.keys()].find(({ host }) => host.state === 'running');
-      enter();
+      startMember();
       world.time.schedule(dice.mostlyShort(5_000), () => {
         const member = oldest && members.get(oldest);
         if (!member) return;
@@ -101,5 +101,5 @@ export function rollOut(
     });
   };
   next();
-  return () => void (goesOn = false);
+  return () => void (isRunning = false);
 }

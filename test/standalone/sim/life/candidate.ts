@@ -5,14 +5,14 @@ const TIMES = { leaseDuration: '6s', renewDeadline: '4s', retryPeriod: '1s' } as
 const EXPECTED = ['REENTRANT', 'CLOSED', 'ABORTED'] as const;
 
 /** Repeatedly campaigns, leads, and then resigns or transfers the leadership, until it is stopped. */
-export async function standForElection(
+export async function runCandidate(
   actor: Actor,
   name: string,
-  goesOn: () => boolean,
+  isRunning: () => boolean,
 ): Promise<void> {
   const { world, process, dice } = actor;
   const election = process.election(name, TIMES);
-  while (goesOn()) {
+  while (isRunning()) {
     try {
       const term = await process.lead(election);
       world.operations += 1;

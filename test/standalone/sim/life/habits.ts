@@ -5,7 +5,7 @@ import type { Dice } from '../world/dice.ts';
 import type { Actor } from './work.ts';
 
 /** The randomized pattern in which workers use locks. */
-export interface Habits {
+export interface Workload {
   readonly locks: readonly string[];
   /** The maximum time between two acquisitions, and the maximum hold time, in ms. */
   readonly think: number;
@@ -18,12 +18,12 @@ export interface Habits {
   readonly cancels: number;
 }
 
-export function habitsOf(
+export function randomWorkload(
   dice: Dice,
   locks: readonly string[],
   thinks: readonly number[],
   holds: readonly number[],
-): Habits {
+): Workload {
   return {
     locks,
     think: dice.pick(thinks) ?? 0,
@@ -51,9 +51,9 @@ export function tolerate(error: unknown): void {
 }
 
 /** Acquires a lock in a randomly chosen way: try, timeout, cancellation or unlimited wait. */
-export function takeSomehow(
+export function acquireRandomly(
   { process, dice }: Actor,
-  { tries, timeouts, cancels, hold }: Habits,
+  { tries, timeouts, cancels, hold }: Workload,
   isLimited: boolean,
   lock: {
     readonly tryAcquire: (options: { atMost?: number }) => Promise<Held | undefined>;

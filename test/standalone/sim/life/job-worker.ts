@@ -5,7 +5,7 @@ import type { Ticks } from '../invariants/ticks.ts';
 import { send, sleep, type Actor } from './work.ts';
 
 /** A scheduled job that several processes run. */
-export interface Duty {
+export interface JobSpec {
   readonly name: string;
   readonly options: OnceOptions;
   readonly ticks: Ticks;
@@ -14,7 +14,7 @@ export interface Duty {
 }
 
 /** Runs the job until the process is closed. The work writes to a resource that checks fencing tokens. */
-export function doJob(actor: Actor, { name, options, ticks, isCalm }: Duty): Promise<void> {
+export function doJob(actor: Actor, { name, options, ticks, isCalm }: JobSpec): Promise<void> {
   const { world, process } = actor;
   const work = async (run: ScheduledRun): Promise<void> => {
     world.operations += 1;
@@ -56,12 +56,12 @@ async function write(
   const { world, process, dice } = actor;
   const { host } = process;
   const end = host.now() + (isCalm() ? 1_000 : dice.mostlyShort(30_000));
-  const isDeaf = !isCalm() && dice.chance(0.1);
-  while (host.now() < end || (isDeaf && !isCalm())) {
+  const ignoresLoss = !isCalm() && dice.chance(0.1);
+  while (host.now() < end || (ignoresLoss && !isCalm())) {
     if (run.valid) {
       world.check(() => world.invariants.used(claim));
       send(actor, claim);
-    } else if (!isDeaf) {
+    } else if (!ignoresLoss) {
       return;
     }
     await sleep(process, dice.between(50, 1_000));

@@ -1,6 +1,6 @@
 import type { ApiHandler } from '../../../../src/testing/api-server/handler.ts';
 import { DirectRequests } from '../../../../src/testing/virtual/direct-requests.ts';
-import { Host, wallOf } from '../../../../src/testing/virtual/host.ts';
+import { VirtualHost, wallOf } from '../../../../src/testing/virtual/host.ts';
 import type { World } from '../world/world.ts';
 
 /** A Pod with one container, on a node whose clock is off. */
@@ -35,7 +35,7 @@ export class Kubelet {
   constructor(world: World, handler: ApiHandler) {
     this.#world = world;
     const token = handler.tokens.ofUser('kubelet', ['system:masters']);
-    this.#admin = new DirectRequests(handler, new Host(world.time), token);
+    this.#admin = new DirectRequests(handler, new VirtualHost(world.time), token);
   }
 
   async pod(name: string, skew: number): Promise<Pod> {
@@ -54,7 +54,7 @@ export class Kubelet {
   async began(pod: Pod, before: Ended | undefined): Promise<Run> {
     this.#runs += 1;
     const run = { id: `containerd://${String(this.#runs)}`, startedAt: this.#clockOf(pod) };
-    await this.#tell(pod, {
+    await this.#reportStatus(pod, {
       containerID: run.id,
       state: { running: { startedAt: run.startedAt } },
       ...(before && { lastState: before }),
@@ -63,11 +63,11 @@ export class Kubelet {
   }
 
   /** Records that the container has terminated now, and reports it after a delay. */
-  async ended(pod: Pod, { id, startedAt }: Run, toldAfter: number): Promise<Ended> {
+  async ended(pod: Pod, { id, startedAt }: Run, reportDelay: number): Promise<Ended> {
     const finishedAt = this.#clockOf(pod);
     const terminated = { containerID: id, exitCode: 137, reason: 'Error', startedAt, finishedAt };
-    await new Promise<void>((resolve) => void this.#world.time.schedule(toldAfter, resolve));
-    await this.#tell(pod, { state: { terminated } });
+    await new Promise<void>((resolve) => void this.#world.time.schedule(reportDelay, resolve));
+    await this.#reportStatus(pod, { state: { terminated } });
     return { terminated };
   }
 
@@ -78,7 +78,7 @@ export class Kubelet {
   }
 
   /** Writes the container's state to the Pod's status. The request fails if the Pod no longer exists. */
-  async #tell({ name }: Pod, state: object): Promise<void> {
+  async #reportStatus({ name }: Pod, state: object): Promise<void> {
     const container = { name: CONTAINER, image: 'x', imageID: 'x', ready: false, restartCount: 0 };
     await this.#admin.request({
       method: 'PATCH',

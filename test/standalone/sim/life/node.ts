@@ -1,7 +1,7 @@
 import type { Lease } from '../../../../src/protocol/lease.ts';
-import { Operator } from '../../../../src/operator/manager.ts';
+import { Manager } from '../../../../src/operator/manager.ts';
 import { ApiHandler } from '../../../../src/testing/api-server/handler.ts';
-import { Host } from '../../../../src/testing/virtual/host.ts';
+import { VirtualHost } from '../../../../src/testing/virtual/host.ts';
 import { Violation } from '../invariants/violation.ts';
 import { ClusterRequests } from '../world/cluster-requests.ts';
 import type { Dice } from '../world/dice.ts';
@@ -35,10 +35,10 @@ export class Node {
    */
   operate(): () => void {
     const world = this.#world;
-    const host = new Host(world.time);
+    const host = new VirtualHost(world.time);
     const requests = new ClusterRequests(world, host, 'operator', this.#handler);
     const stopping = new AbortController();
-    const working = new Operator({
+    const working = new Manager({
       requests,
       clock: host,
       random: seeded(this.#dice.below(2 ** 31)),
@@ -51,8 +51,8 @@ export class Node {
       namespaces: undefined,
       stuckAfter: STUCK_AFTER,
     });
-    void working.watch(stopping.signal);
-    void working.lead(stopping.signal);
+    void working.runInformers(stopping.signal);
+    void working.runControllers(stopping.signal);
     return () => {
       stopping.abort();
       host.crash();
@@ -79,7 +79,7 @@ export class Node {
  */
 function embeddedServer(world: World, dice: Dice): ApiHandler {
   const handler = new ApiHandler({
-    clock: new Host(world.time),
+    clock: new VirtualHost(world.time),
     random: seeded(dice.below(2 ** 31)),
     tokenKey: 'simulated',
   });

@@ -1,23 +1,23 @@
 import { isLeaseholdError } from '../../../../src/util/errors.ts';
 import { isFree } from '../../../../src/protocol/election-lease.ts';
 import type { Lease } from '../../../../src/protocol/lease.ts';
-import type { Workshop } from '../../../../src/kube/lease/compare-and-swap.ts';
+import type { CasContext } from '../../../../src/kube/lease/compare-and-swap.ts';
 import {
   findHolder,
   releaseHolder,
-  tellHolder,
+  notifyHolder,
 } from '../../../../src/admin/repair/release-by-force.ts';
-import { askToResign, findLeader } from '../../../../src/admin/repair/resign.ts';
+import { requestResignation, findLeader } from '../../../../src/admin/repair/resign.ts';
 import { revoke, settleLocks } from '../../../../src/admin/repair/revoke.ts';
 import { readSession } from '../../../../src/session/session-state.ts';
 import type { Dice } from '../world/dice.ts';
 import type { VirtualProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
 
-interface Person {
-  readonly workshop: Workshop;
+interface Administrator {
+  readonly context: CasContext;
   /** Declares the attempt id or session uid that the administrator will remove, even if its process is alive. */
-  readonly means: (target: string) => void;
+  readonly declareTarget: (target: string) => void;
 }
 
 /** Simulates an administrator who runs repair commands, each in a new process. */
@@ -29,72 +29,72 @@ export class OnCall {
   }
 
   /** Revokes all sessions of a process that is known to be dead, as `leasehold revoke` does. */
-  async mend(crashed: VirtualProcess): Promise<void> {
-    const { workshop } = this.#person();
+  async revokeCrashed(crashed: VirtualProcess): Promise<void> {
+    const { context } = this.#newAdministrator();
     const own = this.#world.store.names().filter((name) => name.startsWith(`${crashed.name}-`));
-    for (const name of own) await expected(() => this.#revoke(workshop, name));
+    for (const name of own) await ignoreLeaseholdErrors(() => this.#revoke(context, name));
   }
 
   /** Revokes a random session, whose process may be alive. */
   async revokeAny(dice: Dice): Promise<void> {
-    const { workshop, means } = this.#person();
+    const { context, declareTarget } = this.#newAdministrator();
     const name = dice.pick(this.#world.store.withRole('session'));
-    if (name !== undefined) await expected(() => this.#revoke(workshop, name, means));
+    if (name !== undefined) await ignoreLeaseholdErrors(() => this.#revoke(context, name, declareTarget));
   }
 
   /** Releases a random lock by force. */
   async releaseAny(dice: Dice): Promise<void> {
-    const { workshop, means } = this.#person();
+    const { context, declareTarget } = this.#newAdministrator();
     const name = dice.pick(this.#world.store.withRole('lock'));
     if (name === undefined) return;
-    await expected(async () => {
-      const { holder } = await findHolder(workshop, name);
+    await ignoreLeaseholdErrors(async () => {
+      const { holder } = await findHolder(context, name);
       if (!holder) return;
-      means(holder.id);
-      const { kind } = await releaseHolder(workshop, holder);
-      if (kind === 'released') await tellHolder(workshop, holder);
+      declareTarget(holder.id);
+      const { kind } = await releaseHolder(context, holder);
+      if (kind === 'released') await notifyHolder(context, holder);
     });
   }
 
   /** Asks the leader of a random election to resign. */
   async resignAny(dice: Dice): Promise<void> {
-    const { workshop } = this.#person();
+    const { context } = this.#newAdministrator();
     const name = dice.pick(this.#world.store.withRole(undefined));
     if (name === undefined) return;
-    await expected(async () => {
-      const term = await findLeader(workshop, name);
-      if (term && !isFree(term.lease)) await askToResign(workshop, term, undefined);
+    await ignoreLeaseholdErrors(async () => {
+      const term = await findLeader(context, name);
+      if (term && !isFree(term.lease)) await requestResignation(context, term, undefined);
     });
   }
 
   /** @param declareTarget - called with the uid of the session before it is revoked */
   async #revoke(
-    workshop: Workshop,
+    context: CasContext,
     name: string,
-    means: (uid: string) => void = () => undefined,
+    declareTarget: (uid: string) => void = () => undefined,
   ): Promise<void> {
     const { store } = this.#world;
-    const session = await readSession(workshop, name);
+    const session = await readSession(context, name);
     if (session.state !== 'present') return;
     const uid = session.lease.metadata.uid ?? '';
-    means(uid);
-    const revoked = await revoke(workshop, session, true);
+    declareTarget(uid);
+    const revoked = await revoke(context, session, true);
     if (revoked.kind === 'gone') return;
     const list = (): Promise<Lease[]> =>
       Promise.resolve(store.names().flatMap((each) => store.peek(each) ?? []));
-    await settleLocks(workshop, list, { name, uid });
+    await settleLocks(context, list, { name, uid });
   }
 
-  #person(): Person {
+  #newAdministrator(): Administrator {
     const { registry, processes } = this.#world;
     const name = `op${String(processes.length)}`;
-    const { workshop } = this.#world.process(name);
-    return { workshop, means: (target) => registry.person(name, target) };
+    const { casContext: context } = this.#world.process(name);
+    return { context, declareTarget: (target) => registry.markAdministrator(name, target) };
   }
 }
 
 /** Ignores leasehold errors, which are expected if the API server is unreachable or the Lease is edited in a loop. */
-async function expected(task: () => Promise<unknown>): Promise<void> {
+async function ignoreLeaseholdErrors(task: () => Promise<unknown>): Promise<void> {
   try {
     await task();
   } catch (error) {

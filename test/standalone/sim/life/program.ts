@@ -8,7 +8,7 @@ import { sleep } from './work.ts';
 
 export const TTL_SECONDS = 15;
 /** The maximum time that work takes to stop after its abort signal. */
-const MOST_STOP_MS = 1_000;
+const MAX_STOP_MS = 1_000;
 
 /** One task that a program runs until it exits. Its errors are not caught. */
 type Task = (program: Program) => Promise<unknown>;
@@ -43,7 +43,7 @@ const TASKS: readonly Task[] = [
 /**
  * Runs as a program's only task, because its timeout would crash the process and leave the other tasks' locks behind.
  */
-const hasty: Task = ({ leasehold, work }) => leasehold.lock('deploy').run(work, { timeout: '4s' });
+const withTimeout: Task = ({ leasehold, work }) => leasehold.lock('deploy').run(work, { timeout: '4s' });
 
 /**
  * A process that uses the public client like a typical application, without a `catch`: the first unhandled rejection
@@ -58,7 +58,7 @@ export class Program {
   constructor(world: World, name: string, dice: Dice) {
     const process = world.process(name, { ttl: TTL_SECONDS });
     // Exempt this process from the write checks, because the registry does not know its sessions.
-    world.registry.person(name);
+    world.registry.markAdministrator(name);
     this.#world = world;
     this.#process = process;
     this.#dice = dice;
@@ -72,7 +72,7 @@ export class Program {
       { namespace: 'default', identity: { name, owner: undefined }, ttl: TTL_SECONDS },
       () => undefined,
     );
-    const some = dice.chance(0.2) ? [hasty] : TASKS.filter(() => dice.chance(0.3));
+    const some = dice.chance(0.2) ? [withTimeout] : TASKS.filter(() => dice.chance(0.3));
     const tasks = some.map((task) => task(this));
     const isDone = (): void => this.#end('has nothing left to do');
     // Some programs exit when their tasks are done; the others run until they are terminated.
@@ -95,11 +95,11 @@ export class Program {
   /** Works until the abort signal, and then takes a moment to stop. */
   readonly work = async ({ signal }: { readonly signal: AbortSignal }): Promise<void> => {
     await firstAbort(signal);
-    await this.pause(MOST_STOP_MS);
+    await this.pause(MAX_STOP_MS);
   };
 
-  readonly pause = (most: number): Promise<void> =>
-    sleep(this.#process, this.#dice.mostlyShort(most));
+  readonly pause = (maxMs: number): Promise<void> =>
+    sleep(this.#process, this.#dice.mostlyShort(maxMs));
 
   #end(how: string): void {
     if (this.isOver) return;

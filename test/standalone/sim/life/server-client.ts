@@ -1,9 +1,9 @@
 import type { Held } from '../../../../src/primitives/lock/held.ts';
 import { runInside } from '../../../../src/primitives/lock/run-inside.ts';
-import type { Want } from '../../../../src/lock-server/client/want.ts';
+import type { LockAttempt } from '../../../../src/lock-server/client/want.ts';
 import type { Claim } from '../invariants/claims.ts';
 import type { Dice } from '../world/dice.ts';
-import { habitsOf, takeSomehow, tolerate, type Habits } from './habits.ts';
+import { randomWorkload, acquireRandomly, tolerate, type Workload } from './habits.ts';
 import { read, sleep, work, type Actor } from './work.ts';
 
 export const SERVICE = 'orders';
@@ -12,19 +12,19 @@ const PERMITS = 3;
 /** The shortest TTL that a simulated server gives its clients. */
 const MIN_TTL_MS = 6_000;
 
-interface ClientHabits extends Habits {
+interface ClientWorkload extends Workload {
   readonly semaphores: readonly string[];
   readonly reads: number;
   readonly limits: number;
 }
 
-export function clientHabits(
+export function clientWorkload(
   dice: Dice,
   locks: readonly string[],
   semaphores: readonly string[],
-): ClientHabits {
+): ClientWorkload {
   return {
-    ...habitsOf(dice, locks, [20, 500, 3_000], [5, 1_000, 20_000]),
+    ...randomWorkload(dice, locks, [20, 500, 3_000], [5, 1_000, 20_000]),
     semaphores,
     reads: dice.pick([0, 0.6]) ?? 0,
     limits: dice.pick([0, 0.3]) ?? 0,
@@ -36,14 +36,14 @@ type Mode = 'exclusive' | 'shared' | 'permit';
 /** Acquires and releases locks of the lock servers until it is stopped. */
 export async function workOnServer(
   actor: Actor,
-  habits: ClientHabits,
-  goesOn: () => boolean,
+  workload: ClientWorkload,
+  isRunning: () => boolean,
 ): Promise<void> {
   const { world, process, dice } = actor;
-  while (goesOn()) {
-    await sleep(process, dice.mostlyShort(habits.think));
+  while (isRunning()) {
+    await sleep(process, dice.mostlyShort(workload.think));
     try {
-      await workOnce(actor, habits);
+      await workOnce(actor, workload);
     } catch (error) {
       tolerate(error);
     }
@@ -51,9 +51,9 @@ export async function workOnServer(
   }
 }
 
-async function workOnce(actor: Actor, habits: ClientHabits): Promise<void> {
+async function workOnce(actor: Actor, workload: ClientWorkload): Promise<void> {
   const { world, process, dice } = actor;
-  const { locks, semaphores, reads, hold } = habits;
+  const { locks, semaphores, reads, hold } = workload;
   const name = dice.pick([...locks, ...semaphores]) ?? 'x';
   const isPermit = semaphores.includes(name);
   const mode = isPermit ? 'permit' : dice.chance(reads) ? 'shared' : 'exclusive';
@@ -62,7 +62,7 @@ async function workOnce(actor: Actor, habits: ClientHabits): Promise<void> {
   const over = world.progress.waits(label, () => process.host.awake);
   let held;
   try {
-    held = await take(actor, name, mode, weight, habits);
+    held = await take(actor, name, mode, weight, workload);
   } finally {
     over();
   }
@@ -104,20 +104,20 @@ function take(
   name: string,
   mode: Mode,
   permits: number,
-  habits: ClientHabits,
+  workload: ClientWorkload,
 ): Promise<Held | undefined> {
   const server = actor.process.server(SERVICE);
-  const isLimited = actor.dice.chance(habits.limits);
+  const isLimited = actor.dice.chance(workload.limits);
   const both = server.readWriteLock(name);
   if (mode !== 'permit') {
     const lock = mode === 'shared' ? both.read : both.write;
-    return takeSomehow(actor, habits, isLimited, {
+    return acquireRandomly(actor, workload, isLimited, {
       tryAcquire: (options) => lock.tryAcquire(options),
       acquire: (options) => lock.acquire(options),
     });
   }
   const semaphore = server.semaphore(name, { permits: PERMITS });
-  return takeSomehow(actor, habits, isLimited, {
+  return acquireRandomly(actor, workload, isLimited, {
     tryAcquire: (options) => semaphore.tryAcquire({ ...options, permits }),
     acquire: (options) => semaphore.acquire({ ...options, permits }),
   });
@@ -137,8 +137,8 @@ function tracked(
   granted = held.fence,
 ): void {
   const { registry, time } = world;
-  const { entry: want } = held as unknown as { readonly entry: Want };
-  const attempt = want.id;
+  const { entry: lockAttempt } = held as unknown as { readonly entry: LockAttempt };
+  const attempt = lockAttempt.id;
   const claim: Claim = {
     name,
     who: `${process.name} (${attempt}, ${String(held.fence)})`,
@@ -146,9 +146,9 @@ function tracked(
     // Computed here, because reading `held.valid` has side effects in the process.
     isRelied: () =>
       process.alive &&
-      want.hold === held &&
-      want.state === 'holds' &&
-      process.host.localOf(time.now) < want.validUntil,
+      lockAttempt.hold === held &&
+      lockAttempt.state === 'holds' &&
+      process.host.localOf(time.now) < lockAttempt.validUntil,
     ...(mode === 'exclusive' ? {} : { beside: { mode, weight, limit: PERMITS } }),
     get isStolen() {
       return registry.isStolen(attempt) || registry.isTaken(attempt, granted);

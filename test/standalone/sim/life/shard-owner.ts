@@ -6,7 +6,7 @@ import type { World } from '../world/world.ts';
 import { sleep, type Actor } from './work.ts';
 
 /** How long work may take to stop. */
-const MOST_STOP_MS = 3_000;
+const MAX_STOP_MS = 3_000;
 
 /** One process's ownership of a shard, until it is released or lost. The work may fail and restart within it. */
 interface Ownership {
@@ -15,7 +15,7 @@ interface Ownership {
 }
 
 /** Tracks the current owners of each shard, as reported by their work callbacks. */
-export class Floor {
+export class ShardOwners {
   readonly #world: World;
   readonly #owners = new Map<number, Set<Ownership>>();
   /** The ownerships by their abort signal, which stays the same when the work restarts. */
@@ -73,15 +73,15 @@ export class Floor {
 }
 
 /** Works on one shard until its signal aborts, and reports each step to the invariant checkers. */
-export async function tendShard(
+export async function workOnShard(
   { world, process, dice }: Actor,
   owned: OwnedShard,
-  floor: Floor,
+  shardOwners: ShardOwners,
 ): Promise<void> {
   const { signal } = owned;
   world.operations += 1;
   if (signal.aborted) return;
-  const ownership = floor.begins(process, owned);
+  const ownership = shardOwners.begins(process, owned);
   // Some work callbacks fail, and are restarted.
   const failsAt = dice.chance(0.2) ? process.host.now() + dice.mostlyShort(5_000) : Infinity;
   try {
@@ -90,10 +90,10 @@ export async function tendShard(
       await sleep(process, dice.mostlyShort(500));
       if (process.host.now() >= failsAt) throw new Error('the work has failed');
     }
-    await sleep(process, dice.mostlyShort(MOST_STOP_MS));
+    await sleep(process, dice.mostlyShort(MAX_STOP_MS));
   } finally {
     ownership.isWorking = false;
-    if (isAborted(signal)) floor.over(ownership);
+    if (isAborted(signal)) shardOwners.over(ownership);
   }
 }
 
@@ -108,8 +108,8 @@ function isAborted(signal: AbortSignal): boolean {
 
 /** Finds the attempt id in the process's latest matching `acquired` event. */
 function attemptOf(process: VirtualProcess, lock: string, fence: bigint): string {
-  const told = process
+  const acquired = process
     .eventsOf('acquired')
     .findLast((event) => event.lock === lock && event.fence === fence);
-  return told?.attempt ?? '';
+  return acquired?.attempt ?? '';
 }

@@ -1,7 +1,7 @@
 import type { Barrier } from '../../../../src/primitives/state/barrier.ts';
 import { isLeaseholdError, type LeaseholdErrorCode } from '../../../../src/util/errors.ts';
 import type { Latch } from '../../../../src/primitives/state/latch.ts';
-import { Counted } from '../invariants/counted.ts';
+import { CounterChecker } from '../invariants/counted.ts';
 import type { VirtualProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
 import { Violation } from '../invariants/violation.ts';
@@ -14,8 +14,8 @@ export const COUNTER = 'counter';
 export const LATCH_COUNT = 12;
 
 /** The results that all processes have received from the shared counter and latches. */
-export class Shared {
-  readonly counted = new Counted(COUNTER);
+export class SharedResults {
+  readonly counted = new CounterChecker(COUNTER);
   /** For each latch: the number of countdowns that may have been applied, and the number that were confirmed. */
   readonly #latches = new Map<string, { possible: number; sure: number }>();
 
@@ -27,18 +27,18 @@ export class Shared {
 }
 
 /** Adds to the counter, and records the result. If the process crashes first, the outcome stays unknown. */
-export async function addSome({ world, process, dice }: Actor, { counted }: Shared): Promise<void> {
+export async function addSome({ world, process, dice }: Actor, { counted }: SharedResults): Promise<void> {
   const counter = process.shared.counter(COUNTER);
   const n = 1 + dice.below(9);
   const options = dice.chance(0.4) ? { timeout: dice.mostlyShort(20_000) } : {};
   let isDone = false;
   try {
     if (dice.chance(0.8)) {
-      const to = await known(process, counted, n, () => counter.add(n, options));
+      const to = await trackOutcome(process, counted, n, () => counter.add(n, options));
       counted.acknowledged(to - n, to, process.name);
     } else {
       const from = await counter.get(options);
-      const isSet = await known(process, counted, n, () =>
+      const isSet = await trackOutcome(process, counted, n, () =>
         counter.compareAndSet(from, from + n, options),
       );
       if (isSet) counted.acknowledged(from, from + n, process.name);
@@ -51,9 +51,9 @@ export async function addSome({ world, process, dice }: Actor, { counted }: Shar
 }
 
 /** Records the addition as unknown while the call is in flight, and keeps it so after `UNKNOWN_OUTCOME`. */
-async function known<T>(
+async function trackOutcome<T>(
   process: VirtualProcess,
-  counted: Counted,
+  counted: CounterChecker,
   n: number,
   call: () => Promise<T>,
 ): Promise<T> {
@@ -72,22 +72,22 @@ async function known<T>(
 /** Counts a latch down once. */
 export async function countDown(
   latch: Latch,
-  shared: Shared,
+  shared: SharedResults,
   timeout: number | undefined,
 ): Promise<void> {
-  const told = shared.latch(latch.name);
-  told.possible += 1;
+  const counts = shared.latch(latch.name);
+  counts.possible += 1;
   try {
     await latch.countDown(1, timeout === undefined ? {} : { timeout });
-    told.sure += 1;
+    counts.sure += 1;
   } catch (error) {
-    if (!isLeaseholdError(error, 'UNKNOWN_OUTCOME')) told.possible -= 1;
+    if (!isLeaseholdError(error, 'UNKNOWN_OUTCOME')) counts.possible -= 1;
     tolerate(error);
   }
 }
 
 /** Waits for a latch, and checks that it was counted down often enough to be open. */
-export async function passLatch(latch: Latch, shared: Shared): Promise<void> {
+export async function passLatch(latch: Latch, shared: SharedResults): Promise<void> {
   try {
     await latch.wait();
   } catch (error) {
@@ -101,10 +101,10 @@ export async function passLatch(latch: Latch, shared: Shared): Promise<void> {
 }
 
 /** Repeatedly arrives at the barrier as one party. One of the parties resets the barrier when it is broken. */
-export async function meet(
+export async function runBarrierParty(
   { world, process, dice }: Actor,
   barrier: Barrier,
-  how: { readonly resets: boolean; readonly goesOn: () => boolean; readonly meetings: Meetings },
+  how: { readonly resets: boolean; readonly goesOn: () => boolean; readonly meetings: BarrierChecker },
 ): Promise<void> {
   while (how.goesOn()) {
     await sleep(process, dice.mostlyShort(2_000));
@@ -123,7 +123,7 @@ export async function meet(
 }
 
 /** Tracks a barrier: which parties are arriving, and which were in each completed generation. */
-export class Meetings {
+export class BarrierChecker {
   readonly #arriving = new Map<string, number>();
   /** Parties whose entry may remain: their outcome is unknown, or they gave up before its removal was confirmed. */
   readonly #excused = new Set<string>();

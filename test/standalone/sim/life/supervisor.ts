@@ -8,16 +8,16 @@ import { isLeaseholdError } from '../../../../src/util/errors.ts';
 import { leaseApi } from '../../../../src/kube/lease/lease-api.ts';
 import type { LastTerm } from '../../../../src/supervisor/announcements.ts';
 import { giveUpTerm, reclaim, type DeadSession } from '../../../../src/supervisor/reclaim.ts';
-import { Host } from '../../../../src/testing/virtual/host.ts';
+import { VirtualHost } from '../../../../src/testing/virtual/host.ts';
 import { SimulatedRequests } from '../world/requests.ts';
 import type { World } from '../world/world.ts';
 
 /** The same cleanup timeout as in `leasehold run`. */
-const LONGEST_RECLAIM_MS = 5_000;
+const MAX_RECLAIM_MS = 5_000;
 const REQUEST_DEADLINE_MS = 2_000;
 
 /** An in-memory version of the file in which a supervised process announces its sessions and attempts. */
-export class Notebook implements Announcer {
+export class AnnouncementLog implements Announcer {
   readonly #sessions = new Map<string, AnnouncedSession>();
   readonly #attempts = new Map<string, { session: string; lock: string }>();
   readonly terms = new Map<string, AnnouncedTerm>();
@@ -73,16 +73,16 @@ export class Notebook implements Announcer {
 }
 
 /** Runs the supervisor's cleanup after its child process has died. */
-export async function superviseEnd(world: World, name: string, notebook: Notebook): Promise<void> {
-  const host = new Host(world.time);
+export async function superviseEnd(world: World, name: string, announcements: AnnouncementLog): Promise<void> {
+  const host = new VirtualHost(world.time);
   const requests = new SimulatedRequests(world, host, `supervisor of ${name}`);
-  const workshop = { api: leaseApi(requests, 'default', REQUEST_DEADLINE_MS), clock: host };
+  const context = { api: leaseApi(requests, 'default', REQUEST_DEADLINE_MS), clock: host };
   const giveUp = new AbortController();
-  const cancel = host.schedule(LONGEST_RECLAIM_MS, () => giveUp.abort());
+  const cancel = host.schedule(MAX_RECLAIM_MS, () => giveUp.abort());
   const { signal } = giveUp;
   const results = await Promise.allSettled([
-    ...notebook.read().map((session) => reclaim(workshop, session, signal)),
-    ...notebook.lastTerms().map((term) => giveUpTerm(workshop, term, signal)),
+    ...announcements.read().map((session) => reclaim(context, session, signal)),
+    ...announcements.lastTerms().map((term) => giveUpTerm(context, term, signal)),
   ]);
   cancel();
   for (const result of results) {

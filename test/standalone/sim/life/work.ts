@@ -6,7 +6,7 @@ import type { VirtualProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
 
 /** The maximum delay of a write on its way to the protected resource. */
-const LATEST_WRITE_MS = 20_000;
+const MAX_WRITE_DELAY_MS = 20_000;
 
 /** A simulated process, with its world and its source of randomness. */
 export interface Actor {
@@ -65,9 +65,9 @@ export function send({ world, process, dice }: Actor, claim: Claim): void {
   const { invariants, time } = world;
   const order = invariants.orderOf(claim);
   // The process may stall between its validity check and the write.
-  process.host.hesitate();
-  const way = dice.chance(0.9) ? 1 : dice.mostlyShort(LATEST_WRITE_MS);
-  time.schedule(process.host.reached - time.now + way, () => {
+  process.host.maybeStall();
+  const delay = dice.chance(0.9) ? 1 : dice.mostlyShort(MAX_WRITE_DELAY_MS);
+  time.schedule(process.host.reached - time.now + delay, () => {
     if (invariants.isForgiven(claim)) return;
     world.check(() => world.resource(claim.name).write(claim.fence, order));
   });

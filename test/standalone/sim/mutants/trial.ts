@@ -7,7 +7,7 @@ import { mutate, type Evidence, type Mutant } from './mutant.ts';
 const ROOT = resolve(import.meta.dirname, '../../../..');
 const COPIED = ['src', 'test', 'harness', 'package.json', 'tsconfig.json', 'vitest.config.ts'];
 /** The timeout for one mutant. It is enough for all its seeds, even on a slow machine. */
-const LONGEST_MS = 600_000;
+const TIMEOUT_MS = 600_000;
 /** The failure messages that count as detecting a mutant. Any other failure counts as a crash. */
 const FOUND = /^(AssertionError|NotInTime|Violation|Error: (it was not rejected|there is none))/;
 
@@ -122,7 +122,7 @@ function run(
     const child = spawn(process.execPath, args, {
       cwd: directory,
       stdio: ['ignore', 'pipe', 'pipe'],
-      timeout: LONGEST_MS,
+      timeout: TIMEOUT_MS,
       killSignal: 'SIGKILL',
     });
     let output = '';
@@ -135,6 +135,6 @@ function run(
 }
 
 function tail(status: number | null, output: string): string {
-  if (status === null) return `was not detected within ${String(LONGEST_MS / 1_000)} s`;
+  if (status === null) return `was not detected within ${String(TIMEOUT_MS / 1_000)} s`;
   return `crashes, which proves nothing:\n${output.split('\n').slice(-25).join('\n')}`;
 }

@@ -15,11 +15,11 @@ import { within } from './ending.ts';
 /** Long enough that neither an expired session nor a challenge (after two TTLs) hides a stale entry. */
 const TTL_SECONDS = 15;
 const LOCKS = ['x', 'y'];
-const TROUBLE_MS = 60_000;
+const FAULTS_MS = 60_000;
 const LATEST_MS = 4_000;
 /** How long a lock may be stuck. It allows for a delayed request, the waiters' poll delay and a few failed requests. */
-const MOST_STANDING_MS = 12_000;
-const LOOK_EVERY_MS = 250;
+const MAX_STUCK_MS = 12_000;
+const CHECK_INTERVAL_MS = 250;
 
 /**
  * Injects lock requests with unknown outcomes and canceled waits, and in some seeds challenges. No process crashes, so
@@ -27,16 +27,16 @@ const LOOK_EVERY_MS = 250;
  */
 export const doubt: Scenario = {
   name: 'doubt',
-  run: (world, seed) => new Doubtful(world, seed).run(),
+  run: (world, seed) => new DoubtScenario(world, seed).run(),
 };
 
-class Doubtful {
+class DoubtScenario {
   readonly #world: World;
   readonly #seed: number;
   readonly #random: Random;
   readonly #processes: VirtualProcess[];
-  readonly #standing = new Map<string, number>();
-  #trouble = true;
+  readonly #stuckSince = new Map<string, number>();
+  #isInjecting = true;
   #over = false;
 
   constructor(world: World, seed: number) {
@@ -51,20 +51,20 @@ class Doubtful {
     const { time } = this.#world;
     this.#world.latency = () => 0.5 + this.#random() * 40;
     const stop = this.#world.inject((request) => this.#fault(request));
-    this.#look();
+    this.#checkLocks();
     // Challenge only in some seeds, because a challenge also clears stale entries and could hide a bug.
-    if (this.#seed % 3 === 0) this.#ask();
+    if (this.#seed % 3 === 0) this.#challenge();
     // Run two workers per process, to cover handovers within a process.
     const work = this.#processes.flatMap((process) => [this.#work(process), this.#work(process)]);
-    await time.advance(TROUBLE_MS);
-    this.#trouble = false;
+    await time.advance(FAULTS_MS);
+    this.#isInjecting = false;
     stop();
     await within(this.#world, 120_000, 'every waiter served', Promise.all(work));
     this.#over = true;
   }
 
   async #work(process: VirtualProcess): Promise<void> {
-    while (this.#trouble) {
+    while (this.#isInjecting) {
       await sleep(process, this.#random() ** 2 * 3_000);
       const lock = LOCKS[Math.floor(this.#random() * LOCKS.length)] ?? 'x';
       const timeout = this.#random() ** 3 * 2_000;
@@ -90,10 +90,10 @@ class Doubtful {
   }
 
   /** Periodically challenges a random attempt in a record, as a waiter does after a long wait. */
-  #ask(): void {
+  #challenge(): void {
     const { store, time } = this.#world;
-    if (!this.#trouble) return;
-    time.schedule(this.#random() * 400, () => this.#ask());
+    if (!this.#isInjecting) return;
+    time.schedule(this.#random() * 400, () => this.#challenge());
     const entries = LOCKS.flatMap((lock) => {
       const lease = store.peek(lock);
       if (!lease) return [];
@@ -105,33 +105,33 @@ class Doubtful {
     store.editByHand(entry.session, { annotations: { [CHALLENGE_ANNOTATION]: entry.id } });
   }
 
-  #look(): void {
+  #checkLocks(): void {
     if (this.#over) return;
-    for (const lock of LOCKS) this.#lookAt(lock);
-    this.#world.time.schedule(LOOK_EVERY_MS, () => this.#look());
+    for (const lock of LOCKS) this.#checkLock(lock);
+    this.#world.time.schedule(CHECK_INTERVAL_MS, () => this.#checkLocks());
   }
 
   /** Checks that the record does not have a live waiter but no live holder for too long. */
-  #lookAt(lock: string): void {
+  #checkLock(lock: string): void {
     const { store, time } = this.#world;
     const lease = store.peek(lock);
     const record = lease && parseRecord(lease);
     const isStill =
       record !== undefined &&
-      !record.holders.some((entry) => this.#stands(entry)) &&
-      record.queue.some((entry) => this.#stands(entry));
+      !record.holders.some((entry) => this.#isCurrent(entry)) &&
+      record.queue.some((entry) => this.#isCurrent(entry));
     if (!isStill) {
-      this.#standing.delete(lock);
+      this.#stuckSince.delete(lock);
       return;
     }
-    const since = this.#standing.get(lock) ?? time.now;
-    this.#standing.set(lock, since);
-    if (time.now - since <= MOST_STANDING_MS) return;
+    const since = this.#stuckSince.get(lock) ?? time.now;
+    this.#stuckSince.set(lock, since);
+    if (time.now - since <= MAX_STUCK_MS) return;
     const ids = record.holders.map(({ id }) => id).join(', ');
     throw new Violation('stuck', `${lock} is held by ${ids}, which is not a current attempt`);
   }
 
-  #stands(entry: Entry): boolean {
+  #isCurrent(entry: Entry): boolean {
     return this.#processes.some(({ sessions }) => sessions.ownerOf(entry)?.isCurrent(entry.id));
   }
 }

@@ -5,14 +5,14 @@ import type { World } from '../world/world.ts';
 /** Advances time until the promise settles, and fails with the message `invariant` after `maxMs`. */
 export async function within<T>(
   world: World,
-  most: number,
+  maxMs: number,
   invariant: string,
   promise: Promise<T>,
 ): Promise<T> {
   let over = false;
   const finish = (): void => void (over = true);
   promise.then(finish, finish);
-  await world.time.runUntil(() => over, most, invariant);
+  await world.time.runUntil(() => over, maxMs, invariant);
   return promise;
 }
 
@@ -20,22 +20,22 @@ export async function within<T>(
 export async function close(
   world: World,
   processes: readonly VirtualProcess[],
-  most = 60_000,
+  maxMs = 60_000,
 ): Promise<void> {
   const closing = Promise.all(processes.map((process) => process.close()));
-  await within(world, most, 'every client closes', closing);
+  await within(world, maxMs, 'every client closes', closing);
 }
 
 /** Closes the processes, and checks that they leave no timer, watch or connection behind. */
-export async function goHome(
+export async function shutDownAndCheck(
   world: World,
   processes: Iterable<VirtualProcess>,
-  most?: number,
+  maxMs?: number,
 ): Promise<void> {
-  const home = [...processes];
-  await close(world, home, most);
+  const closing = [...processes];
+  await close(world, closing, maxMs);
   await world.time.advance(10_000);
-  for (const { name, host, requests } of home) {
+  for (const { name, host, requests } of closing) {
     if (host.timers > 0) {
       throw new Violation('left-behind', `timers of ${name}: ${host.timerSources}`);
     }

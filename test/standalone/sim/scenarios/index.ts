@@ -2,7 +2,7 @@ import type { Scenario } from '../scenario.ts';
 import { doubt } from './doubt.ts';
 import { jobs } from './jobs.ts';
 import { operator } from './operator.ts';
-import { PLAYS, limits, rests } from './plays.ts';
+import { DEFAULT_SCENARIOS, limits, rests } from './plays.ts';
 import { rollouts } from './rollouts.ts';
 import { shards } from './shards.ts';
 import { shared } from './shared.ts';
@@ -22,10 +22,10 @@ const BY_NAME: readonly Scenario[] = [
 /** Returns the scenario with this name, or selects one by the seed if no name is given. */
 export function scenarioOf(seed: number, name: string | undefined): Scenario {
   if (name === undefined) {
-    const turn = PLAYS[seed % PLAYS.length];
+    const turn = DEFAULT_SCENARIOS[seed % DEFAULT_SCENARIOS.length];
     if (turn) return turn;
   }
-  const all = [...PLAYS, ...BY_NAME];
+  const all = [...DEFAULT_SCENARIOS, ...BY_NAME];
   const named = all.find((scenario) => scenario.name === name);
   if (named) return named;
   const names = all.map((scenario) => scenario.name).join(', ');

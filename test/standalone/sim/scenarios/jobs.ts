@@ -1,26 +1,26 @@
 import { wallOf } from '../../../../src/testing/virtual/host.ts';
 import type { OnceOptions } from '../../../../src/primitives/schedule/options.ts';
 import { MACHINES } from '../faults/machines.ts';
-import { PEOPLE } from '../faults/people.ts';
+import { MANUAL_EDITS } from '../faults/people.ts';
 import { SERVERS } from '../faults/servers.ts';
-import { troubled, type TroubleOptions } from '../faults/trouble.ts';
+import { withFaults, type FaultOptions } from '../faults/trouble.ts';
 import { Ticks } from '../invariants/ticks.ts';
 import { doJob } from '../life/job-worker.ts';
 import type { Scenario } from '../scenario.ts';
 import { Dice } from '../world/dice.ts';
 import type { VirtualProcess } from '../world/process.ts';
-import { close, goHome, within } from './ending.ts';
+import { close, shutDownAndCheck, within } from './ending.ts';
 
 const EVERY_MS = 10_000;
 const PROCESSES = 4;
 const TTLS = [3, 5, 8];
-const TROUBLE_MS = 60_000;
+const FAULTS_MS = 60_000;
 const TRIGGER_EVERY_MS = 15_000;
 /** Time for the effects of faults to end: one maximal run, and twice the longest TTL. */
 const SETTLED_MS = 90_000;
 const CALM_MS = 60_000;
 /** A local clock may be off by two seconds before the API server's clock is used instead, and it also drifts. */
-const MOST_LATE_MS = 6_000;
+const MAX_LATE_MS = 6_000;
 
 /** Processes run a scheduled job, first under injected faults and then without. */
 export const jobs: Scenario = {
@@ -40,38 +40,38 @@ export const jobs: Scenario = {
     };
     let isCalm = true;
     let started = 0;
-    const crew = new Map<VirtualProcess, Promise<void>>();
-    const hire = (): void => {
+    const workers = new Map<VirtualProcess, Promise<void>>();
+    const startWorker = (): void => {
       started += 1;
       const process = world.process(`p${String(started)}`, {
         ttl: dice.pick(TTLS) ?? 5,
         skew: dice.between(-300_000, 300_000),
         rate: dice.pick([1, 1, 1.001, 0.99, 1.1, 0.9]) ?? 1,
       });
-      const duty = { name: 'report', options, ticks, isCalm: () => isCalm };
-      const life = doJob({ world, process, dice }, duty);
+      const job = { name: 'report', options, ticks, isCalm: () => isCalm };
+      const life = doJob({ world, process, dice }, job);
       life.catch((error: unknown) => world.fail(error));
-      crew.set(process, life);
+      workers.set(process, life);
     };
-    for (let count = 0; count < PROCESSES; count += 1) hire();
+    for (let count = 0; count < PROCESSES; count += 1) startWorker();
     for (let round = 0; round < 2; round += 1) {
       isCalm = false;
-      const trouble: TroubleOptions = {
-        mishaps: { ...MACHINES, ...SERVERS, 'label edited': PEOPLE['label edited'] },
+      const faultOptions: FaultOptions = {
+        faults: { ...MACHINES, ...SERVERS, 'label edited': MANUAL_EDITS['label edited'] },
         crashed: (victim) => {
-          crew.delete(victim);
-          hire();
+          workers.delete(victim);
+          startWorker();
         },
       };
-      await troubled(world, dice, trouble, async () => {
-        for (let left = TROUBLE_MS; left > 0; left -= TRIGGER_EVERY_MS) {
+      await withFaults(world, dice, faultOptions, async () => {
+        for (let left = FAULTS_MS; left > 0; left -= TRIGGER_EVERY_MS) {
           await world.time.advance(TRIGGER_EVERY_MS);
-          const somebody = dice.pick([...crew.keys()]);
-          if (!somebody || !dice.chance(0.5)) continue;
-          ticks.ask();
+          const triggering = dice.pick([...workers.keys()]);
+          if (!triggering || !dice.chance(0.5)) continue;
+          ticks.recordTrigger();
           world.count('job triggered');
           // The trigger may fail like any other request.
-          somebody.schedules
+          triggering.schedules
             .job('report', options)
             .trigger()
             .catch(() => undefined);
@@ -81,10 +81,10 @@ export const jobs: Scenario = {
       await world.time.advance(SETTLED_MS);
       const from = wallOf(world.time);
       await world.time.advance(CALM_MS);
-      ticks.checkCalm(from, wallOf(world.time) - MOST_LATE_MS);
+      ticks.checkCalm(from, wallOf(world.time) - MAX_LATE_MS);
     }
-    await close(world, [...crew.keys()]);
-    await within(world, 1_000, 'every job ends', Promise.all(crew.values()));
-    await goHome(world, crew.keys());
+    await close(world, [...workers.keys()]);
+    await within(world, 1_000, 'every job ends', Promise.all(workers.values()));
+    await shutDownAndCheck(world, workers.keys());
   },
 };

@@ -1,11 +1,11 @@
 import { MACHINES } from '../faults/machines.ts';
-import type { Mishap } from '../faults/mishap.ts';
+import type { FaultKind } from '../faults/mishap.ts';
 import { SERVERS } from '../faults/servers.ts';
-import { Calm } from '../calm.ts';
-import { troubled } from '../faults/trouble.ts';
+import { FaultFreeChecker } from '../calm.ts';
+import { withFaults } from '../faults/trouble.ts';
 import { Violation } from '../invariants/violation.ts';
 import type { Ended, Pod, Run } from '../life/kubelet.ts';
-import { lockHabits, workOnLocks } from '../life/lock-worker.ts';
+import { lockWorkload, workOnLocks } from '../life/lock-worker.ts';
 import { Node } from '../life/node.ts';
 import type { Scenario } from '../scenario.ts';
 import { Dice } from '../world/dice.ts';
@@ -16,10 +16,10 @@ import { close, within } from './ending.ts';
 const PODS = 4;
 const LOCKS = ['x', 'y'];
 const TTL_SECONDS = 5;
-const TROUBLE_MS = 45_000;
+const FAULTS_MS = 45_000;
 const CALM_MS = 20_000;
-const PEACE_MS = 240_000;
-const MOST_IDLE_MS = 30_000;
+const DRAIN_TIMEOUT_MS = 240_000;
+const MAX_IDLE_MS = 30_000;
 
 /**
  * Pods run on nodes with skewed clocks, and an operator revokes sessions when kubelets report terminated containers.
@@ -29,7 +29,7 @@ export const operator: Scenario = {
   run: (world, seed) => new OperatedCluster(world, new Dice(seed * 7_919)).run(),
 };
 
-interface Life {
+interface PodProcess {
   readonly pod: Pod;
   readonly run: Run;
   readonly work: Promise<unknown>;
@@ -39,7 +39,7 @@ class OperatedCluster {
   readonly #world: World;
   readonly #dice: Dice;
   readonly #node: Node;
-  readonly #cast = new Map<VirtualProcess, Life>();
+  readonly #processes = new Map<VirtualProcess, PodProcess>();
   #started = 0;
   #working = true;
   #stopOperator: () => void = () => undefined;
@@ -54,25 +54,25 @@ class OperatedCluster {
     const { time } = this.#world;
     this.#operate();
     for (let index = 0; index < PODS; index += 1) await this.#newPod();
-    const calm = new Calm(this.#world, (now, since) => {
-      this.#world.progress.look(now, since, MOST_IDLE_MS);
+    const calm = new FaultFreeChecker(this.#world, (now, since) => {
+      this.#world.progress.check(now, since, MAX_IDLE_MS);
     });
     const crashed = (victim: VirtualProcess): void => this.#background(this.#restart(victim));
-    await troubled(this.#world, this.#dice, { mishaps: this.#mishaps(), crashed }, TROUBLE_MS);
+    await withFaults(this.#world, this.#dice, { faults: this.#faults(), crashed }, FAULTS_MS);
     calm.since = time.now;
     await time.advance(CALM_MS);
     this.#working = false;
-    const waiting = Promise.all([...this.#cast.values()].map(({ work }) => work));
-    await within(this.#world, PEACE_MS, 'everybody who waits is served', waiting);
-    const home = [...this.#cast.keys()];
-    await close(this.#world, home, PEACE_MS);
+    const waiting = Promise.all([...this.#processes.values()].map(({ work }) => work));
+    await within(this.#world, DRAIN_TIMEOUT_MS, 'everybody who waits is served', waiting);
+    const survivors = [...this.#processes.keys()];
+    await close(this.#world, survivors, DRAIN_TIMEOUT_MS);
     this.#stopOperator();
-    for (const { name, requests } of home) {
+    for (const { name, requests } of survivors) {
       if (requests.watches.size > 0) throw new Violation('left-behind', `watches of ${name}`);
     }
   }
 
-  #mishaps(): Record<string, Mishap> {
+  #faults(): Record<string, FaultKind> {
     const { 'wall clock set': _, ...machines } = MACHINES;
     const { 'watch expired (410)': __, 'events repeated': ___, ...servers } = SERVERS;
     return {
@@ -80,14 +80,14 @@ class OperatedCluster {
       ...servers,
       'pod force-deleted': {
         weight: 1,
-        befall: ({ victim, duration }) => {
+        inject: ({ victim, duration }) => {
           this.#background(this.#evict(victim, duration));
           return victim.name;
         },
       },
       'operator crashed': {
         weight: 0.5,
-        befall: ({ duration }) => {
+        inject: ({ duration }) => {
           this.#stopOperator();
           this.#world.time.schedule(duration / 4, () => this.#operate());
           return 'the operator';
@@ -105,8 +105,8 @@ class OperatedCluster {
   async #newPod(): Promise<void> {
     this.#started += 1;
     // Keep most skews small: the operator cannot prove a death if the node's clock is off by more than a few seconds.
-    const most = this.#dice.chance(0.8) ? 2_000 : 300_000;
-    const skew = this.#dice.between(-most, most);
+    const maxSkew = this.#dice.chance(0.8) ? 2_000 : 300_000;
+    const skew = this.#dice.between(-maxSkew, maxSkew);
     const pod = await this.#node.kubelet.pod(`p${String(this.#started)}`, skew);
     await this.#begin(pod, undefined);
   }
@@ -118,19 +118,19 @@ class OperatedCluster {
     const run = await this.#node.kubelet.began(pod, before);
     const name = `${pod.name} ${run.id}`;
     const process = this.#node.process(name, pod, TTL_SECONDS);
-    const habits = lockHabits(dice, LOCKS, {});
+    const habits = lockWorkload(dice, LOCKS, {});
     const workers = Array.from({ length: 1 + dice.below(3) }, () =>
       workOnLocks({ world, process, dice }, habits, () => this.#working),
     );
     for (const worker of workers) worker.catch((error: unknown) => world.fail(error));
-    this.#cast.set(process, { pod, run, work: Promise.allSettled(workers) });
+    this.#processes.set(process, { pod, run, work: Promise.allSettled(workers) });
   }
 
   /** Reports the crashed container as terminated, and restarts it. */
   async #restart(victim: VirtualProcess): Promise<void> {
-    const life = this.#cast.get(victim);
+    const life = this.#processes.get(victim);
     if (!life) return;
-    this.#cast.delete(victim);
+    this.#processes.delete(victim);
     const dice = this.#dice;
     const ended = await this.#node.kubelet.ended(life.pod, life.run, dice.between(10, 2_000));
     // Simulate the kubelet's restart backoff.
@@ -142,9 +142,9 @@ class OperatedCluster {
 
   /** Force-deletes the Pod and starts a new one. The old process keeps running for a while. */
   async #evict(victim: VirtualProcess, livesFor: number): Promise<void> {
-    const life = this.#cast.get(victim);
+    const life = this.#processes.get(victim);
     if (!life) return;
-    this.#cast.delete(victim);
+    this.#processes.delete(victim);
     await this.#node.kubelet.remove(life.pod);
     this.#world.time.schedule(livesFor, () => victim.crash());
     await this.#newPod();

@@ -7,9 +7,9 @@ import { within } from './ending.ts';
 
 const PROGRAMS = 3;
 /** Timeout for all programs to exit. Work may take a second to stop, and other programs wait for it. */
-const MOST_END_MS = 15_000;
+const MAX_EXIT_MS = 15_000;
 /** Much shorter than the TTL of the terminated programs. */
-const MOST_WAIT_MS = 2_500;
+const MAX_WAIT_MS = 2_500;
 const ENTRY = /^(holder|queue|party)\.leasehold\.dev\//;
 
 /**
@@ -34,7 +34,7 @@ export const rollouts: Scenario = {
       await world.time.advance(dice.mostlyShort(3_000));
     }
     const areOver = (): boolean => programs.every(({ isOver }) => isOver);
-    await world.time.runUntil(areOver, MOST_END_MS, 'every program ends');
+    await world.time.runUntil(areOver, MAX_EXIT_MS, 'every program ends');
     checkLeft(world);
 
     const next = world.process('new', { ttl: TTL_SECONDS });
@@ -45,7 +45,7 @@ export const rollouts: Scenario = {
       next.acquire('slots', {}, all),
       next.lead(next.election('controller')),
     ];
-    await within(world, MOST_WAIT_MS, 'the end of a program costs no ttl', Promise.all(taken));
+    await within(world, MAX_WAIT_MS, 'the end of a program costs no ttl', Promise.all(taken));
   },
 };
 

@@ -1,23 +1,23 @@
 import { isLeaseholdError } from '../../../../src/util/errors.ts';
-import { voidAttempts } from '../../../../src/protocol/session-lease.ts';
-import type { Host } from '../../../../src/lock-server/server/partition-host.ts';
+import { abandonedAttempts } from '../../../../src/protocol/session-lease.ts';
+import type { LockServerHost } from '../../../../src/lock-server/server/partition-host.ts';
 import { fenceOf } from '../../../../src/lock-server/server/questions.ts';
-import { Calm } from '../calm.ts';
+import { FaultFreeChecker } from '../calm.ts';
 import { CONNECTIONS } from '../faults/connections.ts';
 import { MACHINES } from '../faults/machines.ts';
-import type { Mishap } from '../faults/mishap.ts';
-import { PEOPLE } from '../faults/people.ts';
-import { HALVES, SERVERS } from '../faults/servers.ts';
-import { troubled, type TroubleOptions } from '../faults/trouble.ts';
+import type { FaultKind } from '../faults/mishap.ts';
+import { MANUAL_EDITS } from '../faults/people.ts';
+import { PARTIAL_OUTAGES, SERVERS } from '../faults/servers.ts';
+import { withFaults, type FaultOptions } from '../faults/trouble.ts';
 import { Violation } from '../invariants/violation.ts';
-import { Arrivals, rollOut } from '../life/arrivals.ts';
-import { SERVICE, clientHabits, workOnServer } from '../life/server-client.ts';
+import { ProcessSpawner, rollOut } from '../life/arrivals.ts';
+import { SERVICE, clientWorkload, workOnServer } from '../life/server-client.ts';
 import { sleep } from '../life/work.ts';
 import type { Scenario } from '../scenario.ts';
 import { Dice } from '../world/dice.ts';
 import type { VirtualProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
-import { goHome, within } from './ending.ts';
+import { shutDownAndCheck, within } from './ending.ts';
 
 const LOCKS = ['order-1', 'order-2'];
 const SEMAPHORES = ['slots'];
@@ -30,28 +30,28 @@ const ROUNDS = [
 ];
 /** Few locks change hands while API servers fail, so most seeds inject only process and connection faults. */
 const KINDS = [
-  { mishaps: { ...MACHINES, ...CONNECTIONS }, requests: [] },
-  { mishaps: { ...MACHINES, ...CONNECTIONS, ...PEOPLE }, requests: [] },
+  { faults: { ...MACHINES, ...CONNECTIONS }, requests: [] },
+  { faults: { ...MACHINES, ...CONNECTIONS, ...MANUAL_EDITS }, requests: [] },
   {
-    mishaps: { ...MACHINES, ...SERVERS, ...PEOPLE, ...HALVES, ...CONNECTIONS },
+    faults: { ...MACHINES, ...SERVERS, ...MANUAL_EDITS, ...PARTIAL_OUTAGES, ...CONNECTIONS },
   },
 ];
 /**
  * How long a lock may be idle after the faults stop. In the worst case a dead server is detected and revoked after a
  * TTL, the next owner waits for dead clients, and then a dead holder expires.
  */
-const MOST_IDLE_MS = 60_000;
+const MAX_IDLE_MS = 60_000;
 /**
  * By this time a holder has noticed that its lock was taken by force, or has it back because that server has crashed.
  */
-const MOST_UNAWARE_MS = 40_000;
+const MAX_UNAWARE_MS = 40_000;
 /** Time for the effects of faults to end: all promised TTLs have passed, and revoked processes have noticed it. */
 const SETTLED_MS = 20_000;
 /** The grace period that the kubelet gives a container whose Pod was force-deleted. */
-const LEAST_GRACE_MS = 2_000;
+const MIN_GRACE_MS = 2_000;
 /** The maximum delay until the kubelet and the garbage collector react to a forced deletion. */
-const MOST_HEARING_MS = 1_000;
-const PEACE_MS = 240_000;
+const MAX_REACTION_MS = 1_000;
+const DRAIN_TIMEOUT_MS = 240_000;
 
 /**
  * Lock servers crash, join and leave while their clients work under injected faults. No client may rely on a lock that
@@ -59,7 +59,7 @@ const PEACE_MS = 240_000;
  */
 export const servers: Scenario = {
   name: 'servers',
-  run: (world, seed) => new Service(world, new Dice(seed * 8_009)).run(),
+  run: (world, seed) => new ServersScenario(world, new Dice(seed * 8_009)).run(),
 };
 
 interface Member {
@@ -68,14 +68,14 @@ interface Member {
   readonly life: Promise<void>;
 }
 
-class Service {
+class ServersScenario {
   readonly #world: World;
   readonly #dice: Dice;
   readonly #servers = new Map<VirtualProcess, Member>();
   readonly #clients = new Map<VirtualProcess, Member>();
-  readonly #hosts = new Map<VirtualProcess, Host>();
-  readonly #arrivals: Arrivals;
-  readonly #kind: Pick<TroubleOptions, 'mishaps' | 'requests'>;
+  readonly #hosts = new Map<VirtualProcess, LockServerHost>();
+  readonly #spawner: ProcessSpawner;
+  readonly #kind: Pick<FaultOptions, 'faults' | 'requests'>;
   /** The client sessions that were revoked by hand. */
   readonly #revoked = new Set<string>();
   readonly #deletedByForce = new Set<VirtualProcess>();
@@ -87,54 +87,54 @@ class Service {
     const supervised = dice.pick([0, 0.3, 1]) ?? 0;
     const ttls = dice.pick([[2], [2, 3, 5]]) ?? [];
     const isSkewed = dice.chance(0.6);
-    this.#arrivals = new Arrivals(world, dice, { supervised, mended: 0.1, ttls, isSkewed });
-    this.#kind = dice.pick(KINDS) ?? { mishaps: {}, requests: [] };
+    this.#spawner = new ProcessSpawner(world, dice, { supervised, mended: 0.1, ttls, isSkewed });
+    this.#kind = dice.pick(KINDS) ?? { faults: {}, requests: [] };
   }
 
   async run(): Promise<void> {
     const { time } = this.#world;
     const count = 2 + this.#dice.below(2);
-    for (let index = 0; index < count; index += 1) this.#serve();
-    for (let index = 0; index < CLIENTS; index += 1) this.#enter();
-    const calm = new Calm(this.#world, (now, since) => {
-      this.#world.progress.look(now, since, MOST_IDLE_MS);
+    for (let index = 0; index < count; index += 1) this.#startServer();
+    for (let index = 0; index < CLIENTS; index += 1) this.#startClient();
+    const calm = new FaultFreeChecker(this.#world, (now, since) => {
+      this.#world.progress.check(now, since, MAX_IDLE_MS);
     });
     const endRollouts = rollOut(this.#world, this.#dice, [5_000, 40_000], this.#servers, () =>
-      this.#serve(),
+      this.#startServer(),
     );
     for (const round of ROUNDS) {
       const options = {
         ...this.#kind,
-        mishaps: { ...this.#kind.mishaps, ...this.#people, ...this.#nodes },
+        faults: { ...this.#kind.faults, ...this.#manualActions, ...this.#nodes },
         crashed: (victim: VirtualProcess) => this.#replace(victim),
       };
-      await troubled(this.#world, this.#dice, options, round.trouble);
+      await withFaults(this.#world, this.#dice, options, round.trouble);
       const since = time.now;
       calm.since = since;
       await time.advance(round.calm / 2);
-      if (round.calm / 2 >= SETTLED_MS) await this.#followsByForce();
+      if (round.calm / 2 >= SETTLED_MS) await this.#checkForcedDeletion();
       await time.advance(round.calm / 2);
-      this.#keeps(since);
+      this.#checkNoLoss(since);
       calm.since = undefined;
     }
-    this.#world.mend();
+    this.#world.heal();
     calm.since = time.now;
     endRollouts();
     this.#isWorking = false;
     const lives = [...this.#clients.values()].map(({ life }) => life);
-    await within(this.#world, PEACE_MS, 'everybody who waits is served', Promise.all(lives));
-    await this.#goHome(this.#clients);
-    await this.#goHome(this.#servers);
+    await within(this.#world, DRAIN_TIMEOUT_MS, 'everybody who waits is served', Promise.all(lives));
+    await this.#shutDown(this.#clients);
+    await this.#shutDown(this.#servers);
   }
 
   /** Unsafe manual actions on clients and their locks. */
-  get #people(): Record<string, Mishap> {
+  get #manualActions(): Record<string, FaultKind> {
     const { store, registry, time } = this.#world;
     const pick = (dice: Dice): VirtualProcess | undefined => dice.pick([...this.#clients.keys()]);
     return {
       'client revoked, dead or not': {
         weight: 0.4,
-        befall: ({ dice }) => {
+        inject: ({ dice }) => {
           const { name = '' } = pick(dice) ?? {};
           const session = store.names().find((one) => one.startsWith(`${name}-`));
           if (session === undefined) return undefined;
@@ -145,7 +145,7 @@ class Service {
       },
       'lock of a server taken by force': {
         weight: 0.4,
-        befall: ({ dice }) => {
+        inject: ({ dice }) => {
           const found = [...this.#hosts].flatMap(([process, host]) =>
             host.partitions.flatMap((partition) =>
               [...partition.locks.values()].flatMap(({ holders }) =>
@@ -155,12 +155,12 @@ class Service {
           );
           const { process, host, partition, holder } = dice.pick(found) ?? {};
           if (!process?.host.awake || !partition || !holder) return undefined;
-          const isOwner = process.host.peek(() => host?.mayAnswerFor(1 << partition.number));
+          const isOwner = process.host.peek(() => host?.ownsAll(1 << partition.number));
           if (!isOwner) return undefined;
           const { client, id, epoch, counter } = holder;
           const attempt = `${client.slice(client.lastIndexOf('-') + 1)}.${String(id)}`;
-          time.schedule(MOST_UNAWARE_MS, registry.taken(attempt, fenceOf(epoch, counter)));
-          partition.take(holder, 'by force');
+          time.schedule(MAX_UNAWARE_MS, registry.taken(attempt, fenceOf(epoch, counter)));
+          partition.forceRelease(holder, 'by force');
           return 'somebody on call';
         },
       },
@@ -168,7 +168,7 @@ class Service {
   }
 
   /** Node faults: a client and a server crash at about the same time, or a server's Pod is force-deleted. */
-  get #nodes(): Record<string, Mishap> {
+  get #nodes(): Record<string, FaultKind> {
     const pick = (members: ReadonlyMap<VirtualProcess, Member>): VirtualProcess | undefined =>
       this.#dice.pick([...members.keys()].filter(({ host }) => host.state === 'running'));
     const crash = (victim: VirtualProcess): void => {
@@ -178,7 +178,7 @@ class Service {
     return {
       'client and server crash': {
         weight: 1,
-        befall: ({ dice }) => {
+        inject: ({ dice }) => {
           const [client, server] = [pick(this.#clients), pick(this.#servers)];
           if (!client || !server) return undefined;
           crash(client);
@@ -191,7 +191,7 @@ class Service {
       },
       'server deleted by force': {
         weight: 0.7,
-        befall: ({ dice }) => {
+        inject: ({ dice }) => {
           const [server, member] = dice.pick([...this.#servers]) ?? [];
           if (!server || !member || server.host.state !== 'running') return undefined;
           this.#deleteByForce(server, member);
@@ -210,22 +210,22 @@ class Service {
     const collect = (): void => {
       const sessions = store.names().filter((name) => name.startsWith(`${server.name}-`));
       for (const session of sessions) store.removeByHand(session);
-      if (server.alive) time.schedule(MOST_HEARING_MS / 10, collect);
+      if (server.alive) time.schedule(MAX_REACTION_MS / 10, collect);
     };
     this.#world.note(server.name, 'is deleted by force');
     this.#deletedByForce.add(server);
     this.#servers.delete(server);
-    this.#serve();
-    time.schedule(this.#dice.between(0, MOST_HEARING_MS), collect);
-    time.schedule(this.#dice.between(0, MOST_HEARING_MS), () => {
+    this.#startServer();
+    time.schedule(this.#dice.between(0, MAX_REACTION_MS), collect);
+    time.schedule(this.#dice.between(0, MAX_REACTION_MS), () => {
       stop.abort();
       void server.close();
-      time.schedule(LEAST_GRACE_MS, () => server.crash());
+      time.schedule(MIN_GRACE_MS, () => server.crash());
     });
   }
 
   /** Checks, without other faults, that a force-deleted server has released its partitions by the time it is killed. */
-  async #followsByForce(): Promise<void> {
+  async #checkForcedDeletion(): Promise<void> {
     const { time, store } = this.#world;
     const [server, member] = this.#dice.pick([...this.#servers]) ?? [];
     if (!server || !member || server.host.state !== 'running') return;
@@ -233,10 +233,10 @@ class Service {
     // as abandoned.
     const disowned = store.names().flatMap((name) => {
       const lease = name.startsWith(`${server.name}-`) ? store.peek(name) : undefined;
-      return lease ? [...voidAttempts(lease)] : [];
+      return lease ? [...abandonedAttempts(lease)] : [];
     });
     this.#deleteByForce(server, member);
-    await time.advance(MOST_HEARING_MS + LEAST_GRACE_MS);
+    await time.advance(MAX_REACTION_MS + MIN_GRACE_MS);
     const left = store.names().find((name) => {
       const entries = Object.entries(store.peek(name)?.metadata.annotations ?? {});
       const isIts = ([key, entry]: [string, string]): boolean =>
@@ -248,11 +248,11 @@ class Service {
   }
 
   /** Starts a server, and restarts it if it fails with a leasehold error. */
-  #serve(): void {
+  #startServer(): void {
     // Use no supervisor if API requests can fail: after a 403 it would check the API server's readiness once for each
     // of the server's many locks.
     const isRefused = this.#kind.requests?.length !== 0;
-    const process = this.#arrivals.next(isRefused ? { supervised: 0 } : {});
+    const process = this.#spawner.next(isRefused ? { supervised: 0 } : {});
     this.#world.note(process.name, 'is a server');
     const stop = new AbortController();
     const { signal } = stop;
@@ -272,13 +272,13 @@ class Service {
     this.#servers.set(process, { stop, life });
   }
 
-  #enter(): void {
-    const process = this.#arrivals.next({ ttls: CLIENT_TTLS });
+  #startClient(): void {
+    const process = this.#spawner.next({ ttls: CLIENT_TTLS });
     const dice = this.#dice;
-    const habits = clientHabits(dice, LOCKS, SEMAPHORES);
-    const goesOn = (): boolean => this.#isWorking;
+    const habits = clientWorkload(dice, LOCKS, SEMAPHORES);
+    const isRunning = (): boolean => this.#isWorking;
     const lives = Array.from({ length: 1 + dice.below(3) }, () =>
-      workOnServer({ world: this.#world, process, dice }, habits, goesOn),
+      workOnServer({ world: this.#world, process, dice }, habits, isRunning),
     );
     for (const one of lives) one.catch((error: unknown) => this.#world.fail(error));
     const life = Promise.all(lives).then(() => undefined);
@@ -286,13 +286,13 @@ class Service {
   }
 
   #replace(victim: VirtualProcess): void {
-    this.#arrivals.help(victim);
-    if (this.#servers.delete(victim)) this.#serve();
-    if (this.#clients.delete(victim)) this.#enter();
+    this.#spawner.cleanUp(victim);
+    if (this.#servers.delete(victim)) this.#startServer();
+    if (this.#clients.delete(victim)) this.#startClient();
   }
 
   /** Checks that no hold is lost while servers only join and leave gracefully. */
-  #keeps(calmSince: number): void {
+  #checkNoLoss(calmSince: number): void {
     const { processes, lastLanding } = this.#world;
     const since = Math.max(calmSince, lastLanding) + SETTLED_MS;
     for (const process of processes) {
@@ -307,8 +307,8 @@ class Service {
     }
   }
 
-  async #goHome(members: ReadonlyMap<VirtualProcess, Member>): Promise<void> {
+  async #shutDown(members: ReadonlyMap<VirtualProcess, Member>): Promise<void> {
     for (const { stop } of members.values()) stop.abort();
-    await goHome(this.#world, members.keys());
+    await shutDownAndCheck(this.#world, members.keys());
   }
 }

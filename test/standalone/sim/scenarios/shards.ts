@@ -1,17 +1,17 @@
 import { isLeaseholdError } from '../../../../src/util/errors.ts';
 import { MACHINES } from '../faults/machines.ts';
-import { PEOPLE } from '../faults/people.ts';
+import { MANUAL_EDITS } from '../faults/people.ts';
 import { SERVERS } from '../faults/servers.ts';
-import { troubled } from '../faults/trouble.ts';
+import { withFaults } from '../faults/trouble.ts';
 import { Violation } from '../invariants/violation.ts';
-import { Arrivals, rollOut } from '../life/arrivals.ts';
-import { Floor, tendShard } from '../life/shard-owner.ts';
+import { ProcessSpawner, rollOut } from '../life/arrivals.ts';
+import { ShardOwners, workOnShard } from '../life/shard-owner.ts';
 import { sleep } from '../life/work.ts';
 import type { Scenario } from '../scenario.ts';
 import { Dice } from '../world/dice.ts';
 import type { VirtualProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
-import { goHome } from './ending.ts';
+import { shutDownAndCheck } from './ending.ts';
 
 const COUNT = 8;
 const MEMBERS = 4;
@@ -24,10 +24,10 @@ const ROUNDS = [
  * How long it may take until every shard has an owner after the faults stop: up to three TTLs to detect dead members,
  * two more for stale entries, and some time to restart failed work.
  */
-const MOST_IDLE_MS = 90_000;
+const MAX_IDLE_MS = 90_000;
 /** Without faults and rollouts, a shard has no owner only during a handover, for at most this long. */
-const MOST_HANDOVER_MS = 5_000;
-const LOOK_EVERY_MS = 200;
+const MAX_HANDOVER_MS = 5_000;
+const CHECK_INTERVAL_MS = 200;
 
 /**
  * Members work on shards, and join and leave, under injected faults. No shard may have two owners, no live member may
@@ -35,50 +35,50 @@ const LOOK_EVERY_MS = 200;
  */
 export const shards: Scenario = {
   name: 'shards',
-  run: (world, seed) => new Company(world, new Dice(seed * 6_007)).run(),
+  run: (world, seed) => new ShardsScenario(world, new Dice(seed * 6_007)).run(),
 };
 
-class Company {
+class ShardsScenario {
   readonly #world: World;
   readonly #dice: Dice;
-  readonly #floor: Floor;
+  readonly #owners: ShardOwners;
   /** The current members, each with the controller that stops it. */
   readonly #members = new Map<VirtualProcess, { readonly stop: AbortController }>();
-  readonly #arrivals: Arrivals;
+  readonly #spawner: ProcessSpawner;
 
   constructor(world: World, dice: Dice) {
     this.#world = world;
     this.#dice = dice;
-    this.#floor = new Floor(world);
-    this.#arrivals = new Arrivals(world, dice, { ttls: TTLS });
+    this.#owners = new ShardOwners(world);
+    this.#spawner = new ProcessSpawner(world, dice, { ttls: TTLS });
   }
 
   async run(): Promise<void> {
     const { time } = this.#world;
-    for (let member = 0; member < MEMBERS; member += 1) this.#enter();
+    for (let member = 0; member < MEMBERS; member += 1) this.#startMember();
     const endRollouts = rollOut(this.#world, this.#dice, [3_000, 15_000], this.#members, () =>
-      this.#enter(),
+      this.#startMember(),
     );
     for (const { trouble, calm } of ROUNDS) {
-      const mishaps = { ...MACHINES, ...SERVERS, ...PEOPLE };
+      const faults = { ...MACHINES, ...SERVERS, ...MANUAL_EDITS };
       const crashed = (victim: VirtualProcess): void => {
         this.#members.delete(victim);
-        this.#enter();
+        this.#startMember();
       };
-      await troubled(this.#world, this.#dice, { mishaps, crashed }, trouble);
+      await withFaults(this.#world, this.#dice, { faults, crashed }, trouble);
       // Rolling updates continue during the fault-free period.
       await time.advance(calm);
     }
     endRollouts();
-    await time.runUntil(() => this.#isComplete(), MOST_IDLE_MS, 'each shard has an owner');
+    await time.runUntil(() => this.#isComplete(), MAX_IDLE_MS, 'each shard has an owner');
     await this.#staysComplete();
     for (const { stop } of this.#members.values()) stop.abort();
-    await goHome(this.#world, this.#members.keys());
+    await shutDownAndCheck(this.#world, this.#members.keys());
   }
 
   /** Starts a member that works on shards until it is stopped, and retries after API errors. */
-  #enter(): void {
-    const process = this.#arrivals.next();
+  #startMember(): void {
+    const process = this.#spawner.next();
     const stop = new AbortController();
     this.#members.set(process, { stop });
     const actor = { world: this.#world, process, dice: this.#dice };
@@ -88,7 +88,7 @@ class Company {
         try {
           await process.shards
             .shards('orders', { count: COUNT })
-            .run((owned) => tendShard(actor, owned, this.#floor), {
+            .run((owned) => workOnShard(actor, owned, this.#owners), {
               signal,
             });
         } catch (error) {
@@ -104,7 +104,7 @@ class Company {
 
   #isComplete(): boolean {
     return Array.from({ length: COUNT }, (_, shard) => shard).every((shard) =>
-      this.#floor.isOwned(shard),
+      this.#owners.isOwned(shard),
     );
   }
 
@@ -113,9 +113,9 @@ class Company {
     const { time } = this.#world;
     let since = time.now;
     for (const until = time.now + 20_000; time.now < until;) {
-      await time.advance(LOOK_EVERY_MS);
+      await time.advance(CHECK_INTERVAL_MS);
       if (this.#isComplete()) since = time.now;
-      else if (time.now - since > MOST_HANDOVER_MS)
+      else if (time.now - since > MAX_HANDOVER_MS)
         throw new Violation('stuck', 'a shard has no owner');
     }
   }

@@ -2,16 +2,16 @@ import { parseEntry, type Entry } from '../../../../src/protocol/entry.ts';
 import type { Lease } from '../../../../src/protocol/lease.ts';
 import { MACHINES } from '../faults/machines.ts';
 import { SERVERS } from '../faults/servers.ts';
-import { troubled } from '../faults/trouble.ts';
-import { Arrivals } from '../life/arrivals.ts';
+import { withFaults } from '../faults/trouble.ts';
+import { ProcessSpawner } from '../life/arrivals.ts';
 import {
   COUNTER,
-  Meetings,
-  Shared,
+  BarrierChecker,
+  SharedResults,
   LATCH_COUNT,
   addSome,
   countDown,
-  meet,
+  runBarrierParty,
   passLatch,
 } from '../life/sharer.ts';
 import { sleep, type Actor } from '../life/work.ts';
@@ -20,30 +20,30 @@ import { Dice } from '../world/dice.ts';
 import type { VirtualProcess } from '../world/process.ts';
 import type { StoreEvent } from '../world/store.ts';
 import type { World } from '../world/world.ts';
-import { goHome, within } from './ending.ts';
+import { shutDownAndCheck, within } from './ending.ts';
 
 const PROCESSES = 4;
 const PARTIES = 3;
 const BARRIER = 'barrier';
 const PARTY = 'party.leasehold.dev/';
-const TROUBLE_MS = 60_000;
+const FAULTS_MS = 60_000;
 /** Long enough for delayed requests to arrive, and for failed ones to be retried. */
 const CALM_MS = 60_000;
-const PEACE_MS = 120_000;
+const DRAIN_TIMEOUT_MS = 120_000;
 
 /** Processes use a counter, latches and a barrier under injected faults. No Lease is edited by hand. */
 export const shared: Scenario = {
   name: 'shared',
-  run: (world, seed) => new Sharing(world, new Dice(seed * 4_127)).run(),
+  run: (world, seed) => new SharedStateScenario(world, new Dice(seed * 4_127)).run(),
 };
 
-class Sharing {
+class SharedStateScenario {
   readonly #world: World;
   readonly #dice: Dice;
-  readonly #shared = new Shared();
-  readonly #meetings: Meetings;
-  readonly #arrivals: Arrivals;
-  readonly #cast = new Set<VirtualProcess>();
+  readonly #shared = new SharedResults();
+  readonly #meetings: BarrierChecker;
+  readonly #spawner: ProcessSpawner;
+  readonly #processes = new Set<VirtualProcess>();
   readonly #roles = new Map<VirtualProcess, number>();
   readonly #work = new Map<VirtualProcess, Promise<unknown>>();
   readonly #waits: Promise<unknown>[] = [];
@@ -53,28 +53,28 @@ class Sharing {
   constructor(world: World, dice: Dice) {
     this.#world = world;
     this.#dice = dice;
-    this.#meetings = new Meetings(world);
-    this.#arrivals = new Arrivals(world, dice, { ttls: [3, 5, 8] });
+    this.#meetings = new BarrierChecker(world);
+    this.#spawner = new ProcessSpawner(world, dice, { ttls: [3, 5, 8] });
   }
 
   async run(): Promise<void> {
     const world = this.#world;
     world.store.observe((event) => this.#judge(event));
-    for (let index = 0; index < PROCESSES; index += 1) this.#enter(index);
+    for (let index = 0; index < PROCESSES; index += 1) this.#startProcess(index);
     for (let round = 0; round < 2; round += 1) {
       const crashed = (victim: VirtualProcess): void => this.#replace(victim);
-      const mishaps = { ...MACHINES, ...SERVERS };
-      await troubled(world, this.#dice, { mishaps, crashed }, TROUBLE_MS);
+      const faults = { ...MACHINES, ...SERVERS };
+      await withFaults(world, this.#dice, { faults, crashed }, FAULTS_MS);
       await world.time.advance(CALM_MS);
     }
     this.#working = false;
     await this.#finish();
   }
 
-  #enter(role: number): void {
-    const process = this.#arrivals.next();
+  #startProcess(role: number): void {
+    const process = this.#spawner.next();
     this.#roles.set(process, role);
-    this.#cast.add(process);
+    this.#processes.add(process);
     const work = [this.#count(process), this.#count(process), this.#latch(process)];
     const all = Promise.all(work);
     this.#work.set(process, all);
@@ -88,8 +88,8 @@ class Sharing {
   }
 
   #replace(victim: VirtualProcess): void {
-    this.#cast.delete(victim);
-    this.#enter(this.#roles.get(victim) ?? 0);
+    this.#processes.delete(victim);
+    this.#startProcess(this.#roles.get(victim) ?? 0);
   }
 
   async #count(process: VirtualProcess): Promise<void> {
@@ -129,7 +129,7 @@ class Sharing {
 
   #meet(process: VirtualProcess, role: number): Promise<void> {
     const barrier = process.shared.barrier(BARRIER, { parties: PARTIES });
-    return meet(this.#actor(process), barrier, {
+    return runBarrierParty(this.#actor(process), barrier, {
       resets: role === 0,
       goesOn: () => this.#working,
       meetings: this.#meetings,
@@ -139,13 +139,13 @@ class Sharing {
   /** Checks, without faults, that latch waiters finish, the barrier opens, and the counter has the right value. */
   async #finish(): Promise<void> {
     const world = this.#world;
-    const work = [...this.#cast].map((process) => this.#work.get(process) ?? Promise.resolve());
-    await within(world, PEACE_MS, 'everything is counted', Promise.all(work));
-    await within(world, PEACE_MS, 'every latch opens', Promise.all(this.#waits));
+    const work = [...this.#processes].map((process) => this.#work.get(process) ?? Promise.resolve());
+    await within(world, DRAIN_TIMEOUT_MS, 'everything is counted', Promise.all(work));
+    await within(world, DRAIN_TIMEOUT_MS, 'every latch opens', Promise.all(this.#waits));
     const last = world.process('last', { ttl: 3 });
-    const value = await within(world, PEACE_MS, 'a get', last.shared.counter(COUNTER).get());
+    const value = await within(world, DRAIN_TIMEOUT_MS, 'a get', last.shared.counter(COUNTER).get());
     this.#shared.counted.judge(value);
-    await goHome(world, [...this.#cast, last], PEACE_MS);
+    await shutDownAndCheck(world, [...this.#processes, last], DRAIN_TIMEOUT_MS);
     await this.#trips();
   }
 
@@ -154,7 +154,7 @@ class Sharing {
     const world = this.#world;
     const parties = [1, 2, 3].map((index) => world.process(`later${String(index)}`, { ttl: 3 }));
     const barriers = parties.map(({ shared: own }) => own.barrier(BARRIER, { parties: PARTIES }));
-    await within(world, PEACE_MS, 'a reset', barriers[0]?.reset() ?? Promise.resolve());
+    await within(world, DRAIN_TIMEOUT_MS, 'a reset', barriers[0]?.reset() ?? Promise.resolve());
     const meeting = Promise.all(
       parties.map(({ name }, index) =>
         this.#meetings.arriving(name, () => barriers[index]?.arrive() ?? Promise.resolve()),

@@ -3,8 +3,8 @@ import type { KubeRequest } from '../../../../src/kube/transport/transport.ts';
 import type { WatchStream } from '../../../../src/kube/informer/watch-stream.ts';
 import type { ApiHandler } from '../../../../src/testing/api-server/handler.ts';
 import type { ApiAnswer } from '../../../../src/testing/api-server/api-request.ts';
-import { DirectAnswers } from '../../../../src/testing/virtual/direct-requests.ts';
-import type { Host } from '../../../../src/testing/virtual/host.ts';
+import { DirectClient } from '../../../../src/testing/virtual/direct-requests.ts';
+import type { VirtualHost } from '../../../../src/testing/virtual/host.ts';
 import type { ApiServer } from './control-plane.ts';
 import type { SentRequest } from './network.ts';
 import { ProcessRequests } from './requests.ts';
@@ -13,12 +13,12 @@ import type { World } from './world.ts';
 
 /** Sends one process's requests over the simulated network to the embedded API server, which also stores Pods. */
 export class ClusterRequests extends ProcessRequests {
-  readonly #answers: DirectAnswers;
+  readonly #answers: DirectClient;
 
-  constructor(world: World, host: Host, process: string, handler: ApiHandler) {
+  constructor(world: World, host: VirtualHost, process: string, handler: ApiHandler) {
     super(world, host, process);
     const token = handler.tokens.ofUser(process, ['system:masters']);
-    this.#answers = new DirectAnswers(handler, token);
+    this.#answers = new DirectClient(handler, token);
   }
 
   openWatch(
@@ -52,7 +52,7 @@ export class ClusterRequests extends ProcessRequests {
     const parts = { world: this.world, host: this.host, server, open: this.watches };
     const connection = new WatchConnection(parts, path, () => []);
     const end = answer.open({
-      write: (line) => connection.say(line.trimEnd()),
+      write: (line) => connection.send(line.trimEnd()),
       end: () => connection.finish(),
     });
     connection.onClose(end);

@@ -3,24 +3,24 @@ import type {
   ChannelListener,
   Network,
 } from '../../../../src/lock-server/server/network.ts';
-import type { Host } from '../../../../src/testing/virtual/host.ts';
+import type { VirtualHost } from '../../../../src/testing/virtual/host.ts';
 import { Dice } from './dice.ts';
 import type { World } from './world.ts';
 
 /** The client's connect timeout. */
 const CONNECT_MS = 3_000;
 /** The retransmission interval for lost packets. */
-const AGAIN_MS = 200;
+const RETRANSMIT_MS = 200;
 /** A sender closes the connection if its packets are not delivered for this long. */
 const GIVE_UP_MS = 20_000;
 /** The maximum time until a side notices that the peer's machine has died, or that the connection is broken. */
-const MOST_UNAWARE_MS = 60_000;
+const MAX_UNAWARE_MS = 60_000;
 /** After a pause, a process runs its timers first and reads what has arrived later. */
 const READS_LATE_MS = 5;
 
 /** The parts of a process that the connection simulation needs. */
 export interface Party {
-  readonly host: Host;
+  readonly host: VirtualHost;
   readonly requests: { readonly network: { readonly slowness: { readonly there: number } } };
 }
 
@@ -39,9 +39,9 @@ export class Connections {
   readonly #servers = new Map<string, Server>();
   readonly #open = new Set<Pipe>();
   /** Hosts that can reach the API servers, but no other process. */
-  readonly cutOff = new Set<Host>();
+  readonly cutOff = new Set<VirtualHost>();
   /** Pairs of hosts that cannot reach each other. */
-  readonly apart: (readonly [Host, Host])[] = [];
+  readonly apart: (readonly [VirtualHost, VirtualHost])[] = [];
   #made = 0;
 
   constructor(world: World, seed: number) {
@@ -70,19 +70,19 @@ export class Connections {
   }
 
   /** The connections of one process that are open on at least one side. */
-  openOf(host: Host): readonly Pipe[] {
+  openOf(host: VirtualHost): readonly Pipe[] {
     return [...this.#open].filter((pipe) => pipe.isOf(host));
   }
 
   /** Called when a process has crashed. Its peers are notified, unless its machine has died too. */
-  crashed(host: Host): void {
-    const isTold = this.#dice.chance(0.6);
-    for (const pipe of this.openOf(host)) pipe.crashed(host, isTold);
+  crashed(host: VirtualHost): void {
+    const isPeerNotified = this.#dice.chance(0.6);
+    for (const pipe of this.openOf(host)) pipe.crashed(host, isPeerNotified);
   }
 
   /** Ends the faults: half-open connections are reset. */
-  mend(): void {
-    for (const pipe of [...this.#open]) pipe.mend();
+  heal(): void {
+    for (const pipe of [...this.#open]) pipe.heal();
   }
 }
 
@@ -99,7 +99,7 @@ class End implements Channel {
   /** When this side's process crashed. */
   diedAt = Infinity;
   /** The packets that this side has sent and the peer has not received yet. */
-  readonly way: Packet[] = [];
+  readonly inFlight: Packet[] = [];
   /** The earliest arrival time of the last packet sent. */
   lastAt = 0;
   readonly inbox: Packet[] = [];
@@ -110,12 +110,12 @@ class End implements Channel {
     this.party = party;
   }
 
-  get host(): Host | undefined {
+  get host(): VirtualHost | undefined {
     return this.party?.host;
   }
 
   get backlog(): number {
-    return this.way.reduce((sum, it) => sum + (it.kind === 'text' ? it.text.length : 0), 0);
+    return this.inFlight.reduce((sum, it) => sum + (it.kind === 'text' ? it.text.length : 0), 0);
   }
 
   readonly write = (text: string): void => {
@@ -157,7 +157,7 @@ export class Pipe {
     this.far = new End(this);
   }
 
-  isOf(host: Host): boolean {
+  isOf(host: VirtualHost): boolean {
     return this.near.host === host || this.far.host === host;
   }
 
@@ -191,10 +191,10 @@ export class Pipe {
     const { host } = from;
     if (from.isOver || !host) return;
     // The process may stall between its last validity check and the send.
-    if (host.state !== 'crashed') host.hesitate();
+    if (host.state !== 'crashed') host.maybeStall();
     const { time } = this.#world;
     const leavesAt = host.reached;
-    from.way.push({ ...what, leavesAt });
+    from.inFlight.push({ ...what, leavesAt });
     const at = Math.max(from.lastAt, leavesAt + this.#latency(from));
     from.lastAt = at;
     time.schedule(at - time.now, () => this.#arrive(from, time.now));
@@ -223,26 +223,26 @@ export class Pipe {
     this.#closeLater(second);
   }
 
-  crashed(host: Host, isTold: boolean): void {
+  crashed(host: VirtualHost, isPeerNotified: boolean): void {
     const [own, other] = this.near.host === host ? [this.near, this.far] : [this.far, this.near];
     own.diedAt = this.#world.time.now;
-    if (isTold) this.send(own, { kind: 'closed' });
+    if (isPeerNotified) this.send(own, { kind: 'closed' });
     else this.#closeLater(other);
     own.isOver = true;
     if (other.isOver) this.#onOver(this);
   }
 
-  mend(): void {
+  heal(): void {
     this.#stuckUntil = 0;
     if (this.near.isOver === this.far.isOver) return;
     // Packets that a side sent before it closed may still be in flight.
     const [left, gone] = this.near.isOver ? [this.far, this.near] : [this.near, this.far];
-    if (this.#isBroken || gone.way.length === 0) this.close(left, 'connection reset');
+    if (this.#isBroken || gone.inFlight.length === 0) this.close(left, 'connection reset');
   }
 
   #closeLater(end: End): void {
     const { time } = this.#world;
-    time.schedule(this.#dice.mostlyShort(MOST_UNAWARE_MS), () => this.close(end, 'timed out'));
+    time.schedule(this.#dice.mostlyShort(MAX_UNAWARE_MS), () => this.close(end, 'timed out'));
   }
 
   #latency({ party }: End): number {
@@ -253,7 +253,7 @@ export class Pipe {
     const { time } = this.#world;
     time.schedule(since + this.#latency(from), () => {
       if (from.isOver) return;
-      if (this.#isHeld) this.#reach(from, AGAIN_MS, task);
+      if (this.#isHeld) this.#reach(from, RETRANSMIT_MS, task);
       else task();
     });
   }
@@ -279,10 +279,10 @@ export class Pipe {
         this.#closeLater(to);
         return;
       }
-      time.schedule(AGAIN_MS, () => this.#arrive(from, since));
+      time.schedule(RETRANSMIT_MS, () => this.#arrive(from, since));
       return;
     }
-    const packet = from.way.shift();
+    const packet = from.inFlight.shift();
     // Drop the packet if its process crashed before it could send it.
     if (!packet || (packet.leavesAt > from.diedAt && packet.kind !== 'closed')) return;
     const { host } = to;

@@ -9,7 +9,7 @@ export class ApiServer {
   /** How far the server's watch cache lags behind etcd, in ms. */
   lag = 0;
   /** Incremented on each restart. Requests to an earlier incarnation are lost. */
-  life = 0;
+  incarnation = 0;
   /** The oldest version in the watch cache. A watch from an older version ends with 410. */
   cachedSince = 0;
   /** Whether the server has not loaded its RBAC rules yet, and responds with 403 to all ordinary users. */
@@ -31,7 +31,7 @@ export class ApiServer {
   /** Stops the server. Requests and responses in flight are lost, and all watches break. */
   stop(): void {
     this.up = false;
-    this.life += 1;
+    this.incarnation += 1;
     for (const cut of [...this.#watches]) cut();
   }
 }

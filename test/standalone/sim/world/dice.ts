@@ -14,17 +14,17 @@ export class Dice {
   }
 
   /** An integer from 0 up to, but not including, `max`. */
-  below(most: number): number {
-    return Math.floor(this.random() * most);
+  below(max: number): number {
+    return Math.floor(this.random() * max);
   }
 
-  between(least: number, most: number): number {
-    return least + this.random() * (most - least);
+  between(min: number, max: number): number {
+    return min + this.random() * (max - min);
   }
 
   /** A number from 0 to `max`, biased toward small values. */
-  mostlyShort(most: number): number {
-    return this.random() ** 3 * most;
+  mostlyShort(max: number): number {
+    return this.random() ** 3 * max;
   }
 
   pick<T>(choices: readonly T[]): T | undefined {

@@ -1,8 +1,8 @@
-import { readAnswer } from '../../../../src/kube/transport/response.ts';
+import { parseResponse } from '../../../../src/kube/transport/response.ts';
 import type { Lease } from '../../../../src/protocol/lease.ts';
 import type { LeasePatch } from '../../../../src/kube/lease/lease-api.ts';
 import type { Outcome } from '../../../../src/kube/outcome.ts';
-import type { Host } from '../../../../src/testing/virtual/host.ts';
+import type { VirtualHost } from '../../../../src/testing/virtual/host.ts';
 import { VirtualStream } from '../../../../src/testing/virtual/stream.ts';
 import { unknown } from './answers.ts';
 import type { ApiServer } from './control-plane.ts';
@@ -50,7 +50,7 @@ interface Limits {
 /** Carries the requests of one process to an API server and the responses back, and applies injected faults. */
 export class Network {
   readonly #world: World;
-  readonly #host: Host;
+  readonly #host: VirtualHost;
   /** The API server that the process is connected to. */
   server: ApiServer;
   /** Extra latency in ms, for requests (`there`) and responses (`back`). */
@@ -58,7 +58,7 @@ export class Network {
   /** When the process exited. Requests that it had not sent by then are never sent. */
   endedAt = Infinity;
 
-  constructor(world: World, host: Host) {
+  constructor(world: World, host: VirtualHost) {
     this.#world = world;
     this.#host = host;
     this.server = world.controlPlane.servers[0] as ApiServer;
@@ -76,16 +76,16 @@ export class Network {
   ): Promise<Outcome<T>> {
     if (signal?.aborted) return Promise.resolve(unknown('aborted', false));
     const host = this.#host;
-    host.hesitate();
+    host.maybeStall();
     this.#world.requests.push(request);
     const fault = this.#world.faultOf(request);
     return new Promise((resolve) => {
       const settle = (outcome: Outcome<T>): void => {
-        if (way.over) {
-          dropAnswer(outcome);
+        if (trip.over) {
+          dropResponse(outcome);
           return;
         }
-        way.over = true;
+        trip.over = true;
         cancelDeadline();
         signal?.removeEventListener('abort', abort);
         this.#world.answered(request, outcome.kind === 'done');
@@ -96,29 +96,29 @@ export class Network {
         settle(unknown('no answer before the deadline')),
       );
       signal?.addEventListener('abort', abort, { once: true });
-      const way = new Way<T>(this.#world, host, this, settle);
-      way.go(request, serve, fault);
+      const trip = new RoundTrip<T>(this.#world, host, this, settle);
+      trip.go(request, serve, fault);
     });
   }
 }
 
 /** The round trip of one request. */
-class Way<T> {
+class RoundTrip<T> {
   over = false;
   readonly #world: World;
-  readonly #host: Host;
+  readonly #host: VirtualHost;
   readonly #network: Network;
   readonly #server: ApiServer;
-  readonly #life: number;
+  readonly #incarnation: number;
   readonly #slowness: { there: number; back: number };
   readonly #settle: (outcome: Outcome<T>) => void;
 
-  constructor(world: World, host: Host, network: Network, settle: (outcome: Outcome<T>) => void) {
+  constructor(world: World, host: VirtualHost, network: Network, settle: (outcome: Outcome<T>) => void) {
     this.#world = world;
     this.#host = host;
     this.#network = network;
     this.#server = network.server;
-    this.#life = network.server.life;
+    this.#incarnation = network.server.incarnation;
     this.#slowness = network.slowness;
     this.#settle = settle;
   }
@@ -134,35 +134,35 @@ class Way<T> {
         const outcome = this.#outcomeOf(request, serve);
         request.result = outcome;
         world.landed(request);
-        if (back === undefined) dropAnswer(outcome);
-        else this.#answer(outcome, back);
+        if (back === undefined) dropResponse(outcome);
+        else this.#respond(outcome, back);
       });
     };
     const lost = (after: number | undefined): void => {
-      if (after !== undefined) this.#answer(unknown('connection reset'), leaves + after);
+      if (after !== undefined) this.#respond(unknown('connection reset'), leaves + after);
     };
     switch (fault?.kind) {
       case undefined:
         if (this.#server.up) {
           const { there, back } = this.#slowness;
           arrive(there + world.latency(), back + world.latency());
-        } else this.#answer(unknown('connect ECONNREFUSED', false), leaves + world.latency());
+        } else this.#respond(unknown('connect ECONNREFUSED', false), leaves + world.latency());
         break;
       case 'fail':
         if (fault.done) arrive(world.latency(), undefined);
-        this.#answer(errorOf(fault.status), leaves + 2 * world.latency());
+        this.#respond(errorOf(fault.status), leaves + 2 * world.latency());
         break;
       case 'slow':
         arrive(fault.there, fault.back);
         break;
       case 'refuse':
-        this.#answer(refusal(fault), leaves + world.latency());
+        this.#respond(refusal(fault), leaves + world.latency());
         break;
       case 'proxy':
-        this.#answer(pageOf(fault.status), leaves + world.latency());
+        this.#respond(pageOf(fault.status), leaves + world.latency());
         break;
       case 'unsent':
-        this.#answer(unknown('connect ECONNREFUSED', false), leaves + world.latency());
+        this.#respond(unknown('connect ECONNREFUSED', false), leaves + world.latency());
         break;
       case 'lose-request':
         lost(fault.after);
@@ -190,17 +190,17 @@ class Way<T> {
   #mayArrive(leaves: number): boolean {
     // Drop a request that was not yet sent when its process crashed, or whose server has stopped.
     if (leaves > 0 && this.#host.state === 'crashed') return false;
-    if (this.#server.life !== this.#life || !this.#server.up) {
-      this.#answer(unknown('connection reset'), this.#world.latency());
+    if (this.#server.incarnation !== this.#incarnation || !this.#server.up) {
+      this.#respond(unknown('connection reset'), this.#world.latency());
       return false;
     }
     return !this.#host.cut;
   }
 
-  #answer(outcome: Outcome<T>, delay: number): void {
+  #respond(outcome: Outcome<T>, delay: number): void {
     this.#world.time.schedule(delay, () => {
-      const isReset = outcome.kind === 'done' && this.#server.life !== this.#life;
-      if (this.#host.cut || isReset) dropAnswer(outcome);
+      const isReset = outcome.kind === 'done' && this.#server.incarnation !== this.#incarnation;
+      if (this.#host.cut || isReset) dropResponse(outcome);
       if (this.#host.cut) return;
       this.#host.run(() => this.#settle(isReset ? unknown('connection reset') : outcome));
     });
@@ -208,7 +208,7 @@ class Way<T> {
 }
 
 /** Discards a response that will never be read, and closes it if it is a watch. */
-function dropAnswer(outcome: Outcome<unknown>): void {
+function dropResponse(outcome: Outcome<unknown>): void {
   if (outcome.kind === 'done' && outcome.body instanceof VirtualStream) outcome.body.close();
 }
 
@@ -224,16 +224,16 @@ function refusal(fault: Fault & { kind: 'refuse' }): Outcome<never> {
   const { status, reason = '', message = 'by a fault', retryAfter } = fault;
   const body = { kind: 'Status', status: 'Failure', code: status, reason, message };
   const headers = retryAfter === undefined ? {} : { 'retry-after': String(retryAfter / 1_000) };
-  return readAnswer<never>(status, headers, Buffer.from(JSON.stringify(body)));
+  return parseResponse<never>(status, headers, Buffer.from(JSON.stringify(body)));
 }
 
 /** A 5xx response from the API server, after which the outcome is unknown. */
 function errorOf(status: number): Outcome<never> {
   const body = { kind: 'Status', status: 'Failure', code: status, reason: 'InternalError' };
-  return readAnswer<never>(status, {}, Buffer.from(JSON.stringify(body)));
+  return parseResponse<never>(status, {}, Buffer.from(JSON.stringify(body)));
 }
 
 /** A response without a `Status` body: a proxy's error page, or the result of a readiness check. */
 function pageOf(status: number, body = '<html>nginx</html>'): Outcome<never> {
-  return readAnswer<never>(status, {}, Buffer.from(body));
+  return parseResponse<never>(status, {}, Buffer.from(body));
 }

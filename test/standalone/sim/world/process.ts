@@ -2,11 +2,11 @@ import { SILENT, type Announcer } from '../../../../src/kube/lease/announcer.ts'
 import type { Random } from '../../../../src/util/clock.ts';
 import type { OwnerReference } from '../../../../src/protocol/lease.ts';
 import type { LeaseholdEvent, Observer } from '../../../../src/util/events.ts';
-import type { Parts } from '../../../../src/util/parts.ts';
+import type { Deps } from '../../../../src/util/parts.ts';
 import { leaseName } from '../../../../src/protocol/lease-name.ts';
 import { MARGIN } from '../../../../src/protocol/validity.ts';
 import { Principal } from '../../../../src/kube/principal.ts';
-import { Works } from '../../../../src/util/works.ts';
+import { TaskTracker } from '../../../../src/util/works.ts';
 import { SharedState } from '../../../../src/client/shared-state.ts';
 import { Election } from '../../../../src/primitives/election/election.ts';
 import {
@@ -21,23 +21,23 @@ import { statusReader } from '../../../../src/inspect/status-reader.ts';
 import { leaseApi, type LeaseApi } from '../../../../src/kube/lease/lease-api.ts';
 import { Hold, type Held } from '../../../../src/primitives/lock/held.ts';
 import { LockServer } from '../../../../src/lock-server/client/lock-server.ts';
-import { seldomRenewed, Service } from '../../../../src/lock-server/client/service.ts';
-import type { Host as ServingHost } from '../../../../src/lock-server/server/partition-host.ts';
+import { withLongTtl, Service } from '../../../../src/lock-server/client/service.ts';
+import type { LockServerHost as ServingHost } from '../../../../src/lock-server/server/partition-host.ts';
 import { PARTITIONS } from '../../../../src/lock-server/server/messages.ts';
 import { serviceNames } from '../../../../src/lock-server/server/service-names.ts';
 import { serve } from '../../../../src/lock-server/server/serve.ts';
 import { Groups } from '../../../../src/primitives/group/group.ts';
-import { MOST_HOLD_WATCHES, type HoldSpec } from '../../../../src/primitives/lock/context.ts';
+import { MAX_HOLD_WATCHES, type HoldSpec } from '../../../../src/primitives/lock/context.ts';
 import type { AcquireOptions, Lock, TryOptions } from '../../../../src/primitives/lock/lock.ts';
 import { Locks } from '../../../../src/primitives/lock/locks.ts';
 import { ReadWriteLock } from '../../../../src/primitives/lock/read-write-lock.ts';
-import type { Workshop } from '../../../../src/kube/lease/compare-and-swap.ts';
+import type { CasContext } from '../../../../src/kube/lease/compare-and-swap.ts';
 import { Schedules } from '../../../../src/primitives/schedule/job.ts';
-import { Deaths } from '../../../../src/session/deaths.ts';
+import { DeathDetector } from '../../../../src/session/deaths.ts';
 import type { Session } from '../../../../src/session/session.ts';
 import { Sessions } from '../../../../src/session/sessions.ts';
 import { AllShards } from '../../../../src/primitives/shards/shards.ts';
-import { Host } from '../../../../src/testing/virtual/host.ts';
+import { VirtualHost } from '../../../../src/testing/virtual/host.ts';
 import type { Claim } from '../invariants/claims.ts';
 import { SimulatedRequests, type ProcessRequests } from './requests.ts';
 import type { World } from './world.ts';
@@ -60,7 +60,7 @@ export interface ProcessOptions {
   /** See `SessionOptions`. */
   readonly restAfter?: number | undefined;
   /** Creates the process's API client; by default one for the simulator's Lease store. */
-  readonly connect?: (host: Host) => ProcessRequests;
+  readonly connect?: (host: VirtualHost) => ProcessRequests;
 }
 
 const DEADLINE_MS = 10_000;
@@ -69,22 +69,22 @@ const ROUNDING_MS = 0.001;
 /** One simulated process: its own clock, network, sessions, locks and elections. */
 export class VirtualProcess {
   readonly name: string;
-  readonly host: Host;
+  readonly host: VirtualHost;
   readonly requests: ProcessRequests;
   readonly api: LeaseApi;
   readonly sessions: Sessions;
   /** The sessions that the process uses as a client of lock servers. */
   readonly #clientSessions: Sessions;
-  readonly deaths: Deaths;
+  readonly deaths: DeathDetector;
   readonly locks: Locks;
   readonly schedules: Schedules;
   readonly groups: Groups;
   readonly shards: AllShards;
   readonly shared: SharedState;
   readonly events: (LeaseholdEvent & { at: number })[] = [];
-  readonly works = new Works();
+  readonly works = new TaskTracker();
   readonly #world: World;
-  readonly #parts: Parts;
+  readonly #deps: Deps;
   readonly #status: StatusReader;
   readonly #elections = new Set<Election>();
   readonly #services = new Map<string, { readonly service: Service; readonly locks: LockServer }>();
@@ -102,37 +102,37 @@ export class VirtualProcess {
     this.name = name;
     this.#world = world;
     this.#identity = options.identity ?? name;
-    this.host = new Host(world.time);
+    this.host = new VirtualHost(world.time);
     this.host.rate = options.rate ?? 1;
     this.host.skew = options.skew ?? 0;
-    this.host.hesitation = () => world.hesitation?.() ?? 0;
+    this.host.stallHook = () => world.hesitation?.() ?? 0;
     this.requests = options.connect?.(this.host) ?? new SimulatedRequests(world, this.host, name);
     this.api = leaseApi(this.requests, 'default', DEADLINE_MS);
     const observe = (event: LeaseholdEvent): void => {
       this.#observe(event);
       options.onEvent?.(event);
     };
-    const parts = { clock: this.host, random, observe };
-    this.#parts = parts;
-    const { announcer, owner, container, restAfter, ttl = 15 } = options;
+    const deps = { clock: this.host, random, observe };
+    this.#deps = deps;
+    const { announcer, owner, container, restAfter: idleTimeoutMs, ttl = 15 } = options;
     this.#announcer = announcer;
     this.#ttl = ttl * 1_000;
-    const settings = { identity: this.#identity, ttl, owner, container, announcer, restAfter };
+    const settings = { identity: this.#identity, ttl, owner, container, announcer, restAfter: idleTimeoutMs };
     const began = (session: Session): void => world.registry.began(name, this.host, session);
-    this.sessions = new RegisteredSessions(began, this.api, parts, settings);
-    this.#clientSessions = new RegisteredSessions(began, this.api, parts, seldomRenewed(settings));
-    this.deaths = new Deaths(this.api, parts);
+    this.sessions = new RegisteredSessions(began, this.api, deps, settings);
+    this.#clientSessions = new RegisteredSessions(began, this.api, deps, withLongTtl(settings));
+    this.deaths = new DeathDetector(this.api, deps);
     const { api, sessions, deaths } = this;
     this.#status = statusReader({ api, clock: this.host }, new AbortController().signal);
-    const { works } = this;
+    const { works: tasks } = this;
     const context = {
       api,
-      parts,
+      deps,
       sessions,
       deaths,
-      holdWatches: { left: MOST_HOLD_WATCHES },
-      toldDeadlocks: new Set<string>(),
-      works,
+      holdWatches: { left: MAX_HOLD_WATCHES },
+      reportedDeadlocks: new Set<string>(),
+      tasks,
       status: this.#status,
     };
     this.locks = new Locks(context);
@@ -143,7 +143,7 @@ export class VirtualProcess {
   }
 
   /** The context for admin commands. */
-  get workshop(): Workshop {
+  get casContext(): CasContext {
     return { api: this.api, clock: this.host };
   }
 
@@ -151,15 +151,15 @@ export class VirtualProcess {
     return this.host.state !== 'crashed';
   }
 
-  lock(name: string, ask?: HoldSpec): Lock {
-    return this.locks.lock(name, ask);
+  lock(name: string, spec?: HoldSpec): Lock {
+    return this.locks.lock(name, spec);
   }
 
   /** Calls `acquire`, and registers the hold with the invariant checkers. */
-  async acquire(lock: string, options: AcquireOptions = {}, ask?: HoldSpec): Promise<Held> {
+  async acquire(lock: string, options: AcquireOptions = {}, spec?: HoldSpec): Promise<Held> {
     const over = this.#world.progress.waits(lock, () => this.host.awake);
     try {
-      return this.#tracked(lock, await this.#take(lock, options, ask), ask);
+      return this.#tracked(lock, await this.#take(lock, options, spec), spec);
     } finally {
       over();
     }
@@ -169,10 +169,10 @@ export class VirtualProcess {
   async tryAcquire(
     lock: string,
     options: TryOptions = {},
-    ask?: HoldSpec,
+    spec?: HoldSpec,
   ): Promise<Held | undefined> {
-    const held = await this.#tried(lock, options, ask);
-    return held && this.#tracked(lock, held, ask);
+    const held = await this.#tried(lock, options, spec);
+    return held && this.#tracked(lock, held, spec);
   }
 
   /**
@@ -180,21 +180,21 @@ export class VirtualProcess {
    */
   async downgrade(lock: string, held: Held): Promise<Held> {
     this.stopsWorking(held);
-    const ask = { mode: 'shared' } as const;
-    const both = new ReadWriteLock(lock, this.lock(lock, ask), this.lock(lock));
-    return this.#tracked(lock, await both.downgrade(held), ask);
+    const spec = { mode: 'shared' } as const;
+    const both = new ReadWriteLock(lock, this.lock(lock, spec), this.lock(lock));
+    return this.#tracked(lock, await both.downgrade(held), spec);
   }
 
   election(name: string, options: ElectionOptions = {}): Election {
-    const parts = this.#parts;
+    const deps = this.#deps;
     const context = {
       api: this.api,
-      parts,
+      deps,
       name: leaseName(name),
       status: this.#status,
       principal: new Principal(),
       announcer: this.#announcer ?? SILENT,
-      keepListed: candidateList({ parts, locks: this.locks }),
+      keepListed: candidateList({ deps, locks: this.locks }),
     };
     const settings = electionSettings(options, `${this.#identity}_1`);
     const election = new Election(context, this.works, settings);
@@ -229,11 +229,11 @@ export class VirtualProcess {
   server(name: string): LockServer {
     const known = this.#services.get(name);
     if (known) return known.locks;
-    const { works } = this;
+    const { works: tasks } = this;
     const service = new Service(name, {
       sessions: this.#clientSessions,
-      works,
-      parts: this.#parts,
+      tasks,
+      deps: this.#deps,
       status: this.#status,
       network: this.#world.connections.of(this),
       group: (members) => this.groups.group(members),
@@ -252,7 +252,7 @@ export class VirtualProcess {
     const { api, sessions, deaths } = this;
     const network = this.#world.connections.of(this);
     const shards = this.shards.shards(serviceNames(name).shards, { count: PARTITIONS });
-    const context = { api, sessions, deaths, shards, network, parts: this.#parts, ttl: this.#ttl };
+    const context = { api, sessions, deaths, shards, network, deps: this.#deps, ttl: this.#ttl };
     return serve(context, name, signal, onReady);
   }
 
@@ -264,7 +264,7 @@ export class VirtualProcess {
   /** Closes all components in the same order as the real client. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
-    return this.works.untilOver(this.#closing);
+    return this.works.untilClosed(this.#closing);
   }
 
   async #close(): Promise<void> {
@@ -291,15 +291,15 @@ export class VirtualProcess {
     );
   }
 
-  #take(lock: string, options: AcquireOptions, ask?: HoldSpec): Promise<Held> {
-    if (ask?.mode !== 'permit') return this.lock(lock, ask).acquire(options);
-    const { weight: permits = 1, of = 1 } = ask;
+  #take(lock: string, options: AcquireOptions, spec?: HoldSpec): Promise<Held> {
+    if (spec?.mode !== 'permit') return this.lock(lock, spec).acquire(options);
+    const { weight: permits = 1, of = 1 } = spec;
     return this.locks.semaphore(lock, of).acquire({ ...options, permits });
   }
 
-  #tried(lock: string, options: TryOptions, ask?: HoldSpec): Promise<Held | undefined> {
-    if (ask?.mode !== 'permit') return this.lock(lock, ask).tryAcquire(options);
-    const { weight: permits = 1, of = 1 } = ask;
+  #tried(lock: string, options: TryOptions, spec?: HoldSpec): Promise<Held | undefined> {
+    if (spec?.mode !== 'permit') return this.lock(lock, spec).tryAcquire(options);
+    const { weight: permits = 1, of = 1 } = spec;
     return this.locks.semaphore(lock, of).tryAcquire({ ...options, permits });
   }
 
@@ -317,7 +317,7 @@ export class VirtualProcess {
     if (claim) invariants.ended(claim);
   }
 
-  #tracked(lock: string, held: Held, ask?: HoldSpec): Held {
+  #tracked(lock: string, held: Held, spec?: HoldSpec): Held {
     const { registry } = this.#world;
     const attempt = this.#attemptOf(held.fence);
     const claim = {
@@ -325,7 +325,7 @@ export class VirtualProcess {
       who: `${this.name} (${String(held.fence)})`,
       fence: held.fence,
       isRelied: () => registry.isAttemptRelied(attempt),
-      ...(ask ? companyOf(ask) : {}),
+      ...(spec ? sharedModeOf(spec) : {}),
       get isStolen() {
         return registry.isStolen(attempt);
       },
@@ -398,17 +398,17 @@ export class VirtualProcess {
    */
   #attemptOf(fence: bigint): string {
     if (this.#lastAcquired?.fence === fence) return this.#lastAcquired.attempt;
-    const told = this.events.findLast(
+    const acquired = this.events.findLast(
       (event) => event.type === 'acquired' && event.fence === fence,
     );
-    if (told && 'attempt' in told) return told.attempt;
+    if (acquired && 'attempt' in acquired) return acquired.attempt;
     const unknown = new Error(`${this.name} holds ${String(fence)}, and was granted no such thing`);
     this.#world.fail(unknown);
     throw unknown;
   }
 }
 
-function companyOf({ mode, weight = 1, of = 0 }: HoldSpec): Pick<Claim, 'beside'> {
+function sharedModeOf({ mode, weight = 1, of = 0 }: HoldSpec): Pick<Claim, 'beside'> {
   return mode === 'exclusive' ? {} : { beside: { mode, weight, limit: of } };
 }
 

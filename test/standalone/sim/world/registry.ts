@@ -1,27 +1,27 @@
 import type { Entry } from '../../../../src/protocol/entry.ts';
 import type { Lease } from '../../../../src/protocol/lease.ts';
 import { HOLDER_PREFIX, QUEUE_PREFIX } from '../../../../src/protocol/record.ts';
-import { isBlank, isSession } from '../../../../src/protocol/session-lease.ts';
+import { isSessionRevoked, isSession } from '../../../../src/protocol/session-lease.ts';
 import type { Session } from '../../../../src/session/session.ts';
-import type { Host } from '../../../../src/testing/virtual/host.ts';
+import type { VirtualHost } from '../../../../src/testing/virtual/host.ts';
 import type { VirtualTime } from '../../../../src/testing/virtual/time.ts';
-import type { Knowledge, Write } from '../invariants/records.ts';
+import type { GroundTruth, Write } from '../invariants/records.ts';
 
 interface Known {
   readonly process: string;
-  readonly host: Host;
+  readonly host: VirtualHost;
   readonly session: Session;
   readonly beganAt: number;
 }
 
 /** The true state of all sessions, read from the processes without side effects. */
-export class Registry implements Knowledge {
+export class Registry implements GroundTruth {
   readonly #time: VirtualTime;
   readonly #sessions = new Map<string, Known>();
   /** The sessions by their suffix, with which their attempt ids start. */
   readonly #bySuffix = new Map<string, Known>();
   /** For each administrator process: the attempts and sessions that it intends to remove; undefined if unknown. */
-  readonly #people = new Map<string, Set<string> | undefined>();
+  readonly #administrators = new Map<string, Set<string> | undefined>();
   /**
    * Attempts that were removed from a record by hand, until they are granted again, and sessions that were revoked by
    * hand.
@@ -42,11 +42,11 @@ export class Registry implements Knowledge {
    * @param target - the attempt id or session uid that it intends to end; without one, everything that it removes
    *   counts as stolen
    */
-  person(process: string, target?: string): void {
-    const targets = this.#people.get(process);
-    if (target === undefined) this.#people.set(process, undefined);
+  markAdministrator(process: string, target?: string): void {
+    const targets = this.#administrators.get(process);
+    if (target === undefined) this.#administrators.set(process, undefined);
     else if (targets) targets.add(target);
-    else this.#people.set(process, new Set([target]));
+    else this.#administrators.set(process, new Set([target]));
   }
 
   /**
@@ -71,11 +71,11 @@ export class Registry implements Knowledge {
 
   /** Whether the process is an administrator without declared targets, whose writes are not checked. */
   isUnaccountable(process: string): boolean {
-    return this.#people.has(process) && this.#people.get(process) === undefined;
+    return this.#administrators.has(process) && this.#administrators.get(process) === undefined;
   }
 
   /** Called when the creation of a session was confirmed to its process. */
-  began(process: string, host: Host, session: Session): void {
+  began(process: string, host: VirtualHost, session: Session): void {
     if (this.#sessions.has(session.uid)) return;
     const known = { process, host, session, beganAt: this.#time.now };
     this.#sessions.set(session.uid, known);
@@ -96,7 +96,7 @@ export class Registry implements Knowledge {
     return known !== undefined && !this.#stolen.has(sessionUid) && this.#isValid(known);
   }
 
-  isStoodFor(entry: Entry): boolean {
+  isEntryCurrent(entry: Entry): boolean {
     if (!this.isRelied(entry.sessionUid) || this.#stolen.has(entry.id)) return false;
     return this.#sessions.get(entry.sessionUid)?.session.isCurrent(entry.id) ?? false;
   }
@@ -125,8 +125,8 @@ export class Registry implements Knowledge {
    */
   renewed({ before, after }: Write): void {
     const { uid } = before?.metadata ?? {};
-    const wasBlank = before && isSession(before) && isBlank(before);
-    if (uid === undefined || !wasBlank || !after || isBlank(after)) return;
+    const wasBlank = before && isSession(before) && isSessionRevoked(before);
+    if (uid === undefined || !wasBlank || !after || isSessionRevoked(after)) return;
     this.#stolen.add(uid);
     this.#revived.add(uid);
   }
@@ -141,12 +141,12 @@ export class Registry implements Knowledge {
     for (const id of holdersOf(after)) {
       if (!holdersOf(before).includes(id)) this.#stolen.delete(id);
     }
-    if (!before || (process !== undefined && !this.#people.has(process))) return;
-    const targets = process === undefined ? undefined : this.#people.get(process);
-    const isMeant = (target: string): boolean => targets?.has(target) ?? true;
+    if (!before || (process !== undefined && !this.#administrators.has(process))) return;
+    const targets = process === undefined ? undefined : this.#administrators.get(process);
+    const isTarget = (target: string): boolean => targets?.has(target) ?? true;
     for (const id of holdersOf(before)) {
       // Only holders can be robbed: a removed waiter rejoins the queue with the same attempt.
-      if (this.#names(after, id) || !isMeant(id)) continue;
+      if (this.#names(after, id) || !isTarget(id)) continue;
       this.#stolen.add(id);
       this.#everStolen.add(id);
     }
@@ -154,7 +154,7 @@ export class Registry implements Knowledge {
     // already dead.
     const { uid = '' } = before.metadata;
     const isEnded = before.spec?.holderIdentity && after && !after.spec?.holderIdentity;
-    if (isEnded && isMeant(uid)) this.#stolen.add(uid);
+    if (isEnded && isTarget(uid)) this.#stolen.add(uid);
   }
 
   #names(lease: Lease | undefined, id: string): boolean {

@@ -3,7 +3,7 @@ import type { LeasePatch } from '../../../../src/kube/lease/lease-api.ts';
 import type { Outcome } from '../../../../src/kube/outcome.ts';
 import type { KubeRequest, Requests } from '../../../../src/kube/transport/transport.ts';
 import type { WatchStream } from '../../../../src/kube/informer/watch-stream.ts';
-import type { Host } from '../../../../src/testing/virtual/host.ts';
+import type { VirtualHost } from '../../../../src/testing/virtual/host.ts';
 import { Network, READINESS, type SentRequest, type Verb } from './network.ts';
 import type { Conditions } from './store.ts';
 import type { OpenWatch } from './watch-connection.ts';
@@ -26,10 +26,10 @@ export abstract class ProcessRequests implements Requests {
   readonly watches = new Set<OpenWatch>();
   readonly network: Network;
   protected readonly world: World;
-  protected readonly host: Host;
+  protected readonly host: VirtualHost;
   protected readonly process: string;
 
-  constructor(world: World, host: Host, process: string) {
+  constructor(world: World, host: VirtualHost, process: string) {
     this.world = world;
     this.host = host;
     this.process = process;

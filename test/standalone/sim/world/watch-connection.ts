@@ -1,5 +1,5 @@
 import { VirtualStream } from '../../../../src/testing/virtual/stream.ts';
-import type { Host } from '../../../../src/testing/virtual/host.ts';
+import type { VirtualHost } from '../../../../src/testing/virtual/host.ts';
 import type { ApiServer } from './control-plane.ts';
 import type { World } from './world.ts';
 
@@ -23,7 +23,7 @@ export class WatchConnection implements OpenWatch {
   readonly name: string;
   readonly stream: VirtualStream;
   readonly #world: World;
-  readonly #host: Host;
+  readonly #host: VirtualHost;
   readonly #server: ApiServer;
   readonly #open: Set<OpenWatch>;
   readonly #onClose: (() => void)[];
@@ -33,19 +33,19 @@ export class WatchConnection implements OpenWatch {
 
   /** @param lastLines - returns the last `count` events, for {@link repeat} */
   constructor(
-    parts: { world: World; host: Host; server: ApiServer; open: Set<OpenWatch> },
+    deps: { world: World; host: VirtualHost; server: ApiServer; open: Set<OpenWatch> },
     name: string,
     lastLines: (count: number) => readonly string[],
   ) {
-    this.#world = parts.world;
-    this.#host = parts.host;
-    this.#server = parts.server;
-    this.#open = parts.open;
+    this.#world = deps.world;
+    this.#host = deps.host;
+    this.#server = deps.server;
+    this.#open = deps.open;
     this.#lastLines = lastLines;
     this.name = name;
     this.stream = new VirtualStream(() => this.silence());
     this.#open.add(this);
-    this.#onClose = [parts.server.onEnd(() => this.cut())];
+    this.#onClose = [deps.server.onEnd(() => this.cut())];
   }
 
   /** Calls `end` as soon as the watch sends no more events. */
@@ -54,7 +54,7 @@ export class WatchConnection implements OpenWatch {
     else this.#onClose.push(end);
   }
 
-  say(line: string): void {
+  send(line: string): void {
     this.#deliver(() => this.stream.push(`${line}\n`));
   }
 
@@ -78,7 +78,7 @@ export class WatchConnection implements OpenWatch {
   }
 
   repeat(count: number): void {
-    for (const line of this.#lastLines(count)) this.say(line);
+    for (const line of this.#lastLines(count)) this.send(line);
   }
 
   expire(): void {
@@ -88,7 +88,7 @@ export class WatchConnection implements OpenWatch {
   /** Sends an ERROR event and ends the stream. */
   fail(code: number, message: string): void {
     const object = { kind: 'Status', status: 'Failure', code, message };
-    this.say(JSON.stringify({ type: 'ERROR', object }));
+    this.send(JSON.stringify({ type: 'ERROR', object }));
     this.finish();
   }
 

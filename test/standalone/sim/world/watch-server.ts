@@ -1,6 +1,6 @@
 import type { Outcome } from '../../../../src/kube/outcome.ts';
 import type { WatchStream } from '../../../../src/kube/informer/watch-stream.ts';
-import type { Host } from '../../../../src/testing/virtual/host.ts';
+import type { VirtualHost } from '../../../../src/testing/virtual/host.ts';
 import { done, refused } from './answers.ts';
 import type { ApiServer } from './control-plane.ts';
 import { jsonOf } from './objects.ts';
@@ -15,7 +15,7 @@ const CACHED_EVENTS = 100;
 /** Opens a watch on one Lease. Its `WatchStream` delivers events with the network's latency. */
 export function openWatch(
   world: World,
-  host: Host,
+  host: VirtualHost,
   open: Set<OpenWatch>,
   watch: { name: string; query: Readonly<Record<string, string>>; server: ApiServer },
 ): Outcome<WatchStream> {
@@ -45,24 +45,24 @@ export function openWatch(
     const known = events.length - (server.lag > 0 ? Math.min(world.cacheLag, events.length) : 0);
     const last = events[known - 1];
     if (last && last.type !== 'DELETED') {
-      connection.say(`{"type":"ADDED","object":${jsonOf(last.lease)}}`);
+      connection.send(`{"type":"ADDED","object":${jsonOf(last.lease)}}`);
     }
     const [next] = events.slice(known);
     if (initial || (bookmarks && world.watchList)) {
-      connection.say(bookmark(next ? next.version - 1 : store.revision, true));
+      connection.send(bookmark(next ? next.version - 1 : store.revision, true));
     }
-    for (const event of events.slice(known)) connection.say(lineOf(event));
+    for (const event of events.slice(known)) connection.send(lineOf(event));
   } else if (Number(from) < oldestOf(world, server)) {
     connection.expire();
   } else {
     for (const event of store.eventsOf(name)) {
-      if (event.version > Number(from)) connection.say(lineOf(event));
+      if (event.version > Number(from)) connection.send(lineOf(event));
     }
   }
-  connection.onClose(store.subscribe(name, (event) => connection.say(lineOf(event))));
+  connection.onClose(store.subscribe(name, (event) => connection.send(lineOf(event))));
   const beat = (): void => {
     cancelBeat = time.schedule(BOOKMARK_EVERY_MS, beat);
-    connection.say(bookmark(store.revision, false));
+    connection.send(bookmark(store.revision, false));
   };
   let cancelBeat = bookmarks ? time.schedule(BOOKMARK_EVERY_MS, beat) : () => undefined;
   connection.onClose(() => cancelBeat());

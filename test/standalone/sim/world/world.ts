@@ -6,7 +6,7 @@ import { FencedResource } from '../invariants/fenced-resource.ts';
 import { FutileRequests } from '../invariants/futile-requests.ts';
 import { Progress } from '../invariants/progress.ts';
 import { Margins } from '../invariants/margins.ts';
-import { judgeWrite, type Write } from '../invariants/records.ts';
+import { checkWrite, type Write } from '../invariants/records.ts';
 import { Violation } from '../invariants/violation.ts';
 import { Connections } from './connections.ts';
 import { ControlPlane } from './control-plane.ts';
@@ -164,7 +164,7 @@ export class World {
     this.registry.wrote(write);
     if (process === undefined || this.registry.isUnaccountable(process)) return;
     try {
-      judgeWrite(write, this.registry);
+      checkWrite(write, this.registry);
     } catch (error) {
       // After a restore, etcd reuses versions, so a compare-and-swap may succeed on a different state than it was based
       // on.
@@ -180,10 +180,10 @@ export class World {
   }
 
   /** Resets all broken connections, so that their processes notice. */
-  mend(): void {
+  heal(): void {
     for (const watch of this.broken) watch.reset();
     this.broken.clear();
-    this.connections.mend();
+    this.connections.heal();
   }
 
   /** Restores etcd from a backup of this revision, and restarts the API servers. */
@@ -217,13 +217,13 @@ export class World {
   }
 
   /** Counts an injected fault, and adds it to the timeline. */
-  befall(kind: string, whom: string): void {
+  recordFault(kind: string, target: string): void {
     this.count(kind);
-    this.note(whom, `* ${kind}`);
+    this.note(target, `* ${kind}`);
   }
 
-  note(whom: string, what: string): void {
-    this.notes.push({ at: this.time.now, line: `${whom}  ${what}` });
+  note(target: string, what: string): void {
+    this.notes.push({ at: this.time.now, line: `${target}  ${what}` });
   }
 
   count(kind: string): void {

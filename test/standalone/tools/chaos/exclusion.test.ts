@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Company } from '../../../cluster/chaos/history.ts';
+import type { Sharing } from '../../../cluster/chaos/history.ts';
 import { history, hold, killed, rules, type Recorded } from '../../../cluster/chaos/recorded.ts';
 
 describe('the mutual exclusion check', () => {
@@ -25,7 +25,7 @@ describe('the mutual exclusion check', () => {
     expect(rules([long, others])).toEqual(['exclusion', 'exclusion']);
   });
 
-  test.each<[string, Company | undefined]>([
+  test.each<[string, Sharing | undefined]>([
     ['exclusion', undefined],
     ['exclusion', { mode: 'shared' }],
     ['permits', { mode: 'permit', weight: 4, limit: 4 }],

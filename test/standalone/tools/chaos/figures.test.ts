@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { figuresOf } from '../../../cluster/chaos/figures.ts';
-import type { Company, Line } from '../../../cluster/chaos/history.ts';
+import type { Sharing, Line } from '../../../cluster/chaos/history.ts';
 import { fenceOf, history, hold, read } from '../../../cluster/chaos/recorded.ts';
 import { READ_WRITE_LOCK } from '../../../cluster/chaos/wanted.ts';
 
-const READING: Company = { mode: 'shared' };
+const READING: Sharing = { mode: 'shared' };
 
 /** Changes the lines to refer to the read-write lock. */
 function ofCatalogue(lines: readonly Line[]): Line[] {
@@ -50,7 +50,7 @@ test('the statistics count calls, holds and overlapping shared holds by lock mod
 });
 
 test('a writer after a reader of another process counts as a handoff, but a permit after a permit does not', () => {
-  const permit: Company = { mode: 'permit', weight: 1, limit: 4 };
+  const permit: Sharing = { mode: 'permit', weight: 1, limit: 4 };
   const reader = history('w0.1', hold(1, 10, 1_000, 3_000, 1_100, READING));
   const writer = history('w1.1', hold(1, 11, 1_200, 3_000, 1_300));
   const one = history('w0.1', hold(1, 10, 1_000, 3_000, 1_100, permit));

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Company, Line } from '../../../cluster/chaos/history.ts';
+import type { Sharing, Line } from '../../../cluster/chaos/history.ts';
 import { fenceOf, history, hold, rules } from '../../../cluster/chaos/recorded.ts';
 
 /** A hold of `weight` permits of a semaphore that has four. */
@@ -7,7 +7,7 @@ function take(
   weight: number,
   ...[call, version, from, until, release]: [number, number, number, number, number?]
 ): Line[] {
-  const permits: Company = { mode: 'permit', weight, limit: 4 };
+  const permits: Sharing = { mode: 'permit', weight, limit: 4 };
   return hold(call, version, from, until, release, permits);
 }
 
@@ -73,7 +73,7 @@ describe('fencing tokens of permits', () => {
   });
 
   test('may be equal or lower if the permits were requested concurrently', () => {
-    const beside: Company = { mode: 'permit', weight: 1, limit: 4 };
+    const beside: Sharing = { mode: 'permit', weight: 1, limit: 4 };
     const asked = (version: number): Line[] => [
       { type: 'wait', at: 900, call: 1, lock: 'a', how: 'patient', beside },
       {

@@ -1,30 +1,30 @@
 import { expect, test, vi } from 'vitest';
 import type { ClusterAccess } from '../../../../harness/cluster/access.ts';
 import { monotonic } from '../../../cluster/chaos/history.ts';
-import { feelPulse } from '../../../cluster/chaos/pulse.ts';
+import { probeApiServers } from '../../../cluster/chaos/pulse.ts';
 
 const LATE_MS = 300;
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 /** A fake API server whose writes are handled by the callback. */
-function server(answer: () => Promise<{ status: number }>): ClusterAccess {
+function server(respond: () => Promise<{ status: number }>): ClusterAccess {
   const expect = (): Promise<object> => Promise.resolve({});
-  return { expect, request: answer, createNamespace: () => Promise.resolve('any') } as never;
+  return { expect, request: respond, createNamespace: () => Promise.resolve('any') } as never;
 }
 
 test('the probe reports a stall if an API server responds slowly or fails at first', async () => {
   const from = monotonic();
   const isLate = (): boolean => monotonic() >= from + LATE_MS;
   const slow = server(async () => {
-    await vi.waitFor(() => expect(isLate()).toBe(true), PATIENCE_MS);
+    await vi.waitFor(() => expect(isLate()).toBe(true), TIMEOUT_MS);
     return { status: 200 };
   });
   const refusing = server(() => Promise.resolve({ status: isLate() ? 200 : 503 }));
   const ending = new AbortController();
   const stalls: number[] = [];
   const add = (at: number, until: number): void => void stalls.push(until - at);
-  await feelPulse([slow, refusing], { add, stopped: ending.signal });
-  await vi.waitFor(() => expect(stalls.length).toBeGreaterThanOrEqual(2), PATIENCE_MS);
+  await probeApiServers([slow, refusing], { add, stopped: ending.signal });
+  await vi.waitFor(() => expect(stalls.length).toBeGreaterThanOrEqual(2), TIMEOUT_MS);
   ending.abort();
   expect(Math.min(...stalls)).toBeGreaterThanOrEqual(250);
 });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Company, Line } from '../../../cluster/chaos/history.ts';
+import type { Sharing, Line } from '../../../cluster/chaos/history.ts';
 import {
   fenceOf,
   history,
@@ -9,7 +9,7 @@ import {
   type Recorded,
 } from '../../../cluster/chaos/recorded.ts';
 
-const beside: Company = { mode: 'shared' };
+const beside: Sharing = { mode: 'shared' };
 
 type Times = [call: number, version: number, from: number, until: number, release?: number];
 

@@ -25,11 +25,11 @@ test('a second with over 25 % CPU steal is a stall, and an overlapping stall is 
   const watch = new StallWatch();
   watch.stop();
   const start = monotonic() + 60_000;
-  watch.look(start, { all: 1_000, stolen: 50 });
+  watch.checkSteal(start, { all: 1_000, stolen: 50 });
   watch.stalls.length = 0;
   watch.add(start + 300, start + 700);
-  watch.look(start + 1_000, { all: 1_200, stolen: 101 });
+  watch.checkSteal(start + 1_000, { all: 1_200, stolen: 101 });
   expect(stalledWithin(watch.stalls, start - 1_000, start + 2_000)).toBe(1_000);
-  watch.look(start + 2_000, { all: 1_400, stolen: 151 });
+  watch.checkSteal(start + 2_000, { all: 1_400, stolen: 151 });
   expect(watch.stalls).toHaveLength(2);
 });

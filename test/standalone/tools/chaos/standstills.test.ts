@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { figuresOf } from '../../../cluster/chaos/figures.ts';
-import type { Company, Line } from '../../../cluster/chaos/history.ts';
+import type { Sharing, Line } from '../../../cluster/chaos/history.ts';
 import {
   history,
   hold,
@@ -22,7 +22,7 @@ describe('the measured gap between two holders', () => {
   test('lasts from the release to the next grant if there is a waiter', () => {
     const first = history('w0.1', hold(1, 1, 100, 5_000, 200));
     const next = history('w1.1', [wait(1, 150)], hold(1, 2, 260, 5_000, 300).slice(1));
-    expect(read([first, next]).checker.standstills.found).toEqual([
+    expect(read([first, next]).checker.gaps.found).toEqual([
       { lock: 'a', at: 99, until: 100 },
       { lock: 'a', at: 200, until: 260 },
     ]);
@@ -31,7 +31,7 @@ describe('the measured gap between two holders', () => {
   test('starts only when a caller requests the lock', () => {
     const first = history('w0.1', hold(1, 1, 100, 5_000, 200));
     const next = history('w1.1', [wait(1, 1_000)], hold(1, 2, 1_050, 5_000, 1_060).slice(1));
-    expect(read([first, next]).checker.standstills.found.at(-1)).toEqual({
+    expect(read([first, next]).checker.gaps.found.at(-1)).toEqual({
       lock: 'a',
       at: 1_000,
       until: 1_050,
@@ -41,7 +41,7 @@ describe('the measured gap between two holders', () => {
   test("excludes the time in which a dead holder's claim is still valid", () => {
     const dead = killed(history('w0.1', hold(1, 1, 100, 2_000)), 300, 'alone');
     const next = history('w1.1', [wait(1, 150)], hold(1, 2, 2_400, 5_000, 2_500).slice(1));
-    expect(read([dead, next]).checker.standstills.found.at(-1)).toEqual({
+    expect(read([dead, next]).checker.gaps.found.at(-1)).toEqual({
       lock: 'a',
       at: 2_000,
       until: 2_400,
@@ -55,7 +55,7 @@ describe('the recovery check', () => {
     { at: 60_000, until: 70_000, single: false },
   ];
   const dead = killed(history('w0.1', hold(1, 10, 9_000, 10_600)), 9_100, 'alone');
-  const waiter = (at: number, beside?: Company): Recorded =>
+  const waiter = (at: number, beside?: Sharing): Recorded =>
     history(
       'w1.1',
       [{ ...wait(1, 9_050), beside } as Line],
@@ -65,7 +65,7 @@ describe('the recovery check', () => {
   test('requires each lock to be granted within two TTLs plus three seconds after a storm', () => {
     expect(rules([dead, waiter(16_900)], { storms })).toEqual([]);
     expect(rules([dead, waiter(17_100)], { storms })).toEqual(['recovery']);
-    expect(read([dead, waiter(16_900)], { storms }).checker.standstills.slowest).toBe(6_900);
+    expect(read([dead, waiter(16_900)], { storms }).checker.gaps.slowest).toBe(6_900);
   });
 
   test('extends the deadline by the time for which the machine stalled', () => {
@@ -96,8 +96,8 @@ describe('the recovery check', () => {
 test('the cost of a single fault is the longest gap after it and the locks that other workers lose', () => {
   const lost = { type: 'lost', server: 'chaos', reason: 'it was forgotten' } as const;
   const first = history('w0.1', hold(1, 1, 1_000, 9_000, 1_200));
-  const told: Line = { type: 'event', at: 8_100, event: lost };
-  const next = history('w1.1', [wait(1, 1_100)], hold(1, 2, 8_000, 9_000).slice(1), [told]);
+  const lostEvent: Line = { type: 'event', at: 8_100, event: lost };
+  const next = history('w1.1', [wait(1, 1_100)], hold(1, 2, 8_000, 9_000).slice(1), [lostEvent]);
   const fault = { kind: 'host-kill', target: 's1', at: 1_150, until: 1_160 };
   const evidence = { faults: [fault], storms: [{ at: 1_140, until: 1_170, single: true }] };
   const { checker } = read([first, next], evidence);

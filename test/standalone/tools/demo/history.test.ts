@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { History, type Seen } from '../../../../demo/history.ts';
+import { History, type ObservedOperation } from '../../../../demo/history.ts';
 import { summaryLines } from '../../../../demo/summary.ts';
 
-function seen(at: number, worker: string, kind: Seen['kind'], fence: bigint): Seen {
+function seen(at: number, worker: string, kind: ObservedOperation['kind'], fence: bigint): ObservedOperation {
   return {
     at,
     worker,
@@ -24,7 +24,7 @@ describe('the history of the demo', () => {
       began: { worker: 'b', fence: 2n },
       handover: { from: 'a', ms: 4 },
     });
-    expect(history.figures()).toMatchObject({ handoversMs: [4], overlaps: 0 });
+    expect(history.stats()).toMatchObject({ handoversMs: [4], overlaps: 0 });
   });
 
   it('counts no handover if no worker was waiting, or the holder did not finish its turn', () => {
@@ -32,18 +32,18 @@ describe('the history of the demo', () => {
     history.record({ ...seen(0, 'a', 'write', 1n), contended: false });
     history.record(seen(50, 'b', 'open', 2n));
     history.record(seen(60, 'c', 'open', 3n));
-    expect(history.figures().handoversMs).toEqual([]);
+    expect(history.stats().handoversMs).toEqual([]);
   });
 
   it('measures the recovery time from a crash to the next holder', () => {
     const history = new History();
     history.record(seen(0, 'a', 'open', 1n));
     history.interrupt({ how: 'killed', worker: 'a', resource: 'account', at: 50 });
-    expect(history.isOpen('a')).toBe(true);
+    expect(history.awaitsTakeover('a')).toBe(true);
     const { recovered } = history.record(seen(3_050, 'b', 'open', 2n));
     expect(recovered).toMatchObject([{ worker: 'a', recoveredMs: 3_000 }]);
-    expect(history.isOpen('a')).toBe(false);
-    expect(history.figures().handoversMs).toEqual([]);
+    expect(history.awaitsTakeover('a')).toBe(false);
+    expect(history.stats().handoversMs).toEqual([]);
   });
 
   it("counts a late write as stale, and as an overlap only if the sender's lock was still valid", () => {
@@ -51,16 +51,16 @@ describe('the history of the demo', () => {
     history.record(seen(0, 'a', 'read', 1n));
     history.record(seen(10, 'b', 'open', 2n));
     history.record({ ...seen(20, 'a', 'write', 1n), valid: false, accepted: false });
-    expect(history.figures()).toMatchObject({ staleRefused: 1, overlaps: 0 });
+    expect(history.stats()).toMatchObject({ staleRefused: 1, overlaps: 0 });
     history.record({ ...seen(30, 'a', 'write', 1n), accepted: false });
-    expect(history.figures()).toMatchObject({ staleRefused: 2, overlaps: 1 });
+    expect(history.stats()).toMatchObject({ staleRefused: 2, overlaps: 1 });
   });
 
   it('counts two holders with the same token as an overlap', () => {
     const history = new History();
     history.record(seen(0, 'a', 'open', 1n));
     history.record(seen(1, 'b', 'open', 1n));
-    expect(history.figures().overlaps).toBe(1);
+    expect(history.stats().overlaps).toBe(1);
   });
 
   it('summarizes handovers, crashes, freezes and overlaps', () => {
@@ -70,7 +70,7 @@ describe('the history of the demo', () => {
     history.interrupt({ how: 'killed', worker: 'b', resource: 'account', at: 50 });
     history.record(seen(3_250, 'a', 'open', 3n));
     history.interrupt({ how: 'frozen', worker: 'a', resource: 'account', at: 3_300 });
-    expect(summaryLines(history.figures()).join('\n')).toMatchInlineSnapshot(`
+    expect(summaryLines(history.stats()).join('\n')).toMatchInlineSnapshot(`
       "  1 handover  median 4.0 ms, from one holder's last write to the next one's start
         1 crash     lock taken over after 3.2 s
         1 freeze    1 of them not yet recovered at the end

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import type { Board } from '../../../../demo/board.ts';
-import { Player } from '../../../../demo/player.ts';
-import type { Moment } from '../../../../demo/story.ts';
+import { ManualControls } from '../../../../demo/player.ts';
+import type { WorkerStep } from '../../../../demo/story.ts';
 
 const board = {
   workers: [
@@ -11,13 +11,13 @@ const board = {
   orders: { turns: 0, servers: [{ name: 'lock-server-1', state: 'running' }] },
 } as unknown as Board;
 
-function moment(worker: string, kind: 'open' | 'read'): Moment {
+function moment(worker: string, kind: 'open' | 'read'): WorkerStep {
   return { worker, kind, resource: 'account', accepted: true };
 }
 
 it("a button injects its fault between a worker's read and write, or immediately if the worker is frozen", () => {
   const stage = { kill: vi.fn(), freeze: vi.fn(), thaw: vi.fn(), killServer: vi.fn() };
-  const player = new Player({ ...stage, board: () => board });
+  const player = new ManualControls({ ...stage, board: () => board });
   expect(player.press('freeze worker-9')).toBeUndefined();
   expect(player.begun.aborted).toBe(false);
   player.press('freeze worker-1');

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Board } from '../../../../demo/board.ts';
 import type { DemoEvent } from '../../../../demo/events.ts';
 import { liveFrame } from '../../../../demo/live-frame.ts';
-import { lineOf, panelOf, type Played } from '../../../../demo/panel.ts';
+import { lineOf, panelOf, type ManualState } from '../../../../demo/panel.ts';
 import type { Paint } from '../../../../src/cli-runtime/output/paint.ts';
 
 const plain: Paint = (_colour, text) => text;
@@ -10,7 +10,7 @@ const SCREEN = { columns: 80, rows: 24 };
 
 const PAGE = `http://127.0.0.1:41893/?key=${'k'.repeat(43)}`;
 
-const calm: Board = {
+const baseline: Board = {
   elapsed: 18_400,
   total: 60_000,
   ttlSeconds: 3,
@@ -73,12 +73,12 @@ const calm: Board = {
   ],
 };
 
-const struck: Board = {
-  ...calm,
-  workers: calm.workers.map((worker) =>
+const withFaults: Board = {
+  ...baseline,
+  workers: baseline.workers.map((worker) =>
     worker.name === 'worker-5' ? { ...worker, state: 'frozen' } : worker,
   ),
-  lock: { ...calm.lock, state: 'frozen', queue: [] },
+  lock: { ...baseline.lock, state: 'frozen', queue: [] },
   leader: { leader: 'worker-2', state: 'dead', ledMs: 1_000, term: 1 },
   orders: {
     turns: 1,
@@ -90,7 +90,7 @@ const struck: Board = {
 };
 
 const nothing: Board = {
-  ...calm,
+  ...baseline,
   elapsed: 0,
   workers: [],
   lock: { holder: undefined, state: 'dead', heldMs: undefined, fence: undefined, queue: [] },
@@ -105,8 +105,8 @@ function frame(board: Board): string[] {
 }
 
 /** Returns the lines of the frame that differ from the baseline board's frame. */
-function news(board: Board): string {
-  const known = frame(calm);
+function changedLines(board: Board): string {
+  const known = frame(baseline);
   return frame(board)
     .filter((line) => !known.includes(line))
     .join('\n');
@@ -114,7 +114,7 @@ function news(board: Board): string {
 
 describe('the live view', () => {
   it('shows the holder, the waiters, the leader and recent events on one screen', () => {
-    expect(frame(calm).join('\n')).toMatchInlineSnapshot(`
+    expect(frame(baseline).join('\n')).toMatchInlineSnapshot(`
       "leasehold demo  5 processes share a lock and elect a leader         0:18 of 1:00
 
       lock      worker-5 holds it for 0.2 s, fence 12845056
@@ -143,7 +143,7 @@ describe('the live view', () => {
   });
 
   it('shows a frozen holder and a dead leader', () => {
-    expect(news(struck)).toMatchInlineSnapshot(`
+    expect(changedLines(withFaults)).toMatchInlineSnapshot(`
       "lock      worker-5 is frozen and holds it until its ttl is over
       next      nobody waits
       leader    worker-2 is dead and leads until its ttl is over
@@ -155,7 +155,7 @@ describe('the live view', () => {
   });
 
   it('shows placeholders before the first event', () => {
-    expect(news(nothing)).toMatchInlineSnapshot(`
+    expect(changedLines(nothing)).toMatchInlineSnapshot(`
       "leasehold demo  5 processes share a lock and elect a leader         0:00 of 1:00
       lock      nobody holds it
       next      nobody waits
@@ -173,14 +173,14 @@ describe('the live view', () => {
     { columns: 200, rows: 60 },
     { columns: 1, rows: 1 },
   ])('fits into $columns x $rows', ({ columns, rows }) => {
-    const lines = liveFrame(struck, { columns, rows }, plain);
+    const lines = liveFrame(withFaults, { columns, rows }, plain);
     expect(lines.length).toBeLessThanOrEqual(rows);
     expect(Math.max(...lines.map(({ length }) => length))).toBeLessThanOrEqual(columns);
   });
 
   it('wraps a long command so that it can still be pasted into a shell', () => {
     const kubeconfig = `/var/folders/${'x'.repeat(60)}/T/leasehold-demo-a1B2c3/kubeconfig`;
-    const lines = liveFrame({ ...calm, kubeconfig }, SCREEN, plain);
+    const lines = liveFrame({ ...baseline, kubeconfig }, SCREEN, plain);
     expect(lines).toHaveLength(24);
     const copied = lines.join('\n').replaceAll('\\\n', '');
     expect(copied).toContain(`kubectl --kubeconfig ${kubeconfig} get leases -w`);
@@ -188,28 +188,28 @@ describe('the live view', () => {
   });
 
   it('adds colours without changing the text or its width', () => {
-    const marked = liveFrame(struck, SCREEN, (colour, text) => `<${colour}>${text}</>`);
+    const marked = liveFrame(withFaults, SCREEN, (colour, text) => `<${colour}>${text}</>`);
     expect(marked.join('\n')).toContain('<red>worker-5</> is frozen and holds it');
     expect(marked.map((line) => line.replaceAll(/<[a-z/]+>/g, '').trimEnd())).toEqual(
-      liveFrame(struck, SCREEN, plain),
+      liveFrame(withFaults, SCREEN, plain),
     );
   });
 });
 
 const playing: Board = {
-  ...calm,
-  workers: calm.workers.map((worker) =>
+  ...baseline,
+  workers: baseline.workers.map((worker) =>
     worker.name === 'worker-3' ? { ...worker, state: 'frozen' } : worker,
   ),
-  orders: struck.orders,
+  orders: withFaults.orders,
 };
 
-const played: Played = {
+const played: ManualState = {
   chosen: new Map([['worker-1', 'freeze']]),
   frozenWith: new Map([['worker-3', 1_114_112n]]),
   happened: [],
   latest: undefined,
-  isStoryOver: true,
+  isManual: true,
 };
 
 function cards(): string[] {
@@ -221,7 +221,7 @@ function cards(): string[] {
   );
 }
 
-function hint(changes: Partial<Board>, more: Partial<Played> = {}): string {
+function hint(changes: Partial<Board>, more: Partial<ManualState> = {}): string {
   return panelOf({ ...playing, ...changes }, { ...played, ...more }).hint;
 }
 
@@ -252,7 +252,7 @@ describe('the page of the demo', () => {
       highest: 2n,
     };
     const hints = [
-      hint({ workers }, { chosen: none, isStoryOver: false }),
+      hint({ workers }, { chosen: none, isManual: false }),
       hint({ workers }, { chosen: none }),
       hint({ workers }),
       hint({ lock: frozenHolder }),

@@ -10,7 +10,7 @@ import { useDirectory } from '../../../support/directory.ts';
 const directory = useDirectory();
 const TAKEN = 'taken';
 
-interface Told {
+interface ClosingReport {
   readonly before: readonly string[];
   readonly during: readonly string[];
   readonly after: readonly string[];
@@ -39,11 +39,11 @@ it('close() leaves no timer, socket, listener or Lease, and the process exits by
     },
   );
   const exited = once(child, 'exit');
-  const [told, errors] = await Promise.all([text(child.stdout), text(child.stderr)]);
+  const [output, errors] = await Promise.all([text(child.stdout), text(child.stderr)]);
   expect(errors).toBe('');
   expect(await exited).toEqual([0, null]);
 
-  const { during, after, signals, outcomes, valid, ...first } = JSON.parse(told) as Told;
+  const { during, after, signals, outcomes, valid, ...first } = JSON.parse(output) as ClosingReport;
   expect(during.filter((name) => name === 'Timeout').length).toBeGreaterThan(20);
   expect(during.length).toBeGreaterThan(40);
   expect(after).toEqual(first.before);

@@ -4,7 +4,7 @@ import { ApiServer, connectToServer } from '../../../../src/testing/index.ts';
 import type { Leasehold } from '../../../../src/index.ts';
 import { isCollected } from '../../../../harness/util/collected.ts';
 
-const PATIENCE_MS = 300;
+const TIMEOUT_MS = 300;
 
 const CALLS: Record<string, (client: Leasehold, signal: AbortSignal) => Promise<unknown>> = {
   'Lock.tryAcquire': (client, signal) => client.lock('free').tryAcquire({ signal }),
@@ -22,10 +22,10 @@ it.each(Object.entries(CALLS))('%s does not retain the signal passed to it', asy
   const shutdown = new AbortController();
   const given = await (async () => {
     // Combine a timeout and a shutdown signal, as applications do. Node.js retains this signal if it is combined again.
-    const patience = AbortSignal.timeout(PATIENCE_MS);
-    const signal = AbortSignal.any([patience, shutdown.signal]);
+    const timeout = AbortSignal.timeout(TIMEOUT_MS);
+    const signal = AbortSignal.any([timeout, shutdown.signal]);
     await call(client, signal).catch(() => undefined);
-    if (!patience.aborted) await once(patience, 'abort');
+    if (!timeout.aborted) await once(timeout, 'abort');
     return new WeakRef(signal);
   })();
   expect(await isCollected(given)).toBe(true);

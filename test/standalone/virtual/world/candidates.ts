@@ -24,7 +24,7 @@ export function candidateOf(process: VirtualProcess, options?: ElectionOptions):
 }
 
 /** Creates a candidate that campaigns continuously, and leads in each term until it is asked to stop. */
-export function stands(world: World, name: string, options?: ElectionOptions): Candidate {
+export function runCandidate(world: World, name: string, options?: ElectionOptions): Candidate {
   const standing = candidate(world, name, options);
   void standing.election.run(({ signal }) => firstAbort(signal));
   return standing;
@@ -36,26 +36,26 @@ export function leaseOf({ store }: World): Lease {
 }
 
 /** Sets up a single candidate `a` that has not started campaigning. */
-export function alone(options?: ElectionOptions) {
+export function soleCandidate(options?: ElectionOptions) {
   const { world, time } = new World();
   return { world, time, ...candidate(world, 'a', options) };
 }
 
 /** Sets up candidates `a`, with the given options, and `b`. Neither has started campaigning. */
-export function unled(options?: ElectionOptions, world = new World()) {
+export function withoutLeader(options?: ElectionOptions, world = new World()) {
   const { time, store } = world;
   return { world, time, store, a: candidate(world, 'a', options), b: candidate(world, 'b') };
 }
 
 /** Sets up an election in which `a` leads and `b` has not started campaigning. */
-export async function led(world?: World) {
-  const given = unled({}, world);
+export async function withLeader(world?: World) {
+  const given = withoutLeader({}, world);
   return { ...given, term: await given.time.settled(given.a.lead()) };
 }
 
 /** Sets up an election in which `a` leads and `b` has campaigned for `stoodFor` milliseconds. */
 export async function contested(stoodFor: number) {
-  const given = await led();
+  const given = await withLeader();
   const waiting = given.b.lead();
   await given.time.advance(stoodFor);
   return { ...given, waiting };

@@ -7,7 +7,7 @@ import type { World } from './world.ts';
 export const UNTIL_FIRST_MS = 20_000;
 export const EVERY_MINUTE: OnceOptions = { every: '1m', atMost: '30s' };
 
-interface Done {
+interface RunLog {
   readonly by: string;
   readonly tick: string;
   readonly at: number;
@@ -15,23 +15,23 @@ interface Done {
 }
 
 /** A set of processes that run the same job, and a log of their runs. */
-export class Crew {
+export class JobRunners {
   readonly world: World;
-  readonly done: Done[] = [];
-  readonly lives: Promise<void>[] = [];
+  readonly done: RunLog[] = [];
+  readonly loops: Promise<void>[] = [];
 
   constructor(world: World) {
     this.world = world;
   }
 
-  hire(name: string, options = EVERY_MINUTE, how: ProcessOptions = {}): VirtualProcess {
+  start(name: string, options = EVERY_MINUTE, how: ProcessOptions = {}): VirtualProcess {
     const process = this.world.process(name, how);
     const job = process.schedules.job('report', options);
     const run = (its: ScheduledRun): unknown => {
       this.note(name, its);
       return this.work(name, its);
     };
-    this.lives.push(job.run(run));
+    this.loops.push(job.run(run));
     return process;
   }
 

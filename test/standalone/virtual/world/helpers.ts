@@ -41,7 +41,7 @@ export function on(process: string, verb?: Verb, name?: string) {
 }
 
 /** The response of the guard when the given rule denies a request. */
-export function guardSays(rule: string): Fault {
+export function guardDenial(rule: string): Fault {
   const message = `denied request: leasehold-guard/${rule}: held by another`;
   return { ...FORBIDDEN, message };
 }
@@ -80,7 +80,7 @@ export function collected<T, R>(values: AsyncIterable<T>, read: (value: T) => R)
 }
 
 /** `done`, or the code of the error with which the promise was rejected. */
-export function endOf(promise: Promise<unknown>): Promise<string> {
+export function outcomeOf(promise: Promise<unknown>): Promise<string> {
   return promise.then(
     () => 'done',
     (error: unknown) => (error as { code?: string }).code ?? String(error),

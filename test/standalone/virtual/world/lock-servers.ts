@@ -12,7 +12,7 @@ export const LOCK = 'order-17';
 export const PARTITION = `${SERVICE}.server.partition-${String(partitionOf(LOCK))}`;
 /** A server that shuts down hands over the lock's partition after this delay. */
 export const TURN_MS = partitionOf(LOCK) * STAGGER_MS;
-const TOLD = 'leasehold.dev/partition';
+const PARTITION_ANNOTATION = 'leasehold.dev/partition';
 
 /** A lock server that runs until `handOver` is called. */
 export interface Server {
@@ -55,7 +55,7 @@ export class ServerWorld extends World {
   }
 
   /** Revokes the sessions of a process, whether or not it is really dead. */
-  blank({ name }: VirtualProcess): void {
+  revokeSessions({ name }: VirtualProcess): void {
     for (const lease of this.store.names().filter((one) => one.startsWith(`${name}-`))) {
       this.store.editByHand(lease, {}, { holderIdentity: '' });
     }
@@ -64,21 +64,21 @@ export class ServerWorld extends World {
   /** Crashes a server and revokes its sessions, as its supervisor would. */
   crash({ process }: Server): void {
     process.crash();
-    this.blank(process);
+    this.revokeSessions(process);
   }
 
   /** The state that the owner of the lock's partition stores for its successor. Setting it simulates a manual edit. */
-  get told(): string {
-    return must(this.store.peek(PARTITION)).metadata.annotations?.[TOLD] ?? '';
+  get partitionState(): string {
+    return must(this.store.peek(PARTITION)).metadata.annotations?.[PARTITION_ANNOTATION] ?? '';
   }
 
-  set told(text: string) {
-    this.store.editByHand(PARTITION, { annotations: { [TOLD]: text } });
+  set partitionState(text: string) {
+    this.store.editByHand(PARTITION, { annotations: { [PARTITION_ANNOTATION]: text } });
   }
 
   /** Removes the client list from the partition state, as if the owner did not store one. */
   removeList(): void {
-    this.told = this.told.replace(/ clients=\S*/, '');
+    this.partitionState = this.partitionState.replace(/ clients=\S*/, '');
   }
 
   /** Waits for the next grant. Fails if it comes while the previous hold is still valid, or never comes. */
@@ -107,14 +107,14 @@ export function served(options: ProcessOptions = {}): ServedWorld {
 }
 
 /** Sets up a server, with client `a` holding the lock. */
-export async function occupied(options: ProcessOptions = {}) {
+export async function withHolder(options: ProcessOptions = {}) {
   const world = served(options);
   return Object.assign(world, { held: await world.time.settled(acquire(world.a)) });
 }
 
 /** Sets up a server, with client `a` holding the lock and client `b` having waited for `waitedFor` milliseconds. */
-export async function awaited(waitedFor: number, options: ProcessOptions = {}) {
-  const world = await occupied(options);
+export async function withWaiter(waitedFor: number, options: ProcessOptions = {}) {
+  const world = await withHolder(options);
   const next = acquire(world.b);
   await world.time.advance(waitedFor);
   return Object.assign(world, { next });

@@ -3,17 +3,17 @@ import type { HoldSpec } from '../../../../src/primitives/lock/context.ts';
 import { World } from './world.ts';
 
 /** The options with which the holder acquires the lock, and optionally an existing world to use. */
-type Given<In> = AcquireOptions & { readonly ask?: HoldSpec; readonly world?: In };
+type LockedOptions<In> = AcquireOptions & { readonly ask?: HoldSpec; readonly world?: In };
 
 /** Sets up a world in which process `a` holds lock `x`. */
-export async function locked<In extends World>(given: Given<In> = {}) {
+export async function locked<In extends World>(given: LockedOptions<In> = {}) {
   const { world = new World() as In, ask, ...options } = given;
   const held = await world.time.settled(world.a.acquire('x', options, ask));
   return Object.assign(world, { held });
 }
 
 /** Like {@link locked}, and process `b` has waited for the lock for `waitedFor` milliseconds. */
-export async function contended<In extends World>(waitedFor: number, given?: Given<In>) {
+export async function contended<In extends World>(waitedFor: number, given?: LockedOptions<In>) {
   const world = await locked(given);
   const waiting = world.b.acquire('x');
   await world.time.advance(waitedFor);

@@ -1,4 +1,4 @@
-import { refused } from '../../../../src/sidecar/refusal.ts';
+import { toErrorResponse } from '../../../../src/sidecar/refusal.ts';
 import { readRequest } from '../../../../src/sidecar/request.ts';
 import { Sidecar } from '../../../../src/sidecar/sidecar.ts';
 import type { TestCluster } from '../../../../src/testing/test-cluster.ts';
@@ -38,7 +38,7 @@ export class SidecarPod {
       const { status, json } = await this.sidecar.handle(call, { arrivedAt: this.now, gone });
       return { ...(json as object), status };
     } catch (error) {
-      const { status, code } = refused(error);
+      const { status, code } = toErrorResponse(error);
       return { status, code };
     }
   }

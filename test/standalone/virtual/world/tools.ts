@@ -1,24 +1,24 @@
 import type { Lease } from '../../../../src/protocol/lease.ts';
-import type { Workshop } from '../../../../src/kube/lease/compare-and-swap.ts';
+import type { CasContext } from '../../../../src/kube/lease/compare-and-swap.ts';
 import type { ListLeases } from '../../../../src/admin/repair/revoke.ts';
 import { readSession, type PresentSession } from '../../../../src/session/session-state.ts';
-import type { Host } from '../../../../src/testing/virtual/host.ts';
+import type { VirtualHost } from '../../../../src/testing/virtual/host.ts';
 import { must, sessionOf } from './helpers.ts';
 import type { World } from './world.ts';
 
 /** The dependencies of admin commands, which run in a separate process named `op`. */
-interface Tools {
-  readonly workshop: Workshop;
+interface AdminTools {
+  readonly casContext: CasContext;
   readonly list: ListLeases;
-  readonly host: Host;
+  readonly host: VirtualHost;
 }
 
-export function tools(world: World): Tools {
-  const { workshop, host } = world.process('op');
-  world.registry.person('op');
+export function adminTools(world: World): AdminTools {
+  const { casContext, host } = world.process('op');
+  world.registry.markAdministrator('op');
   const list: ListLeases = () =>
     Promise.resolve(world.store.names().map((name) => peek(world, name)));
-  return { workshop, list, host };
+  return { casContext, list, host };
 }
 
 /** Returns a copy of the stored Lease. Throws if it does not exist. */
@@ -29,11 +29,11 @@ export function peek(world: World, name: string): Lease {
 /** Reads the session of a process as an admin command does. Throws if it is not present. */
 export async function present(
   world: World,
-  workshop: Workshop,
+  casContext: CasContext,
   process: string,
 ): Promise<PresentSession> {
   const { name } = sessionOf(world, process).metadata;
-  const session = await world.time.settled(readSession(workshop, name));
+  const session = await world.time.settled(readSession(casContext, name));
   if (session.state !== 'present') throw new Error(session.state);
   return session;
 }

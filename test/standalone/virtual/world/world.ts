@@ -3,7 +3,7 @@ import type { Held } from '../../../../src/primitives/lock/held.ts';
 import type { Fault, SentRequest } from '../../sim/world/network.ts';
 import type { VirtualProcess } from '../../sim/world/process.ts';
 import { World as SimulatedWorld } from '../../sim/world/world.ts';
-import { Crew } from './crew.ts';
+import { JobRunners } from './crew.ts';
 
 /**
  * The simulated cluster for tests that inject their own faults. Processes are created on first access, as in
@@ -12,8 +12,8 @@ import { Crew } from './crew.ts';
 export class World extends SimulatedWorld {
   readonly world = this;
 
-  get crew(): Crew {
-    return new Crew(this);
+  get crew(): JobRunners {
+    return new JobRunners(this);
   }
 
   get a(): VirtualProcess {
@@ -38,13 +38,13 @@ export class World extends SimulatedWorld {
 
   /** Injects faults. The test fails if no request meets one, because it would then have tested nothing. */
   override inject(choose: (request: SentRequest) => Fault | undefined): () => void {
-    let befell = false;
+    let wasHit = false;
     onTestFinished(() => {
-      if (!befell) throw new Error('no request has met a fault that was injected');
+      if (!wasHit) throw new Error('no request has met a fault that was injected');
     });
     return super.inject((request) => {
       const fault = choose(request);
-      befell ||= fault !== undefined;
+      wasHit ||= fault !== undefined;
       return fault;
     });
   }
@@ -62,7 +62,7 @@ export class World extends SimulatedWorld {
   }
 
   /** Pauses the process for `duration` milliseconds. */
-  async standstill({ host }: VirtualProcess, duration: number): Promise<void> {
+  async pauseFor({ host }: VirtualProcess, duration: number): Promise<void> {
     host.pause();
     await this.time.advance(duration);
     host.resume();
@@ -83,7 +83,7 @@ export class World extends SimulatedWorld {
   }
 
   /** Releases the lock as soon as it is granted, which has to be within `limit` milliseconds. */
-  async passOn(waiting: Promise<Held>, limit?: number): Promise<void> {
+  async acquireAndRelease(waiting: Promise<Held>, limit?: number): Promise<void> {
     const held = await this.time.settled(waiting, limit);
     await this.time.settled(held.release());
   }

@@ -5,7 +5,7 @@ export const death: Rules = {
     rule: 'Revoked: the session is dead',
     without: 'Waiters wait forever for a revoked session.',
     file: 'src/session/watched-session.ts',
-    find: 'isBlank(lease) && isSession(lease)',
+    find: "isSessionRevoked(lease) && isSession(lease)",
     replace: 'false',
     shownBy: { test: 'test/standalone/virtual/death.test.ts' },
   },
@@ -17,8 +17,8 @@ export const death: Rules = {
     replace: 'since + spread',
     also: [
       {
-        find: 'this.#parts.clock.now() - since < this.#ttl',
-        replace: 'this.#parts.clock.now() < since',
+        find: "this.#deps.clock.now() - since < this.#ttl",
+        replace: "this.#deps.clock.now() < since",
       },
     ],
     shownBy: { scenario: 'locks', seeds: [1, 40] },
@@ -32,8 +32,8 @@ export const death: Rules = {
     replace: 'since + this.#ttl / 2 + spread',
     also: [
       {
-        find: 'this.#parts.clock.now() - since < this.#ttl',
-        replace: 'this.#parts.clock.now() - since < this.#ttl / 2',
+        find: "this.#deps.clock.now() - since < this.#ttl",
+        replace: "this.#deps.clock.now() - since < this.#ttl / 2",
       },
     ],
     shownBy: { scenario: 'locks', seeds: [1, 40] },
@@ -60,11 +60,11 @@ export const death: Rules = {
     without:
       "The owner renews between the observer's read and the revocation. It relies on that renewal, but others count the session as dead.",
     file: 'src/session/watched-session.ts',
-    find: 'this.#api.replace(blank, { fieldManager: REVOKER.waiter })',
+    find: "this.#api.replace(revokedLease, { fieldManager: REVOKER.waiter })",
     replace: `
       this.#api.patch(
         this.name,
-        { metadata: { uid: this.uid }, spec: { holderIdentity: '', renewTime: blank.spec?.renewTime } },
+        { metadata: { uid: this.uid }, spec: { holderIdentity: '', renewTime: revokedLease.spec?.renewTime } },
         { fieldManager: REVOKER.waiter },
       )
     `,
@@ -77,7 +77,7 @@ export const death: Rules = {
     file: 'src/session/watched-session.ts',
     find: 'if (lease?.metadata.uid === this.uid) {',
     replace: `
-      if (this.#sighting.seen === 'missing') {
+      if (this.#observation.seen === 'missing') {
         this.#die();
         return;
       }
@@ -89,7 +89,7 @@ export const death: Rules = {
     rule: 'dead one TTL after a read has shown that',
     without: 'A false watch event makes a live session count as dead while it cannot be read.',
     file: 'src/session/watched-session.ts',
-    find: "read || this.#sighting.seen !== 'missing'",
+    find: "read || this.#observation.seen !== 'missing'",
     replace: 'true',
     shownBy: { test: 'test/standalone/virtual/death.test.ts' },
   },
@@ -98,8 +98,8 @@ export const death: Rules = {
     without:
       'A delayed request adds the entry of a finished attempt, which blocks the lock as long as its process lives.',
     file: 'src/session/watched-session.ts',
-    find: 'return this.#void.has(attempt);',
-    replace: 'return this.#isDead() && this.#void.has(attempt);',
+    find: "return this.#abandoned.has(attempt);",
+    replace: "return this.#isDead() && this.#abandoned.has(attempt);",
     shownBy: { scenario: 'locks', seeds: [1, 40] },
   },
   'try-once-by-server-clock': {
@@ -137,23 +137,23 @@ export const death: Rules = {
     rule: 'A supervisor, or a person who revokes a session, leaves the entry to waiters',
     without: 'The supervisor passes on the locks of its child before their lock-delay is over.',
     file: 'src/supervisor/reclaim.ts',
-    find: 'isIts(entry) && lockDelayOf(entry) === 0',
-    replace: 'isIts(entry)',
+    find: "isOwnEntry(entry) && lockDelayOf(entry) === 0",
+    replace: "isOwnEntry(entry)",
     shownBy: { test: 'test/standalone/virtual/lock-delay.test.ts' },
   },
   'sighting-per-wait': {
     rule: 'What a process has seen of a session outlives its attempts',
     without: 'Processes that always wait for less than a TTL never get the lock of a dead holder.',
     file: 'src/session/watched-session.ts',
-    find: 'readonly #sighting = new Sighting();',
-    replace: '#sighting = new Sighting();',
+    find: "readonly #observation = new Observation();",
+    replace: "#observation = new Observation();",
     also: [
       {
         find: 'if (this.#followers === 0) this.stop();',
         replace: `
           if (this.#followers > 0) return;
           this.stop();
-          this.#sighting = new Sighting();
+          this.#observation = new Observation();
         `,
       },
     ],
@@ -189,7 +189,7 @@ export const death: Rules = {
     rule: 'The revoker deletes a revoked session',
     without: 'Each process that dies leaves a Lease.',
     file: 'src/session/deaths.ts',
-    find: 'void => this.#buryLater(lease, keepFor)',
+    find: "void => this.#deleteLater(lease, keepFor)",
     replace: 'void => undefined',
     shownBy: { test: 'test/standalone/virtual/death.test.ts' },
   },

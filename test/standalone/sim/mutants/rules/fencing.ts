@@ -45,8 +45,8 @@ export const fencing: Rules = {
     rule: 'at 65,535 the process releases the lock',
     without: 'Turn 65,536 has the token of the next grant.',
     file: 'src/primitives/lock/holder-entry.ts',
-    find: 'this.valid && this.#turns < MOST_TURNS',
-    replace: 'this.valid && this.#turns < MOST_TURNS * 16n',
+    find: "this.valid && this.#turns < MAX_TURNS",
+    replace: "this.valid && this.#turns < MAX_TURNS * 16n",
     shownBy: { test: 'test/standalone/virtual/cohort.test.ts' },
   },
   'term-fence-by-transitions': {
@@ -100,23 +100,21 @@ export const fencing: Rules = {
         replace: `
           const confirmed = await release(this.#target, this.#grant.attempt);
           if (confirmed || !this.#grant.attempt.session.valid) this.#end();
-          return confirmed || this.#isOver();
+          return confirmed || this.#hasEnded();
         `,
       },
       {
         file: 'src/primitives/lock/cohort.ts',
-        find: `
-          try {
-            return await this.#track(entry.release());
-          } finally {
-            this.#entries.delete(entry);
-            this.#expire(entry.attempt);
-          }
-        `,
+        find: `try {
+      return await this.#track(entry.release());
+    } finally {
+      this.#entries.delete(entry);
+      this.#scheduleCleanup(entry.attempt);
+    }`,
         replace: `
           let confirmed = await this.#track(entry.release());
           const next = confirmed || !entry.valid ? undefined : this.#waiters.take();
-          next?.resolve(entry.give(this, next, 'local'));
+          next?.resolve(entry.createHold(this, next, 'local'));
           if (next) return false;
           while (!confirmed) confirmed = await entry.release();
           this.#entries.delete(entry);
@@ -130,11 +128,11 @@ export const fencing: Rules = {
     rule: 'A patch that removes a holder names an attempt whose release was sent',
     without: 'A client that cancels a wait removes the holder.',
     file: 'src/primitives/lock/release.ts',
-    find: 'const outcome = await patchOut(target, attempt, record.uid);',
+    find: "const outcome = await removeEntries(target, attempt, record.uid);",
     replace: `
       const [holder] = record.holders;
-      if (holder) await patchOut(target, { ...attempt, id: holder.id }, record.uid);
-      const outcome = await patchOut(target, attempt, record.uid);
+      if (holder) await removeEntries(target, { ...attempt, id: holder.id }, record.uid);
+      const outcome = await removeEntries(target, attempt, record.uid);
     `,
     shownBy: { scenario: 'doubt', seeds: [1, 60] },
   },
@@ -142,7 +140,7 @@ export const fencing: Rules = {
     rule: 'It opens a watch in the first way that the server accepts',
     without: 'If etcd reports no progress, no watch ever begins, and the client polls all locks.',
     file: 'src/kube/lease/lease-watch.ts',
-    find: "{ query: { resourceVersion: '0' }, tellsStateNow: false, hasBookmarks: false },",
+    find: "{ query: { resourceVersion: '0' }, sendsInitialState: false, hasBookmarks: false },",
     replace: '',
     shownBy: { test: 'test/standalone/virtual/watch-dialects.test.ts' },
   },
@@ -150,8 +148,8 @@ export const fencing: Rules = {
     rule: 'the client reads the Lease every 2 to 15 s until the watch has shown it',
     without: 'Behind a proxy that holds back watches, a waiter learns of its grant after minutes.',
     file: 'src/kube/lease/stand-in-reads.ts',
-    find: 'const PATIENCE_MS = 2_000;',
-    replace: 'const PATIENCE_MS = 1e12;',
+    find: "const MAX_WATCH_LAG_MS = 2_000;",
+    replace: "const MAX_WATCH_LAG_MS = 1e12;",
     shownBy: { test: 'test/standalone/virtual/watch-dialects.test.ts' },
   },
 };

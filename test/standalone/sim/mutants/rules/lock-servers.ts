@@ -7,8 +7,8 @@ export const lockServers: Rules = {
     without:
       'A server that is cut off from the API servers confirms locks that the next owner grants to others.',
     file: 'src/lock-server/server/connection.ts',
-    find: 'this.#owner.mayAnswerFor(speaksFor)',
-    replace: 'this.#owner.mayAnswerFor(0)',
+    find: "this.#owner.ownsAll(partitionMask)",
+    replace: "this.#owner.ownsAll(0)",
     shownBy: { test: 'test/standalone/unit/server-connection.test.ts' },
   },
   'server-answers-after-its-release': {
@@ -45,8 +45,8 @@ export const lockServers: Rules = {
     without:
       'The server crashes before it has listed a holder, and the next owner grants the lock to another client.',
     file: 'src/lock-server/server/admission.ts',
-    find: 'if (this.#named.add(client)) {',
-    replace: 'if (this.#named.add(client) || this.#named) {',
+    find: "if (this.#registry.add(client)) {",
+    replace: "if (this.#registry.add(client) || this.#registry) {",
     shownBy: { test: 'test/standalone/virtual/lock-server-crash.test.ts' },
   },
   'server-lets-some-messages-pass': {
@@ -55,7 +55,7 @@ export const lockServers: Rules = {
       'A client requests a lock and cancels. The server handles the cancellation first, and grants a lock that is never released.',
     file: 'src/lock-server/server/admission.ts',
     find: 'if (waiting) {',
-    replace: 'if (waiting && asksForLocks(message)) {',
+    replace: "if (waiting && requestsLocks(message)) {",
     shownBy: { test: 'test/standalone/unit/server-host.test.ts' },
   },
   'server-ignores-the-list-under-way': {
@@ -63,7 +63,7 @@ export const lockServers: Rules = {
     without:
       'A client returns while a list without it is being written. The server crashes, and other clients get its locks.',
     file: 'src/lock-server/server/named.ts',
-    find: '!this.#sent?.names || mayHaveAny(this.#sent.names, client)',
+    find: "!this.#inFlight?.names || isListedWithAnyLock(this.#inFlight.names, client)",
     replace: 'true',
     shownBy: { test: 'test/standalone/unit/server-named.test.ts' },
   },
@@ -80,8 +80,8 @@ export const lockServers: Rules = {
     without:
       'A client gets another lock after a while. The server crashes, and the next one grants that lock to others.',
     file: 'src/lock-server/server/named.ts',
-    find: 'left !== undefined && left.held === undefined',
-    replace: 'left !== undefined',
+    find: "clientLocks !== undefined && clientLocks.held === undefined",
+    replace: "clientLocks !== undefined",
     shownBy: { test: 'test/standalone/virtual/quiet-clients.test.ts' },
   },
   'server-lists-what-quiet-clients-hold': {
@@ -101,8 +101,8 @@ export const lockServers: Rules = {
     without:
       'A client has still not reported what it holds, and is listed without locks. If this owner crashes, too, others get them.',
     file: 'src/lock-server/server/admission.ts',
-    find: 'if (this.#lookedAt === undefined) return;',
-    replace: 'this.#lookedAt ??= clock.now();',
+    find: "if (this.#checkedAt === undefined) return;",
+    replace: "this.#checkedAt ??= clock.now();",
     shownBy: { test: 'test/standalone/virtual/quiet-clients.test.ts' },
   },
   'server-takes-the-list-for-removed': {
@@ -110,10 +110,10 @@ export const lockServers: Rules = {
     without:
       'The server crashes, and the next owner finds the old list, which lacks the newer clients.',
     file: 'src/lock-server/server/named.ts',
-    find: 'if (this.#stored && !mayHaveAny(this.#stored, client)) return false;',
+    find: "if (this.#stored && !isListedWithAnyLock(this.#stored, client)) return false;",
     replace: `
-      if (this.#sent && !this.#sent.names) return true;
-      if (this.#stored && !mayHaveAny(this.#stored, client)) return false;
+      if (this.#inFlight && !this.#inFlight.names) return true;
+      if (this.#stored && !isListedWithAnyLock(this.#stored, client)) return false;
     `,
     shownBy: { test: 'test/standalone/unit/server-named.test.ts' },
   },
@@ -130,7 +130,7 @@ export const lockServers: Rules = {
     without:
       'A server that stops soon after a crash lists only the clients that have reconnected. The next owner grants the locks of the others.',
     file: 'src/lock-server/server/partition.ts',
-    find: 'if (this.isRecovering && !this.#awaited) return undefined;',
+    find: "if (this.isRecovering && !this.#recovery) return undefined;",
     replace: '',
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
@@ -177,8 +177,8 @@ export const lockServers: Rules = {
     without:
       'A paused process reads an old response, and relies on its locks for longer than the server keeps them.',
     file: 'src/lock-server/client/seat.ts',
-    find: 'sentAt + COUNTS * this.link.ttl',
-    replace: 'this.clock.now() + COUNTS * this.link.ttl',
+    find: "sentAt + VALIDITY_FRACTION * this.connection.ttl",
+    replace: "this.clock.now() + VALIDITY_FRACTION * this.connection.ttl",
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
   'served-hold-without-session': {
@@ -203,7 +203,7 @@ export const lockServers: Rules = {
     rule: 'A grant that is revoked before the client relies on it does not count',
     without: 'Somebody takes a lock by force, and two processes hold it, one of them forever.',
     file: 'src/lock-server/client/seat.ts',
-    find: "want?.state !== 'waits' && want?.state !== 'granted'",
+    find: "attempt?.state !== 'waits' && attempt?.state !== 'granted'",
     replace: 'true',
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
@@ -211,8 +211,8 @@ export const lockServers: Rules = {
     rule: 'The server forgets a client, and frees its locks, when it has read nothing from it for the longest TTL',
     without: 'Another process gets the lock while the client still relies on the last response.',
     file: 'src/lock-server/server/partition-host.ts',
-    find: 'now - client.heardAt >= this.#options.ttl',
-    replace: 'now - client.heardAt >= this.#options.ttl / 2',
+    find: "now - client.lastMessageAt >= this.#options.ttl",
+    replace: "now - client.lastMessageAt >= this.#options.ttl / 2",
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
   'server-promise-forgotten': {
@@ -228,8 +228,8 @@ export const lockServers: Rules = {
     rule: 'A missing session and a closed connection prove nothing',
     without: 'Somebody deletes the session of a living client, and others get its locks at once.',
     file: 'src/lock-server/server/serve.ts',
-    find: 'const UNSEEN_SECONDS = 3_600;',
-    replace: 'const UNSEEN_SECONDS = 0;',
+    find: "const WATCH_TTL_SECONDS = 3_600;",
+    replace: "const WATCH_TTL_SECONDS = 0;",
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
   'server-grants-before-recovery': {
@@ -245,7 +245,7 @@ export const lockServers: Rules = {
     rule: 'The recovery ends earlier when every client on the list has sent a hello or a goodbye, or is proven dead',
     without: 'In a rolling update, clients that find the next owner late lose their locks.',
     file: 'src/lock-server/server/awaited.ts',
-    find: 'if (left.held?.size === 0) continue;',
+    find: "if (clientLocks.held?.size === 0) continue;",
     replace: 'continue;',
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
@@ -262,10 +262,8 @@ export const lockServers: Rules = {
     without:
       'The holder becomes a reader beside others, and resources still accept its late writes.',
     file: 'src/lock-server/server/partition.ts',
-    find: `
-      entry.mode = 'shared';
-      this.#count(entry);
-    `,
+    find: `entry.mode = 'shared';
+    this.#assignToken(entry);`,
     replace: "entry.mode = 'shared';",
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
@@ -313,7 +311,7 @@ export const lockServers: Rules = {
     without:
       'Servers stop one after the other, and a client that has reached none of them loses its locks to others.',
     file: 'src/lock-server/server/partition.ts',
-    find: 'new Map(this.#awaited?.clients)',
+    find: "new Map(this.#recovery?.clients)",
     replace: 'new Map()',
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
@@ -359,13 +357,11 @@ export const lockServers: Rules = {
     without:
       'A client gives up its only lock while it has no connection, and the lock stays taken forever.',
     file: 'src/lock-server/client/seat.ts',
-    find: `
-      this.#cancelPatience = undefined;
-      this.#hello(link);
-    `,
+    find: `this.#cancelReleaseTimeout = undefined;
+    this.#sendHello(connection);`,
     replace: `
-      this.#cancelPatience = undefined;
-      if ([...this.#those('waits', 'granted', 'holds')].length > 0) this.#hello(link);
+      this.#cancelReleaseTimeout = undefined;
+      if ([...this.#inState('waits', 'granted', 'holds')].length > 0) this.#sendHello(connection);
     `,
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
@@ -374,7 +370,7 @@ export const lockServers: Rules = {
     without:
       'A connection breaks while a grant is in flight, and the client waits forever for a lock that it holds.',
     file: 'src/lock-server/server/partition.ts',
-    find: 'this.#tellGrant(known);',
+    find: "this.#sendGrant(known);",
     replace: ';',
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
@@ -392,13 +388,13 @@ export const lockServers: Rules = {
     without:
       'A client is cut off from the owner of its lock, and relies on the lock because another server responds.',
     file: 'src/lock-server/client/service.ts',
-    find: 'if (seat?.link === link) seat.confirmed(sentAt, epoch);',
-    replace: 'for (const each of this.#seats) each.confirmed(sentAt, epoch);',
+    find: "if (partitionClient?.connection === connection) partitionClient.confirmed(sentAt, epoch);",
+    replace: "for (const each of this.#partitions) each.confirmed(sentAt, epoch);",
     also: [
       {
         file: 'src/lock-server/client/seat.ts',
-        find: 'epoch !== this.#epoch || !this.#isHeard',
-        replace: '!this.#isHeard',
+        find: "epoch !== this.#epoch || !this.#isHelloAcked",
+        replace: "!this.#isHelloAcked",
       },
     ],
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
@@ -408,22 +404,20 @@ export const lockServers: Rules = {
     without:
       'A server grants a lock and then loses its partition. The grant arrives late, when another client holds the lock.',
     file: 'src/lock-server/client/service.ts',
-    find: 'if (seat?.link === link) seat.told(message);',
-    replace: 'seat?.told(message);',
+    find: "if (partitionClient?.connection === connection) partitionClient.handleMessage(message);",
+    replace: "partitionClient?.handleMessage(message);",
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
   'served-grant-without-validity': {
     rule: 'the client first waits for the response to a heartbeat',
     without: 'A paused process reads an old grant of a lock that another client holds now.',
     file: 'src/lock-server/client/seat.ts',
-    find: `
-      if (this.clock.now() < this.validUntil) {
-        this.#give(want);
-      }
-    `,
+    find: `if (this.clock.now() < this.validUntil) {
+      this.#deliverGrant(attempt);
+    }`,
     replace: `
       if (true) {
-        this.#give(want);
+        this.#deliverGrant(attempt);
       }
     `,
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
@@ -432,11 +426,9 @@ export const lockServers: Rules = {
     rule: 'A hold that has expired stays lost',
     without: 'A program is notified that it lost a lock, but holds it again after a reconnect.',
     file: 'src/lock-server/client/seat.ts',
-    find: `
-      for (const want of this.#those('holds')) {
-        this.#lose(want, 'no lock server has confirmed it in time');
-      }
-    `,
+    find: `for (const attempt of this.#inState('holds')) {
+      this.#abortHold(attempt, 'no lock server has confirmed it in time');
+    }`,
     replace: '',
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
@@ -472,7 +464,7 @@ export const lockServers: Rules = {
     find: 'this.#isClosed = true;',
     replace: `
       this.#isClosed = true;
-      for (const link of this.#links.values()) link.send(['bye']);
+      for (const connection of this.#connections.values()) connection.send(['bye']);
     `,
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },

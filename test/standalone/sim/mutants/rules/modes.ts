@@ -62,7 +62,7 @@ export const modes: Rules = {
     rule: 'Like a CREATE, this write may be in doubt',
     without: 'A wait is cancelled, and a late write adds its entry.',
     file: 'src/primitives/lock/acquisition.ts',
-    find: "this.#noteDoubt('enter', outcome);",
+    find: "this.#markIfInDoubt('enter', outcome);",
     replace: '',
     shownBy: { test: 'test/standalone/virtual/read-write-lock.test.ts' },
   },
@@ -96,7 +96,7 @@ export const modes: Rules = {
     without:
       'Programs that state different numbers of permits exclude each other, and get no error.',
     file: 'src/primitives/lock/disagreement.ts',
-    find: 'disputers(record, spec, context.deaths.isDead).length > 0',
+    find: "conflictingEntries(record, spec, context.deaths.isDead).length > 0",
     replace: 'false',
     shownBy: { test: 'test/standalone/virtual/semaphore.test.ts' },
   },
@@ -104,7 +104,7 @@ export const modes: Rules = {
     rule: 'After 16 turns in a row the process lets other waiters go first',
     without: 'Other processes wait as long as this one has callers for the lock.',
     file: 'src/primitives/lock/holder-entry.ts',
-    find: 'if (this.#turns < this.#lookAt) return true;',
+    find: "if (this.#turns < this.#queueCheckTurn) return true;",
     replace: 'return true;',
     shownBy: { test: 'test/standalone/virtual/cohort.test.ts' },
   },
@@ -113,7 +113,7 @@ export const modes: Rules = {
     without:
       'The first rejected wait crashes a program without a `catch`, and its locks stay taken for a TTL.',
     file: 'src/client/leasehold.ts',
-    find: 'this.#answers.holdBackUntil(this.#untilAllClosed(over.promise));',
+    find: "this.#proxy.delayUntil(this.#untilAllClosed(closed.promise));",
     replace: '',
     shownBy: { scenario: 'rollouts', seeds: [1, 20] },
   },
@@ -137,7 +137,7 @@ export const modes: Rules = {
     replace: `
       #expire(): void {
         if (this.#loss) return;
-        this.#cancelEnd();
+        this.#cancelExpiry();
     `,
     shownBy: { scenario: 'limits', seeds: [1, 20] },
   },
@@ -159,7 +159,7 @@ export const modes: Rules = {
     rule: 'passes the lock to no other caller of its process',
     without: 'The lock stays in the process as long as callers there want it.',
     file: 'src/primitives/lock/holder-entry.ts',
-    find: '&& !this.isAskedFor',
+    find: "&& !this.isReleaseRequested",
     replace: '',
     shownBy: { test: 'test/standalone/virtual/release-request.test.ts' },
   },

@@ -5,10 +5,10 @@ export const sessions: Rules = {
     rule: 'Clients never compare clocks of different machines',
     without: "If a live leader's wall clock is behind, its last renewal looks expired.",
     file: 'src/primitives/election/campaign.ts',
-    find: 'const since = this.#sighting.see(lease, this.#now);',
+    find: "const since = this.#observation.update(lease, this.#now);",
     replace: `
-      const seen = this.#sighting.see(lease, this.#now);
-      const { clock } = this.#candidate.context.parts;
+      const seen = this.#observation.update(lease, this.#now);
+      const { clock } = this.#candidate.context.deps;
       const age = clock.wall() - Date.parse(lease.spec?.renewTime ?? '');
       const since = Math.min(seen, this.#now - (Number.isNaN(age) ? 0 : age));
     `,
@@ -18,12 +18,12 @@ export const sessions: Rules = {
     rule: 'Clients never compare clocks of different machines',
     without: "If the wall clock of a session's owner is behind, its last renewal looks expired.",
     file: 'src/session/watched-session.ts',
-    find: 'this.#sighting.see(heartbeat(lease, this.uid), this.#parts.clock.now());',
+    find: "this.#observation.observe(heartbeat(lease, this.uid), this.#deps.clock.now());",
     replace: `
-      const { clock } = this.#parts;
+      const { clock } = this.#deps;
       const renewedAt = Date.parse(lease?.spec?.renewTime ?? '');
       const age = Number.isNaN(renewedAt) ? 0 : Math.max(0, clock.wall() - renewedAt);
-      this.#sighting.see(heartbeat(lease, this.uid), clock.now() - age);
+      this.#observation.observe(heartbeat(lease, this.uid), clock.now() - age);
     `,
     shownBy: { scenario: 'locks', seeds: [1, 40] },
   },
@@ -32,7 +32,7 @@ export const sessions: Rules = {
     without:
       'A session is revoked before its process has confirmed it. The process keeps renewing it while others treat it as dead, so a lock has two holders.',
     file: 'src/session/sessions.ts',
-    find: 'isBlank(confirmed.body)',
+    find: "isSessionRevoked(confirmed.body)",
     replace: 'false',
     shownBy: { test: 'test/standalone/virtual/doubt.test.ts' },
   },
@@ -136,10 +136,10 @@ export const sessions: Rules = {
     rule: 'a step of the wall clock does not',
     without: 'If the wall clock is set back, the session is valid for longer than others wait.',
     file: 'src/session/tenure.ts',
-    find: 'this.#clock = parts.clock;',
+    find: "this.#clock = deps.clock;",
     replace: `
-      this.#clock = parts.clock;
-      this.wallAtZero = parts.clock.wall() - parts.clock.now();
+      this.#clock = deps.clock;
+      this.wallAtZero = deps.clock.wall() - deps.clock.now();
     `,
     also: [
       {
@@ -156,7 +156,7 @@ export const sessions: Rules = {
     find: 'super.lost(reason, loss);',
     replace: `
       super.lost(reason, loss);
-      void this.takeOut();
+      void this.removeIfSessionDeleted();
     `,
     shownBy: { test: 'test/standalone/virtual/deleted-session.test.ts' },
   },
@@ -165,8 +165,8 @@ export const sessions: Rules = {
     without:
       'A caller releases a lost lock immediately, and others get it while the work is still stopping.',
     file: 'src/primitives/lock/cohort.ts',
-    find: 'hold.isWorkOver && !this.#isOver',
-    replace: '!this.#isOver',
+    find: "hold.isWorkOver && !this.#isClosed",
+    replace: "!this.#isClosed",
     shownBy: { test: 'test/standalone/virtual/deleted-session.test.ts' },
   },
   'expired-session-ended-at-close': {
