@@ -2,7 +2,7 @@ import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseEvent } from '../harness/cluster/elector.ts';
 import { findElector } from '../harness/cluster/binaries.ts';
-import type { Line } from '../harness/pods/story.ts';
+import type { Line } from '../harness/pods/pod-logs.ts';
 import type { World } from '../harness/pods/world.ts';
 
 const root = join(import.meta.dirname, '..');

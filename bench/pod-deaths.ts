@@ -1,5 +1,5 @@
 import { installOperator } from '../harness/pods/operator.ts';
-import type { Line } from '../harness/pods/story.ts';
+import type { Line } from '../harness/pods/pod-logs.ts';
 import type { World } from '../harness/pods/world.ts';
 import {
   alone,

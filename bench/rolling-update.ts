@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { installOperator } from '../harness/pods/operator.ts';
 import { rollOut } from '../harness/pods/rollout.ts';
-import type { Line } from '../harness/pods/story.ts';
+import type { Line } from '../harness/pods/pod-logs.ts';
 import { eventually } from '../harness/process/program.ts';
 import type { World } from '../harness/pods/world.ts';
 import { median, sum } from '../harness/util/statistics.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Line } from '../harness/pods/story.ts';
+import type { Line } from '../harness/pods/pod-logs.ts';
 import { eventually } from '../harness/process/program.ts';
 import type { World } from '../harness/pods/world.ts';
 import type { Contender } from './contender.ts';

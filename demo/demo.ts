@@ -5,15 +5,15 @@ import { setInvocation } from '../src/cli-runtime/output/command-line.ts';
 import type { ChildExit } from '../harness/process/child.ts';
 import { SeededRandom } from '../harness/util/seeded-random.ts';
 import { boardOf, type Board } from './board.ts';
-import { CaretakerClient } from './care.ts';
+import { CaretakerClient } from './caretaker-client.ts';
 import { Cluster } from './cluster.ts';
 import type { DemoEvent, TimedEvent } from './events.ts';
 import { History, type Stats, type Interruption, type RecordResult } from './history.ts';
 import type { FromWorker, Operation, ResourceName, WorkerProcess } from './messages.ts';
 import { Orders } from './orders.ts';
-import { ManualControls } from './player.ts';
+import { ManualControls } from './manual-controls.ts';
 import { ProtectedResource } from './protected-resource.ts';
-import { FaultScheduler, type WorkerStep, type FaultTarget } from './story.ts';
+import { FaultScheduler, type WorkerStep, type FaultTarget } from './fault-scheduler.ts';
 import { Workers, type WorkersObserver } from './workers.ts';
 
 const WORKERS = 5;

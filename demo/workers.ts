@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { isAborted } from '../src/util/abort.ts';
 import { Child, type ChildExit } from '../harness/process/child.ts';
 import { SeededRandom } from '../harness/util/seeded-random.ts';
-import type { CaretakerClient } from './care.ts';
+import type { CaretakerClient } from './caretaker-client.ts';
 import type { Cluster } from './cluster.ts';
 import type { FromWorker, WorkerProcess } from './messages.ts';
 

@@ -44,7 +44,7 @@ export type { Member, GroupState } from './primitives/group/member.ts';
 export type { Counter } from './primitives/state/counter.ts';
 export type { Latch, LatchOptions } from './primitives/state/latch.ts';
 export type { Barrier, BarrierOptions } from './primitives/state/barrier.ts';
-export type { WaitOptions } from './primitives/state/patience.ts';
+export type { WaitOptions } from './primitives/state/deadline.ts';
 export type { Ended } from './util/work-result.ts';
 export type { Duration } from './util/duration.ts';
 export type { Metadata } from './protocol/metadata.ts';

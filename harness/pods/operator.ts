@@ -3,7 +3,7 @@ import { promisify } from 'node:util';
 import { chart, findHelm, root } from '../helm/helm.ts';
 import { eventually } from '../process/program.ts';
 import { helmEnvironment, imageFlags } from './helm.ts';
-import type { Line } from './story.ts';
+import type { Line } from './pod-logs.ts';
 import type { World } from './world.ts';
 
 const component = 'app.kubernetes.io/component=operator';

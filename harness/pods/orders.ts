@@ -1,5 +1,5 @@
 import { installOperator } from './operator.ts';
-import type { Line } from './story.ts';
+import type { Line } from './pod-logs.ts';
 import type { World } from './world.ts';
 
 /** The Deployment of the lock servers. */

@@ -9,7 +9,7 @@ import type { ApiClient } from '../cluster/client.ts';
 import { readLease } from '../cluster/helpers.ts';
 import type { Lease } from '../../src/protocol/lease.ts';
 import { isSessionRevoked } from '../../src/protocol/session-lease.ts';
-import { PodLogs } from './story.ts';
+import { PodLogs } from './pod-logs.ts';
 import { clientOf, surroundings, type E2eEnvironment } from './surroundings.ts';
 
 const run = promisify(execFile);

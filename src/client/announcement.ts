@@ -13,7 +13,7 @@ import { builtins } from '../util/builtins.ts';
 import { unlessThrown } from '../util/errors.ts';
 import type { Lease } from '../protocol/lease.ts';
 import type { Cluster, ClusterChoice, Overrides } from '../kube/cluster.ts';
-import { leasePath, withChecksum } from './sealed-lease.ts';
+import { leasePath, withChecksum } from './lease-file.ts';
 
 /**
  * Environment variable with the directory in which a supervisor expects announcement files:

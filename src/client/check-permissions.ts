@@ -2,7 +2,7 @@ import { LeaseholdError } from '../util/errors.ts';
 import { leases, reviewAccess, ruleText } from '../kube/access-review.ts';
 import type { Outcome } from '../kube/outcome.ts';
 import type { Transport } from '../kube/transport/transport.ts';
-import { connectError, type ShouldRetry } from './first-answer.ts';
+import { connectError, type ShouldRetry } from './connect-retry.ts';
 
 const API_VERSION = 'authorization.k8s.io/v1';
 const NEEDED = leases('get', 'watch', 'create', 'update', 'patch', 'delete');

@@ -12,7 +12,7 @@ import { openTelemetry } from './open-telemetry.ts';
 import type { Network } from '../lock-server/server/network.ts';
 import { announcementOf } from './announcement.ts';
 import { openCluster, type Cluster } from '../kube/cluster.ts';
-import { connectRetryPolicy } from './first-answer.ts';
+import { connectRetryPolicy } from './connect-retry.ts';
 import { containerOf, identityOf, podClaims, readMounts, type Identity } from './identity.ts';
 import { checkOptions } from './known-options.ts';
 import { Leasehold } from './leasehold.ts';

@@ -4,17 +4,17 @@ import { SILENT, type Announcer } from '../kube/lease/announcer.ts';
 import { invalid, isLeaseholdError, textOf, type LeaseholdError } from '../util/errors.ts';
 import { candidateFields, candidatesOf } from '../protocol/candidates.ts';
 import { leaseName, type LeaseName } from '../protocol/lease-name.ts';
-import type { Deps } from '../util/parts.ts';
+import type { Deps } from '../util/deps.ts';
 import type { Principal } from '../kube/principal.ts';
 import type { StatusReader } from '../protocol/status.ts';
-import type { TaskTracker } from '../util/works.ts';
+import type { TaskTracker } from '../util/task-tracker.ts';
 import { Election } from '../primitives/election/election.ts';
 import {
   electionSettings,
   type ElectionOptions,
   type ElectionSettings,
 } from '../primitives/election/options.ts';
-import type { KeepListed } from '../primitives/election/own-candidate.ts';
+import type { KeepListed } from '../primitives/election/local-candidate.ts';
 import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import type { Locks } from '../primitives/lock/locks.ts';
 import { candidateIdentity } from './identity.ts';

@@ -25,7 +25,7 @@ import {
 import { ScheduledJob, type PauseOptions } from '../primitives/schedule/job.ts';
 import type { OnceOptions } from '../primitives/schedule/options.ts';
 import { Shards, type ShardsOptions } from '../primitives/shards/shards.ts';
-import type { WaitOptions } from '../primitives/state/patience.ts';
+import type { WaitOptions } from '../primitives/state/deadline.ts';
 import type { ConnectOptions } from './options.ts';
 
 /** The names of all options of a type. The compiler reports missing and unknown names. */

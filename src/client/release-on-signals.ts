@@ -1,6 +1,6 @@
 import { constants } from 'node:os';
 import { sharedByCopies } from '../util/shared.ts';
-import { outsideOfWork } from '../util/works.ts';
+import { outsideOfWork } from '../util/task-tracker.ts';
 import type { Leasehold } from './leasehold.ts';
 
 type Client = Pick<Leasehold, 'close'>;

@@ -4,7 +4,7 @@ import { Barrier, leaveAll, type BarrierOptions } from '../primitives/state/barr
 import { invalid } from '../util/errors.ts';
 import { COUNTER, Counter } from '../primitives/state/counter.ts';
 import { isLatchCount, Latch, latchKind, type LatchOptions } from '../primitives/state/latch.ts';
-import type { Deadline } from '../primitives/state/patience.ts';
+import type { Deadline } from '../primitives/state/deadline.ts';
 import type { StateContext } from '../primitives/state/state-cell.ts';
 import { States } from '../primitives/state/states.ts';
 

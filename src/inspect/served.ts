@@ -3,7 +3,7 @@ import { ROLE_LABEL, microTime } from '../protocol/lease.ts';
 import { factsOf, type LockFacts, type SessionFacts } from './facts.ts';
 import { Snapshot } from './snapshot.ts';
 import type { LockServer } from '../lock-server/client/lock-server.ts';
-import type { EntryInfo, LockPage, LockSnapshot } from '../lock-server/server/questions.ts';
+import type { EntryInfo, LockPage, LockSnapshot } from '../lock-server/server/queries.ts';
 
 /** Identifies a lock server. */
 export interface LockServerRef {

@@ -1,4 +1,4 @@
-import { mapConcurrently } from '../util/map-some.ts';
+import { mapConcurrently } from '../util/map-concurrently.ts';
 import { linked, unlessAborted } from '../util/abort.ts';
 import { candidatesOf } from '../protocol/candidates.ts';
 import type { Clock } from '../util/clock.ts';
@@ -7,7 +7,7 @@ import { leaseName } from '../protocol/lease-name.ts';
 import type { Status, StatusEntry, StatusOptions, StatusReader } from '../protocol/status.ts';
 import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import { foundBy } from '../kube/status-error.ts';
-import type { LockSnapshot } from '../lock-server/server/questions.ts';
+import type { LockSnapshot } from '../lock-server/server/queries.ts';
 import { factsOf, type Facts, type SessionFacts } from './facts.ts';
 import { factsOfServed } from './served.ts';
 import { Snapshot } from './snapshot.ts';

@@ -2,7 +2,7 @@ import { AsyncResource } from 'node:async_hooks';
 import { uptime } from 'node:os';
 import type { Clock } from '../util/clock.ts';
 import { MAX_TIMER_MS } from '../util/duration.ts';
-import { outsideOfWork } from '../util/works.ts';
+import { outsideOfWork } from '../util/task-tracker.ts';
 
 /**
  * The wall clock may drift from the monotonic clock. A larger difference means that it was set, or

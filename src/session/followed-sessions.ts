@@ -1,5 +1,5 @@
 import type { Entry } from '../protocol/entry.ts';
-import type { DeathDetector } from './deaths.ts';
+import type { DeathDetector } from './death-detector.ts';
 
 /** The sessions that one waiter, group member or barrier party watches, to detect the death of their processes. */
 export class FollowedSessions {

@@ -12,7 +12,7 @@ import {
 import { MARGIN } from '../protocol/validity.ts';
 import { formatWaits, type Wait } from '../protocol/waits.ts';
 import type { LeaseApi } from '../kube/lease/lease-api.ts';
-import { KeepAlive, type Loss, type KeepAliveTimes } from './tenure.ts';
+import { KeepAlive, type Loss, type KeepAliveTimes } from './keep-alive.ts';
 import type { Announcer } from '../kube/lease/announcer.ts';
 
 /** A session with this many abandoned attempts accepts no new attempts, because every renewal must list them. */

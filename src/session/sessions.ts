@@ -5,7 +5,7 @@ import type { Entry } from '../protocol/entry.ts';
 import { closed, type LeaseholdError } from '../util/errors.ts';
 import { microTime, type Lease, type OwnerReference } from '../protocol/lease.ts';
 import { randomHex, sessionPrefix } from '../protocol/lease-name.ts';
-import type { Deps } from '../util/parts.ts';
+import type { Deps } from '../util/deps.ts';
 import type { Principal } from '../kube/principal.ts';
 import { asRevoked, isSessionRevoked, newSessionLease } from '../protocol/session-lease.ts';
 import type { Wait } from '../protocol/waits.ts';
@@ -14,7 +14,7 @@ import { LeaseView } from '../kube/lease/lease-view.ts';
 import { isMissing, type Outcome } from '../kube/outcome.ts';
 import { errorOf } from '../kube/status-error.ts';
 import { compareAndSwap, type Backoff } from '../kube/lease/compare-and-swap.ts';
-import { SESSION_KEY, RetryPolicy } from '../kube/lease/trouble.ts';
+import { SESSION_KEY, RetryPolicy } from '../kube/lease/retry-policy.ts';
 import { Session, sessionTimes } from './session.ts';
 
 export interface SessionOptions {

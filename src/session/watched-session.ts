@@ -2,7 +2,7 @@ import { pause } from '../util/clock.ts';
 import type { Entry } from '../protocol/entry.ts';
 import { microTime, type Lease } from '../protocol/lease.ts';
 import { lockDelayOf } from '../protocol/lock-delay.ts';
-import type { Deps } from '../util/parts.ts';
+import type { Deps } from '../util/deps.ts';
 import {
   asRevoked,
   heartbeat,
@@ -11,7 +11,7 @@ import {
   renewedAtServer,
   abandonedAttempts,
 } from '../protocol/session-lease.ts';
-import { Observation } from '../util/sighting.ts';
+import { Observation } from '../util/observation.ts';
 import { REVOKER, type LeaseApi } from '../kube/lease/lease-api.ts';
 import { LeaseView } from '../kube/lease/lease-view.ts';
 import { isMissing } from '../kube/outcome.ts';

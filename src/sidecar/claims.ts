@@ -2,7 +2,7 @@ import { firstAbort, reasonOf } from '../util/abort.ts';
 import { isLeaseholdError, LeaseholdError, type LeaseholdErrorCode } from '../util/errors.ts';
 import { onceEach } from '../util/once-each.ts';
 import { Claim, type Timing, type ClaimSpec } from './claim.ts';
-import { HttpError } from './refusal.ts';
+import { HttpError } from './http-error.ts';
 
 /** The maximum number of concurrent claims, waiting or holding. */
 const MAX_CLAIMS = 1_000;

@@ -6,7 +6,7 @@ import { LeaseholdError } from '../util/errors.ts';
 import { bodyOf, listen, MAX_BODY_BYTES } from '../cli-runtime/http.ts';
 import type { PodGate } from './pod-gate.ts';
 import { readRequest, type ParsedRequest } from './request.ts';
-import { HttpError, toErrorResponse } from './refusal.ts';
+import { HttpError, toErrorResponse } from './http-error.ts';
 
 /** The connection pools of HTTP clients reuse idle connections for about a minute. */
 const KEEP_ALIVE_MS = 75_000;

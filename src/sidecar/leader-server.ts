@@ -10,7 +10,7 @@ import { MARGIN } from '../protocol/validity.ts';
 import type { Election, Leadership } from '../index.ts';
 import { listen } from '../cli-runtime/http.ts';
 import type { PodGate } from './pod-gate.ts';
-import { toErrorResponse } from './refusal.ts';
+import { toErrorResponse } from './http-error.ts';
 import { printMessage } from '../cli-runtime/stderr.ts';
 
 const OBSERVE_RETRY_MS = 5_000;

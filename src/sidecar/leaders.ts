@@ -5,7 +5,7 @@ import type { Election, Leadership, Leasehold } from '../index.ts';
 import { LeaderServer } from './leader-server.ts';
 import { untilOtherLeads, type Elections } from './elections.ts';
 import type { HttpResponse } from './http-server.ts';
-import { HttpError } from './refusal.ts';
+import { HttpError } from './http-error.ts';
 
 /** The defaults of the library. */
 const ELECTION_TIMES = { leaseDuration: 15_000, renewDeadline: 10_000, retryPeriod: 2_000 };

@@ -3,7 +3,7 @@ import { readMounts } from '../client/identity.ts';
 import { LeaseholdError } from '../util/errors.ts';
 import { systemClock } from '../kube/system-clock.ts';
 import { POD_UID_HEADER, requestLocally } from '../cli-runtime/http.ts';
-import { HttpError } from './refusal.ts';
+import { HttpError } from './http-error.ts';
 import { printMessage } from '../cli-runtime/stderr.ts';
 
 const POD_PREFIX = /^\/pods\/([^/?]*)\/?(.*)$/s;

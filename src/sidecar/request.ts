@@ -1,7 +1,7 @@
 import openapi from './openapi.json' with { type: 'json' };
 import { unlessThrown, invalid } from '../util/errors.ts';
 import { isObject } from '../util/json-fields.ts';
-import { HttpError } from './refusal.ts';
+import { HttpError } from './http-error.ts';
 
 /** The subset of JSON Schema that the OpenAPI document uses for parameters. */
 interface Schema {

@@ -10,7 +10,7 @@ import {
   type AnnouncedProcess,
 } from '../client/announcement.ts';
 import { unlessThrown } from '../util/errors.ts';
-import { leasePath, parseChecksummed } from '../client/sealed-lease.ts';
+import { leasePath, parseChecksummed } from '../client/lease-file.ts';
 import type { AnnouncedSession, AnnouncedTerm } from '../kube/lease/announcer.ts';
 import type { Lease } from '../protocol/lease.ts';
 

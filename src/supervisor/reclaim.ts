@@ -9,7 +9,7 @@ import { isConflict, isMissing, type LeaseOutcome } from '../kube/outcome.ts';
 import { errorOf, foundBy } from '../kube/status-error.ts';
 import { deleteRevokedSession, belongsTo, settleLock } from '../admin/repair/revoke.ts';
 import { compareAndSwap, type CasContext } from '../kube/lease/compare-and-swap.ts';
-import { RetryPolicy } from '../kube/lease/trouble.ts';
+import { RetryPolicy } from '../kube/lease/retry-policy.ts';
 import { NO_LEASE, type AnnouncedSession, type AnnouncedTerm } from '../kube/lease/announcer.ts';
 import type { AnnouncedAttempt, LastTerm } from './announcements.ts';
 import { released } from '../protocol/election-lease.ts';

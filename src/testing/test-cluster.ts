@@ -7,7 +7,7 @@ import { parseRecord, type LockRecord } from '../protocol/record.ts';
 import type { LockServerHost as ServingHost } from '../lock-server/server/partition-host.ts';
 import { serviceNames } from '../lock-server/server/service-names.ts';
 import { partitionOf } from '../lock-server/server/messages.ts';
-import type { Entry as ServedEntry } from '../lock-server/server/kept-lock.ts';
+import type { Entry as ServedEntry } from '../lock-server/server/lock-state.ts';
 import { ApiHandler } from './api-server/handler.ts';
 import { TestProcess, type TestProcessOptions } from './test-process.ts';
 import { DirectNetwork } from './virtual/direct-network.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { eventually } from '../../harness/process/program.ts';
 import { installOperator } from '../../harness/pods/operator.ts';
-import { lineOf, type Line } from '../../harness/pods/story.ts';
+import { lineOf, type Line } from '../../harness/pods/pod-logs.ts';
 import { holderAndWaiter } from './succession.ts';
 import { surroundings } from '../../harness/pods/surroundings.ts';
 import { useWorld } from './use-world.ts';

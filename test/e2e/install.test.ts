@@ -4,7 +4,7 @@ import { chart } from '../../harness/helm/helm.ts';
 import { eventually } from '../../harness/process/program.ts';
 import { PACKAGES, findReleased } from '../release/compatibility/builds.ts';
 import { helm, leadingOperator, ownValues, revocations } from '../../harness/pods/operator.ts';
-import type { Line } from '../../harness/pods/story.ts';
+import type { Line } from '../../harness/pods/pod-logs.ts';
 import { LONG_TTL, expectNoTtl } from './succession.ts';
 import { useWorld } from './use-world.ts';
 

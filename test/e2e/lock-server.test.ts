@@ -3,7 +3,7 @@ import { Program, eventually } from '../../harness/process/program.ts';
 import { installOperator } from '../../harness/pods/operator.ts';
 import { SERVERS, beginOrders, longestWait, serverPods } from '../../harness/pods/orders.ts';
 import { rollOut } from '../../harness/pods/rollout.ts';
-import type { Line } from '../../harness/pods/story.ts';
+import type { Line } from '../../harness/pods/pod-logs.ts';
 import { expectDisjoint } from './succession.ts';
 import { useWorld } from './use-world.ts';
 

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { Line } from '../../harness/pods/story.ts';
+import type { Line } from '../../harness/pods/pod-logs.ts';
 import type { World } from '../../harness/pods/world.ts';
 
 /** Long enough that, even on a slow machine, the lock is handed over before the TTL expires. */

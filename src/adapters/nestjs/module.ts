@@ -16,7 +16,7 @@ import {
   type EventLogger,
 } from '../../index.ts';
 import { Background } from './background.ts';
-import { bindMethods } from './bound.ts';
+import { bindMethods } from './bind-methods.ts';
 import { LeaseholdHealthIndicator } from './health.ts';
 import { orderHooks, Outermost, OutermostModule } from './outermost.ts';
 

@@ -21,7 +21,7 @@ import {
   type Holder,
 } from '../repair/release-by-force.ts';
 import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
-import { suggestOtherLocations, warnIfNamespaceMissing, suggestSimilarNames } from './elsewhere.ts';
+import { suggestOtherLocations, warnIfNamespaceMissing, suggestSimilarNames } from './not-found-hints.ts';
 import { rejectInternalLock } from './reject-partition.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
 import { counted } from '../../cli-runtime/output/mode-text.ts';

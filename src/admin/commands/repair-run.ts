@@ -17,7 +17,7 @@ import { exitCodeOfError } from '../../cli-runtime/exit-code-of.ts';
 import { jsonLines } from '../../cli-runtime/output/json.ts';
 import { print, printLines } from '../../cli-runtime/output/stdout.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
-import { suggestSimilarNames, suggestOtherNamespaces } from './elsewhere.ts';
+import { suggestSimilarNames, suggestOtherNamespaces } from './not-found-hints.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
 import { wrapped } from '../../cli-runtime/output/wrapped.ts';
 import type { RepairFlags } from './options.ts';

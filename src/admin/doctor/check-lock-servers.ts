@@ -3,7 +3,7 @@ import type { Snapshot } from '../../inspect/snapshot.ts';
 import type { LockServerView } from '../../inspect/views.ts';
 import type { Leasehold } from '../../index.ts';
 import { PARTITIONS } from '../../lock-server/server/messages.ts';
-import type { PartitionStats } from '../../lock-server/server/questions.ts';
+import type { PartitionStats } from '../../lock-server/server/queries.ts';
 import { beganAt } from '../../lock-server/server/partition-term.ts';
 import { openForServers, type ClusterFlags } from '../../cli-runtime/connection-options.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';

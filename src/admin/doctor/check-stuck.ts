@@ -1,5 +1,5 @@
-import { upcomingProblems } from '../../protocol/job-trouble.ts';
-import { maxStallMs } from '../../protocol/standstill.ts';
+import { upcomingProblems } from '../../protocol/job-problems.ts';
+import { maxStallMs } from '../../protocol/queue-stall.ts';
 import { deadlocksIn } from '../../inspect/deadlocks.ts';
 import type { LockFacts, ScheduleFacts, SessionFacts } from '../../inspect/facts.ts';
 import { pauseView } from '../../inspect/schedule-view.ts';

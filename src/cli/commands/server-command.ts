@@ -155,7 +155,7 @@ async function runServer(
       leasehold.serve(name, { signal, memory, onReady }, network);
     if (advertise ?? process.env.KUBERNETES_SERVICE_HOST) await serve(signals.waiting);
     else {
-      const { serveIfReachable } = await import('../lock-server/cut-off.ts');
+      const { serveIfReachable } = await import('../lock-server/reachability.ts');
       const group = leasehold.group(membersOf(name));
       const deps = {
         name,

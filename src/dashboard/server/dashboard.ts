@@ -8,11 +8,11 @@ import { invocation } from '../../cli-runtime/output/command-line.ts';
 import { Permissions } from './actions.ts';
 import { Dialogs } from './dialogs.ts';
 import { Feed } from './feed.ts';
-import { LockServerQueries } from './inside-servers.ts';
+import { LockServerQueries } from './lock-server-queries.ts';
 import type { Action, Message, Page, DashboardConfig, SubjectDetails, Problem } from '../shared/messages.ts';
 import { factsOf, pageOf } from './page.ts';
 import { parseSubject } from './subjects.ts';
-import { readSubjectDetails } from './look-around.ts';
+import { readSubjectDetails } from './pod-context.ts';
 import type { ApiRequest, Handlers } from './web-server.ts';
 
 export interface ViewOptions {

@@ -26,7 +26,7 @@ import {
   type Risk,
   type PendingRelease,
 } from '../shared/messages.ts';
-import { lockNamed, previewAction } from './outlook.ts';
+import { lockNamed, previewAction } from './action-preview.ts';
 
 /** An unconfirmed dialog is discarded after this time, because its content is stale by then. */
 const DIALOG_TIMEOUT_MS = 600_000;

@@ -11,8 +11,8 @@ import {
   type ServicePods,
   type SubjectId,
 } from '../shared/messages.ts';
-import { ViewModel } from './picture.ts';
-import { readPodContext, EMPTY_POD_CONTEXT } from './look-around.ts';
+import { ViewModel } from './view-model.ts';
+import { readPodContext, EMPTY_POD_CONTEXT } from './pod-context.ts';
 import { History } from './timeline.ts';
 
 const MIN_UPDATE_INTERVAL_MS = 200;

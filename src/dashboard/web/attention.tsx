@@ -3,7 +3,7 @@ import { useRef } from 'preact/hooks';
 import { KINDS, keyOf, type Row, type Subject, type Problem } from '../shared/messages.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
 import { ActionButton } from './dialog.tsx';
-import { Age, Command, State } from './parts.tsx';
+import { Age, Command, State } from './components.tsx';
 import { hashOf } from './route.ts';
 import { mergeInPlace, matcherOf, slowest } from './shown-rows.ts';
 import { isListHovered, useHover } from './hooks.ts';

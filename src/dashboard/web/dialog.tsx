@@ -18,7 +18,7 @@ import {
 } from '../shared/messages.ts';
 import { listed, printable } from '../../cli-runtime/output/text.ts';
 import { usePolling } from './hooks.ts';
-import { Age, Command, Facts, Timestamp, State } from './parts.tsx';
+import { Age, Command, Facts, Timestamp, State } from './components.tsx';
 import { request, requestForSubject } from './requests.ts';
 import { isLive, now, target } from './store.ts';
 import { withClockTimes } from './times.ts';

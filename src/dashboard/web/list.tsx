@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { keyOf, KINDS, type ServerSearchResult, type Kind, type Row } from '../shared/messages.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
 import { usePolling, useHover, useScrollAnchor } from './hooks.ts';
-import { Age, Copy, State } from './parts.tsx';
+import { Age, Copy, State } from './components.tsx';
 import { request } from './requests.ts';
 import { hashOf } from './route.ts';
 import {

@@ -5,7 +5,7 @@ import { Attention } from './attention.tsx';
 import { Dialog } from './dialog.tsx';
 import { Header } from './header.tsx';
 import { List } from './list.tsx';
-import { PanelSection } from './panel-part.tsx';
+import { PanelSection } from './panel-section.tsx';
 import { isLive, isLoaded, listen, route, shownName, target } from './store.ts';
 import { SubjectPage } from './subject-page.tsx';
 

@@ -11,7 +11,7 @@ import {
 } from '../shared/messages.ts';
 import { setInvocation } from '../../cli-runtime/output/command-line.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
-import { subscribe } from './news-stream.ts';
+import { subscribe } from './event-stream.ts';
 import { applyUpdate, type Rows } from './shown-rows.ts';
 import { routeOf } from './route.ts';
 

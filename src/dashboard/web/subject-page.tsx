@@ -16,7 +16,7 @@ import { listed, printable } from '../../cli-runtime/output/text.ts';
 import type { DeadlockView, EventView, HolderView } from '../../inspect/views.ts';
 import { ActionButton } from './dialog.tsx';
 import { usePolling } from './hooks.ts';
-import { Command, Facts, Timestamp, Section, State } from './parts.tsx';
+import { Command, Facts, Timestamp, Section, State } from './components.tsx';
 import { requestForSubject } from './requests.ts';
 import { subjectDetails, now, revision, rows, config, shownName, problems } from './store.ts';
 import { Timeline } from './timeline.tsx';

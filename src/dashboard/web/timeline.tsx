@@ -1,6 +1,6 @@
 import type { Span } from '../shared/messages.ts';
 import { durationText, printable } from '../../cli-runtime/output/text.ts';
-import { Section, State } from './parts.tsx';
+import { Section, State } from './components.tsx';
 import { now } from './store.ts';
 import { clockText, layOutBars, spanText } from './times.ts';
 

@@ -7,10 +7,10 @@ import type {
   SessionView,
   StateView,
 } from '../../inspect/views.ts';
-import { LockSection } from './lock-part.tsx';
-import { Command, Facts, Timestamp, nodeOf, Section, State, Table } from './parts.tsx';
+import { LockSection } from './lock-section.tsx';
+import { Command, Facts, Timestamp, nodeOf, Section, State, Table } from './components.tsx';
 import { hashOf } from './route.ts';
-import { ServerSection } from './server-part.tsx';
+import { ServerSection } from './server-section.tsx';
 import { now } from './store.ts';
 import { clockText } from './times.ts';
 

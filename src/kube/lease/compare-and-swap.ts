@@ -7,7 +7,7 @@ import { errorOf } from '../status-error.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import type { LeaseApi } from './lease-api.ts';
 import type { LeaseView } from './lease-view.ts';
-import { RetryPolicy } from './trouble.ts';
+import { RetryPolicy } from './retry-policy.ts';
 
 interface CasState {
   /** Whether an earlier write of this call has an unknown outcome, and so may have been applied. */

@@ -3,7 +3,7 @@ import { versionOf, type Lease } from '../../protocol/lease.ts';
 import type { LeaseApi, RequestLimits } from './lease-api.ts';
 import { asLease } from './lease-shape.ts';
 import { isMissing, type Failure, type LeaseOutcome } from '../outcome.ts';
-import { FallbackPoller } from './stand-in-reads.ts';
+import { FallbackPoller } from './fallback-poller.ts';
 import { watchLease, type LeaseWatch } from './lease-watch.ts';
 import type { WatchedState } from './watch-reader.ts';
 import type { WatchEvent } from '../informer/watch-event.ts';

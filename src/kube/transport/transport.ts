@@ -5,7 +5,7 @@ import { MAX_SOCKETS, Sockets, type ClusterAccess, type Lane } from './sockets.t
 import { Endpoint, type RequestHeaders } from './endpoint.ts';
 import { noResponse, type Outcome, type Unknown } from '../outcome.ts';
 import { sendRequest, type Cancel, type HttpRequest } from './send-request.ts';
-import { RequestSemaphore } from './turns.ts';
+import { RequestSemaphore } from './request-semaphore.ts';
 import { WatchConnections } from './watch-connections.ts';
 import type { WatchStream } from '../informer/watch-stream.ts';
 

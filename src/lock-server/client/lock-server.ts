@@ -2,7 +2,7 @@ import { invalid, type LeaseholdError } from '../../util/errors.ts';
 import { lockDelaySeconds } from '../../protocol/lock-delay.ts';
 import type { Mode } from '../../protocol/mode.ts';
 import { isPermits } from '../../protocol/permits.ts';
-import type { Deps } from '../../util/parts.ts';
+import type { Deps } from '../../util/deps.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
 import type { TaskTracker } from '../../util/tasks.ts';
 import type { Held } from '../../primitives/lock/held.ts';
@@ -11,9 +11,9 @@ import { ReadWriteLock } from '../../primitives/lock/read-write-lock.ts';
 import { Semaphore, type SemaphoreOptions } from '../../primitives/lock/semaphore.ts';
 import type { Caller, Granter, CancelWait, LockBackend } from '../../primitives/lock/until-held.ts';
 import type { AdminQuery } from '../server/messages.ts';
-import type { QueryResponses } from '../server/questions.ts';
+import type { QueryResponses } from '../server/queries.ts';
 import type { Reachability, Service } from './service.ts';
-import type { LockSpec } from './want.ts';
+import type { LockSpec } from './lock-attempt.ts';
 
 const MAX_NAME_LENGTH = 1_024;
 

@@ -5,7 +5,7 @@ import { closed, LeaseholdError, invalid } from '../../util/errors.ts';
 import { builtins } from '../../util/builtins.ts';
 import { SECRET_ANNOTATION } from '../../protocol/lease.ts';
 import { secretHash } from '../server/secret.ts';
-import type { Deps } from '../../util/parts.ts';
+import type { Deps } from '../../util/deps.ts';
 import type { StatusReader } from '../../protocol/status.ts';
 import type { TaskTracker } from '../../util/tasks.ts';
 import type { Group } from '../../primitives/group/group.ts';
@@ -19,12 +19,12 @@ import {
   type FromPartition,
   type AdminQuery,
 } from '../server/messages.ts';
-import type { QueryResponses } from '../server/questions.ts';
+import type { QueryResponses } from '../server/queries.ts';
 import { membersOf } from '../server/service-names.ts';
 import type { Endpoint, Network } from '../server/network.ts';
-import { ServerConnection } from './link.ts';
-import { PartitionClient } from './seat.ts';
-import { OutageReporter } from './silence.ts';
+import { ServerConnection } from './server-connection.ts';
+import { PartitionClient } from './partition-client.ts';
+import { OutageReporter } from './outage-reporter.ts';
 
 /** How long a closing client waits for its last responses. */
 const CLOSE_TIMEOUT_MS = 1_000;

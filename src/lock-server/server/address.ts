@@ -1,6 +1,6 @@
 import { isIPv4, isIPv6 } from 'node:net';
 import type { Metadata } from '../../protocol/metadata.ts';
-import type { Deps } from '../../util/parts.ts';
+import type { Deps } from '../../util/deps.ts';
 import { membersOf } from './service-names.ts';
 import type { Endpoint } from './network.ts';
 

@@ -1,9 +1,9 @@
 import type { Clock } from '../../util/clock.ts';
 import { onNextTick } from '../../util/soon.ts';
-import type { LockHashes } from './awaited.ts';
+import type { LockHashes } from './recovery-state.ts';
 import type { Connection } from './connection.ts';
 import { MAX_LOCKS_PER_CLIENT, type FromClient } from './messages.ts';
-import { ClientRegistry, type ClientList } from './named.ts';
+import { ClientRegistry, type ClientList } from './client-registry.ts';
 
 /** A client message that concerns one partition. */
 export type PartitionMessage = Exclude<

@@ -1,4 +1,4 @@
-import type { Entry } from './kept-lock.ts';
+import type { Entry } from './lock-state.ts';
 
 const MIB = 2 ** 20;
 /** For the idle server, its supervisor and TLS handshakes. */

@@ -1,5 +1,5 @@
 import type { Clock } from '../../util/clock.ts';
-import { RequestSemaphore } from '../../kube/transport/turns.ts';
+import { RequestSemaphore } from '../../kube/transport/request-semaphore.ts';
 import { Admission, type PartitionMessage, type ClientListStore } from './admission.ts';
 import { Connection, type ConnectionOwner } from './connection.ts';
 import type { MemoryBudget } from './memory-budget.ts';
@@ -12,7 +12,7 @@ import {
 } from './messages.ts';
 import type { Channel, ChannelListener } from './network.ts';
 import { Partition, type Limits } from './partition.ts';
-import type { Clients } from './awaited.ts';
+import type { Clients } from './recovery-state.ts';
 
 /** A connection is closed if the client has not sent `hi` within this time. */
 const HI_TIMEOUT_MS = 5_000;

@@ -5,15 +5,15 @@ import { pause, type Clock } from '../../util/clock.ts';
 import { isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import { leaseName, randomHex } from '../../protocol/lease-name.ts';
 import { formatPairs, parsePairs } from '../../util/pairs.ts';
-import type { Deps } from '../../util/parts.ts';
+import type { Deps } from '../../util/deps.ts';
 import { compareAndSwap } from '../../kube/lease/compare-and-swap.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import type { Failure, LeaseOutcome } from '../../kube/outcome.ts';
 import { errorOf } from '../../kube/status-error.ts';
 import { PARTITIONS } from './messages.ts';
 import type { ClientListStore } from './admission.ts';
-import type { ClientList } from './named.ts';
-import { formatClients, parseClients, withAnyLock, type Clients } from './awaited.ts';
+import type { ClientList } from './client-registry.ts';
+import { formatClients, parseClients, withAnyLock, type Clients } from './recovery-state.ts';
 import { SERVER_ROLE, serviceNames } from './service-names.ts';
 
 /** The annotation on the Lease of a partition. Its value consists of `key=value` pairs. */

@@ -1,4 +1,4 @@
-import { RecoveryState, type Clients, type LockHashes } from './awaited.ts';
+import { RecoveryState, type Clients, type LockHashes } from './recovery-state.ts';
 import {
   permitsDisagree,
   disagreement,
@@ -6,7 +6,7 @@ import {
   mayHold,
   type Entry,
   type LockState,
-} from './kept-lock.ts';
+} from './lock-state.ts';
 import { bytesOf } from './memory-budget.ts';
 import { hashOf, type LockRequest, type Claim, type FromPartition } from './messages.ts';
 

@@ -1,4 +1,4 @@
-import { maxStallMs } from '../../protocol/standstill.ts';
+import { maxStallMs } from '../../protocol/queue-stall.ts';
 import type { Clock } from '../../util/clock.ts';
 import type { CachedLock } from './lock-store.ts';
 

@@ -16,9 +16,9 @@ import { microTime, NAME_ANNOTATION, type Lease } from '../../protocol/lease.ts'
 import { Wakeup } from '../../util/wakeup.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { isConflict, isMissing, type Failure, type LeaseOutcome } from '../../kube/outcome.ts';
-import { RetryPolicy } from '../../kube/lease/trouble.ts';
+import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import type { LeaderObservation } from './observe.ts';
-import type { LocalCandidate } from './own-candidate.ts';
+import type { LocalCandidate } from './local-candidate.ts';
 
 /**
  * How often the Lease is read in addition to the watch. The reads also keep open the connection that will be used to

@@ -5,7 +5,7 @@ import { closed, isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import { NAME_ANNOTATION } from '../../protocol/lease.ts';
 import type { Status, StatusOptions, StatusReader } from '../../protocol/status.ts';
 import { resultOf, type Ended } from '../../util/work-result.ts';
-import { TaskTracker } from '../../util/works.ts';
+import { TaskTracker } from '../../util/task-tracker.ts';
 import { Campaign, type WonLease } from './campaign.ts';
 import { LeaderObservation, listCandidates, observeLeader, type Leader } from './observe.ts';
 import {
@@ -15,7 +15,7 @@ import {
   type ElectionSettings,
   type StandOptions,
 } from './options.ts';
-import { LocalCandidate, type ElectionContext } from './own-candidate.ts';
+import { LocalCandidate, type ElectionContext } from './local-candidate.ts';
 import { Term, type Leadership } from './term.ts';
 
 /**

@@ -9,16 +9,16 @@ import { checkNoRole, isFree, publishedIn, statedDuration } from '../../protocol
 import type { Entry } from '../../protocol/entry.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import { leaseName, type LeaseName } from '../../protocol/lease-name.ts';
-import type { Deps } from '../../util/parts.ts';
+import type { Deps } from '../../util/deps.ts';
 import { parseRecord } from '../../protocol/record.ts';
 import { Wakeup } from '../../util/wakeup.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { isMissing } from '../../kube/outcome.ts';
 import { foundBy } from '../../kube/status-error.ts';
-import { RetryPolicy } from '../../kube/lease/trouble.ts';
+import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import { isKnownDead, readSession } from '../../session/session-state.ts';
-import { Observation } from '../../util/sighting.ts';
+import { Observation } from '../../util/observation.ts';
 import type { TermLease } from './term-lease.ts';
 
 /** The leader of an election, as its Lease shows it. */

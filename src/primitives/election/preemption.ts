@@ -5,7 +5,7 @@ import { REQUEST_FIELD_MANAGER } from '../../kube/lease/lease-api.ts';
 import { isConflict } from '../../kube/outcome.ts';
 import { listCandidates } from './observe.ts';
 import type { ElectionSettings } from './options.ts';
-import type { ElectionContext } from './own-candidate.ts';
+import type { ElectionContext } from './local-candidate.ts';
 
 /**
  * Requests that a leader of lower priority resign in favor of this candidate. The request is sent only after the

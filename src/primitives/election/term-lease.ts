@@ -13,9 +13,9 @@ import type { TermEnding } from '../../protocol/last-term.ts';
 import { microTime, type Lease } from '../../protocol/lease.ts';
 import { compareAndSwap } from '../../kube/lease/compare-and-swap.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
-import { RetryPolicy } from '../../kube/lease/trouble.ts';
-import { KeepAlive, type Loss } from '../../session/tenure.ts';
-import type { LocalCandidate } from './own-candidate.ts';
+import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
+import { KeepAlive, type Loss } from '../../session/keep-alive.ts';
+import type { LocalCandidate } from './local-candidate.ts';
 import type { WonLease } from './campaign.ts';
 
 interface TermLeaseOwner {

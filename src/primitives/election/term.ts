@@ -5,7 +5,7 @@ import { LeaseholdError } from '../../util/errors.ts';
 import type { LeaseholdEvent } from '../../util/events.ts';
 import { versionOf } from '../../protocol/lease.ts';
 import { checkSuccessor, checkValue } from './options.ts';
-import type { LocalCandidate } from './own-candidate.ts';
+import type { LocalCandidate } from './local-candidate.ts';
 import type { WonLease } from './campaign.ts';
 import { TermLease } from './term-lease.ts';
 

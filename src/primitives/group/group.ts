@@ -8,7 +8,7 @@ import { formatMetadata, MEMBER_FIELD, type Metadata } from '../../protocol/meta
 import { parseRecord, recordIn } from '../../protocol/record.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
-import { RetryPolicy } from '../../kube/lease/trouble.ts';
+import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import { acquire } from '../lock/acquisition.ts';
 import type { Attempt, LockContext, LockTarget } from '../lock/context.ts';
 import { removeStaleEntry, mayRemain } from '../lock/release.ts';

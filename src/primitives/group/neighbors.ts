@@ -4,7 +4,7 @@ import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
 import { recordIn, parseRecord } from '../../protocol/record.ts';
 import { settle } from '../../protocol/settle.ts';
 import { change } from '../../kube/lease/compare-and-swap.ts';
-import { RetryPolicy } from '../../kube/lease/trouble.ts';
+import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import type { LockTarget } from '../lock/context.ts';
 import { settleNow, writeSettlement } from '../lock/writes.ts';
 import { FollowedSessions } from '../../session/followed-sessions.ts';

@@ -4,12 +4,12 @@ import { parseRecord, type LockRecord } from '../../protocol/record.ts';
 import { Wakeup } from '../../util/wakeup.ts';
 import { isConflict, isMissing, type Failure } from '../../kube/outcome.ts';
 import { Freshness } from '../../kube/lease/freshness.ts';
-import { RetryPolicy } from '../../kube/lease/trouble.ts';
-import { checkNoConflictingSpec, hasConflictingSpec } from './disagreement.ts';
+import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
+import { checkNoConflictingSpec, hasConflictingSpec } from './spec-conflict.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
 import { LongQueue, MAX_EVENT_DELAY_MS, MAX_WAITERS, NEAR_FRONT_POSITION } from './long-queue.ts';
-import { WaitMonitor } from './observation.ts';
-import { mayAffectWaiter, locateAttempt, type AttemptPosition } from './place.ts';
+import { WaitMonitor } from './wait-monitor.ts';
+import { mayAffectWaiter, locateAttempt, type AttemptPosition } from './attempt-position.ts';
 import { release } from './release.ts';
 import {
   create,

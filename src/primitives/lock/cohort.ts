@@ -2,7 +2,7 @@ import { linked } from '../../util/abort.ts';
 import { inBackground, type Clock } from '../../util/clock.ts';
 import { closed, type LeaseholdError } from '../../util/errors.ts';
 import type { Mode } from '../../protocol/mode.ts';
-import { recentErrorOf } from '../../kube/lease/trouble.ts';
+import { recentErrorOf } from '../../kube/lease/retry-policy.ts';
 import { acquire } from './acquisition.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
 import { watchDeadlocks } from './deadlock-watch.ts';

@@ -1,11 +1,11 @@
 import type { Mode } from '../../protocol/mode.ts';
 import type { LeaseName } from '../../protocol/lease-name.ts';
-import type { Deps } from '../../util/parts.ts';
+import type { Deps } from '../../util/deps.ts';
 import type { StatusReader } from '../../protocol/status.ts';
-import type { TaskTracker } from '../../util/works.ts';
+import type { TaskTracker } from '../../util/task-tracker.ts';
 import type { Attempt } from '../../session/session.ts';
 import type { Sessions } from '../../session/sessions.ts';
-import type { DeathDetector } from '../../session/deaths.ts';
+import type { DeathDetector } from '../../session/death-detector.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import type { LeaseView } from '../../kube/lease/lease-view.ts';
 

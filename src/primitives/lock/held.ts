@@ -1,7 +1,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import { linked } from '../../util/abort.ts';
 import { invalid, LeaseholdError } from '../../util/errors.ts';
-import { registerHold } from '../../util/works.ts';
+import { registerHold } from '../../util/task-tracker.ts';
 import type { Attempt } from './context.ts';
 import type { ProcessHold } from './process-hold.ts';
 

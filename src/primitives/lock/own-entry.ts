@@ -4,7 +4,7 @@ import { withField, type Entry } from '../../protocol/entry.ts';
 import { HOLDER_PREFIX, parseRecord, type LockRecord } from '../../protocol/record.ts';
 import { holderIdentityOf, settle, type Settlement } from '../../protocol/settle.ts';
 import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-swap.ts';
-import { RetryPolicy } from '../../kube/lease/trouble.ts';
+import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import type { Attempt, LockTarget } from './context.ts';
 import { writeSettlement } from './writes.ts';
 

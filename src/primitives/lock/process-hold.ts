@@ -1,7 +1,7 @@
 import type { Clock } from '../../util/clock.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import type { LeaseholdEvent, Observer } from '../../util/events.ts';
-import type { Deps } from '../../util/parts.ts';
+import type { Deps } from '../../util/deps.ts';
 import type { Mode } from '../../protocol/mode.ts';
 import { withUntil } from '../../protocol/metadata.ts';
 import type { Attempt } from './context.ts';

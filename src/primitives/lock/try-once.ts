@@ -7,14 +7,14 @@ import { parseRecord, type LockRecord } from '../../protocol/record.ts';
 import { settle } from '../../protocol/settle.ts';
 import { change, type Decision } from '../../kube/lease/compare-and-swap.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
-import { RetryPolicy } from '../../kube/lease/trouble.ts';
+import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import { isConflict, type Outcome } from '../../kube/outcome.ts';
 import { errorOf, foundBy } from '../../kube/status-error.ts';
-import { checkNoConflictingSpec, hasConflictingSpec } from './disagreement.ts';
+import { checkNoConflictingSpec, hasConflictingSpec } from './spec-conflict.ts';
 import type { Attempt, Grant, LockContext, LockTarget } from './context.ts';
-import { locateAttempt } from './place.ts';
+import { locateAttempt } from './attempt-position.ts';
 import { release } from './release.ts';
-import { TryBackoff } from './try-pace.ts';
+import { TryBackoff } from './try-backoff.ts';
 import { create, directGrant, writeSettlement } from './writes.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { unlessAborted } from '../../util/abort.ts';
-import type { PendingRun } from '../../protocol/occasion.ts';
+import type { PendingRun } from '../../protocol/pending-run.ts';
 import {
   entryOf,
   isSkipped,

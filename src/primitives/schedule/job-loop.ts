@@ -6,7 +6,7 @@ import {
   nextTry,
   requestedRun,
   type PendingRun,
-} from '../../protocol/occasion.ts';
+} from '../../protocol/pending-run.ts';
 import {
   lastTick,
   parseSchedule,

@@ -1,7 +1,7 @@
 import { linked } from '../../util/abort.ts';
 import { closed, isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import { checkReason } from '../../protocol/metadata.ts';
-import { firstTry, nextTry, type PendingRun } from '../../protocol/occasion.ts';
+import { firstTry, nextTry, type PendingRun } from '../../protocol/pending-run.ts';
 import type { ScheduleRecord } from '../../protocol/schedule.ts';
 import { newSchedule } from '../../protocol/schedule-writes.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
@@ -10,13 +10,13 @@ import type { CasContext } from '../../kube/lease/compare-and-swap.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { requestRun, setPaused } from './pause-and-trigger.ts';
 import { tryStartRun, type StartedRun } from './begin.ts';
-import { Observation } from '../../util/sighting.ts';
+import { Observation } from '../../util/observation.ts';
 import { readSchedule, type ScheduleContext, type ScheduleTarget } from './target.ts';
 import { JobLoop } from './job-loop.ts';
 import type { ScheduledRun } from './live-run.ts';
 import { perform } from './perform.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
-import { RetryPolicy } from '../../kube/lease/trouble.ts';
+import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import { JobClock } from './job-clock.ts';
 import { planOf, type OnceOptions } from './options.ts';
 

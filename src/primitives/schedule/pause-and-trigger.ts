@@ -1,6 +1,6 @@
 import { pause } from '../../util/clock.ts';
 import { LeaseholdError } from '../../util/errors.ts';
-import { LATE_MS } from '../../protocol/occasion.ts';
+import { LATE_MS } from '../../protocol/pending-run.ts';
 import {
   isPaused,
   parseSchedule,

@@ -1,10 +1,10 @@
 import { firstAbort, isAborted, linked } from '../../util/abort.ts';
 import { pause } from '../../util/clock.ts';
 import { isLeaseholdError, textOf, type LeaseholdError } from '../../util/errors.ts';
-import type { Deps } from '../../util/parts.ts';
+import type { Deps } from '../../util/deps.ts';
 import { Wakeup } from '../../util/wakeup.ts';
 import { resultOf } from '../../util/work-result.ts';
-import type { RequestSemaphore } from '../../kube/transport/turns.ts';
+import type { RequestSemaphore } from '../../kube/transport/request-semaphore.ts';
 import type { Held } from '../lock/held.ts';
 import type { Lock } from '../lock/lock.ts';
 import { leaseName } from '../../protocol/lease-name.ts';

@@ -1,14 +1,14 @@
-import { mapConcurrently } from '../../util/map-some.ts';
+import { mapConcurrently } from '../../util/map-concurrently.ts';
 import { linked } from '../../util/abort.ts';
 import { closed, LeaseholdError, invalid } from '../../util/errors.ts';
 import type { Metadata } from '../../protocol/metadata.ts';
-import type { Deps } from '../../util/parts.ts';
+import type { Deps } from '../../util/deps.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
 import type { Ended } from '../../util/work-result.ts';
 import { type Group, Groups } from '../group/group.ts';
 import type { Member } from '../group/member.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
-import { RequestSemaphore } from '../../kube/transport/turns.ts';
+import { RequestSemaphore } from '../../kube/transport/request-semaphore.ts';
 import type { Lock } from '../lock/lock.ts';
 import type { OwnedShard, ShardWork } from './shard-worker.ts';
 import { ShardsRun } from './shards-run.ts';

@@ -2,12 +2,12 @@ import { linked, reasonOf, rejectOnAbort } from '../../util/abort.ts';
 import { formatEntry } from '../../protocol/entry.ts';
 import { isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import { microTime } from '../../protocol/lease.ts';
-import type { Deps } from '../../util/parts.ts';
-import type { DeathDetector } from '../../session/deaths.ts';
+import type { Deps } from '../../util/deps.ts';
+import type { DeathDetector } from '../../session/death-detector.ts';
 import type { Session } from '../../session/session.ts';
 import type { Sessions } from '../../session/sessions.ts';
 import { unknownOutcome } from './batch.ts';
-import type { Deadline } from './patience.ts';
+import type { Deadline } from './deadline.ts';
 import type { StateCell } from './state-cell.ts';
 import {
   brokenBarrier,
@@ -18,7 +18,7 @@ import {
   type GenerationId,
   type BarrierResult,
 } from './barrier-kind.ts';
-import { findDead, PeerMonitor } from './witness.ts';
+import { findDead, PeerMonitor } from './peer-monitor.ts';
 
 export type BarrierCell = StateCell<BarrierState, BarrierOperation, BarrierResult>;
 

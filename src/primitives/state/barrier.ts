@@ -2,7 +2,7 @@ import { isAborted, reasonOf, unlessAborted, rejectOnAbort } from '../../util/ab
 import { closed } from '../../util/errors.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
 import { unknownOutcome } from './batch.ts';
-import { Deadline, type WaitOptions } from './patience.ts';
+import { Deadline, type WaitOptions } from './deadline.ts';
 import { Arrival, type BarrierCell, type BarrierContext } from './arrival.ts';
 
 export interface BarrierOptions {

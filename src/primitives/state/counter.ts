@@ -1,6 +1,6 @@
 import { invalid } from '../../util/errors.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
-import type { WaitOptions } from './patience.ts';
+import type { WaitOptions } from './deadline.ts';
 import type { StateCell } from './state-cell.ts';
 import type { StateKind } from './state-lease.ts';
 

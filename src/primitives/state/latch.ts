@@ -1,6 +1,6 @@
 import { LeaseholdError, invalid } from '../../util/errors.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
-import { withDeadline, type WaitOptions } from './patience.ts';
+import { withDeadline, type WaitOptions } from './deadline.ts';
 import { count as whole } from '../../protocol/state.ts';
 import type { StateCell } from './state-cell.ts';
 import type { StateKind } from './state-lease.ts';

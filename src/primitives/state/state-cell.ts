@@ -4,7 +4,7 @@ import { inBackground } from '../../util/clock.ts';
 import { closed, isError } from '../../util/errors.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import { randomHex, type LeaseName } from '../../protocol/lease-name.ts';
-import type { Deps } from '../../util/parts.ts';
+import type { Deps } from '../../util/deps.ts';
 import type { Status, StatusOptions, StatusReader } from '../../protocol/status.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import { change } from '../../kube/lease/compare-and-swap.ts';
@@ -12,9 +12,9 @@ import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { isConflict, type LeaseOutcome } from '../../kube/outcome.ts';
 import { foundBy } from '../../kube/status-error.ts';
 import { Wakeup } from '../../util/wakeup.ts';
-import { RetryPolicy, recentErrorOf } from '../../kube/lease/trouble.ts';
+import { RetryPolicy, recentErrorOf } from '../../kube/lease/retry-policy.ts';
 import { Batch, unknownOutcome, type PendingOperation } from './batch.ts';
-import { withDeadline, type WaitSubject, type WaitOptions } from './patience.ts';
+import { withDeadline, type WaitSubject, type WaitOptions } from './deadline.ts';
 import {
   changedStateLease,
   newStateLease,

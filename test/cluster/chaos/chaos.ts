@@ -12,7 +12,7 @@ import { FaultScheduler } from './faults.ts';
 import { figuresOf, type Figures } from './figures.ts';
 import { monotonic } from './history.ts';
 import { LockServers } from './lock-servers.ts';
-import { probeApiServers } from './pulse.ts';
+import { probeApiServers } from './api-probe.ts';
 import { SeededRandom } from '../../../harness/util/seeded-random.ts';
 import { StallWatch } from './stalls.ts';
 import { renderViolation, timeline } from './timeline.ts';

@@ -5,7 +5,7 @@ import type { Entry } from './history.ts';
 import { merged, type RecordedProcess } from './merge.ts';
 import { Outcomes } from './outcomes.ts';
 import type { Rule } from './rule.ts';
-import { GrantGaps } from './standstills.ts';
+import { GrantGaps } from './grant-gaps.ts';
 import { Tally } from './tally.ts';
 import { Waits } from './waits.ts';
 

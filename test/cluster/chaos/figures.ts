@@ -2,7 +2,7 @@ import { median } from '../../../harness/util/statistics.ts';
 import type { Checker } from './checker.ts';
 import { judgedCalms } from './evidence.ts';
 import { isStall, stalledWithin } from './stalls.ts';
-import type { GrantGap } from './standstills.ts';
+import type { GrantGap } from './grant-gaps.ts';
 import { countOf, type Mode, type ModeCounts } from './tally.ts';
 
 export interface Figures {

@@ -1,4 +1,4 @@
-import type { RecordingClient } from './conversation.ts';
+import type { RecordingClient } from './recording-client.ts';
 
 /** A sequence of requests to which the embedded server and kube-apiserver must respond identically. */
 export interface Case {

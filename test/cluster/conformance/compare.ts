@@ -7,7 +7,7 @@ import { normalise, type Step } from './transcript.ts';
 import type { ApiServer } from '../../../src/testing/index.ts';
 import type { ClusterAccess } from '../../../harness/cluster/access.ts';
 import { ApiClient } from '../../../harness/cluster/client.ts';
-import { RecordingClient } from './conversation.ts';
+import { RecordingClient } from './recording-client.ts';
 import type { ApiObject } from './objects.ts';
 
 /** Namespaces have the same names on both servers, as messages quote them. */

@@ -1,4 +1,4 @@
-import type { RecordingClient } from './conversation.ts';
+import type { RecordingClient } from './recording-client.ts';
 
 /** Any object, list or Status, as JSON. Other fields need no types, because only the transcript is checked. */
 export interface ApiObject {

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect } from 'vitest';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { attemptsOf } from './attempts.ts';
-import { other, thief, useGuardedPods, victim } from './cast.ts';
+import { other, thief, useGuardedPods, victim } from './pods.ts';
 import type { Pod } from '../../../harness/cluster/guarded.ts';
 import { create, entry, held, lock, session } from './leases.ts';
 import { rejectsAll } from './refused.ts';

@@ -1,6 +1,6 @@
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { daysFromNow, now, type Change } from './attacks.ts';
-import { other, thief, victim } from './cast.ts';
+import { other, thief, victim } from './pods.ts';
 import { PRINCIPAL, entry, heldSpec, forgedEntry } from './leases.ts';
 
 /** A change that the thief tries to write to a Lease. */

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { daysFromNow } from './attacks.ts';
-import { guarded, thief, useGuardedPods, victim } from './cast.ts';
+import { guarded, thief, useGuardedPods, victim } from './pods.ts';
 import type { Pod } from '../../../harness/cluster/guarded.ts';
 import { NEVER_EXPIRES, PRINCIPAL, SESSION, entry, held, lock, rejectingRule } from './leases.ts';
 

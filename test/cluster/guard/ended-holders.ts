@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { until } from '../../../harness/cluster/helpers.ts';
 import { attack, now } from './attacks.ts';
-import { guarded, thief, victim } from './cast.ts';
+import { guarded, thief, victim } from './pods.ts';
 import { create, entry, granted, isDone, lock, session } from './leases.ts';
 
 /** Tests of when other pods may remove a holder from a lock. */

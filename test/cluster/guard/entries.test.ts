@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Lease } from '../../../src/protocol/lease.ts';
-import { thief, useGuardedPods, victim } from './cast.ts';
-import { attempt, createLockWith, holderKey, accepted, put, queueKey, type Attempt } from './company.ts';
+import { thief, useGuardedPods, victim } from './pods.ts';
+import { attempt, createLockWith, holderKey, accepted, put, queueKey, type Attempt } from './lock-entries.ts';
 import type { LeaseResponse, Pod } from '../../../harness/cluster/guarded.ts';
 import { rejectingRule } from './leases.ts';
 

@@ -3,7 +3,7 @@ import { until } from '../../../harness/cluster/helpers.ts';
 import { attack, now, type Change } from './attacks.ts';
 import { attemptsOf } from './attempts.ts';
 import { ENFORCED, Guarded } from '../../../harness/cluster/guarded.ts';
-import { guarded, thief, useGuardedPods, victim } from './cast.ts';
+import { guarded, thief, useGuardedPods, victim } from './pods.ts';
 import { LABEL, ROLE, free, labelled, led, taken } from './labelled.ts';
 import { held } from './leases.ts';
 import { expectRejected, rejectsAll } from './refused.ts';

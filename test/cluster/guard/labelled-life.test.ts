@@ -4,7 +4,7 @@ import { Program } from '../../../harness/process/program.ts';
 import { client, until } from '../../../harness/cluster/helpers.ts';
 import { attack, now, type Change } from './attacks.ts';
 import { ENFORCED, Guarded, type Pod } from '../../../harness/cluster/guarded.ts';
-import { guarded, other, thief, useGuardedPods, victim } from './cast.ts';
+import { guarded, other, thief, useGuardedPods, victim } from './pods.ts';
 import { LABEL, OTHER, ROLE, free, labelled, led, taken } from './labelled.ts';
 import { PRINCIPAL, create, entry, uniqueName, held, isDone, lock, forgedEntry, rejectingRule } from './leases.ts';
 import { expectRejected } from './refused.ts';

@@ -1,6 +1,6 @@
 import type { Lease } from '../../../src/protocol/lease.ts';
 import type { Change } from './attacks.ts';
-import { guarded, thief, victim } from './cast.ts';
+import { guarded, thief, victim } from './pods.ts';
 import { ENFORCED } from '../../../harness/cluster/guarded.ts';
 import { PRINCIPAL, create, uniqueName, held, heldSpec } from './leases.ts';
 

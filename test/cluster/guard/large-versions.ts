@@ -1,7 +1,7 @@
 import { describe, test } from 'vitest';
 import { LARGE_VERSION } from '../../../harness/cluster/large-version.ts';
-import { other, thief, victim } from './cast.ts';
-import { attempt, createLockWith, grantTo, accepted, patch, put, queueKey } from './company.ts';
+import { other, thief, victim } from './pods.ts';
+import { attempt, createLockWith, grantTo, accepted, patch, put, queueKey } from './lock-entries.ts';
 import { expectRejected } from './refused.ts';
 
 /** Tests of `seen=` with 19 digits, for both variants of the guard. */

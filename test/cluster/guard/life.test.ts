@@ -11,7 +11,7 @@ import {
   startSyncedOperator,
 } from '../../integration/any-server/synced-operator.ts';
 import { client, until, type Client } from '../../../harness/cluster/helpers.ts';
-import { guarded, other, thief, useGuardedPods, victim } from './cast.ts';
+import { guarded, other, thief, useGuardedPods, victim } from './pods.ts';
 import {
   attempt,
   createLockWith,
@@ -21,7 +21,7 @@ import {
   patch,
   queueKey,
   type Attempt,
-} from './company.ts';
+} from './lock-entries.ts';
 import type { Pod } from '../../../harness/cluster/guarded.ts';
 import { create, held } from './leases.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { until } from '../../../harness/cluster/helpers.ts';
-import { guarded, other, thief, useGuardedPods, victim } from './cast.ts';
+import { guarded, other, thief, useGuardedPods, victim } from './pods.ts';
 import {
   attempt,
   attempts,
@@ -17,7 +17,7 @@ import {
   untilSessionChecked,
   type Attempt,
   type Entries,
-} from './company.ts';
+} from './lock-entries.ts';
 import type { Pod } from '../../../harness/cluster/guarded.ts';
 import { largeVersions } from './large-versions.ts';
 import { NEVER_EXPIRES, heldSpec, isDone, lock, rejectingRule } from './leases.ts';

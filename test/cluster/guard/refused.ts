@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { WRITE_METHODS, attack, canApply, type Change } from './attacks.ts';
-import { guarded, thief } from './cast.ts';
+import { guarded, thief } from './pods.ts';
 import type { LeaseResponse } from '../../../harness/cluster/guarded.ts';
 
 /** Expects that the guard rejected the request and that the Lease is unchanged. */

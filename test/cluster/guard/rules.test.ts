@@ -4,7 +4,7 @@ import { connect } from '../../../src/index.ts';
 import { applicationRules } from '../../../harness/cluster/application.ts';
 import { client, until } from '../../../harness/cluster/helpers.ts';
 import { attack, daysFromNow, now } from './attacks.ts';
-import { guarded, thief, useGuardedPods, victim } from './cast.ts';
+import { guarded, thief, useGuardedPods, victim } from './pods.ts';
 import {
   PRINCIPAL,
   create,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { attack, now } from './attacks.ts';
-import { guarded, thief, useGuardedPods, victim } from './cast.ts';
+import { guarded, thief, useGuardedPods, victim } from './pods.ts';
 import { endedHolders } from './ended-holders.ts';
 import { PRINCIPAL, create, entry, granted, held, lock, rejectingRule, session } from './leases.ts';
 

@@ -1,5 +1,5 @@
 import { startCluster } from '../../../harness/cluster/server.ts';
-import { useGuardedPods } from './cast.ts';
+import { useGuardedPods } from './pods.ts';
 import { endedHolders } from './ended-holders.ts';
 import { Guarded } from '../../../harness/cluster/guarded.ts';
 import { largeVersions } from './large-versions.ts';

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { childrenOf } from '../../../harness/process/program.ts';
 import { BOTH_WAYS, VERSIONS, type Version } from './builds.ts';
-import { MixedCluster } from './party.ts';
+import { MixedCluster } from './mixed-cluster.ts';
 
 /** Longer than any test, so that nothing here can succeed by waiting for an expiry. */
 const TTL_SECONDS = 600;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { BOTH_WAYS } from './builds.ts';
-import { MixedCluster } from './party.ts';
+import { MixedCluster } from './mixed-cluster.ts';
 
 it.concurrent.for(BOTH_WAYS)(
   'a job can be paused, resumed, triggered and retried across the %s and %s versions',

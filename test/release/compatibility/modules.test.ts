@@ -12,7 +12,7 @@ import type * as ForRedlock from '../../../src/adapters/redlock/index.ts';
 import { eventually } from '../../../harness/process/program.ts';
 import { PACKAGES, VERSIONS, type Version } from './builds.ts';
 import { emptyDirectory } from './declarations.ts';
-import { MixedCluster } from './party.ts';
+import { MixedCluster } from './mixed-cluster.ts';
 
 type Options = NonNullable<Parameters<typeof NestFactory.createApplicationContext>[1]>;
 const SILENT: Partial<Options> = { logger: false };

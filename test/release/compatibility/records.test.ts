@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../../harness/process/program.ts';
 import { VERSIONS, type Version } from './builds.ts';
-import { MixedCluster, withoutTimes, type Application } from './party.ts';
+import { MixedCluster, withoutTimes, type Application } from './mixed-cluster.ts';
 
 type Document = Readonly<Record<string, unknown>>;
 

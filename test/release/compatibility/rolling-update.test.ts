@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { VERSIONS, type Version } from './builds.ts';
 import { COUNTER } from './contention.ts';
-import { MixedCluster, SHORT_TTL_SECONDS, contend, type Application } from './party.ts';
+import { MixedCluster, SHORT_TTL_SECONDS, contend, type Application } from './mixed-cluster.ts';
 
 it.concurrent.for(VERSIONS)(
   'a rolling update and a rollback are safe despite crashes, on the %s API server',

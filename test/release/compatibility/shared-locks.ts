@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Application } from './party.ts';
+import type { Application } from './mixed-cluster.ts';
 
 /** Tests for two processes that apply both to locks in Leases and to locks on lock servers. */
 export function itSharesLocks(

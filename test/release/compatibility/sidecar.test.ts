@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 import { eventually, Program } from '../../../harness/process/program.ts';
 import { BOTH_WAYS, PACKAGES, VERSIONS, type Version } from './builds.ts';
-import { MixedCluster } from './party.ts';
+import { MixedCluster } from './mixed-cluster.ts';
 
 /** Fields whose values differ between runs or are human-readable text. Only their types are compared. */
 const VARIABLE =

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { BOTH_WAYS, PACKAGES } from './builds.ts';
-import { MixedCluster } from './party.ts';
+import { MixedCluster } from './mixed-cluster.ts';
 
 const HOLDER = join(import.meta.dirname, 'holder.ts');
 

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../../harness/process/program.ts';
 import { BOTH_WAYS, RELEASE } from './builds.ts';
-import { MixedCluster, SHORT_TTL_SECONDS, type Application } from './party.ts';
+import { MixedCluster, SHORT_TTL_SECONDS, type Application } from './mixed-cluster.ts';
 import { itSharesLocks } from './shared-locks.ts';
 
 let cluster: MixedCluster;

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { renderFailure } from './report.ts';
-import { DEFAULT_SCENARIOS } from './scenarios/plays.ts';
+import { DEFAULT_SCENARIOS } from './scenarios/defaults.ts';
 import { simulate } from './simulate.ts';
 import { timelineOf } from './timeline.ts';
 

@@ -1,6 +1,6 @@
 import { CONNECTIONS } from './faults/connections.ts';
 import { MACHINES } from './faults/machines.ts';
-import { UNSAFE_ACTIONS, MANUAL_EDITS } from './faults/people.ts';
+import { UNSAFE_ACTIONS, MANUAL_EDITS } from './faults/manual-actions.ts';
 import { ETCD, PARTIAL_OUTAGES, SERVERS } from './faults/servers.ts';
 import type { Tally } from './scenario.ts';
 import type { Failure } from './simulate.ts';

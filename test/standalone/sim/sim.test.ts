@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { renderFailure } from './report.ts';
-import { DEFAULT_SCENARIOS } from './scenarios/plays.ts';
+import { DEFAULT_SCENARIOS } from './scenarios/defaults.ts';
 import { simulate } from './simulate.ts';
 
 const SCENARIOS = [...DEFAULT_SCENARIOS.map(({ name }) => name), 'operator', 'jobs', 'shards', 'shared'];

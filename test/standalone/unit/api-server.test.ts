@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { podClaims } from '../../../src/client/identity.ts';
 import type { ApiHandlerOptions } from '../../../src/testing/index.ts';
-import { LEASES, TestApiServer } from './api-server-served.ts';
+import { LEASES, TestApiServer } from './api-server-fixture.ts';
 
 let server: TestApiServer;
 

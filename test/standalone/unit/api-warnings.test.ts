@@ -4,7 +4,7 @@ import { systemClock } from '../../../src/kube/system-clock.ts';
 import { connectTo } from '../../../src/client/connect.ts';
 import type { ConnectOptions } from '../../../src/index.ts';
 import { accessTo, listen, transportTo } from './local-server.ts';
-import { processWarnings } from './told.ts';
+import { processWarnings } from './diagnostics.ts';
 
 const WARNING = 'leasehold-guard/principal: would be refused';
 

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { systemClock } from '../../../src/kube/system-clock.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { change, type LeaseSource } from '../../../src/kube/lease/compare-and-swap.ts';
-import { done, notFound } from '../sim/world/answers.ts';
+import { done, notFound } from '../sim/world/responses.ts';
 
 const lease: Lease = { metadata: { name: 'x', uid: 'u', resourceVersion: '1' } };
 const clock = systemClock();

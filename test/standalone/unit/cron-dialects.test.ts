@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { foreignCron, hasAmbiguousWeekdays } from '../../../src/protocol/cron-dialects.ts';
 import { ticksOf } from '../../../src/protocol/ticks.ts';
 import { planOf } from '../../../src/primitives/schedule/options.ts';
-import { failure } from './told.ts';
+import { failure } from './diagnostics.ts';
 
 const DAYS = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT'];
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { LockServerQueries } from '../../../src/dashboard/server/inside-servers.ts';
+import { LockServerQueries } from '../../../src/dashboard/server/lock-server-queries.ts';
 import { keyOf, type ServicePods } from '../../../src/dashboard/shared/messages.ts';
 import { rowsOf } from '../../../src/dashboard/server/rows.ts';
 import { servedSubject } from '../../../src/dashboard/server/subjects.ts';
-import { EMPTY_POD_CONTEXT, podsIn, type Pod } from '../../../src/dashboard/server/look-around.ts';
-import { findProblems } from '../../../src/dashboard/server/troubles.ts';
+import { EMPTY_POD_CONTEXT, podsIn, type Pod } from '../../../src/dashboard/server/pod-context.ts';
+import { findProblems } from '../../../src/dashboard/server/problems.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { leaseName } from '../../../src/protocol/lease-name.ts';
 import { LeaseholdError } from '../../../src/index.ts';

@@ -3,7 +3,7 @@ import { checkTokens, judgeTokens } from '../../../src/admin/doctor/check-tokens
 import { ApiServer } from '../../../src/testing/index.ts';
 import { clusterOf } from '../../../src/testing/connect-to-server.ts';
 import { LARGE_VERSION } from '../../../harness/cluster/large-version.ts';
-import { refused } from '../sim/world/answers.ts';
+import { refused } from '../sim/world/responses.ts';
 
 async function largeCluster() {
   const server = await ApiServer.start({ initialResourceVersion: LARGE_VERSION });

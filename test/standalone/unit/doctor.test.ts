@@ -17,7 +17,7 @@ import {
   type VersionProbe,
 } from '../../../src/admin/doctor/check-server.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
-import type { PartitionStats } from '../../../src/lock-server/server/questions.ts';
+import type { PartitionStats } from '../../../src/lock-server/server/queries.ts';
 import { AT, ago, entry, lease, lock, snapshotOf, session } from './leases.ts';
 
 function reached(body: VersionProbe['response']['body'], sentAt = AT, receivedAt = AT + 5): VersionProbe {

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { electionSettings } from '../../../src/primitives/election/options.ts';
 import type { ElectionOptions, Leasehold } from '../../../src/index.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
-import { failure } from './told.ts';
+import { failure } from './diagnostics.ts';
 
 describe('the options of an election', () => {
   let cluster: TestCluster;

@@ -13,7 +13,7 @@ import {
 } from '../../../harness/cluster/certificates.ts';
 import { kubeconfigOf } from '../../../harness/cluster/kubeconfig.ts';
 import { filesForTest, type TestFiles } from './local-server.ts';
-import { failure } from './told.ts';
+import { failure } from './diagnostics.ts';
 
 vi.mock('node:tty', { spy: true });
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { LeaseholdEvent } from '../../../src/index.ts';
 import { ApiServer, connectToServer } from '../../../src/testing/index.ts';
-import { processWarnings } from './told.ts';
+import { processWarnings } from './diagnostics.ts';
 
 /** Collects the process warnings until a job of this client has failed twice. */
 async function warningsOfFailures(hasHandler: boolean): Promise<string[]> {

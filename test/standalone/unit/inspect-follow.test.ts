@@ -7,7 +7,7 @@ import type { Requests } from '../../../src/kube/transport/transport.ts';
 import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { VirtualStream } from '../../../src/testing/virtual/stream.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
-import { done, refused, unknown } from '../sim/world/answers.ts';
+import { done, refused, unknown } from '../sim/world/responses.ts';
 
 /** A scripted response to a list or a watch, or a watch stream that sends these lines and then ends, fails or hangs. */
 type Step =

@@ -3,7 +3,7 @@ import { factsOfServed, placeholderSession } from '../../../src/inspect/served.t
 import { listing } from '../../../src/admin/output/listing.ts';
 import type { SessionFacts } from '../../../src/inspect/facts.ts';
 import { Snapshot } from '../../../src/inspect/snapshot.ts';
-import type { EntryInfo, LockSnapshot } from '../../../src/lock-server/server/questions.ts';
+import type { EntryInfo, LockSnapshot } from '../../../src/lock-server/server/queries.ts';
 import { AT, described } from './leases.ts';
 
 function entry(session: string, id: number, more: Partial<EntryInfo> = {}): EntryInfo {

@@ -7,7 +7,7 @@ import { errorOf, isTemporary } from '../../../src/kube/status-error.ts';
 import type { KubeRequest, Requests } from '../../../src/kube/transport/transport.ts';
 import { WatchEvent } from '../../../src/kube/informer/watch-event.ts';
 import { WatchReader } from '../../../src/kube/lease/watch-reader.ts';
-import { refused } from '../sim/world/answers.ts';
+import { refused } from '../sim/world/responses.ts';
 
 function outcomeOf(status: number, body: unknown, headers = {}): Outcome<unknown> {
   const text = typeof body === 'string' ? body : JSON.stringify(body);

@@ -18,7 +18,7 @@ import {
 } from '../../../harness/cluster/certificates.ts';
 import { httpProxy, socksProxy } from './local-proxy.ts';
 import { filesForTest, listen } from './local-server.ts';
-import { failure } from './told.ts';
+import { failure } from './diagnostics.ts';
 
 const MAJORS = [
   { major: 0, create: () => new KubeConfig0() },

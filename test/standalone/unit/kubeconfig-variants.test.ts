@@ -3,7 +3,7 @@ import { kubeconfigAccess } from '../../../src/kube/config/kubeconfig.ts';
 import { systemClock } from '../../../src/kube/system-clock.ts';
 import { VARIANTS, type Settings } from './kubeconfig-variants.ts';
 import { filesForTest } from './local-server.ts';
-import { failure } from './told.ts';
+import { failure } from './diagnostics.ts';
 
 async function read(file: string | Buffer): Promise<Settings> {
   const kubeconfig = filesForTest().write('config', file);

@@ -11,7 +11,7 @@ import {
   type KeyPair,
 } from '../../../harness/cluster/certificates.ts';
 import { filesForTest, type TestFiles } from './local-server.ts';
-import { failure } from './told.ts';
+import { failure } from './diagnostics.ts';
 
 let files: TestFiles;
 let now = 0;

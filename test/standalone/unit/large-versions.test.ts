@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { loadState, StateFile } from '../../../src/testing/api-server/state-file.ts';
 import { ApiServer, TestCluster, type ApiServerState } from '../../../src/testing/index.ts';
 import { LARGE_VERSION } from '../../../harness/cluster/large-version.ts';
-import { LEASES, TestApiServer } from './api-server-served.ts';
+import { LEASES, TestApiServer } from './api-server-fixture.ts';
 
 describe('the embedded API server at a 19-digit resourceVersion', () => {
   const options = { initialResourceVersion: LARGE_VERSION };

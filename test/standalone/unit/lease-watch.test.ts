@@ -2,14 +2,14 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { leaseApi } from '../../../src/kube/lease/lease-api.ts';
 import { LeaseView } from '../../../src/kube/lease/lease-view.ts';
 import type { Outcome } from '../../../src/kube/outcome.ts';
-import { FallbackPoller } from '../../../src/kube/lease/stand-in-reads.ts';
+import { FallbackPoller } from '../../../src/kube/lease/fallback-poller.ts';
 import type { KubeRequest, Requests } from '../../../src/kube/transport/transport.ts';
 import type { WatchStream } from '../../../src/kube/informer/watch-stream.ts';
 import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
 import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { VirtualStream } from '../../../src/testing/virtual/stream.ts';
-import { done, notFound, unknown } from '../sim/world/answers.ts';
-import { TestApiServer } from './api-server-served.ts';
+import { done, notFound, unknown } from '../sim/world/responses.ts';
+import { TestApiServer } from './api-server-fixture.ts';
 
 /** Records the requests of a client, and passes them to the embedded API server. */
 class RecordingRequests implements Requests {

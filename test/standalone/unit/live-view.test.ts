@@ -10,7 +10,7 @@ import { DirectNetwork } from '../../../src/testing/virtual/direct-network.ts';
 import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
 import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
-import { refused } from '../sim/world/answers.ts';
+import { refused } from '../sim/world/responses.ts';
 
 /** A process that holds a lock and leads an election, and a viewer whose connection the test can break. */
 async function setUp(ttl: `${number}s` = '15s') {

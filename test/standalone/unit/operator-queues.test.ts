@@ -3,7 +3,7 @@ import { WorkQueue } from '../../../src/operator/work-queue.ts';
 import { RevocationQueue } from '../../../src/operator/controllers/sessions/revocation-queue.ts';
 import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
-import { refused } from '../sim/world/answers.ts';
+import { refused } from '../sim/world/responses.ts';
 import { OperatorWorld, revocations, intercept } from './operator-world.ts';
 
 const SOON_MS = 1_000;

@@ -2,7 +2,7 @@ import type { Clock } from '../../../src/util/clock.ts';
 import type { Outcome } from '../../../src/kube/outcome.ts';
 import type { KubeRequest, Requests } from '../../../src/kube/transport/transport.ts';
 import type { Report } from '../../../src/operator/events/report.ts';
-import { done, refused } from '../sim/world/answers.ts';
+import { done, refused } from '../sim/world/responses.ts';
 
 export const OK = done({}, 0);
 export const FORBIDDEN = refused(403, 'Forbidden', 'no');

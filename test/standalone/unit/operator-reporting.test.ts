@@ -8,7 +8,7 @@ import { operatorLog } from '../../../src/operator/events/log.ts';
 import type { Report } from '../../../src/operator/events/report.ts';
 import { Metrics } from '../../../src/operator/metrics/metrics.ts';
 import { serveProbes } from '../../../src/operator/metrics/probe-server.ts';
-import { done } from '../sim/world/answers.ts';
+import { done } from '../sim/world/responses.ts';
 import { accessTo, listen } from './local-server.ts';
 import {
   FakeRequests,
@@ -22,7 +22,7 @@ import {
   revoked,
   settled,
 } from './operator-report-fixtures.ts';
-import { failure, recordingLogger } from './told.ts';
+import { failure, recordingLogger } from './diagnostics.ts';
 
 describe("the operator's metrics", () => {
   it('count reports, and measure the time from a death to the next holder', async () => {

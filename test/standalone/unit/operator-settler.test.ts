@@ -11,7 +11,7 @@ import type { Report } from '../../../src/operator/events/report.ts';
 import { Settler } from '../../../src/operator/controllers/locks/settler.ts';
 import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
 import { VirtualHost } from '../../../src/testing/virtual/host.ts';
-import { unknown } from '../sim/world/answers.ts';
+import { unknown } from '../sim/world/responses.ts';
 import { entry } from './leases.ts';
 import { OperatorWorld, intercept } from './operator-world.ts';
 

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { ServerMetrics } from '../../../src/cli/lock-server/metrics.ts';
 import { Metrics } from '../../../src/operator/metrics/metrics.ts';
 import { readPage } from '../../../harness/docs/tables.ts';
-import { refused } from '../sim/world/answers.ts';
+import { refused } from '../sim/world/responses.ts';
 import { OperatorWorld, type TestOperator, intercept } from './operator-world.ts';
 
 const STUCK_CHECK_MS = 16_000;

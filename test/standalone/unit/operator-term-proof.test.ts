@@ -20,7 +20,7 @@ import {
   statusStoredAt,
   verdictOnLeader,
 } from './operator-fixtures.ts';
-import { failure } from './told.ts';
+import { failure } from './diagnostics.ts';
 
 const alive = { state: running('10:00:00') };
 

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { microTime } from '../../../src/protocol/lease.ts';
 import type { Report } from '../../../src/operator/events/report.ts';
-import { unknown } from '../sim/world/answers.ts';
+import { unknown } from '../sim/world/responses.ts';
 import { OperatorWorld, ledLease, intercept } from './operator-world.ts';
 
 /** Far below the lease duration, so a takeover within this time cannot be caused by expiry. */

@@ -4,7 +4,7 @@ import { PodGate } from '../../../src/sidecar/pod-gate.ts';
 import { sidecarPort } from '../../../src/cli-runtime/port-of.ts';
 import { HttpServer } from '../../../src/sidecar/http-server.ts';
 import { systemClock } from '../../../src/kube/system-clock.ts';
-import { failure } from './told.ts';
+import { failure } from './diagnostics.ts';
 
 const OWN = {
   LEASEHOLD_POD_UID: 'own',

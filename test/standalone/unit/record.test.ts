@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { attemptId, parseEntry } from '../../../src/protocol/entry.ts';
 import { parseRecord } from '../../../src/protocol/record.ts';
 import { entry, lease, lock } from './leases.ts';
-import { failure } from './told.ts';
+import { failure } from './diagnostics.ts';
 
 describe('an entry', () => {
   it.each(['', 'yesterday', '2026-13-45'])(

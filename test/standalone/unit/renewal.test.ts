@@ -3,7 +3,7 @@ import type { KubeRequest } from '../../../src/kube/transport/transport.ts';
 import type { KubeObject } from '../../../src/testing/api-server/object.ts';
 import { DirectClient } from '../../../src/testing/virtual/direct-requests.ts';
 import { renew } from '../../../src/testing/virtual/renewal.ts';
-import { LEASES, TestApiServer } from './api-server-served.ts';
+import { LEASES, TestApiServer } from './api-server-fixture.ts';
 
 const CLIENT = { 'user-agent': 'leasehold' };
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { planOf, type OnceOptions } from '../../../src/primitives/schedule/options.ts';
-import { failure } from './told.ts';
+import { failure } from './diagnostics.ts';
 
 const NOW = Date.UTC(2026, 10, 21);
 const plan = (options: OnceOptions) => planOf('job', options, NOW).plan;

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatAddress, parseAddress } from '../../../src/lock-server/server/address.ts';
-import { formatClients, parseClients } from '../../../src/lock-server/server/awaited.ts';
+import { formatClients, parseClients } from '../../../src/lock-server/server/recovery-state.ts';
 
 /** Returns the client names and lock hashes in a formatted client list. */
 function namedIn(text: string): Set<string> {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { formatClients, withAnyLock } from '../../../src/lock-server/server/awaited.ts';
-import { ClientRegistry } from '../../../src/lock-server/server/named.ts';
+import { formatClients, withAnyLock } from '../../../src/lock-server/server/recovery-state.ts';
+import { ClientRegistry } from '../../../src/lock-server/server/client-registry.ts';
 
 /** Returns a registry in which these clients are registered. */
 function registryWith(...clients: readonly string[]): ClientRegistry {

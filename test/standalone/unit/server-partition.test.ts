@@ -3,7 +3,7 @@ import {
   formatClients,
   parseClients,
   type Clients,
-} from '../../../src/lock-server/server/awaited.ts';
+} from '../../../src/lock-server/server/recovery-state.ts';
 import { hashOf, type LockRequest, type Claim } from '../../../src/lock-server/server/messages.ts';
 import { Partition } from '../../../src/lock-server/server/partition.ts';
 

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { Validator } from '@seriousme/openapi-schema-validator';
 import { describe, expect, it } from 'vitest';
 import { readRequest, ROUTES } from '../../../src/sidecar/request.ts';
-import { failure } from './told.ts';
+import { failure } from './diagnostics.ts';
 
 interface Body {
   readonly content: {

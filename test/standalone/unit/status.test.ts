@@ -4,7 +4,7 @@ import type { Leasehold, Status, StatusEntry } from '../../../src/index.ts';
 import { statusReader } from '../../../src/inspect/status-reader.ts';
 import type { LeaseOutcome } from '../../../src/kube/outcome.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
-import { done, notFound } from '../sim/world/answers.ts';
+import { done, notFound } from '../sim/world/responses.ts';
 
 let cluster: TestCluster;
 let one: Leasehold;

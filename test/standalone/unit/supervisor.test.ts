@@ -7,7 +7,7 @@ import {
   type Announcement,
 } from '../../../src/client/announcement.ts';
 import type { Cluster } from '../../../src/kube/cluster.ts';
-import { withChecksum } from '../../../src/client/sealed-lease.ts';
+import { withChecksum } from '../../../src/client/lease-file.ts';
 import { systemClock } from '../../../src/kube/system-clock.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { Transport } from '../../../src/kube/transport/transport.ts';

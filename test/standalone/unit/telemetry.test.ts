@@ -4,7 +4,7 @@ import type { LeaseholdEvent } from '../../../src/util/events.ts';
 import { logTo } from '../../../src/client/log.ts';
 import { fanOut } from '../../../src/client/observers.ts';
 import { openTelemetry } from '../../../src/client/open-telemetry.ts';
-import { recordingLogger } from './told.ts';
+import { recordingLogger } from './diagnostics.ts';
 
 const acquired = {
   type: 'acquired',

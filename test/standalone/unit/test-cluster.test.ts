@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { TestCluster, type TestProcess } from '../../../src/testing/index.ts';
-import { processWarnings } from './told.ts';
+import { processWarnings } from './diagnostics.ts';
 
 afterEach(() => void vi.useRealTimers());
 

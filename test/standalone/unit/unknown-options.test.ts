@@ -1,7 +1,7 @@
 import { beforeEach, expect, it } from 'vitest';
 import { connect, type Leasehold } from '../../../src/index.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
-import { processWarnings } from './told.ts';
+import { processWarnings } from './diagnostics.ts';
 
 let warnings: string[];
 let leasehold: Leasehold;

@@ -9,7 +9,7 @@ import { describe, expect, expectTypeOf, it } from 'vitest';
 import type { Leasehold, Lock } from '../../../src/index.ts';
 import { Redlock } from '../../../src/adapters/redlock/index.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
-import { failure } from './told.ts';
+import { failure } from './diagnostics.ts';
 
 /** Untyped work, as in a JavaScript program. */
 type Work = () => unknown;

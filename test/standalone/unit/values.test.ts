@@ -9,7 +9,7 @@ import { checkNamespace, leaseName, sessionPrefix } from '../../../src/protocol/
 import { validUntil } from '../../../src/protocol/validity.ts';
 import { electionSettings } from '../../../src/primitives/election/options.ts';
 import { renewedAtServer } from '../../../src/protocol/session-lease.ts';
-import { failure } from './told.ts';
+import { failure } from './diagnostics.ts';
 
 describe('names', () => {
   it.each(['Invoices', 'a_b', '-a', 'a-', 'a..b', '.', ' ', 'ü', 'a'.repeat(254), '../etc', 'a/b'])(

@@ -4,7 +4,7 @@ import { leaseName } from '../../../src/protocol/lease-name.ts';
 import type { Duration, Lock } from '../../../src/index.ts';
 import { listServed } from '../../../src/inspect/served.ts';
 import { PARTITIONS } from '../../../src/lock-server/server/messages.ts';
-import type { LockSnapshot } from '../../../src/lock-server/server/questions.ts';
+import type { LockSnapshot } from '../../../src/lock-server/server/queries.ts';
 import { on } from './world/helpers.ts';
 import { SERVICE, served } from './world/lock-servers.ts';
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { firstAbort } from '../../../src/util/abort.ts';
 import type { Fault } from '../sim/world/network.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { failure } from '../unit/told.ts';
+import { failure } from '../unit/diagnostics.ts';
 import { FAILS, TTL, outcomeOf, on, rejection, sessionOf } from './world/helpers.ts';
 import { contended, locked } from './world/locked.ts';
 import { World } from './world/world.ts';

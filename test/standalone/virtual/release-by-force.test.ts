@@ -7,7 +7,7 @@ import {
   type Holder,
 } from '../../../src/admin/repair/release-by-force.ts';
 import { revoke } from '../../../src/admin/repair/revoke.ts';
-import { failure } from '../unit/told.ts';
+import { failure } from '../unit/diagnostics.ts';
 import { TTL, guardDenial, must, on, rejection, sessionOf } from './world/helpers.ts';
 import { peek, present, adminTools } from './world/tools.ts';
 import { World } from './world/world.ts';

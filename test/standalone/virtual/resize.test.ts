@@ -5,7 +5,7 @@ import { findSemaphore, resize, type SemaphoreSnapshot } from '../../../src/prim
 import type { Held } from '../../../src/primitives/lock/held.ts';
 import { revoke } from '../../../src/admin/repair/revoke.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { failure } from '../unit/told.ts';
+import { failure } from '../unit/diagnostics.ts';
 import { guardDenial, must, on, rejection } from './world/helpers.ts';
 import { peek, present, adminTools } from './world/tools.ts';
 import { World as AnyWorld } from './world/world.ts';

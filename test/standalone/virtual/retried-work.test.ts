@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { firstAbort } from '../../../src/util/abort.ts';
 import type { OnceOptions } from '../../../src/primitives/schedule/options.ts';
-import { failure } from '../unit/told.ts';
-import { type JobRunners, UNTIL_FIRST_MS } from './world/crew.ts';
+import { failure } from '../unit/diagnostics.ts';
+import { type JobRunners, UNTIL_FIRST_MS } from './world/job-runners.ts';
 import { MINUTE, rejection, sleep } from './world/helpers.ts';
 import { SupervisedWorld } from './world/supervised.ts';
 import { World } from './world/world.ts';

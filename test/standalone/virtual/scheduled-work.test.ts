@@ -3,9 +3,9 @@ import type { ScheduledRun } from '../../../src/primitives/schedule/live-run.ts'
 import type { OnceOptions } from '../../../src/primitives/schedule/options.ts';
 import type { Fault } from '../sim/world/network.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { type JobRunners, EVERY_MINUTE, UNTIL_FIRST_MS } from './world/crew.ts';
+import { type JobRunners, EVERY_MINUTE, UNTIL_FIRST_MS } from './world/job-runners.ts';
 import { MINUTE, TTL, must, on, rejection, sessionsIn, sleep } from './world/helpers.ts';
-import { withRunningJob } from './world/hired.ts';
+import { withRunningJob } from './world/running-job.ts';
 import { SupervisedWorld } from './world/supervised.ts';
 import { World } from './world/world.ts';
 import { firstAbort } from '../../../src/util/abort.ts';

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { HttpResponse } from '../../../src/sidecar/http-server.ts';
-import { toErrorResponse } from '../../../src/sidecar/refusal.ts';
+import { toErrorResponse } from '../../../src/sidecar/http-error.ts';
 import { readRequest } from '../../../src/sidecar/request.ts';
 import { Sidecar } from '../../../src/sidecar/sidecar.ts';
 import { TestCluster } from '../../../src/testing/test-cluster.ts';

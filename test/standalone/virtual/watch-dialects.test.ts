@@ -4,7 +4,7 @@ import { firstAbort } from '../../../src/util/abort.ts';
 import type { WatchDialect } from '../../../src/testing/api-server/watches.ts';
 import { DirectNetwork } from '../../../src/testing/virtual/direct-network.ts';
 import { TestProcess } from '../../../src/testing/test-process.ts';
-import { LEASES, TestApiServer } from '../unit/api-server-served.ts';
+import { LEASES, TestApiServer } from '../unit/api-server-fixture.ts';
 import { TTL, collected, rejection } from './world/helpers.ts';
 
 /** Something that one process holds and the next one waits for. */

@@ -3,7 +3,7 @@ import { foundBy } from '../../../kube/status-error.ts';
 import { FORMAT_VERSION, type Entry } from '../../../protocol/entry.ts';
 import { lockDelayOf } from '../../../protocol/lock-delay.ts';
 import { parseRecord } from '../../../protocol/record.ts';
-import { mapConcurrently } from '../../../util/map-some.ts';
+import { mapConcurrently } from '../../../util/map-concurrently.ts';
 import { sessionKey, type CachedLock, type SessionRef } from '../../cache/lock-store.ts';
 import { keyOfName } from '../../cache/store.ts';
 import { failFastContext, type Context } from '../../context.ts';

@@ -1,5 +1,5 @@
 import { about, type Case, conform } from '../case.ts';
-import type { ApiResponse, RecordingClient } from '../conversation.ts';
+import type { ApiResponse, RecordingClient } from '../recording-client.ts';
 import { HELD, lease, RENEWED_LATER } from '../objects.ts';
 
 /** Server-side apply: the manager owns what it sends, and removes what it no longer sends. */

@@ -1,5 +1,5 @@
 import { about, type Case, conform, conformEach } from '../case.ts';
-import type { RecordingClient } from '../conversation.ts';
+import type { RecordingClient } from '../recording-client.ts';
 import { HELD, lease, RENEWED_LATER, UNKNOWN_UID, type ApiObject } from '../objects.ts';
 
 async function held(api: RecordingClient, metadata: object = {}): Promise<ApiObject> {

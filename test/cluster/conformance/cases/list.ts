@@ -1,5 +1,5 @@
 import { about, type Case, conform, conformEach } from '../case.ts';
-import type { ApiResponse, RecordingClient } from '../conversation.ts';
+import type { ApiResponse, RecordingClient } from '../recording-client.ts';
 import { FUTURE_VERSION, lease } from '../objects.ts';
 
 /** Creates Leases with different labels, so that each selector matches a subset. */

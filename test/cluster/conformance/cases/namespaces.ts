@@ -1,5 +1,5 @@
 import { about, type Case, conform } from '../case.ts';
-import type { RecordingClient } from '../conversation.ts';
+import type { RecordingClient } from '../recording-client.ts';
 import { configMap, HELD, lease, namespaceObject, type ApiObject } from '../objects.ts';
 
 const NAMESPACES = '/api/v1/namespaces';

@@ -1,5 +1,5 @@
 import { about, type Case, conform } from '../case.ts';
-import type { RecordingClient } from '../conversation.ts';
+import type { RecordingClient } from '../recording-client.ts';
 import { HELD, lease, type ApiObject } from '../objects.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { about, type Case, conform, conformEach } from '../case.ts';
-import type { RecordingClient } from '../conversation.ts';
+import type { RecordingClient } from '../recording-client.ts';
 import { HELD, lease } from '../objects.ts';
 
 const TABLE = 'application/json;as=Table;v=v1;g=meta.k8s.io';

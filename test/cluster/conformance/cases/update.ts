@@ -1,5 +1,5 @@
 import { about, type Case, conform, conformEach } from '../case.ts';
-import type { RecordingClient } from '../conversation.ts';
+import type { RecordingClient } from '../recording-client.ts';
 import {
   FUTURE_VERSION,
   FORGED,

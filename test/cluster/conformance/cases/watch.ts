@@ -1,5 +1,5 @@
 import { about, conform, conformEach, type Case } from '../case.ts';
-import type { RecordingClient, WatchEvent } from '../conversation.ts';
+import type { RecordingClient, WatchEvent } from '../recording-client.ts';
 import { FUTURE_VERSION, HELD, lease, RENEWED_LATER, seenByCache } from '../objects.ts';
 
 const INITIAL = 'resourceVersionMatch=NotOlderThan&sendInitialEvents=true&allowWatchBookmarks=true';

@@ -1,4 +1,4 @@
-import type { FaultKind } from './mishap.ts';
+import type { FaultKind } from './fault-kind.ts';
 
 /** Faults of processes and their machines. */
 export const MACHINES = {

@@ -1,6 +1,6 @@
 import { READS, type Verb } from '../world/network.ts';
 import type { ApiServer } from '../world/control-plane.ts';
-import type { FaultKind, FaultContext } from './mishap.ts';
+import type { FaultKind, FaultContext } from './fault-kind.ts';
 
 /** Faults of API servers, etcd and watches. */
 export const SERVERS = {

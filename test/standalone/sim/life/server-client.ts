@@ -1,9 +1,9 @@
 import type { Held } from '../../../../src/primitives/lock/held.ts';
 import { runInside } from '../../../../src/primitives/lock/run-inside.ts';
-import type { LockAttempt } from '../../../../src/lock-server/client/want.ts';
+import type { LockAttempt } from '../../../../src/lock-server/client/lock-attempt.ts';
 import type { Claim } from '../invariants/claims.ts';
 import type { Dice } from '../world/dice.ts';
-import { randomWorkload, acquireRandomly, tolerate, type Workload } from './habits.ts';
+import { randomWorkload, acquireRandomly, tolerate, type Workload } from './workload.ts';
 import { read, sleep, work, type Actor } from './work.ts';
 
 export const SERVICE = 'orders';

@@ -1,7 +1,7 @@
 import type { Barrier } from '../../../../src/primitives/state/barrier.ts';
 import { isLeaseholdError, type LeaseholdErrorCode } from '../../../../src/util/errors.ts';
 import type { Latch } from '../../../../src/primitives/state/latch.ts';
-import { CounterChecker } from '../invariants/counted.ts';
+import { CounterChecker } from '../invariants/counter-checker.ts';
 import type { VirtualProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
 import { Violation } from '../invariants/violation.ts';

@@ -2,7 +2,7 @@ import type { Scenario } from '../scenario.ts';
 import { doubt } from './doubt.ts';
 import { jobs } from './jobs.ts';
 import { operator } from './operator.ts';
-import { DEFAULT_SCENARIOS, limits, rests } from './plays.ts';
+import { DEFAULT_SCENARIOS, limits, rests } from './defaults.ts';
 import { rollouts } from './rollouts.ts';
 import { shards } from './shards.ts';
 import { shared } from './shared.ts';

@@ -1,9 +1,9 @@
 import { wallOf } from '../../../../src/testing/virtual/host.ts';
 import type { OnceOptions } from '../../../../src/primitives/schedule/options.ts';
 import { MACHINES } from '../faults/machines.ts';
-import { MANUAL_EDITS } from '../faults/people.ts';
+import { MANUAL_EDITS } from '../faults/manual-actions.ts';
 import { SERVERS } from '../faults/servers.ts';
-import { withFaults, type FaultOptions } from '../faults/trouble.ts';
+import { withFaults, type FaultOptions } from '../faults/fault-injector.ts';
 import { Ticks } from '../invariants/ticks.ts';
 import { doJob } from '../life/job-worker.ts';
 import type { Scenario } from '../scenario.ts';

@@ -1,8 +1,8 @@
 import { MACHINES } from '../faults/machines.ts';
-import type { FaultKind } from '../faults/mishap.ts';
+import type { FaultKind } from '../faults/fault-kind.ts';
 import { SERVERS } from '../faults/servers.ts';
-import { FaultFreeChecker } from '../calm.ts';
-import { withFaults } from '../faults/trouble.ts';
+import { FaultFreeChecker } from '../fault-free-checker.ts';
+import { withFaults } from '../faults/fault-injector.ts';
 import { Violation } from '../invariants/violation.ts';
 import type { Ended, Pod, Run } from '../life/kubelet.ts';
 import { lockWorkload, workOnLocks } from '../life/lock-worker.ts';

@@ -1,10 +1,10 @@
 import { isLeaseholdError } from '../../../../src/util/errors.ts';
 import { MACHINES } from '../faults/machines.ts';
-import { MANUAL_EDITS } from '../faults/people.ts';
+import { MANUAL_EDITS } from '../faults/manual-actions.ts';
 import { SERVERS } from '../faults/servers.ts';
-import { withFaults } from '../faults/trouble.ts';
+import { withFaults } from '../faults/fault-injector.ts';
 import { Violation } from '../invariants/violation.ts';
-import { ProcessSpawner, rollOut } from '../life/arrivals.ts';
+import { ProcessSpawner, rollOut } from '../life/process-spawner.ts';
 import { ShardOwners, workOnShard } from '../life/shard-owner.ts';
 import { sleep } from '../life/work.ts';
 import type { Scenario } from '../scenario.ts';

@@ -2,8 +2,8 @@ import { parseEntry, type Entry } from '../../../../src/protocol/entry.ts';
 import type { Lease } from '../../../../src/protocol/lease.ts';
 import { MACHINES } from '../faults/machines.ts';
 import { SERVERS } from '../faults/servers.ts';
-import { withFaults } from '../faults/trouble.ts';
-import { ProcessSpawner } from '../life/arrivals.ts';
+import { withFaults } from '../faults/fault-injector.ts';
+import { ProcessSpawner } from '../life/process-spawner.ts';
 import {
   COUNTER,
   BarrierChecker,

@@ -4,7 +4,7 @@ import type { LeasePatch } from '../../../../src/kube/lease/lease-api.ts';
 import type { Outcome } from '../../../../src/kube/outcome.ts';
 import type { VirtualHost } from '../../../../src/testing/virtual/host.ts';
 import { VirtualStream } from '../../../../src/testing/virtual/stream.ts';
-import { unknown } from './answers.ts';
+import { unknown } from './responses.ts';
 import type { ApiServer } from './control-plane.ts';
 import type { World } from './world.ts';
 

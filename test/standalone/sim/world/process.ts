@@ -2,11 +2,11 @@ import { SILENT, type Announcer } from '../../../../src/kube/lease/announcer.ts'
 import type { Random } from '../../../../src/util/clock.ts';
 import type { OwnerReference } from '../../../../src/protocol/lease.ts';
 import type { LeaseholdEvent, Observer } from '../../../../src/util/events.ts';
-import type { Deps } from '../../../../src/util/parts.ts';
+import type { Deps } from '../../../../src/util/deps.ts';
 import { leaseName } from '../../../../src/protocol/lease-name.ts';
 import { MARGIN } from '../../../../src/protocol/validity.ts';
 import { Principal } from '../../../../src/kube/principal.ts';
-import { TaskTracker } from '../../../../src/util/works.ts';
+import { TaskTracker } from '../../../../src/util/task-tracker.ts';
 import { SharedState } from '../../../../src/client/shared-state.ts';
 import { Election } from '../../../../src/primitives/election/election.ts';
 import {
@@ -33,7 +33,7 @@ import { Locks } from '../../../../src/primitives/lock/locks.ts';
 import { ReadWriteLock } from '../../../../src/primitives/lock/read-write-lock.ts';
 import type { CasContext } from '../../../../src/kube/lease/compare-and-swap.ts';
 import { Schedules } from '../../../../src/primitives/schedule/job.ts';
-import { DeathDetector } from '../../../../src/session/deaths.ts';
+import { DeathDetector } from '../../../../src/session/death-detector.ts';
 import type { Session } from '../../../../src/session/session.ts';
 import { Sessions } from '../../../../src/session/sessions.ts';
 import { AllShards } from '../../../../src/primitives/shards/shards.ts';

@@ -1,7 +1,7 @@
 import type { Lease } from '../../../../src/protocol/lease.ts';
 import type { LeasePatch } from '../../../../src/kube/lease/lease-api.ts';
 import type { LeaseOutcome, Outcome } from '../../../../src/kube/outcome.ts';
-import { conflict, done, invalid, notFound, refused } from './answers.ts';
+import { conflict, done, invalid, notFound, refused } from './responses.ts';
 import { FieldOwners } from './field-owners.ts';
 import { frozen, isSame, jsonOf, merged } from './objects.ts';
 

@@ -1,7 +1,7 @@
 import type { Outcome } from '../../../../src/kube/outcome.ts';
 import type { WatchStream } from '../../../../src/kube/informer/watch-stream.ts';
 import type { VirtualHost } from '../../../../src/testing/virtual/host.ts';
-import { done, refused } from './answers.ts';
+import { done, refused } from './responses.ts';
 import type { ApiServer } from './control-plane.ts';
 import { jsonOf } from './objects.ts';
 import { lineOf } from './store.ts';

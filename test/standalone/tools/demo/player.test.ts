@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import type { Board } from '../../../../demo/board.ts';
-import { ManualControls } from '../../../../demo/player.ts';
-import type { WorkerStep } from '../../../../demo/story.ts';
+import { ManualControls } from '../../../../demo/manual-controls.ts';
+import type { WorkerStep } from '../../../../demo/fault-scheduler.ts';
 
 const board = {
   workers: [

@@ -1,4 +1,4 @@
-import { toErrorResponse } from '../../../../src/sidecar/refusal.ts';
+import { toErrorResponse } from '../../../../src/sidecar/http-error.ts';
 import { readRequest } from '../../../../src/sidecar/request.ts';
 import { Sidecar } from '../../../../src/sidecar/sidecar.ts';
 import type { TestCluster } from '../../../../src/testing/test-cluster.ts';

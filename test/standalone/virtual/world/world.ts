@@ -3,7 +3,7 @@ import type { Held } from '../../../../src/primitives/lock/held.ts';
 import type { Fault, SentRequest } from '../../sim/world/network.ts';
 import type { VirtualProcess } from '../../sim/world/process.ts';
 import { World as SimulatedWorld } from '../../sim/world/world.ts';
-import { JobRunners } from './crew.ts';
+import { JobRunners } from './job-runners.ts';
 
 /**
  * The simulated cluster for tests that inject their own faults. Processes are created on first access, as in

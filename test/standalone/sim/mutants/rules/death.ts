@@ -120,7 +120,7 @@ export const death: Rules = {
   'lock-delay-ignored': {
     rule: "A holder's entry with `delay` stays for that long after a process first saw the death",
     without: 'The next holder starts while requests of the dead holder are still in flight.',
-    file: 'src/session/deaths.ts',
+    file: 'src/session/death-detector.ts',
     find: '(session.deadFor ?? -1) >= lockDelayOf(entry)',
     replace: 'session.deadFor !== undefined',
     shownBy: { test: 'test/standalone/virtual/lock-delay.test.ts' },
@@ -163,7 +163,7 @@ export const death: Rules = {
     rule: 'A death counts until an hour after the lock-delay; then the session is observed again',
     without:
       'An etcd restore revives the session of a live process. Other processes still treat it as dead, and drop every entry that it adds.',
-    file: 'src/session/deaths.ts',
+    file: 'src/session/death-detector.ts',
     find: 'countedFor < FORGOTTEN_AFTER_MS',
     replace: 'true',
     shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
@@ -171,7 +171,7 @@ export const death: Rules = {
   'holders-observed-only': {
     rule: 'Waiters observe the holders and the first three in the queue / When one of them is dead, they observe all, so that many deaths cost one TTL',
     without: 'Each dead waiter costs another TTL.',
-    file: 'src/primitives/lock/observation.ts',
+    file: 'src/primitives/lock/wait-monitor.ts',
     find: 'this.#now < from ? [] : waiters',
     replace: '[]',
     shownBy: { test: 'test/standalone/virtual/death.test.ts' },
@@ -188,7 +188,7 @@ export const death: Rules = {
   'blank-session-is-left': {
     rule: 'The revoker deletes a revoked session',
     without: 'Each process that dies leaves a Lease.',
-    file: 'src/session/deaths.ts',
+    file: 'src/session/death-detector.ts',
     find: "void => this.#deleteLater(lease, keepFor)",
     replace: 'void => undefined',
     shownBy: { test: 'test/standalone/virtual/death.test.ts' },

@@ -94,7 +94,7 @@ export const doubt: Rules = {
   'renewal-tried-again-at-once': {
     rule: 'After a failure the client backs off',
     without: 'If etcd cannot write, each process sends its renewal hundreds of times a second.',
-    file: 'src/session/tenure.ts',
+    file: 'src/session/keep-alive.ts',
     find: 'if (isConflict(outcome)) return true;',
     replace: 'return true;',
     shownBy: { scenario: 'mixed', seeds: [1, 40], breaks: ['requests'] },
@@ -138,7 +138,7 @@ export const doubt: Rules = {
     rule: "A waiter behind a live holder writes `leasehold.dev/challenge: <attempt id>` on the holder's session after 2 TTL",
     without:
       'An etcd restore or a manual edit brings back a released entry. It blocks the lock as long as its process lives.',
-    file: 'src/primitives/lock/observation.ts',
+    file: 'src/primitives/lock/wait-monitor.ts',
     find: 'this.#challenge(found.record, living.length);',
     replace: '',
     shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
@@ -146,7 +146,7 @@ export const doubt: Rules = {
   'challenge-by-the-first-only': {
     rule: '2 TTL later for each live waiter before it',
     without: 'Three restored stale entries are first in the queue, and the lock is stuck forever.',
-    file: 'src/primitives/lock/observation.ts',
+    file: 'src/primitives/lock/wait-monitor.ts',
     find: 'this.#challenge(found.record, living.length);',
     replace: 'if (index < OBSERVED_WAITERS) this.#challenge(found.record, living.length);',
     shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },

@@ -225,7 +225,7 @@ export const elections: Rules = {
   'sick-candidate-leads': {
     rule: 'An unhealthy process does not take the Lease',
     without: 'An unhealthy candidate becomes the leader.',
-    file: 'src/primitives/election/own-candidate.ts',
+    file: 'src/primitives/election/local-candidate.ts',
     find: 'this.#isChecked ? this.#healthySince : undefined',
     replace: 'this.#isChecked ? (this.#healthySince ?? this.#now) : undefined',
     shownBy: { test: 'test/standalone/virtual/health.test.ts' },

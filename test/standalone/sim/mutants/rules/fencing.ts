@@ -147,7 +147,7 @@ export const fencing: Rules = {
   'reads-do-not-stand-in': {
     rule: 'the client reads the Lease every 2 to 15 s until the watch has shown it',
     without: 'Behind a proxy that holds back watches, a waiter learns of its grant after minutes.',
-    file: 'src/kube/lease/stand-in-reads.ts',
+    file: 'src/kube/lease/fallback-poller.ts',
     find: "const MAX_WATCH_LAG_MS = 2_000;",
     replace: "const MAX_WATCH_LAG_MS = 1e12;",
     shownBy: { test: 'test/standalone/virtual/watch-dialects.test.ts' },

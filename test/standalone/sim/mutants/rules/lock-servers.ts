@@ -62,7 +62,7 @@ export const lockServers: Rules = {
     rule: 'Until a new list is confirmed, only clients on both lists count as listed',
     without:
       'A client returns while a list without it is being written. The server crashes, and other clients get its locks.',
-    file: 'src/lock-server/server/named.ts',
+    file: 'src/lock-server/server/client-registry.ts',
     find: "!this.#inFlight?.names || isListedWithAnyLock(this.#inFlight.names, client)",
     replace: 'true',
     shownBy: { test: 'test/standalone/unit/server-named.test.ts' },
@@ -70,7 +70,7 @@ export const lockServers: Rules = {
   'server-lists-only-who-waits': {
     rule: 'A name leaves the list when the server has forgotten the client',
     without: 'A new client replaces the current holders on the client list.',
-    file: 'src/lock-server/server/named.ts',
+    file: 'src/lock-server/server/client-registry.ts',
     find: 'new Map(this.#clients) : undefined',
     replace: 'new Map([...this.#waiting].map((name) => [name, ANY_LOCK])) : undefined',
     shownBy: { test: 'test/standalone/virtual/lock-server-crash.test.ts' },
@@ -79,7 +79,7 @@ export const lockServers: Rules = {
     rule: 'Then it must be listed again before its next request',
     without:
       'A client gets another lock after a while. The server crashes, and the next one grants that lock to others.',
-    file: 'src/lock-server/server/named.ts',
+    file: 'src/lock-server/server/client-registry.ts',
     find: "clientLocks !== undefined && clientLocks.held === undefined",
     replace: "clientLocks !== undefined",
     shownBy: { test: 'test/standalone/virtual/quiet-clients.test.ts' },
@@ -109,7 +109,7 @@ export const lockServers: Rules = {
     rule: 'It serves unlisted clients when that is confirmed',
     without:
       'The server crashes, and the next owner finds the old list, which lacks the newer clients.',
-    file: 'src/lock-server/server/named.ts',
+    file: 'src/lock-server/server/client-registry.ts',
     find: "if (this.#stored && !isListedWithAnyLock(this.#stored, client)) return false;",
     replace: `
       if (this.#inFlight && !this.#inFlight.names) return true;
@@ -176,7 +176,7 @@ export const lockServers: Rules = {
     rule: '`sentAt` is when it sent the last acknowledged message',
     without:
       'A paused process reads an old response, and relies on its locks for longer than the server keeps them.',
-    file: 'src/lock-server/client/seat.ts',
+    file: 'src/lock-server/client/partition-client.ts',
     find: "sentAt + VALIDITY_FRACTION * this.connection.ttl",
     replace: "this.clock.now() + VALIDITY_FRACTION * this.connection.ttl",
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
@@ -185,7 +185,7 @@ export const lockServers: Rules = {
     rule: "All holds also need the client's session to be valid",
     without:
       'Servers treat a revoked session as proof that its process relies on no locks, but it still does.',
-    file: 'src/lock-server/client/seat.ts',
+    file: 'src/lock-server/client/partition-client.ts',
     find: 'Math.min(this.#validUntil, this.service.sessionValidUntil)',
     replace: 'this.#validUntil',
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
@@ -194,7 +194,7 @@ export const lockServers: Rules = {
     rule: 'The client relies on its holds in a partition until `sentAt` + 80 % of it',
     without:
       'The timers of a paused process do not fire, and it keeps using locks that others hold.',
-    file: 'src/lock-server/client/seat.ts',
+    file: 'src/lock-server/client/partition-client.ts',
     find: 'if (this.clock.now() < this.validUntil) return true;',
     replace: 'if (this.#validUntil > 0) return true;',
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
@@ -202,7 +202,7 @@ export const lockServers: Rules = {
   'served-grant-that-was-taken': {
     rule: 'A grant that is revoked before the client relies on it does not count',
     without: 'Somebody takes a lock by force, and two processes hold it, one of them forever.',
-    file: 'src/lock-server/client/seat.ts',
+    file: 'src/lock-server/client/partition-client.ts',
     find: "attempt?.state !== 'waits' && attempt?.state !== 'granted'",
     replace: 'true',
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
@@ -244,7 +244,7 @@ export const lockServers: Rules = {
   'server-waits-for-no-holder': {
     rule: 'The recovery ends earlier when every client on the list has sent a hello or a goodbye, or is proven dead',
     without: 'In a rolling update, clients that find the next owner late lose their locks.',
-    file: 'src/lock-server/server/awaited.ts',
+    file: 'src/lock-server/server/recovery-state.ts',
     find: "if (clientLocks.held?.size === 0) continue;",
     replace: 'continue;',
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
@@ -356,7 +356,7 @@ export const lockServers: Rules = {
     rule: 'So a client sends a hello even if it has no locks in that partition any more',
     without:
       'A client gives up its only lock while it has no connection, and the lock stays taken forever.',
-    file: 'src/lock-server/client/seat.ts',
+    file: 'src/lock-server/client/partition-client.ts',
     find: `this.#cancelReleaseTimeout = undefined;
     this.#sendHello(connection);`,
     replace: `
@@ -392,7 +392,7 @@ export const lockServers: Rules = {
     replace: "for (const each of this.#partitions) each.confirmed(sentAt, epoch);",
     also: [
       {
-        file: 'src/lock-server/client/seat.ts',
+        file: 'src/lock-server/client/partition-client.ts',
         find: "epoch !== this.#epoch || !this.#isHelloAcked",
         replace: "!this.#isHelloAcked",
       },
@@ -411,7 +411,7 @@ export const lockServers: Rules = {
   'served-grant-without-validity': {
     rule: 'the client first waits for the response to a heartbeat',
     without: 'A paused process reads an old grant of a lock that another client holds now.',
-    file: 'src/lock-server/client/seat.ts',
+    file: 'src/lock-server/client/partition-client.ts',
     find: `if (this.clock.now() < this.validUntil) {
       this.#deliverGrant(attempt);
     }`,
@@ -425,7 +425,7 @@ export const lockServers: Rules = {
   'served-hold-comes-back': {
     rule: 'A hold that has expired stays lost',
     without: 'A program is notified that it lost a lock, but holds it again after a reconnect.',
-    file: 'src/lock-server/client/seat.ts',
+    file: 'src/lock-server/client/partition-client.ts',
     find: `for (const attempt of this.#inState('holds')) {
       this.#abortHold(attempt, 'no lock server has confirmed it in time');
     }`,
@@ -435,7 +435,7 @@ export const lockServers: Rules = {
   'served-lost-hold-freed-at-once': {
     rule: 'The client frees it only after a **grace period**',
     without: 'Another process gets the lock while the work under the lost hold is still stopping.',
-    file: 'src/lock-server/client/seat.ts',
+    file: 'src/lock-server/client/partition-client.ts',
     find: 'if (hold) this.#gracePeriods.start(',
     replace: 'if (!hold) this.#gracePeriods.start(',
     shownBy: { scenario: 'servers', seeds: [1, 20], breaks: ['margin'] },
@@ -443,7 +443,7 @@ export const lockServers: Rules = {
   'served-hello-during-grace-period': {
     rule: 'it postpones its hello for that partition',
     without: 'The client reconnects, and its hello frees a lock whose work is still stopping.',
-    file: 'src/lock-server/client/seat.ts',
+    file: 'src/lock-server/client/partition-client.ts',
     find: 'if (this.#hasStopping) {',
     replace: 'if (false) {',
     shownBy: { test: 'test/standalone/virtual/grace-period.test.ts' },

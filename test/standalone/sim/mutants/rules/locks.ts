@@ -45,7 +45,7 @@ export const locks: Rules = {
     replace: 'false',
     also: [
       {
-        file: 'src/primitives/lock/place.ts',
+        file: 'src/primitives/lock/attempt-position.ts',
         find: 'record.unreadableHolders[0]',
         replace: 'undefined',
       },
@@ -64,7 +64,7 @@ export const locks: Rules = {
     rule: 'has its attempt id, session and `uid` as a holder',
     without:
       "The release of a finished attempt is in flight, and the process's next attempt mistakes the old grant for its own.",
-    file: 'src/primitives/lock/place.ts',
+    file: 'src/primitives/lock/attempt-position.ts',
     find: 'record.holders.find((entry) => entry.id === id)',
     replace: 'record.holders.find((entry) => entry.session === session.name)',
     shownBy: { scenario: 'doubt', seeds: [1, 60] },
@@ -200,7 +200,7 @@ export const locks: Rules = {
   'free-lock-is-not-settled': {
     rule: 'has no holder, or a dead or abandoned one',
     without: 'After conflicts a holder removes only its own entry, and no waiter grants the lock.',
-    file: 'src/primitives/lock/observation.ts',
+    file: 'src/primitives/lock/wait-monitor.ts',
     find: 'const freed = record.holders.length === 0 ||',
     replace: 'const freed =',
     also: [{ find: 'settlement.granted.length > 0;', replace: 'record.holders.length > 0;' }],

@@ -95,7 +95,7 @@ export const modes: Rules = {
     rule: 'A client fails instead of joining if it and a live entry state different `of`',
     without:
       'Programs that state different numbers of permits exclude each other, and get no error.',
-    file: 'src/primitives/lock/disagreement.ts',
+    file: 'src/primitives/lock/spec-conflict.ts',
     find: "conflictingEntries(record, spec, context.deaths.isDead).length > 0",
     replace: 'false',
     shownBy: { test: 'test/standalone/virtual/semaphore.test.ts' },

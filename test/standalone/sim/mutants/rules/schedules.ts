@@ -4,7 +4,7 @@ export const schedules: Rules = {
   'tick-is-begun-again': {
     rule: 'The tick must be later than those of `run` and `last`',
     without: 'A process repeats a tick that has already run.',
-    file: 'src/protocol/occasion.ts',
+    file: 'src/protocol/pending-run.ts',
     find: 'tick <= (lastTick(record) ?? -Infinity)',
     replace: 'tick < (lastTick(record) ?? -Infinity)',
     shownBy: { scenario: 'jobs', seeds: [1, 20], breaks: ['tick-twice'] },
@@ -85,7 +85,7 @@ export const schedules: Rules = {
   'retried-without-being-asked': {
     rule: 'The latest tick may begin again if its run states `retries`',
     without: 'Newer programs repeat the work of a program that does not support retries.',
-    file: 'src/protocol/occasion.ts',
+    file: 'src/protocol/pending-run.ts',
     find: 'tryNumber > Math.min(retries, plan.retries)',
     replace: 'tryNumber > Math.max(retries, plan.retries)',
     shownBy: { test: 'test/standalone/virtual/retried-work.test.ts' },
@@ -93,7 +93,7 @@ export const schedules: Rules = {
   'retried-without-end': {
     rule: 'was tried at most that often',
     without: 'A job that always fails is repeated until the next tick.',
-    file: 'src/protocol/occasion.ts',
+    file: 'src/protocol/pending-run.ts',
     find: 'tryNumber > Math.min(retries, plan.retries)',
     replace: 'Math.min(retries, plan.retries) === 0',
     shownBy: { scenario: 'jobs', seeds: [1, 40], breaks: ['tick-twice'] },
@@ -101,7 +101,7 @@ export const schedules: Rules = {
   'done-is-retried': {
     rule: 'and is dead, `failed`, `stopped` or `lost`',
     without: 'Work that has succeeded is done again.',
-    file: 'src/protocol/occasion.ts',
+    file: 'src/protocol/pending-run.ts',
     find: "(last?.outcome === 'done' || last?.outcome === 'timed-out')",
     replace: "last?.outcome === 'timed-out'",
     shownBy: { scenario: 'jobs', seeds: [1, 40], breaks: ['tick-twice'] },

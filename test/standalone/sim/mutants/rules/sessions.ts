@@ -40,7 +40,7 @@ export const sessions: Rules = {
     rule: 'Every third of the TTL the process sends a PUT with `uid`, `resourceVersion`',
     without:
       'The owner of a revoked session gets no conflict, so it does not notice the revocation, and holds its locks beside the next holders.',
-    file: 'src/session/tenure.ts',
+    file: 'src/session/keep-alive.ts',
     find: 'const outcome = await this.#api.replace(',
     replace: `
       const patch = ({ metadata: { name, uid, annotations = {} } }, limits) => {
@@ -72,7 +72,7 @@ export const sessions: Rules = {
   'renewal-changes-nothing': {
     rule: 'and a new `renewTime`',
     without: 'The server stores nothing. Others see no renewal, and revoke a living session.',
-    file: 'src/session/tenure.ts',
+    file: 'src/session/keep-alive.ts',
     find: 'if (!taken) return renewTime;',
     replace: 'if (!taken) return this.#lease.spec?.renewTime ?? renewTime;',
     shownBy: { scenario: 'locks', seeds: [1, 40] },
@@ -90,7 +90,7 @@ export const sessions: Rules = {
     rule: 'if `uid` and holder are still its own, it renews the new version',
     without:
       'The session is deleted and recreated with the same name. The process treats the new Lease as its own, but others treat the session as missing.',
-    file: 'src/session/tenure.ts',
+    file: 'src/session/keep-alive.ts',
     find: 'lease.metadata.uid !== this.#lease.metadata.uid',
     replace: 'false',
     shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
@@ -99,7 +99,7 @@ export const sessions: Rules = {
     rule: 'the renewal counts, from when it was sent',
     without:
       'The validity of a renewal that was stored long ago is measured from when the process discovers it.',
-    file: 'src/session/tenure.ts',
+    file: 'src/session/keep-alive.ts',
     find: 'this.#succeeded(lease, storedAt)',
     replace: 'this.#succeeded(lease, this.#clock.now())',
     shownBy: { test: 'test/standalone/virtual/loss.test.ts' },
@@ -116,7 +116,7 @@ export const sessions: Rules = {
     rule: '`sentAt` is its monotonic clock just before it sent the last successful renewal',
     without:
       'After a response that took longer than the margin, the session is valid for longer than others wait.',
-    file: 'src/session/tenure.ts',
+    file: 'src/session/keep-alive.ts',
     find: 'this.#succeeded(outcome.body, sentAt)',
     replace: 'this.#succeeded(outcome.body, this.#clock.now())',
     shownBy: { test: 'test/standalone/virtual/loss.test.ts' },
@@ -124,7 +124,7 @@ export const sessions: Rules = {
   'validity-by-timer': {
     rule: 'Each use computes this, as timers of a stalled process do not fire',
     without: 'A process that was stopped relies on its session until its timers have fired.',
-    file: 'src/session/tenure.ts',
+    file: 'src/session/keep-alive.ts',
     find: `
       this.#checkExpiry();
       return this.#state === 'kept';
@@ -135,7 +135,7 @@ export const sessions: Rules = {
   'validity-by-wall-clock': {
     rule: 'a step of the wall clock does not',
     without: 'If the wall clock is set back, the session is valid for longer than others wait.',
-    file: 'src/session/tenure.ts',
+    file: 'src/session/keep-alive.ts',
     find: "this.#clock = deps.clock;",
     replace: `
       this.#clock = deps.clock;
@@ -191,7 +191,7 @@ export const sessions: Rules = {
     rule: 'A session is lost when its validity has ended / The owner never renews a lost session',
     without:
       'The process has given up its attempts, but their entries stay in the records, and their session lives.',
-    file: 'src/session/tenure.ts',
+    file: 'src/session/keep-alive.ts',
     find: "return this.#state === 'kept';",
     replace: "return this.#state === 'kept' && this.#clock.now() < this.#validUntil;",
     also: [

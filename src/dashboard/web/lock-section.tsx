@@ -3,7 +3,7 @@ import { cmd } from '../../cli-runtime/output/command-line.ts';
 import { counted, metadataText } from '../../cli-runtime/output/mode-text.ts';
 import { durationText, printable } from '../../cli-runtime/output/text.ts';
 import type { EntryView, HolderView, LockView, WaiterView } from '../../inspect/views.ts';
-import { Age, Command, Facts, Timestamp, nodeOf, Section, State } from './parts.tsx';
+import { Age, Command, Facts, Timestamp, nodeOf, Section, State } from './components.tsx';
 import { hashOf } from './route.ts';
 
 const MAX_HOLDERS = 20;

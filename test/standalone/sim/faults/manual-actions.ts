@@ -3,7 +3,7 @@ import { CHALLENGE_ANNOTATION, type Lease } from '../../../../src/protocol/lease
 import { HOLDER_PREFIX } from '../../../../src/protocol/record.ts';
 import { editInLoop } from '../life/edit-loop.ts';
 import { OnCall } from '../life/on-call.ts';
-import type { FaultKind, FaultContext } from './mishap.ts';
+import type { FaultKind, FaultContext } from './fault-kind.ts';
 
 type Role = 'session' | 'lock' | 'election';
 

@@ -8,9 +8,9 @@ import {
 } from '../../../src/primitives/schedule/pause-and-trigger.ts';
 import type { OnceOptions } from '../../../src/primitives/schedule/options.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
-import { type JobRunners, EVERY_MINUTE, UNTIL_FIRST_MS } from './world/crew.ts';
+import { type JobRunners, EVERY_MINUTE, UNTIL_FIRST_MS } from './world/job-runners.ts';
 import { MINUTE, must, on, rejection, sleep } from './world/helpers.ts';
-import { withRunningJob } from './world/hired.ts';
+import { withRunningJob } from './world/running-job.ts';
 import { adminTools } from './world/tools.ts';
 import { World } from './world/world.ts';
 

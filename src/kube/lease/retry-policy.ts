@@ -1,7 +1,7 @@
 import { isAborted } from '../../util/abort.ts';
 import { pause, type Clock } from '../../util/clock.ts';
 import type { LeaseholdError } from '../../util/errors.ts';
-import type { Deps } from '../../util/parts.ts';
+import type { Deps } from '../../util/deps.ts';
 import type { Wakeup } from '../../util/wakeup.ts';
 import type { LeaseApi } from './lease-api.ts';
 import type { LeaseView } from './lease-view.ts';

@@ -1,4 +1,4 @@
-import type { Deps } from '../../util/parts.ts';
+import type { Deps } from '../../util/deps.ts';
 import type { Service } from './service.ts';
 
 /** Shorter outages are not reported: failover after a server crash rarely takes longer. */

@@ -1,6 +1,6 @@
 import type { LockServerHost } from './partition-host.ts';
 import { partitionOf, type AdminQuery } from './messages.ts';
-import type { Entry, LockState } from './kept-lock.ts';
+import type { Entry, LockState } from './lock-state.ts';
 import type { Limits, Partition } from './partition.ts';
 
 /** One holder or waiter in the response to a query. */

@@ -2,8 +2,8 @@ import type { Facts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import { keyOf, type Row, type Problem } from '../shared/messages.ts';
 import { rowsOf } from './rows.ts';
-import type { PodContext } from './look-around.ts';
-import { findProblems } from './troubles.ts';
+import type { PodContext } from './pod-context.ts';
+import { findProblems } from './problems.ts';
 
 /** How long a resolved problem stays visible. */
 const SHOW_RESOLVED_MS = 60_000;

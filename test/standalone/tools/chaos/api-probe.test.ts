@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import type { ClusterAccess } from '../../../../harness/cluster/access.ts';
 import { monotonic } from '../../../cluster/chaos/history.ts';
-import { probeApiServers } from '../../../cluster/chaos/pulse.ts';
+import { probeApiServers } from '../../../cluster/chaos/api-probe.ts';
 
 const LATE_MS = 300;
 const TIMEOUT_MS = 60_000;

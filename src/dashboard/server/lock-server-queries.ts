@@ -15,7 +15,7 @@ import {
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import type { LockView } from '../../inspect/views.ts';
 import { leaseApi } from '../../kube/lease/lease-api.ts';
-import type { LockSnapshot } from '../../lock-server/server/questions.ts';
+import type { LockSnapshot } from '../../lock-server/server/queries.ts';
 import { recoveredBy } from '../../lock-server/server/partition-term.ts';
 import { serviceNames } from '../../lock-server/server/service-names.ts';
 import { warningPrinter } from '../../cli-runtime/connection-options.ts';

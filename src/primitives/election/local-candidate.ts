@@ -6,7 +6,7 @@ import { isFree, termOf } from '../../protocol/election-lease.ts';
 import { textOf } from '../../util/errors.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import type { LeaseName } from '../../protocol/lease-name.ts';
-import type { Deps } from '../../util/parts.ts';
+import type { Deps } from '../../util/deps.ts';
 import type { Principal } from '../../kube/principal.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import type { ElectionSettings } from './options.ts';

@@ -1,5 +1,5 @@
 import { parseEntry, type Entry } from '../../protocol/entry.ts';
-import type { DeathDetector } from '../../session/deaths.ts';
+import type { DeathDetector } from '../../session/death-detector.ts';
 import { FollowedSessions } from '../../session/followed-sessions.ts';
 import type { Session } from '../../session/session.ts';
 import type { BarrierContext } from './arrival.ts';

@@ -1,7 +1,7 @@
 import type { Dice } from '../world/dice.ts';
 import type { VirtualProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
-import type { FaultKind } from './mishap.ts';
+import type { FaultKind } from './fault-kind.ts';
 import { REQUEST_FAULTS, requestFault, type RequestFault } from './request-faults.ts';
 
 export interface FaultOptions {

@@ -1,4 +1,4 @@
-import { upcomingProblems } from '../../protocol/job-trouble.ts';
+import { upcomingProblems } from '../../protocol/job-problems.ts';
 import { ticksOf } from '../../protocol/ticks.ts';
 import type { Facts, ScheduleFacts } from '../../inspect/facts.ts';
 import { Snapshot } from '../../inspect/snapshot.ts';
@@ -29,7 +29,7 @@ import {
   type Problem,
 } from '../shared/messages.ts';
 import { countLiveServers, subjectOf } from './rows.ts';
-import type { PodContext } from './look-around.ts';
+import type { PodContext } from './pod-context.ts';
 import { isTerraform, terraformProblem } from './terraform.ts';
 
 /** A queue is reported after making no progress for this many TTLs: a minute with the default TTL of 15 s. */

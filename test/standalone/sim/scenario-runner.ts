@@ -1,10 +1,10 @@
 import type { Dice } from './world/dice.ts';
 import type { VirtualProcess } from './world/process.ts';
 import type { World } from './world/world.ts';
-import { FaultFreeChecker } from './calm.ts';
-import { withFaults, type FaultOptions } from './faults/trouble.ts';
+import { FaultFreeChecker } from './fault-free-checker.ts';
+import { withFaults, type FaultOptions } from './faults/fault-injector.ts';
 import { Violation } from './invariants/violation.ts';
-import { ProcessSpawner, type SpawnOptions } from './life/arrivals.ts';
+import { ProcessSpawner, type SpawnOptions } from './life/process-spawner.ts';
 import { runCandidate } from './life/candidate.ts';
 import { lockWorkload, workOnLocks } from './life/lock-worker.ts';
 import { shutDownAndCheck, within } from './scenarios/ending.ts';

@@ -6,7 +6,7 @@ import {
   type Clients,
   type LockHashes,
   type ClientLocks,
-} from './awaited.ts';
+} from './recovery-state.ts';
 
 /** The clients listed in the Lease of a partition, each with its locks; undefined if the Lease has no list. */
 export type ClientList = Clients | undefined;

@@ -1,5 +1,5 @@
 import { pause, type Clock } from '../util/clock.ts';
-import { isInsideWork } from '../util/works.ts';
+import { isInsideWork } from '../util/task-tracker.ts';
 import { checkCall } from './known-options.ts';
 
 /**

@@ -3,7 +3,7 @@ import type { PanelEvent, Panel } from '../src/dashboard/shared/messages.ts';
 import type { DemoEvent } from './events.ts';
 import type { Operation } from './messages.ts';
 import { lineOf, panelOf, type WorkerFault } from './panel.ts';
-import { isBetweenReadAndWrite, type WorkerStep, type FaultTarget } from './story.ts';
+import { isBetweenReadAndWrite, type WorkerStep, type FaultTarget } from './fault-scheduler.ts';
 
 const POLL_INTERVAL_MS = 100;
 const MAX_LINES = 6;

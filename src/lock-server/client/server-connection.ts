@@ -1,4 +1,4 @@
-import type { Deps } from '../../util/parts.ts';
+import type { Deps } from '../../util/deps.ts';
 import { onNextTick } from '../../util/soon.ts';
 import {
   FLUSH_THRESHOLD,

@@ -3,9 +3,9 @@ import type { Held, Hold } from '../../primitives/lock/held.ts';
 import { ProcessHold, type LossReport } from '../../primitives/lock/process-hold.ts';
 import type { Caller } from '../../primitives/lock/until-held.ts';
 import type { Claim } from '../server/messages.ts';
-import { fenceOf } from '../server/questions.ts';
-import type { ServerConnection } from './link.ts';
-import type { PartitionClient } from './seat.ts';
+import { fenceOf } from '../server/queries.ts';
+import type { ServerConnection } from './server-connection.ts';
+import type { PartitionClient } from './partition-client.ts';
 
 export interface LockSpec {
   readonly lock: string;

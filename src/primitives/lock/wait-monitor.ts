@@ -1,4 +1,4 @@
-import { Observation } from '../../util/sighting.ts';
+import { Observation } from '../../util/observation.ts';
 import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
 import type { LockRecord } from '../../protocol/record.ts';
 import { settle, type RecordChange } from '../../protocol/settle.ts';
@@ -6,7 +6,7 @@ import type { LeaseView } from '../../kube/lease/lease-view.ts';
 import { FollowedSessions } from '../../session/followed-sessions.ts';
 import type { Attempt, LockTarget } from './context.ts';
 import { LongWaitReporter } from './held-by.ts';
-import type { AttemptPosition } from './place.ts';
+import type { AttemptPosition } from './attempt-position.ts';
 
 /** The number of entries at the head of the queue whose sessions are watched, in addition to the holders. */
 const OBSERVED_WAITERS = 3;

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { connectRetryPolicy } from '../../../src/client/first-answer.ts';
+import { connectRetryPolicy } from '../../../src/client/connect-retry.ts';
 import { connect, type LeaseholdEvent } from '../../../src/index.ts';
 import type { Outcome } from '../../../src/kube/outcome.ts';
 import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 import { ApiServer } from '../../../src/testing/index.ts';
-import { refused } from '../sim/world/answers.ts';
+import { refused } from '../sim/world/responses.ts';
 import { filesForTest } from './local-server.ts';
 
 type Failed = Exclude<Outcome<unknown>, { kind: 'done' }>;

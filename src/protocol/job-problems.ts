@@ -1,5 +1,5 @@
 import { unlessThrown } from '../util/errors.ts';
-import { LATE_MS, nextTry } from './occasion.ts';
+import { LATE_MS, nextTry } from './pending-run.ts';
 import { isPaused, type LastRun, type ScheduleRecord } from './schedule.ts';
 import { ticksOf } from './ticks.ts';
 

@@ -2,7 +2,7 @@ import { inBackground, pause } from '../util/clock.ts';
 import type { Entry } from '../protocol/entry.ts';
 import { CHALLENGE_ANNOTATION, type Lease } from '../protocol/lease.ts';
 import { lockDelayOf } from '../protocol/lock-delay.ts';
-import type { Deps } from '../util/parts.ts';
+import type { Deps } from '../util/deps.ts';
 import { REQUEST_FIELD_MANAGER, type LeaseApi } from '../kube/lease/lease-api.ts';
 import { WatchedSession } from './watched-session.ts';
 

@@ -5,9 +5,9 @@ import type { Held, Hold } from '../../primitives/lock/held.ts';
 import type { Caller, CancelWait } from '../../primitives/lock/until-held.ts';
 import { HELLO_CHUNK_LENGTH, MAX_LOCKS_PER_CLIENT, type Claim, type FromPartition } from '../server/messages.ts';
 import { GracePeriods } from './grace-periods.ts';
-import type { ServerConnection } from './link.ts';
+import type { ServerConnection } from './server-connection.ts';
 import type { Service } from './service.ts';
-import { LockAttempt, type ResolveAttempt, type LockSpec } from './want.ts';
+import { LockAttempt, type ResolveAttempt, type LockSpec } from './lock-attempt.ts';
 
 /** Fraction of the TTL by which a response extends validity, measured from when the request was sent. */
 const VALIDITY_FRACTION = 0.8;

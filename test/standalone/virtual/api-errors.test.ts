@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { WaitOptions } from '../../../src/primitives/state/patience.ts';
+import type { WaitOptions } from '../../../src/primitives/state/deadline.ts';
 import type { Fault, SentRequest } from '../sim/world/network.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
 import { FORBIDDEN, MINUTE, guardDenial, on, rejection, sleep } from './world/helpers.ts';

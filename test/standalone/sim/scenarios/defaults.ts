@@ -1,7 +1,7 @@
 import { MACHINES } from '../faults/machines.ts';
-import { UNSAFE_ACTIONS, MANUAL_EDITS } from '../faults/people.ts';
+import { UNSAFE_ACTIONS, MANUAL_EDITS } from '../faults/manual-actions.ts';
 import { ETCD, PARTIAL_OUTAGES, SERVERS } from '../faults/servers.ts';
-import { ScenarioRunner, type ScenarioConfig } from '../stage.ts';
+import { ScenarioRunner, type ScenarioConfig } from '../scenario-runner.ts';
 import type { Scenario } from '../scenario.ts';
 import { Dice } from '../world/dice.ts';
 import { servers } from './servers.ts';

@@ -2,7 +2,7 @@ import { nameOfProcess, type ServerLockList, type ServicePods } from '../shared/
 import { printable } from '../../cli-runtime/output/text.ts';
 import type { LockServerView } from '../../inspect/views.ts';
 import { usePolling } from './hooks.ts';
-import { Age, Facts, Timestamp, nodeOf, Section, State, Table } from './parts.tsx';
+import { Age, Facts, Timestamp, nodeOf, Section, State, Table } from './components.tsx';
 import { requestForSubject } from './requests.ts';
 import { hashOf } from './route.ts';
 import { numberText } from './times.ts';

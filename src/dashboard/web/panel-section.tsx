@@ -1,6 +1,6 @@
 import type { Card, Group, PanelEvent } from '../shared/messages.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
-import { Age, State } from './parts.tsx';
+import { Age, State } from './components.tsx';
 import { request } from './requests.ts';
 import { connection, panel } from './store.ts';
 
