@@ -42,7 +42,12 @@ export async function measure(): Promise<Figure[]> {
   return [
     { name: 'rate2', value: rate(2), meaning: meaning(2) },
     { name: 'rate8', value: rate(8), atLeast: 0.95 * rate(2), meaning: meaning(8) },
-    { name: 'rate32', value: rate(maxProcesses), atLeast: 0.6 * rate(2), meaning: meaning(maxProcesses) },
+    {
+      name: 'rate32',
+      value: rate(maxProcesses),
+      atLeast: 0.6 * rate(2),
+      meaning: meaning(maxProcesses),
+    },
     {
       name: 'jain',
       value: jain,

@@ -96,7 +96,9 @@ export async function compare(contests: Contests, teams: Teams): Promise<Figure[
     }
   }
   const timesOf = (name: string, contestant: Contestant): number[] =>
-    samples.filter((one) => one.name === name && one.contestant === contestant).flatMap(({ times }) => times);
+    samples
+      .filter((one) => one.name === name && one.contestant === contestant)
+      .flatMap(({ times }) => times);
   return Object.entries(contests).flatMap(([name, [about, , ...peers]]) =>
     peers.map((peer) => {
       const [ours, theirs] = [timesOf(name, 'leasehold'), timesOf(name, peer)];

@@ -63,7 +63,9 @@ const scenarios: Record<string, (fleet: Fleet) => Promise<Figure[]>> = {
 export async function measure(): Promise<Figure[]> {
   const names = wanted.length > 0 ? wanted : Object.keys(scenarios);
   if (!(clients > 0) || names.some((name) => !(name in scenarios))) {
-    throw new Error(`give a number of clients, and then any of ${Object.keys(scenarios).join(', ')}`);
+    throw new Error(
+      `give a number of clients, and then any of ${Object.keys(scenarios).join(', ')}`,
+    );
   }
   const figures: Figure[] = [];
   for (const [, scenario] of Object.entries(scenarios).filter(([name]) => names.includes(name))) {

@@ -27,7 +27,12 @@ export interface FaultTarget {
 type Fault = 'kill-holder' | 'freeze-holder' | 'kill-leader' | 'kill-server';
 
 /** Each fault runs once, in the order that is easiest to follow. Later faults are chosen by the seed. */
-const INITIAL_FAULTS: readonly Fault[] = ['kill-holder', 'freeze-holder', 'kill-leader', 'kill-server'];
+const INITIAL_FAULTS: readonly Fault[] = [
+  'kill-holder',
+  'freeze-holder',
+  'kill-leader',
+  'kill-server',
+];
 const FAULT_WEIGHTS: readonly (readonly [Fault, number])[] = [
   ['kill-holder', 2],
   ['freeze-holder', 2],

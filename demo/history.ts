@@ -1,7 +1,10 @@
 import type { Operation, ResourceName } from './messages.ts';
 
 /** An operation as a protected resource saw it. Times are milliseconds on the demo's own clock. */
-export interface ObservedOperation extends Pick<Operation, 'resource' | 'kind' | 'fence' | 'valid'> {
+export interface ObservedOperation extends Pick<
+  Operation,
+  'resource' | 'kind' | 'fence' | 'valid'
+> {
   readonly at: number;
   readonly worker: string;
   readonly accepted: boolean;

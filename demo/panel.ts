@@ -104,7 +104,8 @@ function stateOf(
         return { tone: 'good', state: 'has the lock', text: coming ?? tokenText(lock.fence) };
       }
       if (position === 0) return { tone: 'quiet', state: 'idle', text: coming ?? 'between turns' };
-      const where = position === 1 ? 'next in the queue' : `number ${String(position)} in the queue`;
+      const where =
+        position === 1 ? 'next in the queue' : `number ${String(position)} in the queue`;
       return { tone: 'quiet', state: 'waiting', text: coming ?? where };
     }
   }

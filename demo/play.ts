@@ -4,7 +4,13 @@ import { runDemo, TTL_SECONDS, type Options } from './demo.ts';
 import { commands, eventText, momentText, type TimedEvent } from './events.ts';
 import type { Stats } from './history.ts';
 import { liveFrame } from './live-frame.ts';
-import { CLEAR_BELOW, CLEAR_TO_END_OF_LINE, HOME, RESTORE, ENTER_ALT_SCREEN } from './screen-codes.ts';
+import {
+  CLEAR_BELOW,
+  CLEAR_TO_END_OF_LINE,
+  HOME,
+  RESTORE,
+  ENTER_ALT_SCREEN,
+} from './screen-codes.ts';
 import { isSound, summaryLines } from './summary.ts';
 
 const REDRAW_EVERY_MS = 100;

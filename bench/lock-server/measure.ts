@@ -8,19 +8,20 @@ type Scenario = (site: Site) => Promise<Figure[]>;
 const ALL: readonly Peer[] = ['redis', 'postgres', 'curator'];
 
 /** The scenarios, each with the third-party programs that it needs. */
-const scenarios: Record<string, readonly [load: () => Promise<Scenario>, peers: readonly Peer[]]> = {
-  free: [async () => (await import('./free.ts')).free, ['redis']],
-  handover: [async () => (await import('./handover.ts')).handovers, ALL],
-  contended: [async () => (await import('./contended.ts')).contended, ALL],
-  death: [async () => (await import('./death.ts')).death, ['postgres']],
-  servers: [async () => (await import('./replaced.ts')).replaced, []],
-  killed: [async () => (await import('./deaths.ts')).killed, []],
-  vanished: [async () => (await import('./deaths.ts')).vanished, []],
-  outage: [async () => (await import('./deaths.ts')).outage, []],
-  'killed-etcd': [async () => (await import('./deaths.ts')).killedEtcd, []],
-  'killed-redis': [async () => (await import('./deaths.ts')).killedRedis, ['redis']],
-  crowd: [async () => (await import('./crowd.ts')).crowd, ['redis']],
-};
+const scenarios: Record<string, readonly [load: () => Promise<Scenario>, peers: readonly Peer[]]> =
+  {
+    free: [async () => (await import('./free.ts')).free, ['redis']],
+    handover: [async () => (await import('./handover.ts')).handovers, ALL],
+    contended: [async () => (await import('./contended.ts')).contended, ALL],
+    death: [async () => (await import('./death.ts')).death, ['postgres']],
+    servers: [async () => (await import('./replaced.ts')).replaced, []],
+    killed: [async () => (await import('./deaths.ts')).killed, []],
+    vanished: [async () => (await import('./deaths.ts')).vanished, []],
+    outage: [async () => (await import('./deaths.ts')).outage, []],
+    'killed-etcd': [async () => (await import('./deaths.ts')).killedEtcd, []],
+    'killed-redis': [async () => (await import('./deaths.ts')).killedRedis, ['redis']],
+    crowd: [async () => (await import('./crowd.ts')).crowd, ['redis']],
+  };
 
 /**
  * Compares the lock server with the systems that applications use for such locks. Each scenario starts its own servers.
@@ -31,7 +32,8 @@ export async function measure(): Promise<Figure[]> {
   const names = wanted.length > 0 ? wanted : Object.keys(scenarios);
   const chosen = names.map((name) => {
     const scenario = scenarios[name];
-    if (!scenario) throw new Error(`unknown scenario ${name}: use ${Object.keys(scenarios).join(', ')}`);
+    if (!scenario)
+      throw new Error(`unknown scenario ${name}: use ${Object.keys(scenarios).join(', ')}`);
     return { name, load: scenario[0], peers: scenario[1] };
   });
   checkPeers(...chosen.flatMap(({ peers }) => peers));

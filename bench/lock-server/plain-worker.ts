@@ -1,5 +1,9 @@
 import { onNextTick } from '../../src/util/soon.ts';
-import { FLUSH_THRESHOLD, LineSplitter, partitionOf } from '../../src/lock-server/server/messages.ts';
+import {
+  FLUSH_THRESHOLD,
+  LineSplitter,
+  partitionOf,
+} from '../../src/lock-server/server/messages.ts';
 import type { Channel, Endpoint } from '../../src/lock-server/server/network.ts';
 import { dial, tlsNetwork } from '../../src/lock-server/server/tls-network.ts';
 import { serve } from '../../harness/process/worker.ts';

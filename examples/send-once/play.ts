@@ -36,7 +36,9 @@ export async function play(stage: Stage): Promise<void> {
 }
 
 /** Simulates a mail service that supports idempotency keys. */
-async function startMail(stage: Stage): Promise<{ url: string; requestCounts: Map<string, number> }> {
+async function startMail(
+  stage: Stage,
+): Promise<{ url: string; requestCounts: Map<string, number> }> {
   const requestCounts = new Map<string, number>();
   const server = createServer((request, response) => {
     const key = String(request.headers['idempotency-key']);

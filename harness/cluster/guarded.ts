@@ -31,7 +31,12 @@ export interface Pod {
   readonly token: string;
   /** Path of a kubeconfig with the Pod's token. */
   readonly kubeconfig: string;
-  send(method: Method, name: string, body?: unknown, options?: RequestOptions): Promise<LeaseResponse>;
+  send(
+    method: Method,
+    name: string,
+    body?: unknown,
+    options?: RequestOptions,
+  ): Promise<LeaseResponse>;
   /** Sends a merge patch. */
   merge(name: string, change: object): Promise<LeaseResponse>;
 }

@@ -92,7 +92,10 @@ export async function until<T>(
 }
 
 /** Maps in batches of 100, because 1,000 concurrent requests would time out on a busy machine. */
-export async function inBatches<T, R>(all: readonly T[], act: (one: T) => Promise<R>): Promise<R[]> {
+export async function inBatches<T, R>(
+  all: readonly T[],
+  act: (one: T) => Promise<R>,
+): Promise<R[]> {
   const results: R[] = [];
   for (let from = 0; from < all.length; from += 100) {
     results.push(...(await Promise.all(all.slice(from, from + 100).map(act))));

@@ -75,7 +75,11 @@ export class PodLogs {
   }
 
   /** Waits until at least `count` lines match, and returns them. */
-  async until(what: string, matches: (line: Line) => boolean, count = 1): Promise<[Line, ...Line[]]> {
+  async until(
+    what: string,
+    matches: (line: Line) => boolean,
+    count = 1,
+  ): Promise<[Line, ...Line[]]> {
     let found: Line[] = [];
     await this.#untilTrue(what, () => {
       found = this.lines.filter(matches);

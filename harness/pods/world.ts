@@ -217,7 +217,9 @@ export class World {
   async untilSessionsAreOld(pod: string): Promise<void> {
     const { metadata } = await this.pod(pod);
     await eventually('a renewal of each session', async () => {
-      const live = (await this.sessionsOf(metadata.uid)).filter((session) => !isSessionRevoked(session));
+      const live = (await this.sessionsOf(metadata.uid)).filter(
+        (session) => !isSessionRevoked(session),
+      );
       return live.every(({ spec }) => {
         const at = (time: string | null | undefined): number => Date.parse(time ?? '');
         return at(spec?.renewTime) - at(spec?.acquireTime) > 2_000;

@@ -10,7 +10,9 @@ export function notStarted(
   { code, message }: Pick<NodeJS.ErrnoException, 'code' | 'message'>,
 ): number {
   const isMissing = code === 'ENOENT';
-  printMessage(`${command}: ${isMissing ? 'command not found' : `cannot be executed (${message})`}`);
+  printMessage(
+    `${command}: ${isMissing ? 'command not found' : `cannot be executed (${message})`}`,
+  );
   return isMissing ? EXIT.notFound : EXIT.notExecutable;
 }
 

@@ -25,6 +25,8 @@ export function isLocal(program: string, env: NodeJS.ProcessEnv): boolean {
   return !(env.PATH ?? '')
     .split(delimiter)
     .some(
-      (path) => !(isRunByPackageManager && path.endsWith(projectBin)) && existsSync(join(path, 'leasehold')),
+      (path) =>
+        !(isRunByPackageManager && path.endsWith(projectBin)) &&
+        existsSync(join(path, 'leasehold')),
     );
 }

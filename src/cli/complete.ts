@@ -49,7 +49,9 @@ export async function complete(program: Command, words: readonly string[]): Prom
   const suggestions = await suggestionsFor(program, typed, last);
   if (!suggestions) return [FILES];
   // Skip names with control characters, because the completion script reads line by line.
-  const matching = suggestions.filter(({ word }) => word.startsWith(current) && !/\p{Cc}/u.test(word));
+  const matching = suggestions.filter(
+    ({ word }) => word.startsWith(current) && !/\p{Cc}/u.test(word),
+  );
   return [...matching.map(({ word, about }) => (about ? `${word}\t${about}` : word)), NO_FILES];
 }
 

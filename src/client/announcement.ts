@@ -113,7 +113,8 @@ export class Announcement implements Announcer {
 
   sessionEnded(session: string): void {
     this.#clear(this.#sessions, session);
-    for (const [attempt, owner] of this.#sessionOf) if (owner === session) this.attemptSettled(attempt);
+    for (const [attempt, owner] of this.#sessionOf)
+      if (owner === session) this.attemptSettled(attempt);
   }
 
   attemptBegan(session: string, attempt: string, lock: string): void {

@@ -61,7 +61,8 @@ export class Elections {
     const [requested, current] = [comparable(settings), comparable(known.settings)];
     const conflicting = given.filter((option) => requested[option] !== current[option]);
     if (conflicting.length > 0) {
-      if (known.hasOptions || !known.election.configure(settings)) throw conflictingOptionsError(name, conflicting);
+      if (known.hasOptions || !known.election.configure(settings))
+        throw conflictingOptionsError(name, conflicting);
       known.settings = settings;
     }
     known.hasOptions ||= given.length > 0;

@@ -146,7 +146,8 @@ export function checkCall(one: object, method: string, args: readonly unknown[])
 function warnAboutUnknown(what: string, known: object, options: unknown): void {
   if (typeof options !== 'object' || options === null) return;
   for (const [name, value] of Object.entries(options)) {
-    if (value === undefined || Object.hasOwn(known, name) || warned.has(`${what} ${name}`)) continue;
+    if (value === undefined || Object.hasOwn(known, name) || warned.has(`${what} ${name}`))
+      continue;
     warned.add(`${what} ${name}`);
     const owner = ownerOf(name);
     const hint = owner === undefined ? '' : `; it is an option of ${owner}`;

@@ -19,7 +19,9 @@ const PROOFS: readonly ['certain' | 'likely' | 'possible', readonly SessionWait[
  * earlier one are omitted. See `docs/deadlocks.md`.
  */
 export function deadlocksIn(snapshot: Snapshot) {
-  const liveLocks = snapshot.facts.filter((one) => one.kind === 'lock').map(withLiveEntries(snapshot));
+  const liveLocks = snapshot.facts
+    .filter((one) => one.kind === 'lock')
+    .map(withLiveEntries(snapshot));
   const sessions = snapshot.facts.filter((one) => one.kind === 'session');
   const waits = [...sessions.flatMap(publishedWaits(snapshot)), ...processWaits(liveLocks)];
   // Skip building the graphs, which is slow for ten thousand locks.

@@ -17,7 +17,12 @@ import {
 import { lastTerm } from '../protocol/last-term.ts';
 import { HOLDER_PREFIX, QUEUE_PREFIX, parseRecord, type LockRecord } from '../protocol/record.ts';
 import { isSchedule, parseSchedule, type ScheduleRecord } from '../protocol/schedule.ts';
-import { isSessionRevoked, isSession, renewedAtServer, abandonedAttempts } from '../protocol/session-lease.ts';
+import {
+  isSessionRevoked,
+  isSession,
+  renewedAtServer,
+  abandonedAttempts,
+} from '../protocol/session-lease.ts';
 import { PARTY_PREFIX, describeState, isState, parseState } from '../protocol/state.ts';
 import { terraformLock } from '../protocol/terraform-lock.ts';
 import { waitsOf } from '../protocol/waits.ts';
@@ -82,7 +87,8 @@ export function factsOf(lease: Lease): Facts {
   if (isState(lease)) return stateFacts(lease, identified);
   if (isServer(lease, identified.name)) return { kind: 'server', ...identified };
   const role = lease.metadata.labels?.[ROLE_LABEL];
-  const description = role === undefined ? describeNonElection(lease) : `of leasehold, with role ${role}`;
+  const description =
+    role === undefined ? describeNonElection(lease) : `of leasehold, with role ${role}`;
   if (description === undefined) return electionFacts(lease, identified);
   return otherFacts(lease, identified, description);
 }
@@ -100,7 +106,8 @@ function isLock(lease: Lease): boolean {
 
 /** Whether this is the main Lease of a lock server. The server's other Leases are named after their partitions. */
 function isServer({ metadata }: Lease, name: string): boolean {
-  if (metadata.labels?.[ROLE_LABEL] !== SERVER_ROLE || name.length > MAX_SERVER_NAME_LENGTH) return false;
+  if (metadata.labels?.[ROLE_LABEL] !== SERVER_ROLE || name.length > MAX_SERVER_NAME_LENGTH)
+    return false;
   return metadata.name === serviceNames(name).service;
 }
 

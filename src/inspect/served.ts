@@ -12,7 +12,10 @@ export interface LockServerRef {
 }
 
 /** Queries one lock. Returns undefined if it has no holders and no waiters. */
-export async function findServed(server: LockServer, name: string): Promise<LockSnapshot | undefined> {
+export async function findServed(
+  server: LockServer,
+  name: string,
+): Promise<LockSnapshot | undefined> {
   return (await server.query({ what: 'lock', name }, name)).lock ?? undefined;
 }
 

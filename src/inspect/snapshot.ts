@@ -145,7 +145,8 @@ export class Snapshot {
       attempt: entry.id,
       session: entry.session,
       sessionState: session ? this.#stateOf(session, ttl) : 'missing',
-      sessionRemainingSeconds: session?.process === undefined ? null : this.#remainingSeconds(session, ttl),
+      sessionRemainingSeconds:
+        session?.process === undefined ? null : this.#remainingSeconds(session, ttl),
       sessionAgeSeconds: this.age(session?.startedAt),
       ttlSeconds: ttl,
       silentSeconds: session?.process === undefined ? null : this.#silentSeconds(session, ttl),

@@ -57,7 +57,9 @@ export function statusReader(deps: StatusReaderDeps, closing: AbortSignal): Stat
   ): Promise<Status> => {
     const { signal: end, unlink } = linked([closing, signal]);
     try {
-      const read = end.aborted ? undefined : readUntilStable(() => new LeaseReader(deps, end), readOnce);
+      const read = end.aborted
+        ? undefined
+        : readUntilStable(() => new LeaseReader(deps, end), readOnce);
       const status = await unlessAborted(Promise.resolve(read), end);
       if (status) return status;
     } finally {
@@ -91,7 +93,10 @@ export function statusReader(deps: StatusReaderDeps, closing: AbortSignal): Stat
  * A holder may release the lock and end its session between two reads, and would then look dead. In that case, read
  * again until the lock is unchanged.
  */
-async function readUntilStable(open: () => LeaseReader, readOnce: (leases: LeaseReader) => Promise<ReadResult>) {
+async function readUntilStable(
+  open: () => LeaseReader,
+  readOnce: (leases: LeaseReader) => Promise<ReadResult>,
+) {
   let before: ReadResult['version'] | null = null;
   for (;;) {
     const leases = open();
@@ -170,7 +175,9 @@ class LeaseReader {
   async sessionsOf(entries: readonly { readonly session: string }[]): Promise<SessionFacts[]> {
     // An entry written by a newer version may have no session name.
     const names = new Set(entries.flatMap(({ session }) => session || []));
-    const found = await mapConcurrently([...names], MAX_CONCURRENT_READS, (name) => this.read(name));
+    const found = await mapConcurrently([...names], MAX_CONCURRENT_READS, (name) =>
+      this.read(name),
+    );
     return found.flatMap((one) => (one?.facts.kind === 'session' ? [one.facts] : []));
   }
 }

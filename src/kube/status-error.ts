@@ -93,7 +93,10 @@ function rejectionError(refused: Refused, action: string, permission: string): L
     );
   }
   if (refused.status === 403) {
-    return new LeaseholdError('FORBIDDEN', `cannot ${action}: not permitted (${response}); ${rule}`);
+    return new LeaseholdError(
+      'FORBIDDEN',
+      `cannot ${action}: not permitted (${response}); ${rule}`,
+    );
   }
   if (refused.status === 404 && /namespaces? /.test(refused.message)) {
     return new LeaseholdError(

@@ -61,7 +61,10 @@ export class WaitGraph {
   /** The shortest cycle that includes this wait. */
   cycleThrough(wait: SessionWait): Cycle | undefined {
     if (!this.#isStuck(wait)) return undefined;
-    const cameBy = new Map<SessionWait, { readonly from: SessionWait; readonly over: ContendedLock }>();
+    const cameBy = new Map<
+      SessionWait,
+      { readonly from: SessionWait; readonly over: ContendedLock }
+    >();
     const passed = new Set<string>();
     const next = [wait];
     for (const from of next) {
@@ -147,7 +150,10 @@ export class WaitGraph {
   }
 
   /** The stuck holders that this wait depends on. */
-  #blockersOf({ behind }: SessionWait, { holders, queue, resized }: ContendedLock): readonly Entry[] {
+  #blockersOf(
+    { behind }: SessionWait,
+    { holders, queue, resized }: ContendedLock,
+  ): readonly Entry[] {
     const stuckHolders = holders.filter(({ id }) => this.#stuck.has(id));
     const holding = stuckHolders.filter(({ id }) => id === behind);
     if (holding.length > 0) return holding;

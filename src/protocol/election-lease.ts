@@ -68,7 +68,9 @@ export function createdSpec(identity: string, seconds: number, now: string): Lea
 
 /** The Lease after a candidate has taken it, free or expired. */
 export function takenOver(lease: Lease, identity: string, seconds: number, now: string): Lease {
-  const silent = isFree(lease) ? {} : lastTermAnnotation(lease, lease.spec?.renewTime ?? now, 'silent');
+  const silent = isFree(lease)
+    ? {}
+    : lastTermAnnotation(lease, lease.spec?.renewTime ?? now, 'silent');
   return withSpec(annotated(lease, { ...NO_TERM_ANNOTATIONS, ...silent }), {
     holderIdentity: identity,
     leaseDurationSeconds: seconds,
@@ -118,7 +120,9 @@ export function withCandidacyAge(lease: Lease, milliseconds: number): Lease {
 
 /** How long the last leader was a candidate, in ms; undefined if it campaigns again. */
 export function lastCandidacyAge(lease: Lease): number | undefined {
-  const seconds = isFree(lease) ? lease.metadata.annotations?.[CANDIDACY_AGE_ANNOTATION] : undefined;
+  const seconds = isFree(lease)
+    ? lease.metadata.annotations?.[CANDIDACY_AGE_ANNOTATION]
+    : undefined;
   return /^[0-9]{1,10}$/.test(seconds ?? '') ? Number(seconds) * 1_000 : undefined;
 }
 

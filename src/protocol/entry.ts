@@ -67,7 +67,11 @@ export function formatEntry(entry: {
   const { session, sessionUid: uid, ttl, mode, weight, of, more, data, principal, seen } = entry;
   const required = { v: FORMAT_VERSION, session, uid, ttl, mode, weight, of };
   const optional = { data, delay: entry.lockDelay, principal, seen, since: sinceText(entry.since) };
-  const parts = [formatPairs(Object.entries(required)), more, formatPairs(Object.entries(optional))];
+  const parts = [
+    formatPairs(Object.entries(required)),
+    more,
+    formatPairs(Object.entries(optional)),
+  ];
   return parts.filter((part) => part !== undefined).join(' ');
 }
 

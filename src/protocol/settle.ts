@@ -79,7 +79,11 @@ export function settle(
   for (const entry of granted) {
     // The version after this write will be greater than the one it is based on.
     const fence = String(record.version + 1n);
-    const withoutWaitFields = withField(withField(entry.text, 'seen', undefined), 'since', undefined);
+    const withoutWaitFields = withField(
+      withField(entry.text, 'seen', undefined),
+      'since',
+      undefined,
+    );
     annotations[HOLDER_PREFIX + entry.id] = withField(withoutWaitFields, 'fence', fence);
   }
   for (const entry of holders) {

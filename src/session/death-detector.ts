@@ -96,7 +96,11 @@ export class DeathDetector {
   /** Asks the entry's owner whether the attempt is still current. The owner responds with its next renewal. */
   async challenge({ id, session, sessionUid: uid }: Entry): Promise<void> {
     const annotations = { [CHALLENGE_ANNOTATION]: id };
-    await this.#api.patch(session, { metadata: { uid, annotations } }, { fieldManager: REQUEST_FIELD_MANAGER });
+    await this.#api.patch(
+      session,
+      { metadata: { uid, annotations } },
+      { fieldManager: REQUEST_FIELD_MANAGER },
+    );
   }
 
   /** Calls `listener` whenever another entry turns out to be dead. */

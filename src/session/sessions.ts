@@ -194,7 +194,8 @@ export class Sessions {
       if (isAborted(this.#closing.signal)) throw closed();
       if (confirmed.kind === 'refused' && principal?.learn(confirmed.message)) continue;
       const delay = retryPolicy.onFailure(confirmed, 'create');
-      for (const rejectCaller of this.#failFastCallers) rejectCaller(errorOf(confirmed, `create ${what}`));
+      for (const rejectCaller of this.#failFastCallers)
+        rejectCaller(errorOf(confirmed, `create ${what}`));
       await pause(clock, delay, this.#closing.signal);
       if (this.#closing.signal.aborted) throw closed();
     }
@@ -331,7 +332,8 @@ export class Sessions {
     const backoff: Backoff = {
       onFailure: (failure, action) => {
         // The outage that caused the session's loss often continues. A closing client does not wait for it to end.
-        if (shutdownSignal.aborted && action === 'read') throw errorOf(failure, `read ${session.name}`);
+        if (shutdownSignal.aborted && action === 'read')
+          throw errorOf(failure, `read ${session.name}`);
         return retryPolicy.onFailure(failure, action);
       },
       onConflict: () => retryPolicy.onConflict(),

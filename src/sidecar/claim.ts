@@ -163,7 +163,9 @@ export class Claim {
     const margin = MARGIN * Math.min(this.#ttlMs, this.#holdMs / (1 - MARGIN));
     this.#stoppedBy = Math.max(this.#stoppedBy, now + heldFor + margin);
     if (held instanceof Hold) held.promisedUntil = this.#promisedUntil;
-    const requests = isReleaseRequested(held) ? [held.releaseRequested, this.#closing] : [this.#closing];
+    const requests = isReleaseRequested(held)
+      ? [held.releaseRequested, this.#closing]
+      : [this.#closing];
     const request = requests.find(({ aborted }) => aborted);
     if (request) this.#reportedRequests.add(request);
     const releaseRequested = request ? reasonOf(request).message : null;
@@ -256,7 +258,9 @@ export class Claim {
   #expireAt(moment: number): void {
     this.#expiresAt = Math.max(moment, this.#promisedUntil);
     this.#cancelEnd();
-    this.#cancelEnd = this.#clock.schedule(this.#expiresAt - this.#clock.now(), () => this.#expire());
+    this.#cancelEnd = this.#clock.schedule(this.#expiresAt - this.#clock.now(), () =>
+      this.#expire(),
+    );
   }
 
   #clearExpiry(): void {

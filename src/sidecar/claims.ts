@@ -53,7 +53,12 @@ export class Claims {
    * @param disconnected - aborts when the connection is lost
    * @throws LeaseholdError as `acquire` of the library; `EXPIRED` or `LOST` if the id was used for an earlier hold
    */
-  async acquire(id: string, spec: ClaimSpec, holdMs: number, disconnected: AbortSignal): Promise<Claim> {
+  async acquire(
+    id: string,
+    spec: ClaimSpec,
+    holdMs: number,
+    disconnected: AbortSignal,
+  ): Promise<Claim> {
     const claim = this.#claims.get(id) ?? this.#create(id, spec);
     if (claim.lock !== spec.lock || claim.mode !== spec.mode) throw inUse(id, claim);
     await claim.granted(holdMs, disconnected);
@@ -136,7 +141,8 @@ export class Claims {
   #remember(id: string, reason: Error, until: number): void {
     const code = isLeaseholdError(reason) ? reason.code : 'LOST';
     this.#finished.set(id, { code, message: reason.message, until });
-    if (this.#finished.size > MAX_FINISHED_IDS) this.#finished.delete(this.#oldest.next().value ?? id);
+    if (this.#finished.size > MAX_FINISHED_IDS)
+      this.#finished.delete(this.#oldest.next().value ?? id);
   }
 }
 

@@ -71,8 +71,11 @@ export function toErrorResponse(error: unknown): ErrorResponse {
   }
   const { code } = reported;
   // In the library's messages, "this process" means the sidecar, not the program that sent the request.
-  const message = reported.message.replace(/\s*\n\s*/g, ' ').replaceAll('this process', 'this sidecar');
-  if (reported instanceof HttpError) return { status: reported.status, headers: reported.headers, code, message };
+  const message = reported.message
+    .replace(/\s*\n\s*/g, ' ')
+    .replaceAll('this process', 'this sidecar');
+  if (reported instanceof HttpError)
+    return { status: reported.status, headers: reported.headers, code, message };
   const status = STATUS_OF_ERROR[code];
   const headers = status === 503 || status === 429 ? { 'retry-after': '1' } : {};
   return { status, headers, code, message };

@@ -31,7 +31,10 @@ export interface RequestContext {
   readonly gone: AbortSignal;
 }
 
-export type Handler = (call: ParsedRequest, request: RequestContext) => HttpResponse | Promise<HttpResponse>;
+export type Handler = (
+  call: ParsedRequest,
+  request: RequestContext,
+) => HttpResponse | Promise<HttpResponse>;
 
 /** Serves HTTP on the loopback addresses. */
 export class HttpServer {

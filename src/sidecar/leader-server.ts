@@ -158,7 +158,11 @@ export class LeaderServer {
   }
 
   handle(method: string, url: string): LeaderResponse {
-    const text = (status: number, body: string): LeaderResponse => ({ status, type: 'text/plain', body });
+    const text = (status: number, body: string): LeaderResponse => ({
+      status,
+      type: 'text/plain',
+      body,
+    });
     if (method !== 'GET' && method !== 'HEAD') return text(405, 'use GET\n');
     switch (url.split('?')[0]) {
       case '/':

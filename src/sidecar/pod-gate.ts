@@ -42,7 +42,11 @@ export class PodGate {
    * @param scope - what this process serves, such as `namespace billing`
    * @throws LeaseholdError `CONFIGURATION`
    */
-  constructor(env: NodeJS.ProcessEnv, scope: string, { clock = systemClock(), log = printMessage } = {}) {
+  constructor(
+    env: NodeJS.ProcessEnv,
+    scope: string,
+    { clock = systemClock(), log = printMessage } = {},
+  ) {
     const { LEASEHOLD_POD_UID: uid = '', LEASEHOLD_POD_IP: podIp = '' } = env;
     this.#isHostNetwork = podIp !== '' && podIp === env.LEASEHOLD_HOST_IP;
     if ((uid !== '' || this.#isHostNetwork) && !/^[\w.-]+$/.test(uid)) {

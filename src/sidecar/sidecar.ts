@@ -58,7 +58,11 @@ export class Sidecar {
     const address = values as LockAddress;
     switch (operation.replace(/OnServer$/, '')) {
       case 'acquire':
-        return this.#acquire(this.#locks.claimSpec(values as LockRequest), values as AcquireParams, request);
+        return this.#acquire(
+          this.#locks.claimSpec(values as LockRequest),
+          values as AcquireParams,
+          request,
+        );
       case 'campaign':
         return this.#acquire(
           this.#elections.claimSpec(values as CampaignRequest),
@@ -66,7 +70,11 @@ export class Sidecar {
           request,
         );
       case 'startRun':
-        return this.#acquire(this.#jobs.claimSpec(values as RunRequest), values as AcquireParams, request);
+        return this.#acquire(
+          this.#jobs.claimSpec(values as RunRequest),
+          values as AcquireParams,
+          request,
+        );
       case 'renew':
       case 'renewTerm':
       case 'renewRun':
@@ -103,13 +111,21 @@ export class Sidecar {
     await Promise.all([this.#claims.close(), this.#leaders.close()]);
   }
 
-  async #acquire(spec: ClaimSpec, params: AcquireParams, request: RequestContext): Promise<HttpResponse> {
+  async #acquire(
+    spec: ClaimSpec,
+    params: AcquireParams,
+    request: RequestContext,
+  ): Promise<HttpResponse> {
     const { id = randomUUID(), name, hold } = params;
     const claim = await this.#claims.acquire(id, spec, holdOf(hold), request.gone);
     return this.#heldResponse(claim, { id, name }, request);
   }
 
-  #renew(subject: string, params: ClaimParams & { hold?: Duration }, request: RequestContext): HttpResponse {
+  #renew(
+    subject: string,
+    params: ClaimParams & { hold?: Duration },
+    request: RequestContext,
+  ): HttpResponse {
     const claim = this.#claims.get(params.id, subject);
     claim.renew(params.hold === undefined ? undefined : holdOf(params.hold));
     return this.#heldResponse(claim, params, request);
@@ -126,7 +142,10 @@ export class Sidecar {
     return this.#heldResponse(claim, params, request);
   }
 
-  async #release(subject: string, { id, name, outcome, error }: FinishParams): Promise<HttpResponse> {
+  async #release(
+    subject: string,
+    { id, name, outcome, error }: FinishParams,
+  ): Promise<HttpResponse> {
     if (error !== undefined && outcome !== 'failed') throw invalid('error needs outcome=failed');
     const failure =
       outcome === 'failed' ? new Error(error ?? 'the program has reported a failure') : undefined;
@@ -134,13 +153,19 @@ export class Sidecar {
     return { status: 200, json: { id, name }, text: '' };
   }
 
-  async #requestRelease(address: LockAddress & { readonly reason?: string }): Promise<HttpResponse> {
+  async #requestRelease(
+    address: LockAddress & { readonly reason?: string },
+  ): Promise<HttpResponse> {
     const { name, reason } = address;
     const holders = await this.#locks.lock(address).requestRelease(reason ? { reason } : {});
     return { status: 200, json: { name, holders }, text: `${String(holders)}\n` };
   }
 
-  #heldResponse(claim: Claim, { id, name }: ClaimParams, { arrivedAt }: RequestContext): HttpResponse {
+  #heldResponse(
+    claim: Claim,
+    { id, name }: ClaimParams,
+    { arrivedAt }: RequestContext,
+  ): HttpResponse {
     // Read the clock before computing the guarantee, because the sidecar may be paused between the two steps.
     const waited = seconds(this.#leasehold.clock.now() - arrivedAt);
     const guarantee = claim.promise();

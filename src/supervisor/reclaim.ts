@@ -55,7 +55,9 @@ export async function reclaim(
     const { seen } =
       session.attempts.find((attempt) => attempt.lock === lock && attempt.seen) ?? {};
     const atOnce = seen ? await settleOne(casContext, session, seen) : NOT_IN_LOCK;
-    return atOnce.attempts.length > 0 ? atOnce : settleAfterRead(lock, (name) => api.getCached(name));
+    return atOnce.attempts.length > 0
+      ? atOnce
+      : settleAfterRead(lock, (name) => api.getCached(name));
   };
   // Settle the locks before sending anything else, because other processes are waiting for them.
   const settled = new AbortController();
@@ -131,13 +133,20 @@ async function readAndSettle(
   signal: AbortSignal,
 ): Promise<LockResult> {
   const retryPolicy = RetryPolicy.silent(casContext, lock, MAX_BACKOFF_MS);
-  const outcome = foundBy(await retryPolicy.retry(() => read(lock), 'read', signal), `lock ${lock}`);
+  const outcome = foundBy(
+    await retryPolicy.retry(() => read(lock), 'read', signal),
+    `lock ${lock}`,
+  );
   if (!outcome) return NOT_IN_LOCK;
   return settleOne(casContext, session, outcome.body);
 }
 
 /** Removes the session's entries from the lock, if it has any. */
-async function settleOne(casContext: CasContext, session: DeadSession, lease: Lease): Promise<LockResult> {
+async function settleOne(
+  casContext: CasContext,
+  session: DeadSession,
+  lease: Lease,
+): Promise<LockResult> {
   const record = recordIn(lease);
   if (!record) return NOT_IN_LOCK;
   const isOwnEntry = belongsTo(session);
@@ -155,7 +164,10 @@ function locksOf(attempts: readonly AnnouncedAttempt[]): string[] {
   return [...new Set(attempts.map(({ lock }) => lock))];
 }
 
-function attemptsNotFound(attempts: readonly AnnouncedAttempt[], results: readonly LockResult[]): AnnouncedAttempt[] {
+function attemptsNotFound(
+  attempts: readonly AnnouncedAttempt[],
+  results: readonly LockResult[],
+): AnnouncedAttempt[] {
   const seen = new Set(results.flatMap((look) => look.attempts));
   return attempts.filter(({ id }) => !seen.has(id));
 }
@@ -187,7 +199,8 @@ export async function giveUpTerm(
     return found && isInTerm(term, found.body) ? found.body : undefined;
   };
   const { seen } = term;
-  let found = seen && isInTerm(term, seen) ? seen : await readIfInTerm(() => api.getCached(election));
+  let found =
+    seen && isInTerm(term, seen) ? seen : await readIfInTerm(() => api.getCached(election));
   if (!found) {
     await pause(clock, REREAD_DELAY_MS, signal);
     found = await readIfInTerm(() => api.get(election));

@@ -56,7 +56,9 @@ export async function superviseServer(
     if (signals.received || !CRASH_EXIT_CODES.has(code)) return second.exitCode ?? code;
     if (clock.now() - startedAt > STABLE_AFTER_MS) backoffMs = 0;
     const when = backoffMs === 0 ? 'at once' : `in ${String(backoffMs / 1_000)} s`;
-    printMessage(`the lock server has crashed with exit code ${String(code)} and starts again ${when}`);
+    printMessage(
+      `the lock server has crashed with exit code ${String(code)} and starts again ${when}`,
+    );
     await pause(clock, backoffMs, shutdown);
     backoffMs = Math.min(2 * backoffMs + 500, MAX_BACKOFF_MS);
   }

@@ -128,7 +128,8 @@ export class Supervisor {
       );
     };
     if (shutdown.aborted) onShutdown();
-    else if (timeoutMs > SHUTDOWN_TIMEOUT_MS) timers.push(setTimeout(logDelay, SHUTDOWN_TIMEOUT_MS));
+    else if (timeoutMs > SHUTDOWN_TIMEOUT_MS)
+      timers.push(setTimeout(logDelay, SHUTDOWN_TIMEOUT_MS));
     shutdown.addEventListener('abort', onShutdown, { once: true });
     try {
       const reclaiming = own.flatMap(({ process, sessions, terms }) => [
@@ -153,7 +154,11 @@ export class Supervisor {
     return { ...NOTHING, sessions: 1, ...(await reclaim(casContext, session, retrySignal)) };
   }
 
-  async #giveUpTerm(process: AnnouncedProcess, term: LastTerm, signal: AbortSignal): Promise<ReclaimCounts> {
+  async #giveUpTerm(
+    process: AnnouncedProcess,
+    term: LastTerm,
+    signal: AbortSignal,
+  ): Promise<ReclaimCounts> {
     const isGivenUp = await giveUpTerm(await this.#casContextOf(process), term, signal);
     return { ...NOTHING, terms: isGivenUp ? 1 : 0 };
   }

@@ -23,7 +23,9 @@ describe("when the lock holder's process is killed inside its container", () => 
       text.includes('died without closing its client'),
     );
     expect(message.pod).toBe(holder.pod);
-    expect(message.text).toMatch(/revoked 1 session\(s\), settled 1 lock\(s\), 1 of them passed on/);
+    expect(message.text).toMatch(
+      /revoked 1 session\(s\), settled 1 lock\(s\), 1 of them passed on/,
+    );
     // The container restarts, and its new process waits for the lock.
     const [again] = await world().logs.until(
       'a new wait',
@@ -56,7 +58,9 @@ describe("when the lock holder's container is killed", () => {
     const third = await nextHolder(world(), next);
     expect(third.pod).toBe(holder.pod);
     expectNoTtl(world());
-    const live = (await world().sessionsOf(metadata.uid)).filter((session) => !isSessionRevoked(session));
+    const live = (await world().sessionsOf(metadata.uid)).filter(
+      (session) => !isSessionRevoked(session),
+    );
     expect(live).toHaveLength(1);
     expect(await revocations(world(), 2)).toHaveLength(2);
   });

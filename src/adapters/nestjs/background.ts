@@ -7,7 +7,12 @@ import {
   type ScheduledRun,
 } from '../../index.ts';
 import { runWithHold } from './current-hold.ts';
-import { Declarations, observeInstances, type JobMethod, type BackgroundTask } from './declarations.ts';
+import {
+  Declarations,
+  observeInstances,
+  type JobMethod,
+  type BackgroundTask,
+} from './declarations.ts';
 
 const RETRY_MS = 30_000;
 

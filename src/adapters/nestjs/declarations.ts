@@ -58,7 +58,10 @@ export function addDeclaration(
 }
 
 /** Calls `callback` with each instance that Nest creates from now on, if its class has a decorated method. */
-export function observeInstances(modules: ModulesContainer, callback: (instance: object) => void): void {
+export function observeInstances(
+  modules: ModulesContainer,
+  callback: (instance: object) => void,
+): void {
   observers.set(modules, callback);
 }
 
@@ -96,7 +99,9 @@ export class Declarations {
     const prototype = prototypeOf(instance);
     if (this.#prototypes.has(prototype)) return [];
     const isSingleton = this.#wrappers().some((wrapper) => singletonOf(wrapper) === instance);
-    return [...this.#collect(instance.constructor.name, prototype, isSingleton ? instance : undefined)];
+    return [
+      ...this.#collect(instance.constructor.name, prototype, isSingleton ? instance : undefined),
+    ];
   }
 
   #wrappers(): readonly Wrapper[] {
@@ -109,7 +114,11 @@ export class Declarations {
     ]);
   }
 
-  *#collect(className: unknown, prototype: unknown, instance: object | undefined): Generator<BackgroundTask> {
+  *#collect(
+    className: unknown,
+    prototype: unknown,
+    instance: object | undefined,
+  ): Generator<BackgroundTask> {
     if (typeof prototype === 'object' && prototype) this.#prototypes.add(prototype);
     for (const [key, declaration] of declarationsOf(prototype)) {
       if (declaration.kind === 'election') {

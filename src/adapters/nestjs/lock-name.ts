@@ -5,7 +5,10 @@ export type NameOf = (args: readonly unknown[]) => string;
 
 const SPACE = String.raw`(?:\s|/\*[\s\S]*?\*/|//.*\n)*`;
 const IDENTIFIER = String.raw`[\p{ID_Start}$_][\p{ID_Continue}$]*`;
-const FUNCTION_HEAD = new RegExp(`^(?:async\\b)?\\s*(?:function\\b)?\\s*\\*?\\s*(?:${IDENTIFIER})?\\s*\\(`, 'u');
+const FUNCTION_HEAD = new RegExp(
+  `^(?:async\\b)?\\s*(?:function\\b)?\\s*\\*?\\s*(?:${IDENTIFIER})?\\s*\\(`,
+  'u',
+);
 const PARAMETER = new RegExp(`${SPACE}(${IDENTIFIER})${SPACE}([,)=])`, 'uy');
 const PLACEHOLDER = new RegExp(`:(${IDENTIFIER}(?:\\.${IDENTIFIER})*)`, 'gu');
 

@@ -28,7 +28,8 @@ export interface RedlockUsingContext {
 type Routine<T> = (signal: RedlockAbortSignal, context: RedlockUsingContext) => Promise<T>;
 
 /** The same message as in redlock, because programs may match on it. */
-const QUORUM_ERROR_MESSAGE = 'The operation was unable to achieve a quorum during its retry window.';
+const QUORUM_ERROR_MESSAGE =
+  'The operation was unable to achieve a quorum during its retry window.';
 
 /**
  * The API of redlock on the locks of leasehold. See `docs/redlock.md`.
@@ -99,7 +100,8 @@ export class Redlock extends EventEmitter {
   async release(lock: Lock, _settings?: Settings): Promise<ExecutionResult> {
     const start = Date.now();
     lock.expiration = 0;
-    if (!(await holdings.get(lock)?.release())) throw this.#emitFailure(this.#failure(lock.resources));
+    if (!(await holdings.get(lock)?.release()))
+      throw this.#emitFailure(this.#failure(lock.resources));
     return { attempts: [this.#vote()], start };
   }
 

@@ -21,7 +21,11 @@ import {
   type Holder,
 } from '../repair/release-by-force.ts';
 import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
-import { suggestOtherLocations, warnIfNamespaceMissing, suggestSimilarNames } from './not-found-hints.ts';
+import {
+  suggestOtherLocations,
+  warnIfNamespaceMissing,
+  suggestSimilarNames,
+} from './not-found-hints.ts';
 import { rejectInternalLock } from './reject-partition.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
 import { counted } from '../../cli-runtime/output/mode-text.ts';
@@ -37,7 +41,9 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): LockBackend {
     async list({ allNamespaces, selector, kind, deadlocks }) {
       const namespace = allNamespaces ? undefined : cluster.namespace;
       const { snapshot, chosen } = await listSnapshot(transport, clock, { namespace, selector });
-      const ofLeasehold = snapshot.withoutInternalLocks(chosen).filter((one) => one.kind !== 'other');
+      const ofLeasehold = snapshot
+        .withoutInternalLocks(chosen)
+        .filter((one) => one.kind !== 'other');
       const facts =
         kind === 'all' ? chosen : ofLeasehold.filter((one) => (kind ?? one.kind) === one.kind);
       return {
@@ -63,12 +69,16 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): LockBackend {
       if (facts) {
         return { snapshot, facts, events: () => eventsOf(transport, namespace, facts.lease) };
       }
-      const names = similarNames(snapshot.withoutInternalLocks(snapshot.facts), name).map(printable);
+      const names = similarNames(snapshot.withoutInternalLocks(snapshot.facts), name).map(
+        printable,
+      );
       const hint =
         names.length === 0
           ? 'a lock that nobody holds has no Lease'
           : `did you mean ${names.join(', ')}?`;
-      printMessage(`no lock, election or session ${printable(name)} in namespace ${namespace}; ${hint}`);
+      printMessage(
+        `no lock, election or session ${printable(name)} in namespace ${namespace}; ${hint}`,
+      );
       if (snapshot.facts.length === 0) await warnIfNamespaceMissing(cluster, namespace);
       await suggestOtherLocations(['describe', name], cluster, flags, snapshot.facts);
       return undefined;
@@ -93,7 +103,8 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): LockBackend {
           if (name === undefined || facts.some(matchesName)) return;
           void suggestOtherLocations(['watch', name], cluster, flags, facts);
         },
-        stale: (failure) => viewer.onInterrupted(listError(failure, { namespace }, ['watch']).message),
+        stale: (failure) =>
+          viewer.onInterrupted(listError(failure, { namespace }, ['watch']).message),
         resumed: () => void viewer.onConnected(where),
       };
       const deps = { requests: transport, clock, random: Math.random };
@@ -172,7 +183,11 @@ function stealWarning({ entry, session }: Holder, namespace: string): string {
     : `Its process is dead, paused or partitioned. If it is not dead, it may continue for another ${seconds(left)}, and only the fencing token protects the data that it and the next holder write. ${all}`;
 }
 
-async function take(casContext: CasContext, name: string, holder: Holder): ReturnType<EvictableHolder['take']> {
+async function take(
+  casContext: CasContext,
+  name: string,
+  holder: Holder,
+): ReturnType<EvictableHolder['take']> {
   const { id, entry, session } = holder;
   const released = await releaseHolder(casContext, holder);
   if (released.kind === 'released') {

@@ -21,7 +21,9 @@ export function release(name: string, flags: ReleaseFlags): Promise<number> {
   return repair(flags, (run) =>
     withLocks(run.cluster, flags, command, async (locks) => {
       const lock = await locks.held(run, name, flags);
-      return flags.ask ? requestRelease(run, name, lock, flags) : forceRelease(run, name, lock, flags);
+      return flags.ask
+        ? requestRelease(run, name, lock, flags)
+        : forceRelease(run, name, lock, flags);
     }),
   );
 }

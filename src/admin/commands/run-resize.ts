@@ -34,7 +34,11 @@ export function runResize(name: string, flags: ResizeFlags): Promise<number> {
   });
 }
 
-async function confirmAndResize(run: RepairRun, semaphore: SemaphoreSnapshot, permits: number): Promise<number> {
+async function confirmAndResize(
+  run: RepairRun,
+  semaphore: SemaphoreSnapshot,
+  permits: number,
+): Promise<number> {
   const { name, record, stated, limit } = semaphore;
   run.about('Resizing', {
     semaphore: name.original,

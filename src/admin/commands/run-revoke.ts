@@ -2,7 +2,13 @@ import { textOf } from '../../util/errors.ts';
 import { NAME_ANNOTATION, ROLE_LABEL, type Lease } from '../../protocol/lease.ts';
 import { lockDelayOf } from '../../protocol/lock-delay.ts';
 import { isSilent } from '../repair/release-by-force.ts';
-import { deleteRevokedSession, locksOf, revoke, settleLocks, type SettledLock } from '../repair/revoke.ts';
+import {
+  deleteRevokedSession,
+  locksOf,
+  revoke,
+  settleLocks,
+  type SettledLock,
+} from '../repair/revoke.ts';
 import {
   observationTime,
   observeSession,
@@ -112,7 +118,8 @@ async function confirmAndRevoke(run: RepairRun, shown: InspectedSession): Promis
   for (const lock of holds) if (!ours.has(lock)) run.line(`  ${lock}: passed on by a waiter`);
   const failed = settled.filter(({ error }) => error !== undefined);
   const stillHolds = settled.some((lock) => isHeldBy(name, lock));
-  const deleted = failed.length === 0 && !stillHolds && (await deleteIfOld(run, session, revoked.lease));
+  const deleted =
+    failed.length === 0 && !stillHolds && (await deleteIfOld(run, session, revoked.lease));
   const didSomething = revoked.kind === 'revoked' || settled.length > 0 || deleted;
   const eventWritten = didSomething && (await writeEvents(run, session, settled));
   await run.report({

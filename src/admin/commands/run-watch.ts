@@ -30,7 +30,8 @@ export async function watch(flags: WatchFlags, signals: SignalHandling): Promise
     onConnected(what) {
       const before = state;
       state = 'connected';
-      if (before !== 'connected') printMessage(before === 'new' ? `watching ${what}` : 'watching again');
+      if (before !== 'connected')
+        printMessage(before === 'new' ? `watching ${what}` : 'watching again');
       return before === 'new';
     },
     onInterrupted(why) {

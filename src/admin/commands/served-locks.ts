@@ -207,7 +207,8 @@ function servedLocks(
 
     async held(run, name, { ask, attempt, force }) {
       const reported = await findServed(server, name);
-      const record = reported && factsOfServed(reported, { namespace, server: server.name }, new Map());
+      const record =
+        reported && factsOfServed(reported, { namespace, server: server.name }, new Map());
       const [entry, ...others] = (record?.holders ?? []).filter(
         ({ id }) => attempt === undefined || id === attempt,
       );
@@ -243,7 +244,10 @@ function servedLocks(
           return suggestOtherLocations(['release', name, ...how], cluster, flags);
         },
         async note(notice) {
-          const found = foundBy(await run.casContext.api.get(service), `lock server ${server.name}`);
+          const found = foundBy(
+            await run.casContext.api.get(service),
+            `lock server ${server.name}`,
+          );
           if (!found) return false;
           return run.note(found.body, { ...notice, message: eventPrefix(name) + notice.message });
         },

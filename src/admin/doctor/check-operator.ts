@@ -30,7 +30,10 @@ export async function checkOperator(cluster: Cluster): Promise<Finding> {
   return found === undefined ? unknownFinding() : judgeOperator(found, cluster.namespace);
 }
 
-export function judgeOperator({ leases, namespaces, at }: OperatorElections, namespace: string): Finding {
+export function judgeOperator(
+  { leases, namespaces, at }: OperatorElections,
+  namespace: string,
+): Finding {
   const running = leases.find((lease) => hasLiveLeader(lease, at));
   const found = running ?? leases[0];
   if (!found && namespaces !== undefined) return unknownFinding(namespaces);

@@ -64,7 +64,9 @@ export async function checkPermissions(cluster: Cluster): Promise<Finding[]> {
  */
 export function judgePermissions(allowed: Allowed, namespace: string, isPod = true): Finding[] {
   const mayList = allowed(leases(), 'list') === true;
-  const isUsable = USE_CASES.some((use) => use.level === 'bad' && missingOf(use, allowed).length === 0);
+  const isUsable = USE_CASES.some(
+    (use) => use.level === 'bad' && missingOf(use, allowed).length === 0,
+  );
   return USE_CASES.map((use) => {
     const { level } = use;
     const isOptional = level === 'bad' ? !isPod && mayList : isPod;

@@ -167,7 +167,10 @@ export function checkProgram(nodeVersion: string): Finding {
   return { ...base, level: 'bad', remedy };
 }
 
-export function checkConfiguration({ access, namespace }: Cluster, isAllNamespaces: boolean): Finding {
+export function checkConfiguration(
+  { access, namespace }: Cluster,
+  isAllNamespaces: boolean,
+): Finding {
   return {
     check: 'configuration',
     level: 'good',

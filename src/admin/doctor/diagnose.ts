@@ -144,7 +144,8 @@ async function checkAllLeases(
         ...checkStuck(name, one, isBlocked, restarted),
         ...(await checkLockServers({ ...flags, namespace: name }, name, one)),
       ];
-      for (const finding of found) findings.push(isAllNamespaces ? inNamespace(name, finding) : finding);
+      for (const finding of found)
+        findings.push(isAllNamespaces ? inNamespace(name, finding) : finding);
     }
     return findings;
   } catch (error) {

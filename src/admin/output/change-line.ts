@@ -66,7 +66,11 @@ interface Truncation {
   readonly brief: boolean;
 }
 
-function nameAndDetails(change: Change, { namespaces }: Style, { maxNameWidth, brief }: Truncation): string {
+function nameAndDetails(
+  change: Change,
+  { namespaces }: Style,
+  { maxNameWidth, brief }: Truncation,
+): string {
   const short = (name: string): string => shortened(printable(name), maxNameWidth);
   const orNull = (name: string | null): string | null => (name === null ? null : short(name));
   const { type, reason } = change;

@@ -165,7 +165,10 @@ function attemptText(entry: EntryView): string {
 }
 
 function waiting({ queue, longestWaitSeconds, waiting: all = queue.length }: LockView): string {
-  const longest = formatIfSet(longestWaitSeconds, (wait) => `, the longest for ${durationText(wait)}`);
+  const longest = formatIfSet(
+    longestWaitSeconds,
+    (wait) => `, the longest for ${durationText(wait)}`,
+  );
   return `${String(all)} waiting${longest ?? ''}; they go in this order`;
 }
 
@@ -210,7 +213,8 @@ function* serverLines(view: LockServerView): Generator<string> {
 
 function electionFields(view: ElectionView): Field[] {
   const { leader, last } = view;
-  const renewed = formatIfSet(view.renewedAgoSeconds, (ago) => `${durationText(ago)} ago`) ?? 'never';
+  const renewed =
+    formatIfSet(view.renewedAgoSeconds, (ago) => `${durationText(ago)} ago`) ?? 'never';
   const overdue = `overdue after ${durationText(view.leaseDurationSeconds)}`;
   const whom = formatIfSet(view.resignTo, (name) => `, for ${printable(name)}`) ?? '';
   return [
@@ -226,7 +230,10 @@ function electionFields(view: ElectionView): Field[] {
     ['Changes', `${String(view.transitions)} of leader so far`],
     ['Transfer', formatIfSet(view.transferTo, (to) => `the last leader asks for ${printable(to)}`)],
     ['Resign', view.resignRequested ? `the leader was asked to${whom}` : undefined],
-    ['Strategy', formatIfSet(view.strategy, (by) => `${printable(by)}: the API server picks the leader`)],
+    [
+      'Strategy',
+      formatIfSet(view.strategy, (by) => `${printable(by)}: the API server picks the leader`),
+    ],
     ['Preferred', formatIfSet(view.preferredHolder, printable)],
     ['Value', formatIfSet(view.value, printable)],
     ['Priority', formatIfSet(view.priority, String)],
@@ -365,7 +372,10 @@ function agoText(seconds: number | null, moment: string | null): string {
   return `${durationText(seconds)} ago, at ${momentText(moment)}`;
 }
 
-function* eventLines({ events, at }: DescribeContext, width: number | undefined): Generator<string> {
+function* eventLines(
+  { events, at }: DescribeContext,
+  width: number | undefined,
+): Generator<string> {
   const known = events?.length === 0 ? 'none' : 'the latest last';
   const forbidden = 'cannot be read; that needs the verb list on events';
   yield '';

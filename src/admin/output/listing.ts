@@ -200,7 +200,8 @@ function minRemainingTtl(holders: LockView['holders']): number | undefined {
 function latestFence(holders: LockView['holders']): string | undefined {
   const fences = holders.flatMap(({ fence }) => fence ?? []);
   return fences.reduce<string | undefined>(
-    (highest, fence) => (highest !== undefined && BigInt(highest) >= BigInt(fence) ? highest : fence),
+    (highest, fence) =>
+      highest !== undefined && BigInt(highest) >= BigInt(fence) ? highest : fence,
     undefined,
   );
 }

@@ -87,7 +87,10 @@ export function holderIds(record: LockRecord): string[] {
  *
  * @throws LeaseholdError if the write fails, or its result is unknown
  */
-export async function releaseHolder(casContext: CasContext, holder: Holder): Promise<ForcedRelease> {
+export async function releaseHolder(
+  casContext: CasContext,
+  holder: Holder,
+): Promise<ForcedRelease> {
   if (await hasRevived(casContext, holder)) return { kind: 'revived' };
   const { session } = holder;
   const isAlive = session?.state === 'present' && !isKnownDead(session, holder.id);
@@ -190,7 +193,10 @@ function outcomeOf(settlement: Settlement): ForcedRelease {
 }
 
 /** The result when the attempt is no longer in the record, whether this call or another client removed it. */
-function resultIfRemoved(record: LockRecord | undefined, sent: Settlement | undefined): ForcedRelease {
+function resultIfRemoved(
+  record: LockRecord | undefined,
+  sent: Settlement | undefined,
+): ForcedRelease {
   const holders = record?.holders ?? [];
   if (!sent) return { kind: 'gone', holders };
   const intended = new Set(sent.action === 'write' ? sent.granted.map(({ id }) => id) : []);

@@ -49,7 +49,10 @@ const POLL_INTERVAL_MS = 200;
  * @throws LeaseholdError `FOREIGN_LEASE` if the Lease is a lock, a session, or a coordinated election, which the API
  *   server decides; or if it cannot be read
  */
-export async function findLeader(casContext: CasContext, name: string): Promise<ShownTerm | undefined> {
+export async function findLeader(
+  casContext: CasContext,
+  name: string,
+): Promise<ShownTerm | undefined> {
   const read = foundBy(await casContext.api.get(name), `election ${name}`);
   if (!read) return undefined;
   const lease = read.body;

@@ -91,19 +91,24 @@ export function revokeIf(
 ): Promise<RevokeResult | Foreign> {
   const { api, clock } = casContext;
   const { name, uid = '' } = read.metadata;
-  return compareAndSwap<RevokeResult | Foreign>(casContext, name, { lease: read }, (lease, inDoubt) => {
-    const state = lease ? sessionState(lease, undefined, uid).state : 'missing';
-    if (!lease || state === 'missing') return { result: { kind: 'gone' } };
-    if (state === 'foreign') return { result: { kind: 'foreign' } };
-    // Revocation is permanent, so it does not matter which client wrote it.
-    if (state === 'blank') return { result: { kind: inDoubt ? 'revoked' : 'already', lease } };
-    if (!mayRevoke(lease)) return { result: { kind: 'revived' } };
-    const next = asRevoked(lease, microTime(clock.wall()));
-    return {
-      write: () => api.replace(next, { fieldManager: REVOKER.repair }),
-      done: (response) => ({ kind: 'revoked', lease: response as Lease }),
-    };
-  });
+  return compareAndSwap<RevokeResult | Foreign>(
+    casContext,
+    name,
+    { lease: read },
+    (lease, inDoubt) => {
+      const state = lease ? sessionState(lease, undefined, uid).state : 'missing';
+      if (!lease || state === 'missing') return { result: { kind: 'gone' } };
+      if (state === 'foreign') return { result: { kind: 'foreign' } };
+      // Revocation is permanent, so it does not matter which client wrote it.
+      if (state === 'blank') return { result: { kind: inDoubt ? 'revoked' : 'already', lease } };
+      if (!mayRevoke(lease)) return { result: { kind: 'revived' } };
+      const next = asRevoked(lease, microTime(clock.wall()));
+      return {
+        write: () => api.replace(next, { fieldManager: REVOKER.repair }),
+        done: (response) => ({ kind: 'revoked', lease: response as Lease }),
+      };
+    },
+  );
 }
 
 /**
@@ -133,7 +138,10 @@ export async function settleLocks(
 }
 
 /** Deletes a revoked session, unless it has changed since it was read. */
-export async function deleteRevokedSession({ api }: Pick<CasContext, 'api'>, lease: Lease): Promise<boolean> {
+export async function deleteRevokedSession(
+  { api }: Pick<CasContext, 'api'>,
+  lease: Lease,
+): Promise<boolean> {
   return (await api.remove(lease)).kind === 'done';
 }
 
@@ -166,7 +174,11 @@ async function listLocks(
 
 function involvement(record: LockRecord, session: { name: string; uid: string }): Involvement {
   const isOwnEntry = belongsTo(session);
-  return { record, holds: record.holders.filter(isOwnEntry), waits: record.queue.filter(isOwnEntry) };
+  return {
+    record,
+    holds: record.holders.filter(isOwnEntry),
+    waits: record.queue.filter(isOwnEntry),
+  };
 }
 
 /** Whether an entry belongs to the session. */

@@ -95,7 +95,11 @@ function fitted<Row>(all: readonly SizedColumn<Row>[], width: number): readonly 
 }
 
 /** Narrows the widest name column step by step. */
-function shrink<Row>(columns: readonly SizedColumn<Row>[], excess: () => number, minWidth: number): void {
+function shrink<Row>(
+  columns: readonly SizedColumn<Row>[],
+  excess: () => number,
+  minWidth: number,
+): void {
   const names = columns.filter((column) => column.shrinks);
   while (excess() > 0) {
     const widest = names.reduce<SizedColumn<Row> | undefined>(

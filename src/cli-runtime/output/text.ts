@@ -57,7 +57,10 @@ function units(large = 0, largeUnit: string, small: number, smallUnit: string): 
 }
 
 /** Formats a value with `describe`, or returns undefined if the value is null. */
-export function formatIfSet<T>(value: T | null, describe: (value: T) => string): string | undefined {
+export function formatIfSet<T>(
+  value: T | null,
+  describe: (value: T) => string,
+): string | undefined {
   return value === null ? undefined : describe(value);
 }
 

@@ -114,7 +114,9 @@ async function run(flags: DevFlags): Promise<void> {
     initialResourceVersion,
     lockServers: true,
     ...(verbose
-      ? { onServed: ({ method, url, status }) => printMessage(`${method} ${url} ${String(status)}`) }
+      ? {
+          onServed: ({ method, url, status }) => printMessage(`${method} ${url} ${String(status)}`),
+        }
       : {}),
   }).catch((error: unknown) => {
     throw portFailure(port, error);

@@ -149,7 +149,9 @@ async function runServer(
         : '';
     const onReady = (host: LockServerHost, { address }: Endpoint): void => {
       metrics.host = host;
-      printMessage(`serves ${name} at ${address}${capacity}; metrics at port ${String(probes.port)}`);
+      printMessage(
+        `serves ${name} at ${address}${capacity}; metrics at port ${String(probes.port)}`,
+      );
     };
     const serve = (signal: AbortSignal): Promise<void> =>
       leasehold.serve(name, { signal, memory, onReady }, network);

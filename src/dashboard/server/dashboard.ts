@@ -9,7 +9,14 @@ import { Permissions } from './actions.ts';
 import { Dialogs } from './dialogs.ts';
 import { Feed } from './feed.ts';
 import { LockServerQueries } from './lock-server-queries.ts';
-import type { Action, Message, Page, DashboardConfig, SubjectDetails, Problem } from '../shared/messages.ts';
+import type {
+  Action,
+  Message,
+  Page,
+  DashboardConfig,
+  SubjectDetails,
+  Problem,
+} from '../shared/messages.ts';
 import { factsOf, pageOf } from './page.ts';
 import { parseSubject } from './subjects.ts';
 import { readSubjectDetails } from './pod-context.ts';

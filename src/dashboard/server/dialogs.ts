@@ -108,7 +108,11 @@ export class Dialogs {
   }
 
   /** Confirms or declines a dialog. Returns undefined if the dialog is unknown or already closed. */
-  async answer(id: string, isYes: boolean, values: Values = {}): Promise<RepairOutcome | undefined> {
+  async answer(
+    id: string,
+    isYes: boolean,
+    values: Values = {},
+  ): Promise<RepairOutcome | undefined> {
     const pending = this.#pending.get(id);
     if (!pending) return undefined;
     this.#pending.delete(id);

@@ -109,7 +109,8 @@ export class Feed {
   }
 
   #scheduleUpdate(): void {
-    if (this.#isUpdateScheduled || this.#listeners.size === 0 || !this.#apiStatus.isConnected) return;
+    if (this.#isUpdateScheduled || this.#listeners.size === 0 || !this.#apiStatus.isConnected)
+      return;
     this.#isUpdateScheduled = true;
     const { clock } = this.#cluster;
     clock.schedule(Math.max(0, this.#updateNotBefore - clock.now()), () => {
@@ -124,7 +125,8 @@ export class Feed {
     const snapshot = this.snapshot();
     const { rows, gone } = this.#model.updateRows(snapshot, this.#podContext.pods);
     const updated = clock.now();
-    this.#updateNotBefore = updated + Math.max(MIN_UPDATE_INTERVAL_MS, (updated - began) / MAX_DUTY_CYCLE);
+    this.#updateNotBefore =
+      updated + Math.max(MIN_UPDATE_INTERVAL_MS, (updated - began) / MAX_DUTY_CYCLE);
     const problems = this.#checkProblems(snapshot, updated);
     const touched = [...this.#touched];
     this.#touched.clear();
@@ -132,7 +134,9 @@ export class Feed {
     this.#updatedAt = updated;
     if (began - this.#podContextReadAt < POD_CONTEXT_INTERVAL_MS) return;
     this.#podContextReadAt = began;
-    void readPodContext(this.#cluster.transport, snapshot).then((podContext) => (this.#podContext = podContext));
+    void readPodContext(this.#cluster.transport, snapshot).then(
+      (podContext) => (this.#podContext = podContext),
+    );
   }
 
   /** Detects problems. Throttled separately from the rows, because it is slower. */

@@ -20,7 +20,13 @@ import { recoveredBy } from '../../lock-server/server/partition-term.ts';
 import { serviceNames } from '../../lock-server/server/service-names.ts';
 import { warningPrinter } from '../../cli-runtime/connection-options.ts';
 import { forwardingNetwork } from '../../cli-runtime/port-forwarding.ts';
-import type { ServerSearchResult, ServerLockList, Row, ServedLockStatus, SubjectId } from '../shared/messages.ts';
+import type {
+  ServerSearchResult,
+  ServerLockList,
+  Row,
+  ServedLockStatus,
+  SubjectId,
+} from '../shared/messages.ts';
 import { countLiveServers, lockRow } from './rows.ts';
 import { servedNames, servedSubject } from './subjects.ts';
 
@@ -59,7 +65,10 @@ export class LockServerQueries {
     this.#connect = connect;
   }
 
-  async page({ namespace, lease }: SubjectId): Promise<{ view?: LockView; served: ServedLockStatus }> {
+  async page({
+    namespace,
+    lease,
+  }: SubjectId): Promise<{ view?: LockView; served: ServedLockStatus }> {
     const names = servedNames(lease);
     const service = this.#running(namespace).find(({ name }) => name === names?.server);
     if (!names || !service) {
@@ -131,7 +140,11 @@ export class LockServerQueries {
   async #list({ namespace, name }: ServerFacts): Promise<ServerLockList> {
     const server = (await this.#client(namespace)).server(name);
     const { partitions } = await server.reach();
-    const { reported: locksInfo, total, recovering } = await listServed(server, partitions, MAX_LOCKS);
+    const {
+      reported: locksInfo,
+      total,
+      recovering,
+    } = await listServed(server, partitions, MAX_LOCKS);
     const api = leaseApi(this.#cluster.transport, namespace, DEADLINE_MS);
     const ends = await Promise.all(
       recovering.map(async (partition) => {

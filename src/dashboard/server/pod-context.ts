@@ -46,7 +46,10 @@ export const EMPTY_POD_CONTEXT: PodContext = {
 };
 
 /** Finds out which holders and servers have exited, and who wrote unreadable lock entries. Never rejects. */
-export async function readPodContext(transport: Transport, snapshot: Snapshot): Promise<PodContext> {
+export async function readPodContext(
+  transport: Transport,
+  snapshot: Snapshot,
+): Promise<PodContext> {
   const [pods, restarted] = await Promise.all([
     servicePods(transport, snapshot),
     restartedSessions(transport, blockers(snapshot).slice(0, MAX_PODS)),

@@ -103,7 +103,8 @@ function problemsOfFinding(
   ].flatMap((view) => {
     if (view.kind === 'Election') return withoutLeader(view, remedy);
     if (view.kind !== 'Lock') return [];
-    if (check === 'unreadable') return unreadable(view, remedy, podContext.damage.get(keyOfView(view)));
+    if (check === 'unreadable')
+      return unreadable(view, remedy, podContext.damage.get(keyOfView(view)));
     return check === 'locks' ? deserted(view, remedy) : stuckLock(view, finding, remedy);
   });
 }
@@ -169,7 +170,11 @@ function deadlock(view: DeadlockView, snapshot: Snapshot): Problem {
   };
 }
 
-function unreadable(view: LockView, remedy: string, [damage]: readonly UnreadableEntry[] = []): Problem {
+function unreadable(
+  view: LockView,
+  remedy: string,
+  [damage]: readonly UnreadableEntry[] = [],
+): Problem {
   const [attempt] = view.unreadableHolders;
   const base = { ...baseProblem(view), remedy, since: damage?.at ?? null };
   if (attempt === undefined) {
@@ -191,7 +196,12 @@ function unreadable(view: LockView, remedy: string, [damage]: readonly Unreadabl
 function stuckLock(view: LockView, { message, data }: Finding, remedy: string): Problem {
   const { namespace, name, holders, queue, state } = view;
   const [holder] = holders;
-  const base = { ...baseProblem(view), remedy, since: parseTimestamp(holder?.since), tone: 'warn' as const };
+  const base = {
+    ...baseProblem(view),
+    remedy,
+    since: parseTimestamp(holder?.since),
+    tone: 'warn' as const,
+  };
   const ended = holders.find(({ session }) => session === data?.session);
   if (ended) {
     const sentence = `${nameOfProcess(ended)} holds it, but has ended or stopped renewing.`;
@@ -286,7 +296,9 @@ function jobProblems(
     });
 }
 
-type ProblemDescription = Pick<Problem, 'tone' | 'state' | 'sentence' | 'action'> & { affected?: string };
+type ProblemDescription = Pick<Problem, 'tone' | 'state' | 'sentence' | 'action'> & {
+  affected?: string;
+};
 
 function paused(view: ScheduleView, facts: ScheduleFacts, at: number): ProblemDescription {
   const by = view.pausedBy === null ? '' : ` by ${view.pausedBy}`;

@@ -68,7 +68,9 @@ async function openBrowser(address: string): Promise<() => Promise<void>> {
   opener.once('exit', (code, signal) => {
     if (code === 0) return;
     const ending = signal ?? `exit code ${String(code)}`;
-    printMessage(`the browser did not open (${command} ended with ${ending}): open the address yourself`);
+    printMessage(
+      `the browser did not open (${command} ended with ${ending}): open the address yourself`,
+    );
   });
   opener.unref();
   return () => rm(folder, { recursive: true, force: true });

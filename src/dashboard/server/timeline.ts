@@ -83,7 +83,8 @@ export function spansOf(changes: readonly Change[], view: View | undefined): Spa
       spans.push({ ...ONGOING, attempt, who, since: parseTimestamp(time), waitedSeconds });
     } else if (END_TYPES.has(type)) endSpan(spans, change, who, endingOf(change));
   }
-  const known = view?.kind === 'Lock' ? holderSpans(view) : view?.kind === 'Election' ? leaderSpans(view) : [];
+  const known =
+    view?.kind === 'Lock' ? holderSpans(view) : view?.kind === 'Election' ? leaderSpans(view) : [];
   const missing = known.filter((one) => !spans.some((span) => isSame(span, one)));
   return [...missing, ...spans]
     .sort((a, b) => (b.since ?? 0) - (a.since ?? 0))

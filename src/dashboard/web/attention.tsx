@@ -57,7 +57,13 @@ function subjectsOf(problem: Problem): readonly Subject[] {
 /** Converts a problem to rows for the search, which then also matches its description. */
 function rowsOf(problem: Problem): Row[] {
   const { sentence: who, affected: searchTerms } = problem;
-  return subjectsOf(problem).map((one): Row => ({ ...problem, ...one, who, waiting: 0, searchTerms }));
+  return subjectsOf(problem).map((one): Row => ({
+    ...problem,
+    ...one,
+    who,
+    waiting: 0,
+    searchTerms,
+  }));
 }
 
 function NoProblems() {

@@ -25,7 +25,13 @@ export function Age({ since }: { since: number | null }) {
  *
  * @param mayBeFuture - if false, a future timestamp is attributed to clock skew and shown as "just now"
  */
-export function Timestamp({ at, mayBeFuture = false }: { at: number | null; mayBeFuture?: boolean }) {
+export function Timestamp({
+  at,
+  mayBeFuture = false,
+}: {
+  at: number | null;
+  mayBeFuture?: boolean;
+}) {
   if (at === null) return <>unknown</>;
   const span = spanText(at, now.value);
   const isPast = at <= now.value || !mayBeFuture;

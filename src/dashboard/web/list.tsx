@@ -57,7 +57,9 @@ const kinds = computed(() => countsOf([...rows.value.values()].filter(({ isPast 
 /** The rows to list. Processes appear only in search results, or if their kind is selected. */
 const found = computed(() => {
   const isWanted = ({ kind }: Row): boolean =>
-    selectedKind.value === undefined ? isSearch.value || kind !== 'process' : kind === selectedKind.value;
+    selectedKind.value === undefined
+      ? isSearch.value || kind !== 'process'
+      : kind === selectedKind.value;
   return matching.value.filter(isWanted);
 });
 
@@ -77,7 +79,12 @@ export function List() {
       <nav class="kinds" aria-label="Kinds">
         <KindButton kind={undefined} title="All" count={count - processes} />
         {(Object.keys(KINDS) as Kind[]).filter(isShown).map((kind) => (
-          <KindButton key={kind} kind={kind} title={KINDS[kind][1]} count={counts.value[kind] ?? 0} />
+          <KindButton
+            key={kind}
+            kind={kind}
+            title={KINDS[kind][1]}
+            count={counts.value[kind] ?? 0}
+          />
         ))}
       </nav>
       <Table isNear={isOver} />
@@ -85,7 +92,15 @@ export function List() {
   );
 }
 
-function KindButton({ kind, title, count }: { kind: Kind | undefined; title: string; count: number }) {
+function KindButton({
+  kind,
+  title,
+  count,
+}: {
+  kind: Kind | undefined;
+  title: string;
+  count: number;
+}) {
   return (
     <button
       type="button"
@@ -178,9 +193,9 @@ function EmptyList() {
   if (kind && matching.value.length > 0) return <p class="calm">{kind}: no match.</p>;
   return (
     <p class="calm">
-      No match{config.value?.namespace ? ` in namespace ${config.value.namespace}` : ''}. If this
-      is a Pod, it has ended or uses no lock. The search finds what is in use, and locks that were
-      used since the dashboard started.
+      No match{config.value?.namespace ? ` in namespace ${config.value.namespace}` : ''}. If this is
+      a Pod, it has ended or uses no lock. The search finds what is in use, and locks that were used
+      since the dashboard started.
       {hasServers.value && ' The search finds locks of lock servers by their whole names.'}
       {served.value.problems.map((problem) => (
         <small key={problem}> {printable(problem)}.</small>

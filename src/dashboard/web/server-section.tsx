@@ -62,7 +62,11 @@ export function ServerSection({
 /** Lists a lock server's first locks, and polls for them while the list is shown. */
 function Locks({ view: { namespace, lease, name, parts } }: { view: LockServerView }) {
   const server = { kind: 'server', namespace, lease } as const;
-  const lockList = usePolling(hashOf(server), () => requestForSubject<ServerLockList>('inside', server), POLL_INTERVAL_MS);
+  const lockList = usePolling(
+    hashOf(server),
+    () => requestForSubject<ServerLockList>('inside', server),
+    POLL_INTERVAL_MS,
+  );
   if (!lockList) return <p class="calm">Querying the servers for their locks …</p>;
   const { rows, total, recovering, problem } = lockList;
   return (

@@ -20,7 +20,11 @@ export function withRows(rows: Rows, written: readonly Row[]): Map<string, Row> 
 }
 
 function compareRows(a: Row, b: Row): number {
-  return compareStrings(a.name, b.name) || compareStrings(a.namespace, b.namespace) || compareStrings(a.kind, b.kind);
+  return (
+    compareStrings(a.name, b.name) ||
+    compareStrings(a.namespace, b.namespace) ||
+    compareStrings(a.kind, b.kind)
+  );
 }
 
 function compareStrings(a: string, b: string): number {

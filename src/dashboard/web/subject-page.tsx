@@ -33,12 +33,21 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
   // Also reload when the problem's description changes: a holder can exit without any change to the lock's Lease.
   useRequest(readPage, setPage, `${String(revision.value)} ${reported?.sentence ?? ''}`);
   // Lock servers do not push changes, so poll them.
-  const served = usePolling(shown.kind === 'served' ? keyOf(shown) : '', readPage, SERVER_POLL_INTERVAL_MS);
+  const served = usePolling(
+    shown.kind === 'served' ? keyOf(shown) : '',
+    readPage,
+    SERVER_POLL_INTERVAL_MS,
+  );
   const page = served ?? read;
   const holders = page?.spans.filter(({ until }) => until === null).map(({ who }) => who) ?? [];
   const unreadable = page?.view?.kind === 'Lock' ? page.view.unreadableHolders : [];
-  const readDetails = (): Promise<SubjectDetails> => requestForSubject<SubjectDetails>('surroundings', shown);
-  useRequest(readDetails, (next) => (subjectDetails.value = next), [...holders, ...unreadable].join());
+  const readDetails = (): Promise<SubjectDetails> =>
+    requestForSubject<SubjectDetails>('surroundings', shown);
+  useRequest(
+    readDetails,
+    (next) => (subjectDetails.value = next),
+    [...holders, ...unreadable].join(),
+  );
   useEffect(() => () => (subjectDetails.value = undefined), []);
   const row = rows.value.get(keyOf(shown));
   const name = row?.name ?? page?.subject.name ?? shown.lease;

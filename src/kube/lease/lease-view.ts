@@ -198,7 +198,8 @@ export class LeaseView {
     if (version < this.#version && !force) return;
     // With an equal version, the response is a duplicate or predates a deletion, so ignore it. The exception is a
     // different uid, which means that etcd was restored.
-    const isOther = (): boolean => force && this.state()?.lease?.metadata.uid !== lease.metadata.uid;
+    const isOther = (): boolean =>
+      force && this.state()?.lease?.metadata.uid !== lease.metadata.uid;
     if (this.#known && version === this.#version && !isOther()) return;
     this.#event = undefined;
     this.#lease = lease;

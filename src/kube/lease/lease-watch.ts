@@ -176,7 +176,9 @@ export function watchLease(
     const query = { ...mode.query, timeoutSeconds: String(lifetime) };
     const opened = await api.openWatch(name, query, OPEN_DEADLINE_MS, signal);
     if (opened.kind !== 'done') {
-      return isModeIndependent(opened.status) ? { failure: opened } : { failure: opened, mode: 'refused' };
+      return isModeIndependent(opened.status)
+        ? { failure: opened }
+        : { failure: opened, mode: 'refused' };
     }
     listener.opened();
     const endsAt = clock.now() + lifetime * 1_000 + LATE_END_MS;

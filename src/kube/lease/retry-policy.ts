@@ -107,10 +107,7 @@ export class RetryPolicy {
     const error = errorOf(outcome, `${action} ${this.#options.what}`);
     if (!this.#isTransient(outcome, this.#history)) throw error;
     this.#report(error, this.#history);
-    const delay = Math.max(
-      retryAfterOf(outcome),
-      this.#retry * (0.5 + this.#source.deps.random()),
-    );
+    const delay = Math.max(retryAfterOf(outcome), this.#retry * (0.5 + this.#source.deps.random()));
     this.#retry = Math.min(this.#options.most, this.#retry * 2);
     return delay;
   }
@@ -174,7 +171,10 @@ export class RetryPolicy {
     return { ...api, replace };
   }
 
-  #checkBackground(outcome: Outcome<unknown> | undefined, action: string): LeaseholdError | undefined {
+  #checkBackground(
+    outcome: Outcome<unknown> | undefined,
+    action: string,
+  ): LeaseholdError | undefined {
     if (!outcome || outcome.kind === 'done' || isExpectedFailure(outcome)) {
       if (this.#failingSince !== undefined) this.#source.api.recentErrors.delete(this.#options.key);
       this.#failingSince = undefined;

@@ -99,7 +99,11 @@ export class Endpoint {
   #buildHeaders(authorization: string | undefined): RequestHeaders {
     // Read these after the credentials, because obtaining credentials may reload the kubeconfig.
     const { headers: impersonation, forwarding } = this.#access;
-    if (!impersonation && authorization !== undefined && this.#headers.authorization === authorization) {
+    if (
+      !impersonation &&
+      authorization !== undefined &&
+      this.#headers.authorization === authorization
+    ) {
       return this.#headers;
     }
     const headers: RequestHeaders = {

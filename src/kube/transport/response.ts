@@ -34,7 +34,11 @@ const MAX_TEXT_BYTES = 16_384;
  * from a proxy does not prove that a Lease is missing. The API server's rejections are `Status` objects, except for
  * 429.
  */
-export function parseResponse<T>(status: number, headers: ResponseHeaders, bytes: Buffer): Outcome<T> {
+export function parseResponse<T>(
+  status: number,
+  headers: ResponseHeaders,
+  bytes: Buffer,
+): Outcome<T> {
   const retryAfter = retryAfterOf(headers);
   const body = unlessThrown((): unknown => JSON.parse(bytes.toString('utf8')));
   if (status >= 200 && status < 300 && isObject(body)) {

@@ -69,7 +69,13 @@ export class Transport implements Requests {
       watches: new RequestSemaphore(MAX_SOCKETS.watches, clock),
     };
     this.#endpoint = new Endpoint(access, clock);
-    this.#watches = new WatchConnections(access, this.#endpoint, this.#sockets, clock, this.#reportWarnings);
+    this.#watches = new WatchConnections(
+      access,
+      this.#endpoint,
+      this.#sockets,
+      clock,
+      this.#reportWarnings,
+    );
   }
 
   async request<T>(request: KubeRequest): Promise<Outcome<T>> {
@@ -128,7 +134,11 @@ export class Transport implements Requests {
     try {
       const left = deadline - this.#clock.now();
       if (isExpired(left)) return notSent('the deadline has passed');
-      if (permit !== true && lane === 'requests' && left <= Math.min(MIN_REMAINING_MS, timeout / 2)) {
+      if (
+        permit !== true &&
+        lane === 'requests' &&
+        left <= Math.min(MIN_REMAINING_MS, timeout / 2)
+      ) {
         return notSent('earlier requests of this process took too long');
       }
       return await this.#sendOnce<T>(request, left, refusedCredentials);

@@ -154,7 +154,11 @@ function startShared(
   });
 }
 
-async function readRejection({ status, headers, body }: WatchResponse): Promise<Outcome<WatchStream>> {
+async function readRejection({
+  status,
+  headers,
+  body,
+}: WatchResponse): Promise<Outcome<WatchStream>> {
   const bytes = await readBody(body);
   if (isError(bytes)) return noResponse(bytes);
   const outcome = parseResponse<WatchStream>(status, headers, bytes);

@@ -4,7 +4,7 @@ import type { Mode } from '../../protocol/mode.ts';
 import { isPermits } from '../../protocol/permits.ts';
 import type { Deps } from '../../util/deps.ts';
 import type { Status, StatusOptions } from '../../protocol/status.ts';
-import type { TaskTracker } from '../../util/tasks.ts';
+import type { TaskTracker } from '../../util/task-tracker.ts';
 import type { Held } from '../../primitives/lock/held.ts';
 import { Lock } from '../../primitives/lock/lock.ts';
 import { ReadWriteLock } from '../../primitives/lock/read-write-lock.ts';
@@ -73,7 +73,10 @@ export class LockServer {
   }
 
   /** @internal Sends an admin query: see `server/queries.ts`. */
-  query<Q extends AdminQuery>(question: Q, lockOrPartition: string | number): Promise<QueryResponses[Q['what']]> {
+  query<Q extends AdminQuery>(
+    question: Q,
+    lockOrPartition: string | number,
+  ): Promise<QueryResponses[Q['what']]> {
     return this.#service.query(question, lockOrPartition);
   }
 
@@ -105,7 +108,11 @@ class ServerLockBackend implements LockBackend, Granter {
     return this;
   }
 
-  wait(caller: Caller, resolve: (held: Held) => void, reject: (error: unknown) => void): CancelWait {
+  wait(
+    caller: Caller,
+    resolve: (held: Held) => void,
+    reject: (error: unknown) => void,
+  ): CancelWait {
     const settle = (held: Held | undefined): void => {
       if (held) resolve(held);
     };

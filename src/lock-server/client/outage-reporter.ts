@@ -48,7 +48,8 @@ export class OutageReporter {
 
   #report(): void {
     const now = this.#deps.clock.now();
-    for (const [error, at] of this.#reportedAt) if (now - at >= REPEAT_INTERVAL_MS) this.#reportedAt.delete(error);
+    for (const [error, at] of this.#reportedAt)
+      if (now - at >= REPEAT_INTERVAL_MS) this.#reportedAt.delete(error);
     const error = this.#service.unreachable().message;
     if (this.#reportedAt.has(error)) return;
     this.#reportedAt.set(error, now);

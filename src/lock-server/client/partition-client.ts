@@ -3,7 +3,12 @@ import { isError, LeaseholdError, type LeaseholdErrorCode } from '../../util/err
 import { describeLocalHold } from '../../primitives/lock/held-by.ts';
 import type { Held, Hold } from '../../primitives/lock/held.ts';
 import type { Caller, CancelWait } from '../../primitives/lock/until-held.ts';
-import { HELLO_CHUNK_LENGTH, MAX_LOCKS_PER_CLIENT, type Claim, type FromPartition } from '../server/messages.ts';
+import {
+  HELLO_CHUNK_LENGTH,
+  MAX_LOCKS_PER_CLIENT,
+  type Claim,
+  type FromPartition,
+} from '../server/messages.ts';
 import { GracePeriods } from './grace-periods.ts';
 import type { ServerConnection } from './server-connection.ts';
 import type { Service } from './service.ts';
@@ -94,7 +99,12 @@ export class PartitionClient {
   }
 
   /** Requests a lock. The returned function cancels the request. */
-  wait(spec: LockSpec, caller: Caller, settle: ResolveAttempt, reject: (error: unknown) => void): CancelWait {
+  wait(
+    spec: LockSpec,
+    caller: Caller,
+    settle: ResolveAttempt,
+    reject: (error: unknown) => void,
+  ): CancelWait {
     const attempt = this.#addAttempt(spec, caller, { settle, reject }, false);
     if (this.connection) this.#sendRequest(attempt);
     return () => {
@@ -180,7 +190,8 @@ export class PartitionClient {
     this.#validUntil = Math.max(this.#validUntil, sentAt + VALIDITY_FRACTION * this.connection.ttl);
     this.#expiresAt = Math.max(this.#expiresAt, sentAt + this.connection.ttl);
     if (this.clock.now() >= this.validUntil) return;
-    for (const attempt of this.#attempts.values()) if (attempt.state === 'granted') this.#deliverGrant(attempt);
+    for (const attempt of this.#attempts.values())
+      if (attempt.state === 'granted') this.#deliverGrant(attempt);
   }
 
   handleMessage(message: FromPartition): void {
@@ -197,7 +208,8 @@ export class PartitionClient {
       for (const attempt of this.#omitted) this.#finish(attempt, true);
       this.#omitted = [];
       // Resend pending downgrades: the request or its response may have been lost.
-      for (const attempt of this.#attempts.values()) if (attempt.onDowngraded) this.#sendDowngrade(attempt);
+      for (const attempt of this.#attempts.values())
+        if (attempt.onDowngraded) this.#sendDowngrade(attempt);
       return;
     }
     if (!this.#isHelloAcked) return;
@@ -335,7 +347,8 @@ export class PartitionClient {
    * of others.
    */
   *#inState(...states: readonly LockAttempt['state'][]): Generator<LockAttempt, void> {
-    for (const attempt of [...this.#attempts.values()]) if (states.includes(attempt.state)) yield attempt;
+    for (const attempt of [...this.#attempts.values()])
+      if (states.includes(attempt.state)) yield attempt;
   }
 
   #addAttempt(
@@ -344,7 +357,14 @@ export class PartitionClient {
     callbacks: { readonly settle: ResolveAttempt; readonly reject: (error: unknown) => void },
     isTry: boolean,
   ): LockAttempt {
-    const attempt = new LockAttempt(this, this.service.nextAttemptId(), spec, caller, callbacks, isTry);
+    const attempt = new LockAttempt(
+      this,
+      this.service.nextAttemptId(),
+      spec,
+      caller,
+      callbacks,
+      isTry,
+    );
     this.#attempts.set(attempt.number, attempt);
     if (!this.connection) this.service.outageReporter.onUnreachable();
     return attempt;
@@ -354,7 +374,16 @@ export class PartitionClient {
     const { number, name, mode, caller, of, isTry } = attempt;
     const { weight = 1, data = null } = caller;
     attempt.isSent = true;
-    this.connection?.send([isTry ? 'try' : 'get', this.number, number, name, mode, weight, of, data]);
+    this.connection?.send([
+      isTry ? 'try' : 'get',
+      this.number,
+      number,
+      name,
+      mode,
+      weight,
+      of,
+      data,
+    ]);
   }
 
   #sendDowngrade(attempt: LockAttempt): void {
@@ -429,7 +458,9 @@ export class PartitionClient {
 
   #deliverGrant(attempt: LockAttempt): void {
     attempt.state = 'holds';
-    attempt.settle(attempt.createHold(this, attempt.caller, attempt.hasQueued ? 'granted' : 'created'));
+    attempt.settle(
+      attempt.createHold(this, attempt.caller, attempt.hasQueued ? 'granted' : 'created'),
+    );
     this.#startExpiryTimer();
   }
 
@@ -488,7 +519,8 @@ export class PartitionClient {
   #abortHold(attempt: LockAttempt, reason: string): void {
     const { hold } = attempt;
     attempt.state = 'stops';
-    if (hold) this.#gracePeriods.start(hold, this.#expiresAt, () => this.#onGracePeriodEnd(attempt));
+    if (hold)
+      this.#gracePeriods.start(hold, this.#expiresAt, () => this.#onGracePeriodEnd(attempt));
     else this.#onGracePeriodEnd(attempt);
     attempt.lost(reason);
   }
@@ -498,7 +530,8 @@ export class PartitionClient {
     if (attempt.state === 'stops') void this.#leave(attempt);
     else this.#sendFree(attempt, attempt.formerConnection);
     const connection = this.#pendingConnection;
-    if (connection && !this.#hasStopping) this.service.onPartitionOwned(connection, this.number, this.#epoch);
+    if (connection && !this.#hasStopping)
+      this.service.onPartitionOwned(connection, this.number, this.#epoch);
   }
 
   #expire(): void {

@@ -125,7 +125,9 @@ export class ServerConnection {
   }
 
   #opened(): void {
-    this.#cancelHeartbeat = this.#deps.clock.schedule(WELCOME_TIMEOUT_MS, () => this.#closeUnresponsive());
+    this.#cancelHeartbeat = this.#deps.clock.schedule(WELCOME_TIMEOUT_MS, () =>
+      this.#closeUnresponsive(),
+    );
     const { session, uid, secret } = this.#credentials;
     this.send(['hi', PROTOCOL, session, uid, secret, this.#service.nextConnection()]);
   }

@@ -7,7 +7,7 @@ import { SECRET_ANNOTATION } from '../../protocol/lease.ts';
 import { secretHash } from '../server/secret.ts';
 import type { Deps } from '../../util/deps.ts';
 import type { StatusReader } from '../../protocol/status.ts';
-import type { TaskTracker } from '../../util/tasks.ts';
+import type { TaskTracker } from '../../util/task-tracker.ts';
 import type { Group } from '../../primitives/group/group.ts';
 import type { Attempt, Session } from '../../session/session.ts';
 import type { SessionOptions, Sessions } from '../../session/sessions.ts';
@@ -118,7 +118,10 @@ export class Service {
     this.context = context;
     this.#endpoints = new Endpoints(name, context.deps);
     this.outageReporter = new OutageReporter(this);
-    this.#partitions = Array.from({ length: PARTITIONS }, (_, number) => new PartitionClient(this, number));
+    this.#partitions = Array.from(
+      { length: PARTITIONS },
+      (_, number) => new PartitionClient(this, number),
+    );
   }
 
   /** When the validity of the current session ends; -Infinity if there is no session. */
@@ -160,7 +163,8 @@ export class Service {
 
   unreachable(): LeaseholdError {
     const connections = [...this.#connections.values()];
-    const { lastError, endpoint } = connections.find((connection) => connection.lastError !== undefined) ?? {};
+    const { lastError, endpoint } =
+      connections.find((connection) => connection.lastError !== undefined) ?? {};
     const reason =
       this.#servers?.knownMembers === undefined
         ? (this.#servers?.watchError?.message ??
@@ -197,9 +201,16 @@ export class Service {
       }
       const connections = [...this.#connections.values()];
       const haveAllFailed =
-        connections.length > 0 && connections.every(({ isReady, lastError }) => !isReady && lastError);
-      const isFirst = connections.some(({ isReady, lastError }) => !isReady && lastError === undefined);
-      const timeout = haveAllFailed ? ALL_FAILED_TIMEOUT_MS : isFirst ? FIRST_REACH_TIMEOUT_MS : REACH_TIMEOUT_MS;
+        connections.length > 0 &&
+        connections.every(({ isReady, lastError }) => !isReady && lastError);
+      const isFirst = connections.some(
+        ({ isReady, lastError }) => !isReady && lastError === undefined,
+      );
+      const timeout = haveAllFailed
+        ? ALL_FAILED_TIMEOUT_MS
+        : isFirst
+          ? FIRST_REACH_TIMEOUT_MS
+          : REACH_TIMEOUT_MS;
       return clock.now() - knownSince >= timeout;
     };
     while (!isDone()) {
@@ -211,7 +222,9 @@ export class Service {
         address: endpoint.address,
         trouble: isReady ? undefined : (lastError ?? 'no answer'),
       })),
-      partitions: this.#partitions.flatMap(({ connection, number }) => (connection ? [number] : [])),
+      partitions: this.#partitions.flatMap(({ connection, number }) =>
+        connection ? [number] : [],
+      ),
     };
   }
 
@@ -221,7 +234,10 @@ export class Service {
    * @throws LeaseholdError `SERVER_UNREACHABLE`; `INVALID_ARGUMENT` if the query is too long; `SERVER_LIMIT` if the
    *   server closed the connection because of the query
    */
-  async query<Q extends AdminQuery>(query: Q, lockOrPartition: string | number): Promise<QueryResponses[Q['what']]> {
+  async query<Q extends AdminQuery>(
+    query: Q,
+    lockOrPartition: string | number,
+  ): Promise<QueryResponses[Q['what']]> {
     this.use();
     const { length } = JSON.stringify(query);
     if (length > MAX_QUERY_LENGTH) {
@@ -231,7 +247,8 @@ export class Service {
     }
     const { clock } = this.context.deps;
     const until = clock.now() + REACH_TIMEOUT_MS;
-    const number = typeof lockOrPartition === 'number' ? lockOrPartition : partitionOf(lockOrPartition);
+    const number =
+      typeof lockOrPartition === 'number' ? lockOrPartition : partitionOf(lockOrPartition);
     for (;;) {
       // Retry if the connection closes (undefined) or the server no longer owns the partition (null).
       const connection = this.#partitions[number]?.connection;
@@ -239,7 +256,10 @@ export class Service {
       if (response !== undefined && response !== null) return response as QueryResponses[Q['what']];
       if (response === undefined && connection?.rejection !== undefined) {
         // Do not retry: the server would reject the same query and close the connection each time.
-        throw new LeaseholdError('SERVER_LIMIT', `lock server ${this.name}: ${connection.rejection}`);
+        throw new LeaseholdError(
+          'SERVER_LIMIT',
+          `lock server ${this.name}: ${connection.rejection}`,
+        );
       }
       if (clock.now() >= until) throw this.unreachable();
       await pause(clock, POLL_MS, this.#closing.signal);
@@ -258,7 +278,8 @@ export class Service {
 
   onPartitionOwned(connection: ServerConnection, partition: number, epoch: number): void {
     this.#partitions[partition]?.attach(connection, epoch);
-    if (this.#partitions.every((partitionClient) => partitionClient.connection)) this.outageReporter.onReachable();
+    if (this.#partitions.every((partitionClient) => partitionClient.connection))
+      this.outageReporter.onReachable();
   }
 
   onPartitionGone(connection: ServerConnection, partition: number): void {
@@ -349,7 +370,8 @@ export class Service {
       if (!connection.isMember && !connection.isConnected) this.#drop(connection);
     }
     for (const [id, endpoint] of endpoints) {
-      if (!this.#connections.has(id)) this.#connections.set(id, new ServerConnection(this, credentials, endpoint));
+      if (!this.#connections.has(id))
+        this.#connections.set(id, new ServerConnection(this, credentials, endpoint));
     }
   }
 
@@ -367,7 +389,9 @@ export class Service {
     this.#connections.clear();
     for (const connection of connections) connection.retire();
     const isClean = this.#partitions.every(({ isEmpty }) => isEmpty);
-    const gracePeriods = this.#partitions.map((partitionClient) => partitionClient.endSession(reason, session.isRevoked));
+    const gracePeriods = this.#partitions.map((partitionClient) =>
+      partitionClient.endSession(reason, session.isRevoked),
+    );
     this.#session = undefined;
     // Wait for the grace periods first, because `bye` frees all locks of the session.
     await Promise.all(gracePeriods);

@@ -143,7 +143,10 @@ export class Admission {
     }
     const { size } = clients;
     const urgentInterval = size <= SHORT_LIST_SIZE ? 0 : Math.min(size, MAX_WRITE_INTERVAL_MS);
-    const interval = neededWrite === 'names' ? urgentInterval : MAX_WRITE_INTERVAL_MS + CLEANUP_DELAY_PER_CLIENT_MS * size;
+    const interval =
+      neededWrite === 'names'
+        ? urgentInterval
+        : MAX_WRITE_INTERVAL_MS + CLEANUP_DELAY_PER_CLIENT_MS * size;
     const delay = this.#wroteAt + interval - clock.now();
     if (delay > 0) {
       this.#cancelNext = clock.schedule(delay, () => void this.#write());
@@ -166,7 +169,9 @@ export class Admission {
       connection.registered &= ~(1 << number);
     }
     const wasPremature = this.#registry.narrow((client) => !active.has(client), locksOf);
-    this.#checkInterval = wasPremature ? 2 * this.#checkInterval : Math.max(quietAfterMs, this.#checkInterval / 2);
+    this.#checkInterval = wasPremature
+      ? 2 * this.#checkInterval
+      : Math.max(quietAfterMs, this.#checkInterval / 2);
     this.#checkedAt = clock.now();
     this.#scheduleNext();
   };

@@ -87,7 +87,8 @@ export class ClientRegistry {
       const clientLocks = withLocks(locksOf(client));
       // A quiet client cannot gain locks, so an equal size means that its entry is unchanged.
       if (held?.size === clientLocks.held?.size) continue;
-      if (this.#length + lengthOf(client, clientLocks) > RELIST_FRACTION * MAX_LIST_LENGTH) continue;
+      if (this.#length + lengthOf(client, clientLocks) > RELIST_FRACTION * MAX_LIST_LENGTH)
+        continue;
       this.#list(client, clientLocks);
       this.#hasShrunk = true;
       budget -= 1;

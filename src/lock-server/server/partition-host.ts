@@ -46,7 +46,11 @@ export interface HostOptions {
   /** Whether the secret belongs to the session. Rejects if the session cannot be read at the moment. */
   readonly isAuthentic: (session: string, uid: string, secret: string) => Promise<boolean>;
   /** Watches the session of a disconnected client, until the returned function is called. */
-  readonly watchForDeath: (session: string, uid: string | undefined, onDead: () => void) => () => void;
+  readonly watchForDeath: (
+    session: string,
+    uid: string | undefined,
+    onDead: () => void,
+  ) => () => void;
   readonly handleQuery: (query: AdminQuery, host: LockServerHost) => unknown;
 }
 
@@ -323,8 +327,10 @@ export class LockServerHost implements ConnectionOwner {
       return;
     }
     try {
-      const isAuthentic = !connection.isClosed && (await this.#options.isAuthentic(session, uid, secret));
-      if (!isAuthentic) connection.reject(`session ${session} does not exist, or has another secret`);
+      const isAuthentic =
+        !connection.isClosed && (await this.#options.isAuthentic(session, uid, secret));
+      if (!isAuthentic)
+        connection.reject(`session ${session} does not exist, or has another secret`);
     } catch {
       connection.reject('the session of the client cannot be read from the API server');
     } finally {
@@ -507,7 +513,8 @@ export class LockServerHost implements ConnectionOwner {
     }
     if (now < this.#promisedUntil) return;
     for (const client of [...this.#clients.values()]) {
-      if (now - client.lastMessageAt >= this.#options.ttl) this.#counts.lost += this.#forget(client);
+      if (now - client.lastMessageAt >= this.#options.ttl)
+        this.#counts.lost += this.#forget(client);
     }
   }
 }

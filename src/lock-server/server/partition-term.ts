@@ -80,30 +80,35 @@ export async function beginTerm(
   let before: StoredTerm | undefined;
   /** The Lease as this term has written it. */
   let written: Lease | undefined;
-  const found = await compareAndSwap<StoredTerm>({ api, clock, signal }, lease, undefined, (current) => {
-    const stored = current && storedIn(current);
-    // An earlier write of this call succeeded, but its response was lost.
-    if (stored?.by === by) {
-      written = current;
-      return { result: stored };
-    }
-    before = stored;
-    const epoch = Math.floor((clock.wall() - EPOCH_0) / 1_000);
-    const next: StoredTerm = {
-      epoch: Math.max((stored?.epoch ?? 0) + 1, epoch),
-      ttl: Math.max(stored?.ttl ?? 0, ttl),
-      // Keep the clients listed in case this owner crashes too. List them with any lock, because their locks change
-      // from now on.
-      clients: stored?.clients && withAnyLock(stored.clients.keys()),
-      by,
-    };
-    const text = withStored(current ?? newLease(api.namespace, lease), next, clock.wall());
-    const done = (response: unknown): StoredTerm => {
-      written = response as Lease;
-      return next;
-    };
-    return { write: () => (current ? api.replace(text) : api.create(text)), done };
-  });
+  const found = await compareAndSwap<StoredTerm>(
+    { api, clock, signal },
+    lease,
+    undefined,
+    (current) => {
+      const stored = current && storedIn(current);
+      // An earlier write of this call succeeded, but its response was lost.
+      if (stored?.by === by) {
+        written = current;
+        return { result: stored };
+      }
+      before = stored;
+      const epoch = Math.floor((clock.wall() - EPOCH_0) / 1_000);
+      const next: StoredTerm = {
+        epoch: Math.max((stored?.epoch ?? 0) + 1, epoch),
+        ttl: Math.max(stored?.ttl ?? 0, ttl),
+        // Keep the clients listed in case this owner crashes too. List them with any lock, because their locks change
+        // from now on.
+        clients: stored?.clients && withAnyLock(stored.clients.keys()),
+        by,
+      };
+      const text = withStored(current ?? newLease(api.namespace, lease), next, clock.wall());
+      const done = (response: unknown): StoredTerm => {
+        written = response as Lease;
+        return next;
+      };
+      return { write: () => (current ? api.replace(text) : api.create(text)), done };
+    },
+  );
   if (!found) return undefined;
   return new PartitionTerm({ api, clock }, lease, ttl, found, written, before?.clients);
 }
@@ -210,7 +215,11 @@ class PartitionTerm implements ClientListStore {
       const isOwn = stored.by === next.by;
       // A list from another writer may lack clients of this term. Remove it, so that the next owner does not rely on
       // it.
-      const text = withStored(current, isOwn ? next : { ...stored, clients: undefined }, clock.wall());
+      const text = withStored(
+        current,
+        isOwn ? next : { ...stored, clients: undefined },
+        clock.wall(),
+      );
       if (inDoubt && isSame(current, text)) return { result: isOwn };
       const done = (response: unknown): boolean => {
         this.#lease = response as Lease;
@@ -221,7 +230,11 @@ class PartitionTerm implements ClientListStore {
   }
 }
 
-async function settlesWithin(promise: Promise<unknown>, delay: number, clock: Clock): Promise<boolean> {
+async function settlesWithin(
+  promise: Promise<unknown>,
+  delay: number,
+  clock: Clock,
+): Promise<boolean> {
   const late = new AbortController();
   const cancel = clock.schedule(delay, () => late.abort());
   await unlessAborted(promise, late.signal);

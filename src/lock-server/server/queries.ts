@@ -78,7 +78,10 @@ const ENTRY_CHARACTERS = 150;
  *
  * @returns null if this server does not own the partition
  */
-export function handleQuery(query: AdminQuery, host: LockServerHost): QueryResponses[AdminQuery['what']] | null {
+export function handleQuery(
+  query: AdminQuery,
+  host: LockServerHost,
+): QueryResponses[AdminQuery['what']] | null {
   const { name, after, reason, session, id } = query;
   const text = (value: unknown): string => (typeof value === 'string' ? value : '');
   const number = query.partition ?? partitionOf(text(name));

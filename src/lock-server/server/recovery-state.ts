@@ -95,7 +95,8 @@ export function formatClients(clients: Clients): string | undefined {
     0,
   );
   // Never replace an empty set by `*`: a client that held nothing must not reserve locks for the whole recovery.
-  const isWildcard = (hashes: LockHashes): boolean => !hashes || (hashes.size > 0 && count > MAX_LISTED_LOCKS);
+  const isWildcard = (hashes: LockHashes): boolean =>
+    !hashes || (hashes.size > 0 && count > MAX_LISTED_LOCKS);
   const textOf = (hashes: LockHashes): string =>
     isWildcard(hashes) ? '*' : [...(hashes ?? [])].map((hash) => hash.toString(36)).join('.');
   const entries = [...clients].map(

@@ -116,7 +116,9 @@ async function listen(
     { cert: certificate, key, minVersion: 'TLSv1.3', handshakeTimeout: CONNECT_MS, noDelay: true },
     (socket) => {
       // The callback can refer to `listener`, because no event fires before this function returns.
-      const listener: ChannelListener = accept(channelOf(socket, (reason) => listener.closed(reason)));
+      const listener: ChannelListener = accept(
+        channelOf(socket, (reason) => listener.closed(reason)),
+      );
       socket.setEncoding('utf8');
       socket.on('data', (text) => listener.received(String(text)));
     },

@@ -1,4 +1,8 @@
-import { upcomingProblems, type UpcomingProblem, type JobProblem } from '../../protocol/job-problems.ts';
+import {
+  upcomingProblems,
+  type UpcomingProblem,
+  type JobProblem,
+} from '../../protocol/job-problems.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import { isSchedule, parseSchedule } from '../../protocol/schedule.ts';
 import { unlessThrown } from '../../util/errors.ts';

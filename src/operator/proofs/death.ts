@@ -1,5 +1,10 @@
 import { CONTAINER_ANNOTATION, type Lease } from '../../protocol/lease.ts';
-import { heartbeat, isSessionRevoked, isSession, renewedAtServer } from '../../protocol/session-lease.ts';
+import {
+  heartbeat,
+  isSessionRevoked,
+  isSession,
+  renewedAtServer,
+} from '../../protocol/session-lease.ts';
 import type { ObservedContainer, ObservedPod, Termination } from '../cache/observed-pod.ts';
 
 /** The termination of a container, as the kubelet reports it. */

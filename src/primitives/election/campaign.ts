@@ -121,7 +121,11 @@ export class Campaign {
     const own = this.#recognizeWin(lease);
     if (own) return own;
     const hasLeader = lease !== undefined && !isFree(lease);
-    const freeAt = lease ? (hasLeader ? this.#expiresAt(lease) : this.#mayTakeFreeLeaseAt(lease)) : 0;
+    const freeAt = lease
+      ? hasLeader
+        ? this.#expiresAt(lease)
+        : this.#mayTakeFreeLeaseAt(lease)
+      : 0;
     const takeAt = Math.max(this.#candidate.mayLeadFrom, freeAt);
     if (this.#now >= takeAt) return hasLeader ? this.#takeIfExpired() : this.#take(lease);
     // No write is needed now, so reset the backoff of earlier failed writes. A successful read would not reset it.
@@ -183,7 +187,8 @@ export class Campaign {
     this.#announce(acquireTime);
     const limits = this.#requestOptions();
     const outcome = await (lease ? api.replace(next, limits) : api.create(next, limits));
-    if (outcome.kind === 'unknown' && outcome.sent) this.#unconfirmedWrites.set(acquireTime, sentAt);
+    if (outcome.kind === 'unknown' && outcome.sent)
+      this.#unconfirmedWrites.set(acquireTime, sentAt);
     else if (outcome.kind !== 'done') this.#onWriteFailed(acquireTime);
     return outcome;
   }

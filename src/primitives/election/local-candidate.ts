@@ -159,7 +159,9 @@ export class LocalCandidate {
   /**
    * Calls `health` and returns the problem, if any. If an earlier call is still pending, waits for that call instead.
    */
-  async #runHealthCheck(health: NonNullable<ElectionSettings['health']>): Promise<string | undefined> {
+  async #runHealthCheck(
+    health: NonNullable<ElectionSettings['health']>,
+  ): Promise<string | undefined> {
     const { healthTimeout } = this.settings;
     this.#pendingCheck ??= {
       at: this.#now,

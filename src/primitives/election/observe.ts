@@ -101,7 +101,8 @@ export async function* observeLeader(
             // Confirm the expiry with a read, because the watch may have missed renewals.
             const read = await view.read();
             isExpiryConfirmed = read.kind === 'done';
-            if (read.kind !== 'done' && !isMissing(read)) await retryPolicy.wait(read, 'read', signal);
+            if (read.kind !== 'done' && !isMissing(read))
+              await retryPolicy.wait(read, 'read', signal);
             continue;
           }
         }

@@ -12,7 +12,13 @@ import { HolderEntry } from './holder-entry.ts';
 import { LocalQueue } from './local-queue.ts';
 import { removeStaleEntry, mayRemain } from './release.ts';
 import { tryOnce } from './try-once.ts';
-import { currentCaller, type Caller, type Granter, type KeptHolds, type CancelWait } from './until-held.ts';
+import {
+  currentCaller,
+  type Caller,
+  type Granter,
+  type KeptHolds,
+  type CancelWait,
+} from './until-held.ts';
 
 /** The record is watched for this long after the last use, so that the next caller knows whether the lock is held. */
 const WATCH_LINGERS_MS = 5_000;
@@ -117,7 +123,11 @@ export class Cohort implements Granter {
     return watchDeadlocks(this, kept, fail);
   }
 
-  wait(caller: Caller, resolve: (held: Held) => void, reject: (error: unknown) => void): CancelWait {
+  wait(
+    caller: Caller,
+    resolve: (held: Held) => void,
+    reject: (error: unknown) => void,
+  ): CancelWait {
     if (this.#isClosing) {
       reject(closed());
       return () => undefined;
@@ -251,7 +261,10 @@ export class Cohort implements Granter {
       this.#linger();
     } else if (!this.#tryCancellation && !this.#blockingEntry) {
       this.#cancelLinger();
-      const acquiring: PendingAcquisition = { weight: first.weight, cancellation: new AbortController() };
+      const acquiring: PendingAcquisition = {
+        weight: first.weight,
+        cancellation: new AbortController(),
+      };
       this.#acquiring = acquiring;
       acquiring.over = this.#track(
         inBackground(this.#clock, () => this.#acquire(acquiring, first.data)),

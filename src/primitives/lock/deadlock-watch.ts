@@ -98,7 +98,13 @@ function publishWait(cohort: Cohort, { kind, holds }: KeptHolds) {
         attempt?.session === session ? attempt.id : [],
       );
       if (blockingAttemptId === undefined || keeps.length === 0) return undefined;
-      return { kind, namespace: context.api.namespace, lock: name.lease, behind: blockingAttemptId, keeps };
+      return {
+        kind,
+        namespace: context.api.namespace,
+        lock: name.lease,
+        behind: blockingAttemptId,
+        keeps,
+      };
     });
     return { session: session.name, ...publication };
   });
@@ -177,14 +183,20 @@ async function scanWaits(context: LockContext, first: string): Promise<ScanResul
     const isExclusive = holders.every(({ mode }) => mode === 'exclusive');
     for (const entry of isExclusive ? holders : [...holders, ...queue]) {
       const { session } = entry;
-      if (sessions.ownerOf(entry) || sessionReads.has(session) || sessionReads.size >= MAX_SCANNED_SESSIONS) continue;
+      if (
+        sessions.ownerOf(entry) ||
+        sessionReads.has(session) ||
+        sessionReads.size >= MAX_SCANNED_SESSIONS
+      )
+        continue;
       sessionReads.set(session, readSession(entry));
     }
     await Promise.all(sessionReads.values());
     const held = new Set(holders.map(({ id }) => id));
     for (const wait of [...waits, ...sessions.waits]) {
       const isHere = wait.namespace === namespace && wait.keeps.some((id) => held.has(id));
-      if (isHere && next.length < MAX_SCANNED_LOCKS && !next.includes(wait.lock)) next.push(wait.lock);
+      if (isHere && next.length < MAX_SCANNED_LOCKS && !next.includes(wait.lock))
+        next.push(wait.lock);
     }
   }
 
@@ -284,7 +296,10 @@ function addEvidence(
 }
 
 /** Finds a cycle that contains a wait of this process, whether or not the cycle is proven. */
-function cycleOf({ locks, waits }: WaitSnapshot, isOwn: (wait: SessionWait) => boolean): Cycle | undefined {
+function cycleOf(
+  { locks, waits }: WaitSnapshot,
+  isOwn: (wait: SessionWait) => boolean,
+): Cycle | undefined {
   const graph = new WaitGraph(locks, waits);
   for (const wait of waits.filter(isOwn)) {
     const cycle = graph.cycleThrough(wait);
@@ -298,7 +313,10 @@ function cycleOf({ locks, waits }: WaitSnapshot, isOwn: (wait: SessionWait) => b
  * holds count. Among the waits of the cycle that may fail, ours must be the last in an order on which all processes
  * agree. So exactly one wait per cycle fails, if any has opted in.
  */
-function cycleToBreak({ locks, waits }: WaitSnapshot, isOwn: (wait: SessionWait) => boolean): Cycle | undefined {
+function cycleToBreak(
+  { locks, waits }: WaitSnapshot,
+  isOwn: (wait: SessionWait) => boolean,
+): Cycle | undefined {
   for (const wait of waits.filter((one) => one.kind === 'yields' && isOwn(one))) {
     const isLater = (other: SessionWait): boolean =>
       other !== wait && other.kind === 'yields' && compare(locks, other, wait) > 0;
@@ -340,7 +358,10 @@ function compare(locks: readonly ContendedLock[], a: SessionWait, b: SessionWait
   return a.number - b.number;
 }
 
-function seenOf(locks: readonly ContendedLock[], { lock, behind: blockingAttemptId }: SessionWait): bigint {
+function seenOf(
+  locks: readonly ContendedLock[],
+  { lock, behind: blockingAttemptId }: SessionWait,
+): bigint {
   const queue = locks.find(({ lease }) => lease === lock)?.queue ?? [];
   return queue.find(({ id }) => id === blockingAttemptId)?.seen ?? 0n;
 }

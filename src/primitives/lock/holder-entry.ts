@@ -186,7 +186,8 @@ export class HolderEntry extends ProcessHold {
 
   /** Called when the work under a lost hold has ended. After the last such hold, removes the entry from the record. */
   async onLostWorkEnded(hold: Hold): Promise<void> {
-    if (this.#lostHolds?.delete(hold) && this.#lostHolds.size === 0) await this.removeIfSessionDeleted();
+    if (this.#lostHolds?.delete(hold) && this.#lostHolds.size === 0)
+      await this.removeIfSessionDeleted();
   }
 
   /**
@@ -248,7 +249,9 @@ export class HolderEntry extends ProcessHold {
   #checkReleaseRequest(): void {
     const { view } = this.#target;
     if (this.isReleaseRequested || !view.mentions(`"${RELEASE_PREFIX}${this.id}":`)) return;
-    this.onReleaseRequested(view.state()?.lease?.metadata.annotations?.[RELEASE_PREFIX + this.id] ?? '');
+    this.onReleaseRequested(
+      view.state()?.lease?.metadata.annotations?.[RELEASE_PREFIX + this.id] ?? '',
+    );
   }
 
   /** Sends the record to the supervisor, which uses this copy to release the lock if this process dies. */

@@ -27,7 +27,8 @@ export async function writeReleaseRequests(
     if (missing.length === 0) return { result: ids };
     const requests = Object.fromEntries(missing.map((id) => [RELEASE_PREFIX + id, reason]));
     return {
-      write: () => casContext.api.replace(annotated(lease, requests), { fieldManager: REQUEST_FIELD_MANAGER }),
+      write: () =>
+        casContext.api.replace(annotated(lease, requests), { fieldManager: REQUEST_FIELD_MANAGER }),
       done: () => ids,
     };
   });

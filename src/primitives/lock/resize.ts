@@ -100,7 +100,8 @@ export async function resize(
     }
     return {
       write: () => write(casContext, name, record, wanted),
-      done: (response) => outcomeOf(record, shouldDelete(record, wanted) ? undefined : response, true),
+      done: (response) =>
+        outcomeOf(record, shouldDelete(record, wanted) ? undefined : response, true),
     };
   });
 }
@@ -148,7 +149,11 @@ function shouldDelete(record: LockRecord | undefined, wanted: Resizing | undefin
 }
 
 /** @param response - the Lease after the write; undefined if it was deleted */
-function outcomeOf(before: LockRecord | undefined, response: unknown, confirmed: boolean): ResizeResult {
+function outcomeOf(
+  before: LockRecord | undefined,
+  response: unknown,
+  confirmed: boolean,
+): ResizeResult {
   const now = response as Lease | undefined;
   const lease = now ?? before?.lease;
   // There was no Lease before, and there is none after, so nothing has changed.

@@ -128,7 +128,10 @@ async function contend(
   };
   const { clock } = context.deps;
   try {
-    return await change({ view, clock, backoff, timeoutMs: Infinity, shutdownSignal: signal }, decide);
+    return await change(
+      { view, clock, backoff, timeoutMs: Infinity, shutdownSignal: signal },
+      decide,
+    );
   } catch (error) {
     if (backoff.isDeniedByGuard) return 'taken';
     throw error;
@@ -145,7 +148,8 @@ async function isHeldByLiveHolders(
   if (hasConflictingSpec(target, record)) await checkNoConflictingSpec(target, record, signal);
   // There may be hundreds of readers, and one live reader is enough to know that the lock is taken.
   const reader = record.holders.find((one) => one.mode === 'shared' && !sessions.ownerOf(one));
-  const hasLiveReader = reader && record.holders.length > 1 && (await deaths.seemsAlive(reader, signal));
+  const hasLiveReader =
+    reader && record.holders.length > 1 && (await deaths.seemsAlive(reader, signal));
   if (hasLiveReader) return true;
   const isDead = (entry: Entry): Promise<boolean> => isProvenDead(target, entry, signal);
   const dead = await Promise.all(record.holders.map(isDead));

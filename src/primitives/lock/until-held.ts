@@ -215,7 +215,11 @@ export async function tryHold(
 }
 
 /** Validates the options and describes the current call. If `outer` is defined, the call shares that hold. */
-function prepareCall({ deps }: LockBackend, options: WaitOptions, { weight, outer }: AcquireRequest) {
+function prepareCall(
+  { deps }: LockBackend,
+  options: WaitOptions,
+  { weight, outer }: AcquireRequest,
+) {
   const atMost = atMostOf(options.atMost);
   const data = formatMetadata(options.metadata);
   return { atMost, outer: outer?.(), caller: currentCaller(deps, data, weight) };

@@ -66,7 +66,10 @@ export class WaitMonitor {
     this.#changed = false;
     this.#nextCheckAt = Number.POSITIVE_INFINITY;
     if (found.kind !== 'absent' && found.kind !== 'waiting') return;
-    this.#target.context.sessions.abandonStaleEntries([...found.record.holders, ...found.record.queue]);
+    this.#target.context.sessions.abandonStaleEntries([
+      ...found.record.holders,
+      ...found.record.queue,
+    ]);
     for (const entry of found.record.holders) {
       const left = this.#target.context.deaths.delayLeft(entry);
       if (left > 0) this.#scheduleCheck(this.#now + left);
@@ -117,7 +120,9 @@ export class WaitMonitor {
     const from = history.update(record, this.#now) + cappedDelay;
     if (this.#now < from) this.#scheduleCheck(from);
     // Track each holder separately, because the set of holders of a busy semaphore never stays the same for long.
-    const holders = record.holders.filter(({ id }) => this.#now >= history.sinceOf(id) + cappedDelay);
+    const holders = record.holders.filter(
+      ({ id }) => this.#now >= history.sinceOf(id) + cappedDelay,
+    );
     if (this.#now < from && holders.length === 0) {
       this.#followed.keep([...record.holders, ...record.queue]);
       return;
@@ -149,7 +154,8 @@ export class WaitMonitor {
       const challenge = this.#challenges.get(entry.id) ?? { since: this.#now, wait: 2 * ttl };
       this.#challenges.set(entry.id, challenge);
       // Recomputed on each check, because waiters ahead of us may have left.
-      const dueSettlement = (challenge.challenged ?? challenge.since) + challenge.wait * (1 + index);
+      const dueSettlement =
+        (challenge.challenged ?? challenge.since) + challenge.wait * (1 + index);
       if (this.#now < dueSettlement) {
         this.#scheduleCheck(dueSettlement);
         continue;

@@ -90,7 +90,11 @@ export async function leaveQueue(
 }
 
 /** Removes the entries of an ended attempt from the record, without a resourceVersion precondition. */
-export function removeEntries(target: LockTarget, attempt: Attempt, uid: string): Promise<LeaseOutcome> {
+export function removeEntries(
+  target: LockTarget,
+  attempt: Attempt,
+  uid: string,
+): Promise<LeaseOutcome> {
   return target.context.api.patch(target.name.lease, {
     metadata: {
       uid,

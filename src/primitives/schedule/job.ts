@@ -172,7 +172,11 @@ export class ScheduledJob {
   ): Promise<void> {
     return this.#track(options, async (stop) => {
       const { context, name, clock } = this.#target;
-      const casContext = { api: context.api, clock: context.deps.clock, timeoutMs: UPDATE_TIMEOUT_MS };
+      const casContext = {
+        api: context.api,
+        clock: context.deps.clock,
+        timeoutMs: UPDATE_TIMEOUT_MS,
+      };
       do {
         if (!(await readSchedule(this.#withView(), stop))) throw this.#abortedError(stop);
       } while (!(await change(casContext, name.lease, clock.now())));
@@ -245,7 +249,10 @@ export class Schedules {
       observation: new Observation(),
       retryPolicy: new RetryPolicy(context, name.lease, { what: `schedule ${name.lease}` }),
     };
-    return new ScheduledJob(target, { closing: this.#closing.signal, activeCalls: this.#activeCalls });
+    return new ScheduledJob(target, {
+      closing: this.#closing.signal,
+      activeCalls: this.#activeCalls,
+    });
   }
 
   /** Stops all jobs. Resolves when their work has ended and the outcomes are stored. */

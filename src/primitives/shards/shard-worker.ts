@@ -122,7 +122,8 @@ export class ShardWorker {
   async #run(): Promise<void> {
     const { signal } = this.#stop;
     const { starts, deps } = this.#context;
-    if (await starts.acquire(Infinity, signal)) deps.clock.schedule(START_INTERVAL_MS, () => starts.release());
+    if (await starts.acquire(Infinity, signal))
+      deps.clock.schedule(START_INTERVAL_MS, () => starts.release());
     await untilFree(this.#context, this.#lock.name, [signal, this.#startupDelay]);
     while (!signal.aborted) {
       try {

@@ -167,7 +167,9 @@ export class ShardsRun {
     const done = new AbortController();
     done.signal.addEventListener('abort', this.#wakeup.wake);
     const { clock } = this.#context.deps;
-    const timeoutMs = this.#options.hasClients ? HANDOVER_TIMEOUT_WITH_CLIENTS_MS : HANDOVER_TIMEOUT_MS;
+    const timeoutMs = this.#options.hasClients
+      ? HANDOVER_TIMEOUT_WITH_CLIENTS_MS
+      : HANDOVER_TIMEOUT_MS;
     const until = clock.now() + timeoutMs;
     const cancel = clock.schedule(timeoutMs, this.#wakeup.wake);
     void Promise.all([this.#membership?.leave(), ...leaving]).then(() => done.abort());

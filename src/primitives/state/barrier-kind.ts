@@ -101,7 +101,11 @@ export function barrierKind(
   };
 }
 
-export function outcomeFor(state: BarrierState, id: string, { era, generation }: GenerationId): PartyOutcome {
+export function outcomeFor(
+  state: BarrierState,
+  id: string,
+  { era, generation }: GenerationId,
+): PartyOutcome {
   if (state.era === era) {
     if (state.generation > generation) return 'passed';
     const isWaiting = state.generation === generation && !state.isBroken && state.arrived.has(id);

@@ -142,7 +142,10 @@ export class StateCell<State, Operation, Result> {
    */
   async read(signal: AbortSignal): Promise<StateSnapshot<State>> {
     if (this.#hasUnknown && !signal.aborted) {
-      await rejectOnAbort(new Promise<void>((resolve) => this.#pendingReaders.push(resolve)), signal);
+      await rejectOnAbort(
+        new Promise<void>((resolve) => this.#pendingReaders.push(resolve)),
+        signal,
+      );
     }
     return this.#readNow(signal);
   }
@@ -357,7 +360,10 @@ export class StateCell<State, Operation, Result> {
    * Parses the Lease. Throws only if the Lease was just read, because a cached one may be an earlier object with the
    * same name.
    */
-  #reading(lease: Lease | undefined, isFresh: boolean): ParsedState<State> | undefined | 'doubtful' {
+  #reading(
+    lease: Lease | undefined,
+    isFresh: boolean,
+  ): ParsedState<State> | undefined | 'doubtful' {
     if (!lease) return undefined;
     try {
       return parseStateLease(this.#kind, lease);

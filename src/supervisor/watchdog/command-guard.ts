@@ -209,7 +209,10 @@ export class CommandGuard implements SignalReceiver {
       new CommandProcesses(group, this.#mark).end(() => machineNow() >= killAt);
     if (this.#group !== undefined) await end(this.#group);
     // The watchdog may have started the command and died before it could report that.
-    for (const until = machineNow() + UNREPORTED_START_MS; this.#starting && machineNow() < until;) {
+    for (
+      const until = machineNow() + UNREPORTED_START_MS;
+      this.#starting && machineNow() < until;
+    ) {
       await Promise.all(groupsMarked(this.#mark).map(end));
       await delay(MIN_POLL_MS);
     }
@@ -227,7 +230,11 @@ export class CommandGuard implements SignalReceiver {
   }
 }
 
-function exitCodeOf(ending: CommandOutcome, command: string, protectedBy: AbortSignal): number | undefined {
+function exitCodeOf(
+  ending: CommandOutcome,
+  command: string,
+  protectedBy: AbortSignal,
+): number | undefined {
   switch (ending.type) {
     case 'failed':
       return notStarted(command, ending);

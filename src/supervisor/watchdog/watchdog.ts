@@ -273,7 +273,8 @@ function startInTerminal(line: CommandLine): ChildProcess {
 process.on('message', receive);
 process.on('disconnect', () => {
   if (!command) process.exit();
-  if (!command.ending) printMessage('leasehold itself is gone: ending the command that the lock protects');
+  if (!command.ending)
+    printMessage('leasehold itself is gone: ending the command that the lock protects');
   // An outer `leasehold exec` may have killed the inner one because the outer lock is lost. So a nested command gets no
   // grace period.
   terminateWithoutRequest(isNested() ? clock.now() : undefined);

@@ -81,7 +81,8 @@ class Decoder {
   #value(value: unknown, schema: Schema, fieldPath: FieldPath, owner: string): unknown {
     if (schema.ref === MICRO_TIME || schema.ref === TIME) {
       if (typeof value !== 'string') {
-        const into = this.#errorStyle === 'json' ? `struct field ${owner}.${fieldPath.go} of` : 'value of';
+        const into =
+          this.#errorStyle === 'json' ? `struct field ${owner}.${fieldPath.go} of` : 'value of';
         throw new Error(`json: cannot unmarshal ${kindOf(value)} into Go ${into} type string`);
       }
       return parseTime(value, schema.ref === MICRO_TIME);
@@ -202,9 +203,19 @@ function goType(schema: Schema): string {
 type TimePart = readonly [pattern: RegExp, name: string];
 
 /** The parts of a timestamp in order, with their names in Go's messages. */
-const DATE: readonly TimePart[] = ['2006', '-', '01', '-', '02', 'T', '15', ':', '04', ':', '05'].map(
-  (part) => [new RegExp(/\d/.test(part) ? `^\\d{${String(part.length)}}` : `^${part}`), part],
-);
+const DATE: readonly TimePart[] = [
+  '2006',
+  '-',
+  '01',
+  '-',
+  '02',
+  'T',
+  '15',
+  ':',
+  '04',
+  ':',
+  '05',
+].map((part) => [new RegExp(/\d/.test(part) ? `^\\d{${String(part.length)}}` : `^${part}`), part]);
 const ZONE: TimePart = [/^(Z|[+-]\d{2}:\d{2})/, 'Z07:00'];
 
 /**

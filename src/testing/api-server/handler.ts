@@ -227,7 +227,10 @@ export class ApiHandler {
     const { object, gone } = remove(this.#context, resource, existing, options);
     const isObject = !gone || resource.returnsDeleted;
     const { uid = '' } = existing.metadata;
-    return { status: 200, body: isObject ? this.#represent(object, as) : deleted(resource, name, uid) };
+    return {
+      status: 200,
+      body: isObject ? this.#represent(object, as) : deleted(resource, name, uid),
+    };
   }
 
   #deleteAll(call: ParsedRequest, route: Route, as: Representation): Result {

@@ -102,7 +102,10 @@ export class Listener {
     // An interruption may delay the response, although the request has already been processed.
     this.interruptions.pass(exchange, () => {
       if (response.destroyed) return;
-      response.writeHead(apiResponse.status, apiResponse.headers as Record<string, string | string[]>);
+      response.writeHead(
+        apiResponse.status,
+        apiResponse.headers as Record<string, string | string[]>,
+      );
       if ('open' in apiResponse) this.#stream(apiResponse, response, exchange);
       else response.end(apiResponse.body);
     });

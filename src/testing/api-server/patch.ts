@@ -1,5 +1,12 @@
 import { isError, unlessThrown } from '../../util/errors.ts';
-import { checkSize, duplicateKeys, jsonProblem, notRegistered, typed, type DecodedBody } from './body.ts';
+import {
+  checkSize,
+  duplicateKeys,
+  jsonProblem,
+  notRegistered,
+  typed,
+  type DecodedBody,
+} from './body.ts';
 import { withNamespace } from './create.ts';
 import { decode, type ErrorStyle } from './decode.ts';
 import { isJsonObject, isSameJson, type Json } from './object.ts';

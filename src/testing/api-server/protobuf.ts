@@ -26,7 +26,13 @@ const UNSTORED_KINDS: Readonly<Record<string, string>> = {
 };
 
 /** These fields are not pointers in Go, so a missing value is sent as zero. */
-const ZERO_MEANS_UNSET = new Set(['generation', 'nodePort', 'hostPort', 'count', 'deprecatedCount']);
+const ZERO_MEANS_UNSET = new Set([
+  'generation',
+  'nodePort',
+  'hostPort',
+  'count',
+  'deprecatedCount',
+]);
 
 /**
  * Converts an object from protobuf to JSON.

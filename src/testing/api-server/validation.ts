@@ -234,7 +234,8 @@ function nameProblems(
   { pattern, maxLength, problem }: NameRule,
   unit: 'bytes' | 'characters',
 ): string[] {
-  const problems = name.length > maxLength ? [`must be no more than ${String(maxLength)} ${unit}`] : [];
+  const problems =
+    name.length > maxLength ? [`must be no more than ${String(maxLength)} ${unit}`] : [];
   return pattern.test(name) ? problems : [...problems, problem];
 }
 

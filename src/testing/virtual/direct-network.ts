@@ -40,7 +40,10 @@ export class DirectNetwork {
       },
       listen: (accept) => {
         this.#listenCount += 1;
-        const endpoint = { address: `server-${String(this.#listenCount)}:1`, key: String(this.#listenCount) };
+        const endpoint = {
+          address: `server-${String(this.#listenCount)}:1`,
+          key: String(this.#listenCount),
+        };
         const id = `${endpoint.address} ${endpoint.key}`;
         this.#servers.set(id, { host, accept });
         return Promise.resolve({ ...endpoint, close: () => void this.#servers.delete(id) });

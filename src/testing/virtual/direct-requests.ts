@@ -154,5 +154,9 @@ export class DirectClient {
 
 function outcomeOf<T>(response: ApiAnswer): Outcome<T> {
   const body = 'body' in response ? response.body : '';
-  return parseResponse<T>(response.status, { date: String(response.headers.date) }, Buffer.from(body));
+  return parseResponse<T>(
+    response.status,
+    { date: String(response.headers.date) },
+    Buffer.from(body),
+  );
 }

@@ -92,7 +92,8 @@ export class VirtualTime {
     if (!timer || timer.at > until) return false;
     this.#timers.pop();
     this.#stepsWithoutProgress = timer.at > this.#now ? 0 : this.#stepsWithoutProgress + 1;
-    if (this.#stepsWithoutProgress > 20_000) throw new Error('virtual time stands still: an endless loop');
+    if (this.#stepsWithoutProgress > 20_000)
+      throw new Error('virtual time stands still: an endless loop');
     this.#now = timer.at;
     timer.task();
     await this.#drain();

@@ -116,7 +116,10 @@ describe('an election shared with client-go', () => {
     expect(renewed?.spec?.holderIdentity).toBe('client-go');
     expect(renewed?.metadata.annotations).toBeUndefined();
     go.release(60_000);
-    await waitForLeader(observer.leasehold.election(name), ({ identity }) => identity === election.identity);
+    await waitForLeader(
+      observer.leasehold.election(name),
+      ({ identity }) => identity === election.identity,
+    );
     await go.quit();
   });
 });

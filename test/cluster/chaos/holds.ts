@@ -48,7 +48,10 @@ export async function granted<T>(
 }
 
 /** Releases a hold. Its claim ends before the release starts. */
-export async function release({ call }: LockCall, releasing: () => Promise<unknown>): Promise<void> {
+export async function release(
+  { call }: LockCall,
+  releasing: () => Promise<unknown>,
+): Promise<void> {
   record({ type: 'release', call });
   await releasing();
   record({ type: 'released', call });

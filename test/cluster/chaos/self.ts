@@ -74,7 +74,9 @@ export async function connectWithRetry(): Promise<Leasehold> {
 }
 
 /** Returns the outcome of a call, and its result if it succeeded. */
-export async function outcomeOf<T>(call: Promise<T>): Promise<CallOutcome & { readonly result?: T }> {
+export async function outcomeOf<T>(
+  call: Promise<T>,
+): Promise<CallOutcome & { readonly result?: T }> {
   try {
     return { outcome: 'DONE', result: await call };
   } catch (error) {

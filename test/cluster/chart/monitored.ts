@@ -107,7 +107,10 @@ function count(replica: Pick<Replica, 'requests' | 'metrics' | 'refuse'>): void 
   const { requests, metrics } = replica;
   const send = requests.request.bind(requests);
   const open = requests.openWatch.bind(requests);
-  const intercept = async <T>(verb: string, perform: () => Promise<Outcome<T>>): Promise<Outcome<T>> => {
+  const intercept = async <T>(
+    verb: string,
+    perform: () => Promise<Outcome<T>>,
+  ): Promise<Outcome<T>> => {
     const status = replica.refuse?.(verb);
     const outcome = status === undefined ? await perform() : rejection(status);
     metrics.countRequest(verb, codeOf(outcome));

@@ -30,11 +30,7 @@ async function start(): Promise<Scene> {
 type Action = (scene: Scene) => unknown;
 
 /** A condition that begins, lasts for `minutes`, and then ends. */
-function briefly(
-  minutes: number,
-  begin: Action,
-  end: Action,
-): (scene: Scene) => Promise<void> {
+function briefly(minutes: number, begin: Action, end: Action): (scene: Scene) => Promise<void> {
   return async (scene) => {
     await begin(scene);
     await scene.world.advance(minutes);

@@ -117,7 +117,12 @@ export class RecordingClient {
     for (const watch of this.#watches) watch.close();
   }
 
-  async #patch(type: string, path: string, body: unknown, options?: StepOptions): Promise<ApiResponse> {
+  async #patch(
+    type: string,
+    path: string,
+    body: unknown,
+    options?: StepOptions,
+  ): Promise<ApiResponse> {
     const headers = { 'content-type': `application/${type}+json`, ...options?.headers };
     return this.send('PATCH', path, body, { ...options, headers });
   }

@@ -10,7 +10,13 @@ export interface Change {
 }
 
 /** All methods of modifying an existing Lease. */
-export const WRITE_METHODS = ['update', 'merge patch', 'strategic patch', 'JSON patch', 'apply'] as const;
+export const WRITE_METHODS = [
+  'update',
+  'merge patch',
+  'strategic patch',
+  'JSON patch',
+  'apply',
+] as const;
 export type WriteMethod = (typeof WRITE_METHODS)[number];
 
 /** Whether server-side apply can express the change. It cannot remove fields or write managedFields. */

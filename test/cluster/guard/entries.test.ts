@@ -1,7 +1,15 @@
 import { expect, test } from 'vitest';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { thief, useGuardedPods, victim } from './pods.ts';
-import { attempt, createLockWith, holderKey, accepted, put, queueKey, type Attempt } from './lock-entries.ts';
+import {
+  attempt,
+  createLockWith,
+  holderKey,
+  accepted,
+  put,
+  queueKey,
+  type Attempt,
+} from './lock-entries.ts';
 import type { LeaseResponse, Pod } from '../../../harness/cluster/guarded.ts';
 import { rejectingRule } from './leases.ts';
 
@@ -44,7 +52,11 @@ test('a holder may not change the metadata of another holder of the same lock', 
 const requestKey = ({ id }: Attempt): string => `release.leasehold.dev/${id}`;
 
 /** Writes a release request as clients do, leaving all other fields unchanged. */
-function requestRelease(pod: Pod, locked: Lease, annotations: Record<string, unknown>): Promise<LeaseResponse> {
+function requestRelease(
+  pod: Pod,
+  locked: Lease,
+  annotations: Record<string, unknown>,
+): Promise<LeaseResponse> {
   return put(pod, locked, annotations, { renewTime: locked.spec?.renewTime });
 }
 

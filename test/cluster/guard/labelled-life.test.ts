@@ -6,7 +6,17 @@ import { attack, now, type Change } from './attacks.ts';
 import { ENFORCED, Guarded, type Pod } from '../../../harness/cluster/guarded.ts';
 import { guarded, other, thief, useGuardedPods, victim } from './pods.ts';
 import { LABEL, OTHER, ROLE, free, labelled, led, taken } from './labelled.ts';
-import { PRINCIPAL, create, entry, uniqueName, held, isDone, lock, forgedEntry, rejectingRule } from './leases.ts';
+import {
+  PRINCIPAL,
+  create,
+  entry,
+  uniqueName,
+  held,
+  isDone,
+  lock,
+  forgedEntry,
+  rejectingRule,
+} from './leases.ts';
 import { expectRejected } from './refused.ts';
 
 /** Tests how a single election is put under the guard by its label, operates there, and is removed from it. */
@@ -45,7 +55,9 @@ describe('the guard label on a Lease', () => {
     'managedFields stripped': () => labelled(ENFORCED, { metadata: { managedFields: [{}] } }),
     'managedFields dated ahead': ({ metadata: { managedFields = [] } }) =>
       labelled(ENFORCED, {
-        metadata: { managedFields: [...managedFields, forgedEntry('2040-01-01T00:00:00Z', duration)] },
+        metadata: {
+          managedFields: [...managedFields, forgedEntry('2040-01-01T00:00:00Z', duration)],
+        },
       }),
     'managedFields filled up': ({ metadata: { managedFields = [] } }) =>
       labelled(ENFORCED, {

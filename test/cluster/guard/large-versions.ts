@@ -1,7 +1,15 @@
 import { describe, test } from 'vitest';
 import { LARGE_VERSION } from '../../../harness/cluster/large-version.ts';
 import { other, thief, victim } from './pods.ts';
-import { attempt, createLockWith, grantTo, accepted, patch, put, queueKey } from './lock-entries.ts';
+import {
+  attempt,
+  createLockWith,
+  grantTo,
+  accepted,
+  patch,
+  put,
+  queueKey,
+} from './lock-entries.ts';
 import { expectRejected } from './refused.ts';
 
 /** Tests of `seen=` with 19 digits, for both variants of the guard. */
@@ -34,7 +42,10 @@ export function largeVersions(): void {
       const waiter = await attempt(thief, 'shared', LARGE_VERSION);
       const locked = await createLockWith([await attempt(victim, 'shared')], [waiter]);
       const resourceVersion = String(BigInt(locked.metadata.resourceVersion ?? 0) + offset);
-      const grant = grantTo({ ...locked, metadata: { ...locked.metadata, resourceVersion } }, waiter);
+      const grant = grantTo(
+        { ...locked, metadata: { ...locked.metadata, resourceVersion } },
+        waiter,
+      );
       await expectRejected(locked, await put(thief, locked, grant), 'fence');
     });
   });

@@ -34,7 +34,12 @@ const permits = (weight: number, of: number): string =>
   `permit weight=${String(weight)} of=${String(of)}`;
 
 /** Expects a PUT with this change of the entries to be rejected by `rule`. */
-async function expectRejectedBy(rule: string, by: Pod, locked: Lease, change: Entries): Promise<void> {
+async function expectRejectedBy(
+  rule: string,
+  by: Pod,
+  locked: Lease,
+  change: Entries,
+): Promise<void> {
   await expectRejected(locked, await put(by, locked, change), rule);
 }
 
@@ -273,7 +278,9 @@ describe("a waiter's queue entry", () => {
     await expectRejectedBy('queue', thief, locked, change);
     const late = await attempt(other, 'shared');
     const entering = { ...change, ...grantTo(locked, late) };
-    expect(['queue', 'principal', 'grant']).toContain(rejectingRule(await put(other, locked, entering)));
+    expect(['queue', 'principal', 'grant']).toContain(
+      rejectingRule(await put(other, locked, entering)),
+    );
     expect(await guarded.read(locked.metadata.name)).toEqual(locked);
   });
 

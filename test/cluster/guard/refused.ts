@@ -5,7 +5,11 @@ import { guarded, thief } from './pods.ts';
 import type { LeaseResponse } from '../../../harness/cluster/guarded.ts';
 
 /** Expects that the guard rejected the request and that the Lease is unchanged. */
-export async function expectRejected(before: Lease, response: LeaseResponse, rule = ''): Promise<void> {
+export async function expectRejected(
+  before: Lease,
+  response: LeaseResponse,
+  rule = '',
+): Promise<void> {
   expect(response.body.message).toContain(`leasehold-guard/${rule}`);
   expect([403, 422]).toContain(response.status);
   expect(await guarded.read(before.metadata.name)).toEqual(before);

@@ -29,7 +29,10 @@ describe('a holder', () => {
     ['stamp', { metadata: { labels: { edit: 'without-a-renewal' } } }],
     ['duration', { spec: { renewTime: daysFromNow(0), leaseDurationSeconds: 3_601 } }],
     ['transitions', { spec: { renewTime: daysFromNow(0), leaseTransitions: 7 } }],
-    ['transitions', { spec: { renewTime: daysFromNow(0), holderIdentity: '', leaseTransitions: 7 } }],
+    [
+      'transitions',
+      { spec: { renewTime: daysFromNow(0), holderIdentity: '', leaseTransitions: 7 } },
+    ],
     [
       'principal',
       { metadata: { annotations: { [PRINCIPAL]: null } }, spec: { renewTime: daysFromNow(0) } },

@@ -7,7 +7,12 @@ import { isSessionRevoked, isSession } from '../../../src/protocol/session-lease
 import { asLease } from '../../../src/kube/lease/lease-shape.ts';
 import { ApiServer } from '../../../src/testing/index.ts';
 import { Child } from '../../../harness/process/child.ts';
-import { ELECTION, type DeadHolderCreated, type ClientSettings, type FromClient } from './protocol.ts';
+import {
+  ELECTION,
+  type DeadHolderCreated,
+  type ClientSettings,
+  type FromClient,
+} from './protocol.ts';
 import { Faults } from './faults.ts';
 import { Rival } from './rival.ts';
 import type { Sample } from './sample.ts';
@@ -83,7 +88,9 @@ export async function soak(
   };
   const program = join(import.meta.dirname, 'client.ts');
   const execArgv = ['--expose-gc', ...STABLE_V8_FLAGS];
-  const client = new Child<FromClient, DeadHolderCreated>('client', program, settings, onMessage, { execArgv });
+  const client = new Child<FromClient, DeadHolderCreated>('client', program, settings, onMessage, {
+    execArgv,
+  });
   const calmer = setTimeout(() => calm.abort(), Math.max(0, milliseconds - CALM_MS));
   let killer = setTimeout(() => client.kill(), milliseconds + FINISH_TIMEOUT_MS);
   let endedAt = Number.POSITIVE_INFINITY;

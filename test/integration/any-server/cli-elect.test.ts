@@ -58,7 +58,9 @@ test('a signal ends the campaign of a candidate that does not lead', async () =>
 
 /** Sends a request to `leasehold elect --http`. Returns undefined if the connection fails. */
 async function send(port: string, path: string, method = 'GET') {
-  const response = await fetch(`http://127.0.0.1:${port}${path}`, { method }).catch(() => undefined);
+  const response = await fetch(`http://127.0.0.1:${port}${path}`, { method }).catch(
+    () => undefined,
+  );
   return response && { status: response.status, body: await response.text() };
 }
 

@@ -45,7 +45,9 @@ describe('release', () => {
     expect(kept).toEqual(ids);
     expect(asked.errors).toMatch(/do\s+not\s+use\s+'releaseRequested'\s+ignore/);
     expect(asked.errors).toMatch(/After 5s it is still held by /);
-    await program.printedToStderr(/somebody asks for lock asked-for: a deployment waits; the command goes on/);
+    await program.printedToStderr(
+      /somebody asks for lock asked-for: a deployment waits; the command goes on/,
+    );
     const described = await fixture().run('describe', 'asked-for');
     expect(described.output).toMatch(/Asked +to release it: a deployment waits/);
     expect(described.output).toMatch(/Metadata +\{"why":"a report","command":"sh"\}/);

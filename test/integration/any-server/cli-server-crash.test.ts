@@ -88,7 +88,9 @@ test('a lock server shuts down gracefully if its supervisor is killed', async ()
 test('a lock server accepts only as many connections as its memory limit allows', async () => {
   const program = fixture().serve('orders', '--ttl', '600s', '--memory-limit', '144Mi');
   started.push(program);
-  const [, port] = await program.printedToStderr(/:(\d+); its memory limit allows 185 connections;/);
+  const [, port] = await program.printedToStderr(
+    /:(\d+); its memory limit allows 185 connections;/,
+  );
   let received = '';
   const sockets: TLSSocket[] = [];
   // The server closes silent connections after some seconds, so a slow machine may need more than 186.

@@ -28,7 +28,10 @@ const PERSISTENT_LEASES = new Set(['imported', 'orders', 'phase', 'published']);
  *
  * @param settled - in virtual time, advances the clock until the work is done
  */
-export function primitives(open: () => TestNamespace, settled = (work: Promise<unknown>) => work): void {
+export function primitives(
+  open: () => TestNamespace,
+  settled = (work: Promise<unknown>) => work,
+): void {
   let target: TestNamespace;
   let a: Leasehold;
   let b: Leasehold;

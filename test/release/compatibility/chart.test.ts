@@ -20,7 +20,9 @@ const WIDER: Readonly<Record<string, string>> = {
 function schemaOf(project: string): Schema {
   const text = readFileSync(join(project, 'charts/leasehold/values.schema.json'), 'utf8');
   const schema = JSON.parse(text) as Schema;
-  return JSON.parse(text, (_, part: unknown) => resolveRefs(part, schema.definitions ?? {})) as Schema;
+  return JSON.parse(text, (_, part: unknown) =>
+    resolveRefs(part, schema.definitions ?? {}),
+  ) as Schema;
 }
 
 /** Resolves the references of a schema and merges them into it. */
@@ -33,7 +35,11 @@ function resolveRefs(part: unknown, definitions: Readonly<Record<string, Schema>
 }
 
 /** Lists the values that the schema `before` accepts and the schema `now` might reject. */
-function incompatibilities(before: Schema, now: Schema | boolean | undefined, at = 'values'): string[] {
+function incompatibilities(
+  before: Schema,
+  now: Schema | boolean | undefined,
+  at = 'values',
+): string[] {
   if (now === true) return [];
   if (!now) return [`${at} is unknown`];
   const found: string[] = [];

@@ -27,7 +27,10 @@ export function emptyDirectory(name: string): string {
 }
 
 /** Returns the compiler's errors for these files. */
-export function compileErrorsOf(files: readonly string[], options: ts.CompilerOptions = {}): string[] {
+export function compileErrorsOf(
+  files: readonly string[],
+  options: ts.CompilerOptions = {},
+): string[] {
   const program = ts.createProgram(files, { ...OPTIONS, ...options });
   return ts.getPreEmitDiagnostics(program).map(({ file, start = 0, messageText }) => {
     const text = shortened(ts.flattenDiagnosticMessageText(messageText, '\n'));

@@ -1,7 +1,13 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { childrenOf, type Program } from '../../../harness/process/program.ts';
 import { BOTH_WAYS, VERSIONS, type Version } from './builds.ts';
-import { MixedCluster, SHORT_TTL_SECONDS, contend, withoutTimes, type Application } from './mixed-cluster.ts';
+import {
+  MixedCluster,
+  SHORT_TTL_SECONDS,
+  contend,
+  withoutTimes,
+  type Application,
+} from './mixed-cluster.ts';
 import { itSharesLocks } from './shared-locks.ts';
 
 /** For tests in which a process dies. The clients' TTL is three times the servers'. */

@@ -30,7 +30,8 @@ beforeAll(async () => {
     return [version, cluster.start(version, 'sidecar', ...options)] as const;
   });
   await cluster.serveLocks('current', '--ttl', '300s');
-  for (const [version, sidecar] of sidecars) [urls[version]] = await sidecar.printedToStderr(/http:\S+(?=\s)/);
+  for (const [version, sidecar] of sidecars)
+    [urls[version]] = await sidecar.printedToStderr(/http:\S+(?=\s)/);
   return async () => {
     await Promise.all(sidecars.map(([, sidecar]) => sidecar.end('SIGKILL')));
     await cluster[Symbol.asyncDispose]();

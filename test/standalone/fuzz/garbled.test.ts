@@ -31,7 +31,11 @@ class Fuzzed {
   isValid: () => boolean = () => false;
   leads: () => boolean = () => false;
 
-  constructor(world: { time: VirtualTime; handler: ApiHandler }, name: string, choices: Corruption[]) {
+  constructor(
+    world: { time: VirtualTime; handler: ApiHandler },
+    name: string,
+    choices: Corruption[],
+  ) {
     this.host = new VirtualHost(world.time);
     const direct = new DirectRequests(world.handler, this.host, world.handler.tokens.ofUser(name));
     this.requests = new GarbledRequests(direct, choices);

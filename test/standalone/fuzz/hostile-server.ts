@@ -28,7 +28,11 @@ export async function hostileServer(respond: Respond = () => undefined) {
 }
 
 /** Returns a complete, well-formed HTTP response. */
-export function httpResponse(status: number, body: string | Buffer, headers: string[] = []): Buffer {
+export function httpResponse(
+  status: number,
+  body: string | Buffer,
+  headers: string[] = [],
+): Buffer {
   const bytes = Buffer.from(body);
   const head = [
     `HTTP/1.1 ${String(status)} Whatever`,

@@ -122,7 +122,9 @@ const anyScript: fc.Arbitrary<Script> = fc.oneof(
   // A valid response with one arbitrary corruption.
   fc
     .record({ mangling, status: fc.constantFrom(200, 201, 200, 409, 404, 500) })
-    .map((one) => script('garbled', httpResponse(one.status, mangle(Buffer.from(GOOD), one.mangling)))),
+    .map((one) =>
+      script('garbled', httpResponse(one.status, mangle(Buffer.from(GOOD), one.mangling))),
+    ),
   fc
     .record({ mangling, then: fc.constantFrom('keep', 'end', 'destroy' as const) })
     .map((one) => script('garbled head', mangle(httpResponse(200, GOOD), one.mangling), one.then)),

@@ -179,20 +179,32 @@ describe('a watch', () => {
     ['ends immediately', (socket) => socket.write(`${CHUNKED}0\r\n\r\n`)],
     ['is HTML', (socket) => socket.write(httpResponse(200, '<html>\n</html>\n'))],
     ['is empty', (socket) => socket.write(httpResponse(200, ''))],
-    ['is a bare Lease', (socket) => socket.write(httpResponse(200, `${JSON.stringify(lease(1))}\n`))],
+    [
+      'is a bare Lease',
+      (socket) => socket.write(httpResponse(200, `${JSON.stringify(lease(1))}\n`)),
+    ],
     ['is a protocol upgrade', (socket) => socket.write(UPGRADE)],
     ['is 204', (socket) => socket.write('HTTP/1.1 204 No Content\r\n\r\n')],
     ['is a redirect', (socket) => socket.write(httpResponse(302, '', ['Location: /']))],
     ['is 401', (socket) => socket.write(httpResponse(401, '{"kind":"Status","message":5}'))],
-    ['is 429 with Retry-After 0', (socket) => socket.write(httpResponse(429, '', ['Retry-After: 0']))],
+    [
+      'is 429 with Retry-After 0',
+      (socket) => socket.write(httpResponse(429, '', ['Retry-After: 0'])),
+    ],
     ['is reset', (socket) => socket.destroy()],
     [
       'begins with a byte order mark',
       (socket) => socket.write(httpResponse(200, `\ufeff${event('ADDED', lease(1)).toString()}`)),
     ],
     ['is invalid UTF-8', (socket) => socket.write(httpResponse(200, Buffer.alloc(100, 0xff)))],
-    ['contains an error without a code', (socket) => socket.write(httpResponse(200, event('ERROR', {})))],
-    ...INVALID_LEASES.map(([what, object]): Refused => [`contains an object ${what}`, sending(object)]),
+    [
+      'contains an error without a code',
+      (socket) => socket.write(httpResponse(200, event('ERROR', {}))),
+    ],
+    ...INVALID_LEASES.map(([what, object]): Refused => [
+      `contains an object ${what}`,
+      sending(object),
+    ]),
     ['has a broken chunk', (socket) => socket.write(`${CHUNKED}zz\r\n`)],
   ];
 

@@ -48,7 +48,8 @@ export async function campaign(options: CampaignOptions): Promise<Outcome> {
   // Each simulated timeout creates an Error, and capturing millions of stack traces is slow.
   else Error.stackTraceLimit = 0;
   if (workers === 1) {
-    for (let job = nextJob(); job; job = nextJob()) onResult(await simulate(job.seed, job.scenario));
+    for (let job = nextJob(); job; job = nextJob())
+      onResult(await simulate(job.seed, job.scenario));
   } else {
     await Promise.all(Array.from({ length: workers }, () => work(nextJob, onResult)));
   }

@@ -18,16 +18,16 @@ const NAMED = {
 };
 
 /** `npm run sim -- --seed 2 --scenario locks` replays one run. */
-it.each([...DEFAULT_SCENARIOS.map(({ name }): [string, number] => [name, SEEDS]), ...Object.entries(NAMED)])(
-  '%s: keeps all invariants, and a seed replays identically',
-  async (scenario, seeds) => {
-    const first = await run(1, scenario);
-    expect(await run(1, scenario)).toBe(first);
-    for (let seed = 2; seed <= seeds; seed += 1) {
-      expect(await run(seed, scenario)).not.toBe(first);
-    }
-  },
-);
+it.each([
+  ...DEFAULT_SCENARIOS.map(({ name }): [string, number] => [name, SEEDS]),
+  ...Object.entries(NAMED),
+])('%s: keeps all invariants, and a seed replays identically', async (scenario, seeds) => {
+  const first = await run(1, scenario);
+  expect(await run(1, scenario)).toBe(first);
+  for (let seed = 2; seed <= seeds; seed += 1) {
+    expect(await run(seed, scenario)).not.toBe(first);
+  }
+});
 
 /** Returns a hash of the timeline of a run. */
 async function run(seed: number, scenario: string): Promise<string> {

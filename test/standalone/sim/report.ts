@@ -6,9 +6,15 @@ import type { Tally } from './scenario.ts';
 import type { Failure } from './simulate.ts';
 
 /** All kinds of faults, so that those that never occurred are reported with a count of 0. */
-const FAULT_KINDS = [MACHINES, CONNECTIONS, SERVERS, PARTIAL_OUTAGES, ETCD, MANUAL_EDITS, UNSAFE_ACTIONS].flatMap((kinds) =>
-  Object.keys(kinds),
-);
+const FAULT_KINDS = [
+  MACHINES,
+  CONNECTIONS,
+  SERVERS,
+  PARTIAL_OUTAGES,
+  ETCD,
+  MANUAL_EDITS,
+  UNSAFE_ACTIONS,
+].flatMap((kinds) => Object.keys(kinds));
 
 /** Formats the statistics of a run. */
 export function render(tally: Tally, seconds: number): string {

@@ -3,7 +3,13 @@ import { renderFailure } from './report.ts';
 import { DEFAULT_SCENARIOS } from './scenarios/defaults.ts';
 import { simulate } from './simulate.ts';
 
-const SCENARIOS = [...DEFAULT_SCENARIOS.map(({ name }) => name), 'operator', 'jobs', 'shards', 'shared'];
+const SCENARIOS = [
+  ...DEFAULT_SCENARIOS.map(({ name }) => name),
+  'operator',
+  'jobs',
+  'shards',
+  'shared',
+];
 
 // One seed of each. `replay.test.ts` and `npm run sim` run more.
 it.each(SCENARIOS)('%s: keeps all invariants under faults', async (scenario) => {

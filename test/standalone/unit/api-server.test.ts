@@ -115,7 +115,8 @@ it('without WatchList, the watch cache holds only the last 100 changes of all Le
   server.handler.watchDialect = 'no-watch-list';
   server.create('a');
   const from = server.create('b').metadata.resourceVersion;
-  const watchEvents = () => server.watch(`fieldSelector=metadata.name%3Da&resourceVersion=${from}`).events;
+  const watchEvents = () =>
+    server.watch(`fieldSelector=metadata.name%3Da&resourceVersion=${from}`).events;
   expect(watchEvents()).toEqual([]);
   for (let count = 0; count <= 100; count += 1) {
     server.patch('b', { metadata: { labels: { count: String(count) } } });

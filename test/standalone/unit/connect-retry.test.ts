@@ -28,7 +28,10 @@ const httpError = (status: number): Failed => ({
 async function measureRetries(outcome: Failed, limit?: number) {
   const time = new VirtualTime();
   const events: LeaseholdEvent[] = [];
-  const deps = { clock: new VirtualHost(time), observe: (event: LeaseholdEvent) => events.push(event) };
+  const deps = {
+    clock: new VirtualHost(time),
+    observe: (event: LeaseholdEvent) => events.push(event),
+  };
   const shouldRetry = connectRetryPolicy(deps, limit);
   const from = time.now;
   while ((await time.settled(shouldRetry(outcome))) && time.now - from < 3_600_000);
@@ -60,7 +63,9 @@ describe('the first request of a client', () => {
   });
 
   it('is retried forever without a timeout, and not at all with a timeout of 0', async () => {
-    expect((await measureRetries(networkError('ECONNREFUSED'))).seconds).toBeGreaterThanOrEqual(3_600);
+    expect((await measureRetries(networkError('ECONNREFUSED'))).seconds).toBeGreaterThanOrEqual(
+      3_600,
+    );
     expect((await measureRetries(networkError('ECONNREFUSED'), 0)).seconds).toBe(0);
   });
 });

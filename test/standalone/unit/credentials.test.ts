@@ -1,6 +1,9 @@
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { cachedCredentials, type ObtainedCredentials } from '../../../src/kube/config/credentials.ts';
+import {
+  cachedCredentials,
+  type ObtainedCredentials,
+} from '../../../src/kube/config/credentials.ts';
 import type { Clock } from '../../../src/util/clock.ts';
 
 let now = 0;
@@ -81,7 +84,8 @@ describe('the backoff of a credential plugin', () => {
     };
     return { credentials, retryFor };
   }
-  const fail = (): Promise<ObtainedCredentials> => Promise.reject(new Error('the login has expired'));
+  const fail = (): Promise<ObtainedCredentials> =>
+    Promise.reject(new Error('the login has expired'));
 
   it.each([
     ['fails', fail],

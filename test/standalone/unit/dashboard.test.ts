@@ -9,14 +9,22 @@ import {
   visibleRange,
 } from '../../../src/dashboard/web/shown-rows.ts';
 import { layOutBars } from '../../../src/dashboard/web/times.ts';
-import { keyOf, type LeaseUpdate, type Row, type Span } from '../../../src/dashboard/shared/messages.ts';
+import {
+  keyOf,
+  type LeaseUpdate,
+  type Row,
+  type Span,
+} from '../../../src/dashboard/shared/messages.ts';
 import { actionOn, deletePod } from '../../../src/dashboard/server/actions.ts';
 import { previewAction } from '../../../src/dashboard/server/action-preview.ts';
 import { pageOf } from '../../../src/dashboard/server/page.ts';
 import { ViewModel } from '../../../src/dashboard/server/view-model.ts';
 import { rowsOf } from '../../../src/dashboard/server/rows.ts';
 import { servedSubject, parseSubject } from '../../../src/dashboard/server/subjects.ts';
-import { unreadableEntriesIn, EMPTY_POD_CONTEXT } from '../../../src/dashboard/server/pod-context.ts';
+import {
+  unreadableEntriesIn,
+  EMPTY_POD_CONTEXT,
+} from '../../../src/dashboard/server/pod-context.ts';
 import { History, spansOf } from '../../../src/dashboard/server/timeline.ts';
 import { findProblems } from '../../../src/dashboard/server/problems.ts';
 import type { Transport } from '../../../src/kube/transport/transport.ts';

@@ -149,7 +149,10 @@ function stateOf(tasks: readonly Task[]) {
  * The reference model: lets every task that can proceed finish and release its locks, and returns the sessions that are
  * still waiting.
  */
-function stuckSessions(tasks: readonly Task[], locks: readonly ContendedLock[]): ReadonlySet<string> {
+function stuckSessions(
+  tasks: readonly Task[],
+  locks: readonly ContendedLock[],
+): ReadonlySet<string> {
   const now = locks.map(({ holders, queue }) => ({ holders: [...holders], queue: [...queue] }));
   for (let isMoving = true; isMoving;) {
     isMoving = false;

@@ -20,7 +20,11 @@ import type { Lease } from '../../../src/protocol/lease.ts';
 import type { PartitionStats } from '../../../src/lock-server/server/queries.ts';
 import { AT, ago, entry, lease, lock, snapshotOf, session } from './leases.ts';
 
-function reached(body: VersionProbe['response']['body'], sentAt = AT, receivedAt = AT + 5): VersionProbe {
+function reached(
+  body: VersionProbe['response']['body'],
+  sentAt = AT,
+  receivedAt = AT + 5,
+): VersionProbe {
   return { response: { kind: 'done', body, serverTime: AT }, sentAt, receivedAt };
 }
 
@@ -53,7 +57,8 @@ describe('the API server check', () => {
   });
 
   it('reports clock skew only if it certainly exceeds one second', () => {
-    const clock = (sentAt: number, receivedAt: number) => checkClock(reached({}, sentAt, receivedAt));
+    const clock = (sentAt: number, receivedAt: number) =>
+      checkClock(reached({}, sentAt, receivedAt));
     expect(clock(AT, AT + 5).level).toBe('good');
     expect(clock(AT + 900, AT + 990).level).toBe('good');
     expect(clock(AT + 1_900, AT + 1_990).level).toBe('good');
@@ -71,7 +76,8 @@ describe('the latency check', () => {
   });
 
   it('rates the p99 relative to the TTL', () => {
-    const level = (p99: number, ttl: number) => rateLatency('x', 'y', { median: 1, p99 }, ttl).level;
+    const level = (p99: number, ttl: number) =>
+      rateLatency('x', 'y', { median: 1, p99 }, ttl).level;
     expect(level(100, 15_000)).toBe('good');
     expect(level(1_000, 15_000)).toBe('warning');
     expect(level(3_000, 15_000)).toBe('bad');
@@ -327,7 +333,9 @@ describe('the check for stuck objects', () => {
 
   it('reports a possible deadlock once it has lasted for 30 seconds', () => {
     const found = (waits: number) =>
-      checkDeadlocks(snapshotOf(...SESSIONS, waited(100, waits), waited(100, waits, 'y', 'b-1', 'a-1')));
+      checkDeadlocks(
+        snapshotOf(...SESSIONS, waited(100, waits), waited(100, waits, 'y', 'b-1', 'a-1')),
+      );
     expect(found(20)).toEqual([]);
     expect(found(40)).toMatchObject([
       {
@@ -346,7 +354,9 @@ describe('the check for stuck objects', () => {
       session(name, 1, {}, { leaseDurationSeconds: 3 }),
     );
     const found = (waits: number) =>
-      checkDeadlocks(snapshotOf(...sessions, waited(9, waits), waited(9, waits, 'y', 'b-1', 'a-1')));
+      checkDeadlocks(
+        snapshotOf(...sessions, waited(9, waits), waited(9, waits, 'y', 'b-1', 'a-1')),
+      );
     expect(found(6)).toEqual([]);
     expect(found(7)).toMatchObject([{ level: 'warning', data: { proof: 'possible' } }]);
   });

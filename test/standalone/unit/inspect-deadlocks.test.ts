@@ -16,7 +16,12 @@ const attemptOf = (process: string, lock: string): string =>
   `${process}-${String(lock.charCodeAt(lock.length - 1))}`;
 
 /** The session `<process>-0`, with these waits in its annotation. */
-function session(process: string, namespace = 'ns', published: readonly PublishedWait[] = [], renewed = 3) {
+function session(
+  process: string,
+  namespace = 'ns',
+  published: readonly PublishedWait[] = [],
+  renewed = 3,
+) {
   const name = `${process}-0`;
   const waits = published.map(({ kind, lock, holds }, index) => {
     const [where = '', behind = ''] = lock.split('/');

@@ -17,9 +17,19 @@ const PODS = { a: 'train-x2kq4-1f9a3c21', b: 'train-9pl2c-5e0c44aa', c: 'train-m
 type PodKey = keyof typeof PODS;
 
 /** A holder or waiter: its Pod, its age in seconds, and its mode. */
-type EntrySpec = readonly [who: PodKey, seconds: number, mode?: string, more?: Record<string, string>];
+type EntrySpec = readonly [
+  who: PodKey,
+  seconds: number,
+  mode?: string,
+  more?: Record<string, string>,
+];
 
-const reader = (who: PodKey, seconds: number, more = {}): EntrySpec => [who, seconds, 'shared', more];
+const reader = (who: PodKey, seconds: number, more = {}): EntrySpec => [
+  who,
+  seconds,
+  'shared',
+  more,
+];
 const permits = (who: PodKey, weight: number, seconds: number): EntrySpec => [
   ...([who, seconds, 'permit'] as const),
   { weight: String(weight), of: '5' },

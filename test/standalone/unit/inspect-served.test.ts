@@ -39,7 +39,14 @@ describe('the view of a lock on a lock server', () => {
   it('works without permission to read sessions, and shows the total number of waiters', () => {
     const queue = Array.from({ length: 100 }, (_, id) => entry('ship-2-0b', id));
     const asked = entry('ship-1-0a', 7, { fence: '17', asked: 'a deployment waits' });
-    const reported = { lock: 'order 17', holders: [asked], holding: 1, weight: 1, queue, waiting: 250 };
+    const reported = {
+      lock: 'order 17',
+      holders: [asked],
+      holding: 1,
+      weight: 1,
+      queue,
+      waiting: 250,
+    };
     const { line, text } = shown(reported, new Map([read('ship-1-0a'), read('ship-2-0b')]));
     expect(line).toMatch(/^order 17 +ship-1-0a +held +60s +250 +60s$/);
     expect(text).toMatch(/^ {2}Process +ship-1$/m);

@@ -8,7 +8,17 @@ import type { Lease } from '../../../src/protocol/lease.ts';
 import { findNamed, similarNames } from '../../../src/inspect/find.ts';
 import type { LockView } from '../../../src/inspect/views.ts';
 import { lockLeases } from './arbitraries.ts';
-import { ago, described, entry, lease, listed, lock, snapshotOf, session, views } from './leases.ts';
+import {
+  ago,
+  described,
+  entry,
+  lease,
+  listed,
+  lock,
+  snapshotOf,
+  session,
+  views,
+} from './leases.ts';
 
 /** An entry of the session `of` that is `seconds` old. */
 function since(of: string, seconds: number, words: Record<string, number> = {}): string {

@@ -168,7 +168,12 @@ describe('a denied permission', () => {
       false,
     ],
     ['is missing if a gateway does not route /readyz', outcomeOf(404, 'not found'), false, false],
-    ['is transient if a gateway cannot reach the server', outcomeOf(502, 'bad gateway'), false, true],
+    [
+      'is transient if a gateway cannot reach the server',
+      outcomeOf(502, 'bad gateway'),
+      false,
+      true,
+    ],
     ['is missing otherwise', ready, false, false],
   ])('%s', async (_, readiness, isListed, mayPass) => {
     const requests = requestsOf((path) => (path === '/readyz' ? readiness : denied));

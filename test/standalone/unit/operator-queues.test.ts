@@ -131,7 +131,9 @@ describe('RevocationQueue', () => {
 
 it('WorkQueue runs lanes independently, and batches the values that are added while a lane is busy', async () => {
   const time = new VirtualTime();
-  const workQueue = new WorkQueue<string>(new VirtualHost(time), { laneOf: (value) => value.slice(0, 1) });
+  const workQueue = new WorkQueue<string>(new VirtualHost(time), {
+    laneOf: (value) => value.slice(0, 1),
+  });
   const stopping = new AbortController();
   const worked: string[] = [];
   const blocked = Promise.withResolvers<undefined>();

@@ -48,7 +48,11 @@ export class OperatorWorld {
       spec: { nodeName: 'node', containers: [{ name: 'main', image: 'x' }] },
     };
     const path = `/api/v1/namespaces/${NAMESPACE}/pods`;
-    const created = await this.#request<{ metadata: { uid: string } }>({ method: 'POST', path, body });
+    const created = await this.#request<{ metadata: { uid: string } }>({
+      method: 'POST',
+      path,
+      body,
+    });
     return this.process(name, created.metadata.uid, 'main');
   }
 

@@ -1,5 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { guardRequiresEmpty, isTemporaryGuardDenial, Principal } from '../../../src/kube/principal.ts';
+import {
+  guardRequiresEmpty,
+  isTemporaryGuardDenial,
+  Principal,
+} from '../../../src/kube/principal.ts';
 
 const denied =
   "leases.coordination.k8s.io \"x\" is forbidden: ValidatingAdmissionPolicy 'leasehold-guard' with binding 'leasehold-guard-namespace' denied request: ";

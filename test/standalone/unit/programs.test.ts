@@ -36,7 +36,8 @@ const serve: RequestListener = (request, response) => {
   response.setHeader('date', new Date(AT).toUTCString());
   response.setHeader('content-type', 'application/json');
   if (url.includes('watch=')) response.write('\n');
-  else if (url.includes('/leases/')) response.writeHead(404).end('{ "kind": "Status", "code": 404 }');
+  else if (url.includes('/leases/'))
+    response.writeHead(404).end('{ "kind": "Status", "code": 404 }');
   else if (url.includes('continue=')) response.end(page(items.slice(PAGE)));
   else response.end(page(items.slice(0, PAGE), 'the rest'));
 };
@@ -192,7 +193,9 @@ it('suggested commands start with npx if leasehold is installed only in a projec
   const program = new Command();
   for (const add of COMMANDS) add(program);
   for (const command of program.commands) {
-    expect(withProgramName(`run leasehold ${command.name()}`)).toBe(`run npx leasehold ${command.name()}`);
+    expect(withProgramName(`run leasehold ${command.name()}`)).toBe(
+      `run npx leasehold ${command.name()}`,
+    );
   }
   const inPod = 'kubectl exec web-1 -- leasehold doctor';
   expect(withProgramName(inPod)).toBe(inPod);

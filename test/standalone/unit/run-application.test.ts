@@ -33,7 +33,9 @@ it('a lock server that crashes at every start is restarted with increasing backo
   const running = superviseServer(['sh', '-c', 'kill -9 $$'], process.env);
   await vi.waitFor(
     () => {
-      const pauses = vi.mocked(printMessage).mock.calls.map(([text]) => /starts again (.*)/.exec(text)?.[1]);
+      const pauses = vi
+        .mocked(printMessage)
+        .mock.calls.map(([text]) => /starts again (.*)/.exec(text)?.[1]);
       expect(pauses).toEqual(['at once', 'in 0.5 s', 'in 1.5 s']);
     },
     { timeout: 60_000 },

@@ -87,7 +87,10 @@ describe('the client registry of a partition', () => {
   });
 
   it("keeps the previous owner's clients listed until the recovery ends", () => {
-    const registry = new ClientRegistry(withAnyLock(['present', 'missing']), ['present', 'missing']);
+    const registry = new ClientRegistry(withAnyLock(['present', 'missing']), [
+      'present',
+      'missing',
+    ]);
     registry.add('new');
     expect(write(registry)).toEqual(['present', 'missing', 'new']);
     registry.recovered((client) => client !== 'missing');
@@ -124,6 +127,10 @@ describe('the client registry of a partition', () => {
     registry.add('b');
     registry.beginWrite();
     registry.open();
-    expect([registry.has('b'), registry.add('c'), registry.neededWrite]).toEqual([true, true, undefined]);
+    expect([registry.has('b'), registry.add('c'), registry.neededWrite]).toEqual([
+      true,
+      true,
+      undefined,
+    ]);
   });
 });

@@ -22,7 +22,8 @@ beforeEach(() => {
 afterEach(() => cluster[Symbol.asyncDispose]());
 
 const FREE = { held: false, state: 'free', holders: [], queue: [], holding: 0, waiting: 0 };
-const processesOf = (entries: readonly StatusEntry[]): unknown[] => entries.map(({ process }) => process);
+const processesOf = (entries: readonly StatusEntry[]): unknown[] =>
+  entries.map(({ process }) => process);
 
 /** Leaves a wait pending, and ignores its rejection when the cluster shuts down. */
 function waitsFor(wait: Promise<unknown>): void {

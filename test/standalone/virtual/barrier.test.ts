@@ -72,7 +72,10 @@ describe('a barrier', () => {
     const { time, a, b, c } = new World();
     const waiting = phase(a).arrive();
     const impatient = phase(b).arrive({ timeout: '3s' });
-    expect(await time.settled(outcomes([waiting, impatient]), 3_200)).toEqual(['BROKEN', 'TIMEOUT']);
+    expect(await time.settled(outcomes([waiting, impatient]), 3_200)).toEqual([
+      'BROKEN',
+      'TIMEOUT',
+    ]);
     expect(await time.settled(outcomes([phase(c).arrive()]))).toEqual(['BROKEN']);
     await time.settled(phase(c).reset());
     const all = [a, b, c].map((process) => phase(process).arrive());
@@ -188,7 +191,9 @@ describe('a barrier', () => {
       await time.advance(500);
       a.host.pause();
       if (isBroken) {
-        expect(await time.settled(outcomes([phase(b).arrive({ timeout: 100 })]))).toEqual(['TIMEOUT']);
+        expect(await time.settled(outcomes([phase(b).arrive({ timeout: 100 })]))).toEqual([
+          'TIMEOUT',
+        ]);
       } else {
         await time.settled(Promise.all([b, c].map((one) => phase(one).arrive())));
         // Break the next generation.
@@ -336,7 +341,9 @@ describe('a barrier write that fails or loses its response', () => {
           world.injectOnce(on(victim, 'replace', NAME), fault);
           const two = processes.filter(({ name }) => name !== victim);
           const arriving = processes.filter(({ name }) => name === victim);
-          const waiting = outcomes([...arriving, ...two.slice(1)].map((one) => phase(one).arrive()));
+          const waiting = outcomes(
+            [...arriving, ...two.slice(1)].map((one) => phase(one).arrive()),
+          );
           await time.advance(5_000);
           // The two calls must count as two parties, not three.
           expect(arrived(world)).toBe(2);

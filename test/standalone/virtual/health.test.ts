@@ -134,7 +134,10 @@ describe('a candidate with a health check', () => {
 describe('a candidate with standFor', () => {
   it('does not take a free Lease until it has been continuously healthy for that long', async () => {
     let healthy = true;
-    const { world, time, election, lead } = soleCandidate({ standFor: '5s', health: () => healthy });
+    const { world, time, election, lead } = soleCandidate({
+      standFor: '5s',
+      health: () => healthy,
+    });
     const waiting = lead();
     await time.advance(3_500);
     expect(world.store.names()).toEqual([]);

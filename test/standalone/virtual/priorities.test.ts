@@ -164,7 +164,10 @@ describe('the list of candidates', () => {
     'has the dead candidate %s removed by the next one to join, and is deleted when the last one leaves',
     async (dead) => {
       const { world, time } = new World();
-      const [a, b] = [runCandidate(world, 'a', { priority: 1 }), runCandidate(world, 'b', { priority: 2 })];
+      const [a, b] = [
+        runCandidate(world, 'a', { priority: 1 }),
+        runCandidate(world, 'b', { priority: 2 }),
+      ];
       const [crashing, living] = dead === 'a' ? [a, b] : [b, a];
       await time.advance(5_000);
       crashing.process.crash();

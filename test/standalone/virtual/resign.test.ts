@@ -10,7 +10,14 @@ import {
 } from '../../../src/admin/repair/resign.ts';
 import { notesOf } from '../unit/notes-of.ts';
 import type { Fault } from '../sim/world/network.ts';
-import { soleCandidate, candidate, contested, withLeader, leaseOf, withoutLeader } from './world/candidates.ts';
+import {
+  soleCandidate,
+  candidate,
+  contested,
+  withLeader,
+  leaseOf,
+  withoutLeader,
+} from './world/candidates.ts';
 import { FORBIDDEN, must, on, rejection, sleep } from './world/helpers.ts';
 import { RETRY_PERIOD } from './world/times.ts';
 import { World } from './world/world.ts';

@@ -1,7 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { NAME_ANNOTATION, PERMITS_ANNOTATION } from '../../../src/protocol/lease.ts';
 import { QUEUE_PREFIX } from '../../../src/protocol/record.ts';
-import { findSemaphore, resize, type SemaphoreSnapshot } from '../../../src/primitives/lock/resize.ts';
+import {
+  findSemaphore,
+  resize,
+  type SemaphoreSnapshot,
+} from '../../../src/primitives/lock/resize.ts';
 import type { Held } from '../../../src/primitives/lock/held.ts';
 import { revoke } from '../../../src/admin/repair/revoke.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';

@@ -1,6 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { ROLE_LABEL, VOID_ANNOTATION } from '../../../src/protocol/lease.ts';
-import { deleteRevokedSession, locksOf, revoke, settleLocks } from '../../../src/admin/repair/revoke.ts';
+import {
+  deleteRevokedSession,
+  locksOf,
+  revoke,
+  settleLocks,
+} from '../../../src/admin/repair/revoke.ts';
 import { observeSession } from '../../../src/session/session-state.ts';
 import { failure } from '../unit/diagnostics.ts';
 import { TTL, guardDenial, on, rejection, sessionOf } from './world/helpers.ts';

@@ -1,6 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { notesOf } from '../unit/notes-of.ts';
-import { soleCandidate, candidate, contested, type Candidate, leaseOf } from './world/candidates.ts';
+import {
+  soleCandidate,
+  candidate,
+  contested,
+  type Candidate,
+  leaseOf,
+} from './world/candidates.ts';
 import { World } from './world/world.ts';
 import { firstAbort } from '../../../src/util/abort.ts';
 

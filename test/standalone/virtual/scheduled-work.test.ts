@@ -261,7 +261,10 @@ describe('missed ticks', () => {
   });
 
   it('are not caught up from before the schedule was created', async () => {
-    const { crew } = await withRunningJob(UNTIL_FIRST_MS - 1_000, { ...EVERY_MINUTE, catchUp: 'last' });
+    const { crew } = await withRunningJob(UNTIL_FIRST_MS - 1_000, {
+      ...EVERY_MINUTE,
+      catchUp: 'last',
+    });
     expect(crew.ticks).toEqual([]);
   });
 

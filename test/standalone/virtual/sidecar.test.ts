@@ -274,7 +274,10 @@ test('the sidecar responds with 429 beyond 1,000 concurrent claims', async () =>
   await Promise.all(
     Array.from({ length: 1_000 }, (_, n) => call(`POST /locks/x?mode=read&id=${String(n)}`)),
   );
-  expect(await call('POST /locks/x?mode=read')).toMatchObject({ status: 429, code: 'SERVER_LIMIT' });
+  expect(await call('POST /locks/x?mode=read')).toMatchObject({
+    status: 429,
+    code: 'SERVER_LIMIT',
+  });
   await call('DELETE /locks/x/7');
   expect(await call('POST /locks/x?mode=read')).toMatchObject({ status: 200 });
 });

@@ -1,7 +1,12 @@
 import { deleteRevokedSession, revoke } from '../../../admin/repair/revoke.ts';
 import { collectLeases, listError } from '../../../kube/lease/lease-list.ts';
 import { ROLE_LABEL, type Lease } from '../../../protocol/lease.ts';
-import { heartbeat, isSessionRevoked, isSession, renewedAtServer } from '../../../protocol/session-lease.ts';
+import {
+  heartbeat,
+  isSessionRevoked,
+  isSession,
+  renewedAtServer,
+} from '../../../protocol/session-lease.ts';
 import { readSession } from '../../../session/session-state.ts';
 import { isAborted } from '../../../util/abort.ts';
 import { pause } from '../../../util/clock.ts';

@@ -10,7 +10,11 @@ async function several(api: RecordingClient): Promise<void> {
   await api.post('leases', lease('d'));
 }
 
-async function page(api: RecordingClient, limit: number, before?: ApiResponse): Promise<ApiResponse> {
+async function page(
+  api: RecordingClient,
+  limit: number,
+  before?: ApiResponse,
+): Promise<ApiResponse> {
   const token = before?.body.metadata.continue;
   const from = token === undefined ? '' : `&continue=${encodeURIComponent(token)}`;
   return api.get(`leases?limit=${String(limit)}${from}`);

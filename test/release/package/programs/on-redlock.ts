@@ -38,7 +38,8 @@ export async function transfer(redlock: Redlock): Promise<string> {
   const names: string[] = [...lock.resources, lock.value];
   const refusal = await refusalOf(redlock.acquire(['to'], 1_000, { retryCount: 0 }));
   const released: ExecutionResult = await lock.release();
-  for (const stats of await Promise.all([...refusal.attempts, ...released.attempts])) checkVotes(stats);
+  for (const stats of await Promise.all([...refusal.attempts, ...released.attempts]))
+    checkVotes(stats);
   await refusalOf(redlock.release(lock));
 
   const work = async (signal: RedlockAbortSignal): Promise<number> => {

@@ -27,6 +27,9 @@ export class FutileRequests {
     }
     series.count += 1;
     if (series.count <= MAX_REQUESTS) return;
-    throw new Violation('requests', `${what}: ${String(MAX_REQUESTS)} in ${String(now - series.since)} ms`);
+    throw new Violation(
+      'requests',
+      `${what}: ${String(MAX_REQUESTS)} in ${String(now - series.since)} ms`,
+    );
   }
 }

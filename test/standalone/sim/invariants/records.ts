@@ -94,7 +94,12 @@ function isBefore(a: Entry, b: Entry): boolean {
 
 function checkSession(before: Lease, { after, process }: Write, truth: GroundTruth): void {
   const { name, uid = '' } = before.metadata;
-  if (isSessionRevoked(before) || (after && !isSessionRevoked(after)) || truth.ownerOf(uid) === process) return;
+  if (
+    isSessionRevoked(before) ||
+    (after && !isSessionRevoked(after)) ||
+    truth.ownerOf(uid) === process
+  )
+    return;
   if (!truth.isRelied(uid)) return;
   throw new Violation('revoked', `${name} by ${process ?? 'nobody'}`);
 }

@@ -39,7 +39,8 @@ export class OnCall {
   async revokeAny(dice: Dice): Promise<void> {
     const { context, declareTarget } = this.#newAdministrator();
     const name = dice.pick(this.#world.store.withRole('session'));
-    if (name !== undefined) await ignoreLeaseholdErrors(() => this.#revoke(context, name, declareTarget));
+    if (name !== undefined)
+      await ignoreLeaseholdErrors(() => this.#revoke(context, name, declareTarget));
   }
 
   /** Releases a random lock by force. */

@@ -33,7 +33,12 @@ export class ProcessSpawner {
 
   next(changes: Partial<SpawnOptions> = {}): VirtualProcess {
     const dice = this.#dice;
-    const { ttls, supervised, isSkewed, restAfter: idleTimeoutMs } = { ...this.#options, ...changes };
+    const {
+      ttls,
+      supervised,
+      isSkewed,
+      restAfter: idleTimeoutMs,
+    } = { ...this.#options, ...changes };
     this.#count += 1;
     const announcer =
       supervised !== undefined && dice.chance(supervised) ? new AnnouncementLog() : undefined;

@@ -43,7 +43,8 @@ const TASKS: readonly Task[] = [
 /**
  * Runs as a program's only task, because its timeout would crash the process and leave the other tasks' locks behind.
  */
-const withTimeout: Task = ({ leasehold, work }) => leasehold.lock('deploy').run(work, { timeout: '4s' });
+const withTimeout: Task = ({ leasehold, work }) =>
+  leasehold.lock('deploy').run(work, { timeout: '4s' });
 
 /**
  * A process that uses the public client like a typical application, without a `catch`: the first unhandled rejection

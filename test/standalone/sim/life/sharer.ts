@@ -27,7 +27,10 @@ export class SharedResults {
 }
 
 /** Adds to the counter, and records the result. If the process crashes first, the outcome stays unknown. */
-export async function addSome({ world, process, dice }: Actor, { counted }: SharedResults): Promise<void> {
+export async function addSome(
+  { world, process, dice }: Actor,
+  { counted }: SharedResults,
+): Promise<void> {
   const counter = process.shared.counter(COUNTER);
   const n = 1 + dice.below(9);
   const options = dice.chance(0.4) ? { timeout: dice.mostlyShort(20_000) } : {};
@@ -104,7 +107,11 @@ export async function passLatch(latch: Latch, shared: SharedResults): Promise<vo
 export async function runBarrierParty(
   { world, process, dice }: Actor,
   barrier: Barrier,
-  how: { readonly resets: boolean; readonly goesOn: () => boolean; readonly meetings: BarrierChecker },
+  how: {
+    readonly resets: boolean;
+    readonly goesOn: () => boolean;
+    readonly meetings: BarrierChecker;
+  },
 ): Promise<void> {
   while (how.goesOn()) {
     await sleep(process, dice.mostlyShort(2_000));

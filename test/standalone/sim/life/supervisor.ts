@@ -73,7 +73,11 @@ export class AnnouncementLog implements Announcer {
 }
 
 /** Runs the supervisor's cleanup after its child process has died. */
-export async function superviseEnd(world: World, name: string, announcements: AnnouncementLog): Promise<void> {
+export async function superviseEnd(
+  world: World,
+  name: string,
+  announcements: AnnouncementLog,
+): Promise<void> {
   const host = new VirtualHost(world.time);
   const requests = new SimulatedRequests(world, host, `supervisor of ${name}`);
   const context = { api: leaseApi(requests, 'default', REQUEST_DEADLINE_MS), clock: host };

@@ -41,7 +41,11 @@ export const DEFAULT_SCENARIOS: readonly Scenario[] = [
   stagedScenario('locks', USUAL),
   stagedScenario('elections', { ...USUAL, locks: [], elections: ['controller'] }),
   stagedScenario('supervisor', { ...USUAL, elections: ['controller'], supervised: 1 }),
-  stagedScenario('people', { ...USUAL, elections: ['controller'], faults: { ...EVERYTHING, ...UNSAFE_ACTIONS } }),
+  stagedScenario('people', {
+    ...USUAL,
+    elections: ['controller'],
+    faults: { ...EVERYTHING, ...UNSAFE_ACTIONS },
+  }),
   // Each stale entry that a restore brings back blocks the lock for two TTLs, one after the other.
   stagedScenario('restore', { ...USUAL, faults: AROUND_A_RESTORE, maxIdleMs: 120_000 }),
   stagedScenario('mixed', {

@@ -122,7 +122,12 @@ class ServersScenario {
     endRollouts();
     this.#isWorking = false;
     const lives = [...this.#clients.values()].map(({ life }) => life);
-    await within(this.#world, DRAIN_TIMEOUT_MS, 'everybody who waits is served', Promise.all(lives));
+    await within(
+      this.#world,
+      DRAIN_TIMEOUT_MS,
+      'everybody who waits is served',
+      Promise.all(lives),
+    );
     await this.#shutDown(this.#clients);
     await this.#shutDown(this.#servers);
   }

@@ -139,11 +139,18 @@ class SharedStateScenario {
   /** Checks, without faults, that latch waiters finish, the barrier opens, and the counter has the right value. */
   async #finish(): Promise<void> {
     const world = this.#world;
-    const work = [...this.#processes].map((process) => this.#work.get(process) ?? Promise.resolve());
+    const work = [...this.#processes].map(
+      (process) => this.#work.get(process) ?? Promise.resolve(),
+    );
     await within(world, DRAIN_TIMEOUT_MS, 'everything is counted', Promise.all(work));
     await within(world, DRAIN_TIMEOUT_MS, 'every latch opens', Promise.all(this.#waits));
     const last = world.process('last', { ttl: 3 });
-    const value = await within(world, DRAIN_TIMEOUT_MS, 'a get', last.shared.counter(COUNTER).get());
+    const value = await within(
+      world,
+      DRAIN_TIMEOUT_MS,
+      'a get',
+      last.shared.counter(COUNTER).get(),
+    );
     this.#shared.counted.judge(value);
     await shutDownAndCheck(world, [...this.#processes, last], DRAIN_TIMEOUT_MS);
     await this.#trips();

@@ -113,7 +113,12 @@ class RoundTrip<T> {
   readonly #slowness: { there: number; back: number };
   readonly #settle: (outcome: Outcome<T>) => void;
 
-  constructor(world: World, host: VirtualHost, network: Network, settle: (outcome: Outcome<T>) => void) {
+  constructor(
+    world: World,
+    host: VirtualHost,
+    network: Network,
+    settle: (outcome: Outcome<T>) => void,
+  ) {
     this.#world = world;
     this.#host = host;
     this.#network = network;

@@ -117,7 +117,14 @@ export class VirtualProcess {
     const { announcer, owner, container, restAfter: idleTimeoutMs, ttl = 15 } = options;
     this.#announcer = announcer;
     this.#ttl = ttl * 1_000;
-    const settings = { identity: this.#identity, ttl, owner, container, announcer, restAfter: idleTimeoutMs };
+    const settings = {
+      identity: this.#identity,
+      ttl,
+      owner,
+      container,
+      announcer,
+      restAfter: idleTimeoutMs,
+    };
     const began = (session: Session): void => world.registry.began(name, this.host, session);
     this.sessions = new RegisteredSessions(began, this.api, deps, settings);
     this.#clientSessions = new RegisteredSessions(began, this.api, deps, withLongTtl(settings));

@@ -2,7 +2,12 @@ import { describe, expect, it } from 'vitest';
 import { History, type ObservedOperation } from '../../../../demo/history.ts';
 import { summaryLines } from '../../../../demo/summary.ts';
 
-function seen(at: number, worker: string, kind: ObservedOperation['kind'], fence: bigint): ObservedOperation {
+function seen(
+  at: number,
+  worker: string,
+  kind: ObservedOperation['kind'],
+  fence: bigint,
+): ObservedOperation {
   return {
     at,
     worker,

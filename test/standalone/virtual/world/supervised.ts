@@ -34,6 +34,8 @@ export class SupervisedWorld extends World {
     this.a.crash();
     const casContext = { api: this.#api, clock: this.#host };
     const { signal } = this.giveUp;
-    return Promise.all(this.notebook.lastTerms().map((term) => giveUpTerm(casContext, term, signal)));
+    return Promise.all(
+      this.notebook.lastTerms().map((term) => giveUpTerm(casContext, term, signal)),
+    );
   }
 }

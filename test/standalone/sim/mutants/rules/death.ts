@@ -5,7 +5,7 @@ export const death: Rules = {
     rule: 'Revoked: the session is dead',
     without: 'Waiters wait forever for a revoked session.',
     file: 'src/session/watched-session.ts',
-    find: "isSessionRevoked(lease) && isSession(lease)",
+    find: 'isSessionRevoked(lease) && isSession(lease)',
     replace: 'false',
     shownBy: { test: 'test/standalone/virtual/death.test.ts' },
   },
@@ -17,8 +17,8 @@ export const death: Rules = {
     replace: 'since + spread',
     also: [
       {
-        find: "this.#deps.clock.now() - since < this.#ttl",
-        replace: "this.#deps.clock.now() < since",
+        find: 'this.#deps.clock.now() - since < this.#ttl',
+        replace: 'this.#deps.clock.now() < since',
       },
     ],
     shownBy: { scenario: 'locks', seeds: [1, 40] },
@@ -32,8 +32,8 @@ export const death: Rules = {
     replace: 'since + this.#ttl / 2 + spread',
     also: [
       {
-        find: "this.#deps.clock.now() - since < this.#ttl",
-        replace: "this.#deps.clock.now() - since < this.#ttl / 2",
+        find: 'this.#deps.clock.now() - since < this.#ttl',
+        replace: 'this.#deps.clock.now() - since < this.#ttl / 2',
       },
     ],
     shownBy: { scenario: 'locks', seeds: [1, 40] },
@@ -60,7 +60,7 @@ export const death: Rules = {
     without:
       "The owner renews between the observer's read and the revocation. It relies on that renewal, but others count the session as dead.",
     file: 'src/session/watched-session.ts',
-    find: "this.#api.replace(revokedLease, { fieldManager: REVOKER.waiter })",
+    find: 'this.#api.replace(revokedLease, { fieldManager: REVOKER.waiter })',
     replace: `
       this.#api.patch(
         this.name,
@@ -98,8 +98,8 @@ export const death: Rules = {
     without:
       'A delayed request adds the entry of a finished attempt, which blocks the lock as long as its process lives.',
     file: 'src/session/watched-session.ts',
-    find: "return this.#abandoned.has(attempt);",
-    replace: "return this.#isDead() && this.#abandoned.has(attempt);",
+    find: 'return this.#abandoned.has(attempt);',
+    replace: 'return this.#isDead() && this.#abandoned.has(attempt);',
     shownBy: { scenario: 'locks', seeds: [1, 40] },
   },
   'try-once-by-server-clock': {
@@ -137,16 +137,16 @@ export const death: Rules = {
     rule: 'A supervisor, or a person who revokes a session, leaves the entry to waiters',
     without: 'The supervisor passes on the locks of its child before their lock-delay is over.',
     file: 'src/supervisor/reclaim.ts',
-    find: "isOwnEntry(entry) && lockDelayOf(entry) === 0",
-    replace: "isOwnEntry(entry)",
+    find: 'isOwnEntry(entry) && lockDelayOf(entry) === 0',
+    replace: 'isOwnEntry(entry)',
     shownBy: { test: 'test/standalone/virtual/lock-delay.test.ts' },
   },
   'sighting-per-wait': {
     rule: 'What a process has seen of a session outlives its attempts',
     without: 'Processes that always wait for less than a TTL never get the lock of a dead holder.',
     file: 'src/session/watched-session.ts',
-    find: "readonly #observation = new Observation();",
-    replace: "#observation = new Observation();",
+    find: 'readonly #observation = new Observation();',
+    replace: '#observation = new Observation();',
     also: [
       {
         find: 'if (this.#followers === 0) this.stop();',
@@ -189,7 +189,7 @@ export const death: Rules = {
     rule: 'The revoker deletes a revoked session',
     without: 'Each process that dies leaves a Lease.',
     file: 'src/session/death-detector.ts',
-    find: "void => this.#deleteLater(lease, keepFor)",
+    find: 'void => this.#deleteLater(lease, keepFor)',
     replace: 'void => undefined',
     shownBy: { test: 'test/standalone/virtual/death.test.ts' },
   },

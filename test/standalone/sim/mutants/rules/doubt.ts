@@ -15,7 +15,7 @@ export const doubt: Rules = {
     without:
       'A release never arrives, but the client assumes that it succeeded. The entry stays, and its session is alive.',
     file: 'src/primitives/lock/release.ts',
-    find: "write: () => writeRelease(target, attempt, record, maySettle)",
+    find: 'write: () => writeRelease(target, attempt, record, maySettle)',
     replace: `
       write: async () => {
         const outcome = await writeRelease(target, attempt, record, maySettle);
@@ -55,7 +55,7 @@ export const doubt: Rules = {
     rule: 'its session lists it in `leasehold.dev/void` and renews at once',
     without: 'Other processes never learn that the attempt was abandoned.',
     file: 'src/session/session.ts',
-    find: "this.#abandoned.size > 0",
+    find: 'this.#abandoned.size > 0',
     replace: 'false',
     shownBy: { scenario: 'doubt', seeds: [1, 60] },
   },
@@ -64,8 +64,8 @@ export const doubt: Rules = {
     without:
       'Each renewal lists every attempt that ever had an unknown outcome, until the API server rejects the Lease as too large.',
     file: 'src/session/session.ts',
-    find: "const MAX_ABANDONED = 256;",
-    replace: "const MAX_ABANDONED = 1e9;",
+    find: 'const MAX_ABANDONED = 256;',
+    replace: 'const MAX_ABANDONED = 1e9;',
     shownBy: { test: 'test/standalone/virtual/doubt.test.ts' },
   },
   'create-sent-again': {
@@ -113,7 +113,7 @@ export const doubt: Rules = {
     without:
       'A process that has not noticed its grant yet abandons the attempt when it is challenged, and then relies on the grant.',
     file: 'src/session/session.ts',
-    find: "if (this.#isFinished(challenged))",
+    find: 'if (this.#isFinished(challenged))',
     replace: `
       const isHeld = this.#attempts.get(challenged)?.onChallenge !== undefined;
       if (!isHeld && challenged.startsWith(this.suffix))
@@ -125,7 +125,7 @@ export const doubt: Rules = {
     without:
       'The process waits behind its own stale entry, because it challenges only other processes.',
     file: 'src/session/sessions.ts',
-    find: "this.ownerOf(entry)?.abandonIfFinished(entry.id);",
+    find: 'this.ownerOf(entry)?.abandonIfFinished(entry.id);',
     replace: `
       {
         const owner = this.ownerOf(entry);
@@ -156,7 +156,7 @@ export const doubt: Rules = {
     without:
       'An etcd restore or a manual edit brings back a released entry. It blocks the lock as long as its process lives.',
     file: 'src/session/session.ts',
-    find: "if (challenged !== undefined) this.#respondToChallenge(challenged);",
+    find: 'if (challenged !== undefined) this.#respondToChallenge(challenged);',
     replace: '',
     shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
   },
@@ -164,7 +164,7 @@ export const doubt: Rules = {
     rule: 'the owner abandons the attempt unless it is current',
     without: 'A challenged holder keeps working, but other processes treat its entry as dead.',
     file: 'src/session/session.ts',
-    find: "this.#isFinished(challenged)",
+    find: 'this.#isFinished(challenged)',
     replace: 'challenged.startsWith(this.suffix)',
     shownBy: { scenario: 'locks', seeds: [1, 40] },
   },
@@ -172,7 +172,7 @@ export const doubt: Rules = {
     rule: 'the owner reads the record, and has lost the lock if that does not name it',
     without: 'A holder that does not watch its lock never learns that it was released by force.',
     file: 'src/primitives/lock/holder-entry.ts',
-    find: "grant.attempt.onChallenge = () => void this.#reread();",
+    find: 'grant.attempt.onChallenge = () => void this.#reread();',
     replace: '',
     shownBy: { test: 'test/standalone/virtual/release-by-force.test.ts' },
   },

@@ -82,7 +82,7 @@ export const elections: Rules = {
       'The validity of a term that was won long ago is measured from when the candidate discovers it.',
     file: 'src/primitives/election/campaign.ts',
     find: 'isOver ? undefined : { lease, sentAt }',
-    replace: "{ lease, sentAt: context.deps.clock.now() }",
+    replace: '{ lease, sentAt: context.deps.clock.now() }',
     shownBy: { test: 'test/standalone/virtual/election.test.ts' },
   },
   'term-recognised-by-identity': {
@@ -91,7 +91,8 @@ export const elections: Rules = {
       'A candidate finds its identity in the Lease from a term that it has lost, and leads although others may take over.',
     file: 'src/primitives/election/campaign.ts',
     find: "this.#unconfirmedWrites.get(lease?.spec?.acquireTime ?? '')",
-    replace: "this.#unconfirmedWrites.get(lease?.spec?.acquireTime ?? '') ?? context.deps.clock.now()",
+    replace:
+      "this.#unconfirmedWrites.get(lease?.spec?.acquireTime ?? '') ?? context.deps.clock.now()",
     shownBy: { scenario: 'elections', seeds: [1, 40] },
   },
   'term-without-margin': {
@@ -132,7 +133,7 @@ export const elections: Rules = {
     without:
       'A leader keeps relying on its term until the response to its release, although the release may already be stored.',
     file: 'src/primitives/election/term-lease.ts',
-    find: "await this.#keepAlive.end();",
+    find: 'await this.#keepAlive.end();',
     replace: '',
     also: [
       {
@@ -218,8 +219,8 @@ export const elections: Rules = {
     rule: 'It first leaves this to a better candidate, if one is listed, for two `retryPeriod`',
     without: 'A listed candidate that cannot lead keeps all others from leading.',
     file: 'src/primitives/election/preemption.ts',
-    find: "!this.#hasDeferred && (await this.#isHigherPriorityListed())",
-    replace: "await this.#isHigherPriorityListed()",
+    find: '!this.#hasDeferred && (await this.#isHigherPriorityListed())',
+    replace: 'await this.#isHigherPriorityListed()',
     shownBy: { test: 'test/standalone/virtual/priorities.test.ts' },
   },
   'sick-candidate-leads': {

@@ -45,8 +45,8 @@ export const fencing: Rules = {
     rule: 'at 65,535 the process releases the lock',
     without: 'Turn 65,536 has the token of the next grant.',
     file: 'src/primitives/lock/holder-entry.ts',
-    find: "this.valid && this.#turns < MAX_TURNS",
-    replace: "this.valid && this.#turns < MAX_TURNS * 16n",
+    find: 'this.valid && this.#turns < MAX_TURNS',
+    replace: 'this.valid && this.#turns < MAX_TURNS * 16n',
     shownBy: { test: 'test/standalone/virtual/cohort.test.ts' },
   },
   'term-fence-by-transitions': {
@@ -128,7 +128,7 @@ export const fencing: Rules = {
     rule: 'A patch that removes a holder names an attempt whose release was sent',
     without: 'A client that cancels a wait removes the holder.',
     file: 'src/primitives/lock/release.ts',
-    find: "const outcome = await removeEntries(target, attempt, record.uid);",
+    find: 'const outcome = await removeEntries(target, attempt, record.uid);',
     replace: `
       const [holder] = record.holders;
       if (holder) await removeEntries(target, { ...attempt, id: holder.id }, record.uid);
@@ -148,8 +148,8 @@ export const fencing: Rules = {
     rule: 'the client reads the Lease every 2 to 15 s until the watch has shown it',
     without: 'Behind a proxy that holds back watches, a waiter learns of its grant after minutes.',
     file: 'src/kube/lease/fallback-poller.ts',
-    find: "const MAX_WATCH_LAG_MS = 2_000;",
-    replace: "const MAX_WATCH_LAG_MS = 1e12;",
+    find: 'const MAX_WATCH_LAG_MS = 2_000;',
+    replace: 'const MAX_WATCH_LAG_MS = 1e12;',
     shownBy: { test: 'test/standalone/virtual/watch-dialects.test.ts' },
   },
 };

@@ -5,7 +5,7 @@ export const groups: Rules = {
     rule: 'Each member observes the sessions of the next two',
     without: 'A dead process stays a member, and its shards have no owner.',
     file: 'src/primitives/group/neighbors.ts',
-    find: "others.slice(0, limit)",
+    find: 'others.slice(0, limit)',
     replace: '[]',
     shownBy: { scenario: 'shards', seeds: [1, 10] },
   },
@@ -22,7 +22,7 @@ export const groups: Rules = {
     rule: 'The present owner works until somebody waits',
     without: 'A shard is idle until its next owner takes it.',
     file: 'src/primitives/shards/shard-worker.ts',
-    find: "if (!this.isOwner && !isMember) {",
+    find: 'if (!this.isOwner && !isMember) {',
     replace: 'if (!this.#moving) {',
     shownBy: { test: 'test/standalone/virtual/shards.test.ts' },
   },
@@ -39,8 +39,8 @@ export const groups: Rules = {
     without:
       'A wait is rejected as a deadlock because of another wait that has ended, but that its session and entry still show.',
     file: 'src/primitives/lock/deadlock-watch.ts',
-    find: "const RENEWALS_FOR_PROOF = 3;",
-    replace: "const RENEWALS_FOR_PROOF = 0;",
+    find: 'const RENEWALS_FOR_PROOF = 3;',
+    replace: 'const RENEWALS_FOR_PROOF = 0;',
     shownBy: { test: 'test/standalone/virtual/deadlock.test.ts' },
   },
   'deadlock-of-what-is-not-awaited': {

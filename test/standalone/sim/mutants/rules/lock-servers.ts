@@ -7,8 +7,8 @@ export const lockServers: Rules = {
     without:
       'A server that is cut off from the API servers confirms locks that the next owner grants to others.',
     file: 'src/lock-server/server/connection.ts',
-    find: "this.#owner.ownsAll(partitionMask)",
-    replace: "this.#owner.ownsAll(0)",
+    find: 'this.#owner.ownsAll(partitionMask)',
+    replace: 'this.#owner.ownsAll(0)',
     shownBy: { test: 'test/standalone/unit/server-connection.test.ts' },
   },
   'server-answers-after-its-release': {
@@ -45,8 +45,8 @@ export const lockServers: Rules = {
     without:
       'The server crashes before it has listed a holder, and the next owner grants the lock to another client.',
     file: 'src/lock-server/server/admission.ts',
-    find: "if (this.#registry.add(client)) {",
-    replace: "if (this.#registry.add(client) || this.#registry) {",
+    find: 'if (this.#registry.add(client)) {',
+    replace: 'if (this.#registry.add(client) || this.#registry) {',
     shownBy: { test: 'test/standalone/virtual/lock-server-crash.test.ts' },
   },
   'server-lets-some-messages-pass': {
@@ -55,7 +55,7 @@ export const lockServers: Rules = {
       'A client requests a lock and cancels. The server handles the cancellation first, and grants a lock that is never released.',
     file: 'src/lock-server/server/admission.ts',
     find: 'if (waiting) {',
-    replace: "if (waiting && requestsLocks(message)) {",
+    replace: 'if (waiting && requestsLocks(message)) {',
     shownBy: { test: 'test/standalone/unit/server-host.test.ts' },
   },
   'server-ignores-the-list-under-way': {
@@ -63,7 +63,7 @@ export const lockServers: Rules = {
     without:
       'A client returns while a list without it is being written. The server crashes, and other clients get its locks.',
     file: 'src/lock-server/server/client-registry.ts',
-    find: "!this.#inFlight?.names || isListedWithAnyLock(this.#inFlight.names, client)",
+    find: '!this.#inFlight?.names || isListedWithAnyLock(this.#inFlight.names, client)',
     replace: 'true',
     shownBy: { test: 'test/standalone/unit/server-named.test.ts' },
   },
@@ -80,8 +80,8 @@ export const lockServers: Rules = {
     without:
       'A client gets another lock after a while. The server crashes, and the next one grants that lock to others.',
     file: 'src/lock-server/server/client-registry.ts',
-    find: "clientLocks !== undefined && clientLocks.held === undefined",
-    replace: "clientLocks !== undefined",
+    find: 'clientLocks !== undefined && clientLocks.held === undefined',
+    replace: 'clientLocks !== undefined',
     shownBy: { test: 'test/standalone/virtual/quiet-clients.test.ts' },
   },
   'server-lists-what-quiet-clients-hold': {
@@ -101,8 +101,8 @@ export const lockServers: Rules = {
     without:
       'A client has still not reported what it holds, and is listed without locks. If this owner crashes, too, others get them.',
     file: 'src/lock-server/server/admission.ts',
-    find: "if (this.#checkedAt === undefined) return;",
-    replace: "this.#checkedAt ??= clock.now();",
+    find: 'if (this.#checkedAt === undefined) return;',
+    replace: 'this.#checkedAt ??= clock.now();',
     shownBy: { test: 'test/standalone/virtual/quiet-clients.test.ts' },
   },
   'server-takes-the-list-for-removed': {
@@ -110,7 +110,7 @@ export const lockServers: Rules = {
     without:
       'The server crashes, and the next owner finds the old list, which lacks the newer clients.',
     file: 'src/lock-server/server/client-registry.ts',
-    find: "if (this.#stored && !isListedWithAnyLock(this.#stored, client)) return false;",
+    find: 'if (this.#stored && !isListedWithAnyLock(this.#stored, client)) return false;',
     replace: `
       if (this.#inFlight && !this.#inFlight.names) return true;
       if (this.#stored && !isListedWithAnyLock(this.#stored, client)) return false;
@@ -130,7 +130,7 @@ export const lockServers: Rules = {
     without:
       'A server that stops soon after a crash lists only the clients that have reconnected. The next owner grants the locks of the others.',
     file: 'src/lock-server/server/partition.ts',
-    find: "if (this.isRecovering && !this.#recovery) return undefined;",
+    find: 'if (this.isRecovering && !this.#recovery) return undefined;',
     replace: '',
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
@@ -177,8 +177,8 @@ export const lockServers: Rules = {
     without:
       'A paused process reads an old response, and relies on its locks for longer than the server keeps them.',
     file: 'src/lock-server/client/partition-client.ts',
-    find: "sentAt + VALIDITY_FRACTION * this.connection.ttl",
-    replace: "this.clock.now() + VALIDITY_FRACTION * this.connection.ttl",
+    find: 'sentAt + VALIDITY_FRACTION * this.connection.ttl',
+    replace: 'this.clock.now() + VALIDITY_FRACTION * this.connection.ttl',
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
   'served-hold-without-session': {
@@ -211,8 +211,8 @@ export const lockServers: Rules = {
     rule: 'The server forgets a client, and frees its locks, when it has read nothing from it for the longest TTL',
     without: 'Another process gets the lock while the client still relies on the last response.',
     file: 'src/lock-server/server/partition-host.ts',
-    find: "now - client.lastMessageAt >= this.#options.ttl",
-    replace: "now - client.lastMessageAt >= this.#options.ttl / 2",
+    find: 'now - client.lastMessageAt >= this.#options.ttl',
+    replace: 'now - client.lastMessageAt >= this.#options.ttl / 2',
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
   'server-promise-forgotten': {
@@ -228,8 +228,8 @@ export const lockServers: Rules = {
     rule: 'A missing session and a closed connection prove nothing',
     without: 'Somebody deletes the session of a living client, and others get its locks at once.',
     file: 'src/lock-server/server/serve.ts',
-    find: "const WATCH_TTL_SECONDS = 3_600;",
-    replace: "const WATCH_TTL_SECONDS = 0;",
+    find: 'const WATCH_TTL_SECONDS = 3_600;',
+    replace: 'const WATCH_TTL_SECONDS = 0;',
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
   'server-grants-before-recovery': {
@@ -245,7 +245,7 @@ export const lockServers: Rules = {
     rule: 'The recovery ends earlier when every client on the list has sent a hello or a goodbye, or is proven dead',
     without: 'In a rolling update, clients that find the next owner late lose their locks.',
     file: 'src/lock-server/server/recovery-state.ts',
-    find: "if (clientLocks.held?.size === 0) continue;",
+    find: 'if (clientLocks.held?.size === 0) continue;',
     replace: 'continue;',
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
@@ -311,7 +311,7 @@ export const lockServers: Rules = {
     without:
       'Servers stop one after the other, and a client that has reached none of them loses its locks to others.',
     file: 'src/lock-server/server/partition.ts',
-    find: "new Map(this.#recovery?.clients)",
+    find: 'new Map(this.#recovery?.clients)',
     replace: 'new Map()',
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
@@ -370,7 +370,7 @@ export const lockServers: Rules = {
     without:
       'A connection breaks while a grant is in flight, and the client waits forever for a lock that it holds.',
     file: 'src/lock-server/server/partition.ts',
-    find: "this.#sendGrant(known);",
+    find: 'this.#sendGrant(known);',
     replace: ';',
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
@@ -388,13 +388,13 @@ export const lockServers: Rules = {
     without:
       'A client is cut off from the owner of its lock, and relies on the lock because another server responds.',
     file: 'src/lock-server/client/service.ts',
-    find: "if (partitionClient?.connection === connection) partitionClient.confirmed(sentAt, epoch);",
-    replace: "for (const each of this.#partitions) each.confirmed(sentAt, epoch);",
+    find: 'if (partitionClient?.connection === connection) partitionClient.confirmed(sentAt, epoch);',
+    replace: 'for (const each of this.#partitions) each.confirmed(sentAt, epoch);',
     also: [
       {
         file: 'src/lock-server/client/partition-client.ts',
-        find: "epoch !== this.#epoch || !this.#isHelloAcked",
-        replace: "!this.#isHelloAcked",
+        find: 'epoch !== this.#epoch || !this.#isHelloAcked',
+        replace: '!this.#isHelloAcked',
       },
     ],
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
@@ -404,8 +404,8 @@ export const lockServers: Rules = {
     without:
       'A server grants a lock and then loses its partition. The grant arrives late, when another client holds the lock.',
     file: 'src/lock-server/client/service.ts',
-    find: "if (partitionClient?.connection === connection) partitionClient.handleMessage(message);",
-    replace: "partitionClient?.handleMessage(message);",
+    find: 'if (partitionClient?.connection === connection) partitionClient.handleMessage(message);',
+    replace: 'partitionClient?.handleMessage(message);',
     shownBy: { test: 'test/standalone/virtual/server-faults.test.ts' },
   },
   'served-grant-without-validity': {

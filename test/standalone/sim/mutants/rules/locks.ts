@@ -85,7 +85,12 @@ export const locks: Rules = {
     file: 'src/primitives/lock/acquisition.ts',
     find: 'const POLL_MS = 60_000;',
     replace: 'const POLL_MS = 1e12;',
-    also: [{ find: "const POLL_FIRST_WAITER_MS = 12_000;", replace: "const POLL_FIRST_WAITER_MS = 1e12;" }],
+    also: [
+      {
+        find: 'const POLL_FIRST_WAITER_MS = 12_000;',
+        replace: 'const POLL_FIRST_WAITER_MS = 1e12;',
+      },
+    ],
     shownBy: { test: 'test/standalone/virtual/record.test.ts' },
   },
   'dead-are-kept': {
@@ -174,8 +179,8 @@ export const locks: Rules = {
     without:
       'If a controller edits the lock all the time, a holder that has released stays in the record.',
     file: 'src/primitives/lock/release.ts',
-    find: "const MAX_REJECTIONS = 5;",
-    replace: "const MAX_REJECTIONS = 1e9;",
+    find: 'const MAX_REJECTIONS = 5;',
+    replace: 'const MAX_REJECTIONS = 1e9;',
     shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
   },
   'withdrawal-removes-holder': {
@@ -229,7 +234,7 @@ export const locks: Rules = {
     rule: 'If it rejects a DELETE for a dead holder, the client removes the entries first',
     without: 'In a guarded namespace, the record of a dead holder is never deleted.',
     file: 'src/kube/lease/write-record.ts',
-    find: "guardRequiresEmpty(outcome.message)",
+    find: 'guardRequiresEmpty(outcome.message)',
     replace: 'false',
     shownBy: { test: 'test/standalone/virtual/revoke.test.ts' },
   },

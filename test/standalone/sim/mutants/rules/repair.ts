@@ -17,7 +17,7 @@ export const repair: Rules = {
     without:
       'Two people change the number of permits. The second one undoes the change of the first without seeing it.',
     file: 'src/primitives/lock/resize.ts',
-    find: "!isSameResizing(record?.resized, snapshot.record?.resized)",
+    find: '!isSameResizing(record?.resized, snapshot.record?.resized)',
     replace: 'false',
     shownBy: { test: 'test/standalone/virtual/resize.test.ts' },
   },
@@ -49,7 +49,7 @@ export const repair: Rules = {
     without:
       'The lock is released by force before the holder has seen its grant. Two processes hold it until the next event.',
     file: 'src/primitives/lock/holder-entry.ts',
-    find: "soon(this.#checkRecord);",
+    find: 'soon(this.#checkRecord);',
     replace: '',
     shownBy: { test: 'test/standalone/virtual/by-hand.test.ts' },
   },

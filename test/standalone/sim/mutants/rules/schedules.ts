@@ -46,7 +46,7 @@ export const schedules: Rules = {
     without:
       'A process stops and does not run its tick. Its late request may still write the run, so nobody else runs the tick.',
     file: 'src/primitives/schedule/begin.ts',
-    find: "(await rollBack(target, record, attempt, signal))",
+    find: '(await rollBack(target, record, attempt, signal))',
     replace: 'true',
     shownBy: { test: 'test/standalone/virtual/scheduled-work.test.ts' },
   },
@@ -71,7 +71,7 @@ export const schedules: Rules = {
     without: 'Work relies on its run for longer than others wait for it.',
     file: 'src/primitives/schedule/begin.ts',
     find: "if (!entered && read.kind === 'done') sentAt = readAt;",
-    replace: "sentAt = Math.max(readAt, deps.clock.now());",
+    replace: 'sentAt = Math.max(readAt, deps.clock.now());',
     shownBy: { test: 'test/standalone/virtual/scheduled-work.test.ts' },
   },
   'end-of-another-run': {
@@ -110,7 +110,7 @@ export const schedules: Rules = {
     rule: 'No tick begins while the annotation `schedule.leasehold.dev/paused` is there',
     without: 'A job runs although somebody has paused it.',
     file: 'src/primitives/schedule/begin.ts',
-    find: "isScheduledTick && isSkipped(record, pendingRun.tick)",
+    find: 'isScheduledTick && isSkipped(record, pendingRun.tick)',
     replace: 'false',
     shownBy: { test: 'test/standalone/virtual/job-pause-and-trigger.test.ts' },
   },

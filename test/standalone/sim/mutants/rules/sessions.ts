@@ -5,7 +5,7 @@ export const sessions: Rules = {
     rule: 'Clients never compare clocks of different machines',
     without: "If a live leader's wall clock is behind, its last renewal looks expired.",
     file: 'src/primitives/election/campaign.ts',
-    find: "const since = this.#observation.update(lease, this.#now);",
+    find: 'const since = this.#observation.update(lease, this.#now);',
     replace: `
       const seen = this.#observation.update(lease, this.#now);
       const { clock } = this.#candidate.context.deps;
@@ -18,7 +18,7 @@ export const sessions: Rules = {
     rule: 'Clients never compare clocks of different machines',
     without: "If the wall clock of a session's owner is behind, its last renewal looks expired.",
     file: 'src/session/watched-session.ts',
-    find: "this.#observation.observe(heartbeat(lease, this.uid), this.#deps.clock.now());",
+    find: 'this.#observation.observe(heartbeat(lease, this.uid), this.#deps.clock.now());',
     replace: `
       const { clock } = this.#deps;
       const renewedAt = Date.parse(lease?.spec?.renewTime ?? '');
@@ -32,7 +32,7 @@ export const sessions: Rules = {
     without:
       'A session is revoked before its process has confirmed it. The process keeps renewing it while others treat it as dead, so a lock has two holders.',
     file: 'src/session/sessions.ts',
-    find: "isSessionRevoked(confirmed.body)",
+    find: 'isSessionRevoked(confirmed.body)',
     replace: 'false',
     shownBy: { test: 'test/standalone/virtual/doubt.test.ts' },
   },
@@ -136,7 +136,7 @@ export const sessions: Rules = {
     rule: 'a step of the wall clock does not',
     without: 'If the wall clock is set back, the session is valid for longer than others wait.',
     file: 'src/session/keep-alive.ts',
-    find: "this.#clock = deps.clock;",
+    find: 'this.#clock = deps.clock;',
     replace: `
       this.#clock = deps.clock;
       this.wallAtZero = deps.clock.wall() - deps.clock.now();
@@ -165,8 +165,8 @@ export const sessions: Rules = {
     without:
       'A caller releases a lost lock immediately, and others get it while the work is still stopping.',
     file: 'src/primitives/lock/cohort.ts',
-    find: "hold.isWorkOver && !this.#isClosed",
-    replace: "!this.#isClosed",
+    find: 'hold.isWorkOver && !this.#isClosed',
+    replace: '!this.#isClosed',
     shownBy: { test: 'test/standalone/virtual/deleted-session.test.ts' },
   },
   'expired-session-ended-at-close': {

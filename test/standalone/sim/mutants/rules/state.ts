@@ -5,8 +5,8 @@ export const state: Rules = {
     rule: 'The record names the write: it was done',
     without: 'The response to a write is lost, and the writer adds its value again.',
     file: 'src/primitives/state/batch.ts',
-    find: "own?.sequence === write.sequence",
-    replace: "own?.sequence === write.sequence && this.#kind.needsOwnWrite === true",
+    find: 'own?.sequence === write.sequence',
+    replace: 'own?.sequence === write.sequence && this.#kind.needsOwnWrite === true',
     shownBy: { scenario: 'shared', seeds: [1, 20], breaks: ['counted-once', 'passed-early'] },
   },
   'lost-write-is-left': {
@@ -31,7 +31,7 @@ export const state: Rules = {
     without:
       'A party that has left a barrier arrives there when the API server is reachable again.',
     file: 'src/primitives/state/batch.ts',
-    find: "({ isOver, cancelReason }) => !isOver && !cancelReason",
+    find: '({ isOver, cancelReason }) => !isOver && !cancelReason',
     replace: '({ isOver }) => !isOver',
     shownBy: { test: 'test/standalone/virtual/barrier.test.ts' },
   },
@@ -79,7 +79,7 @@ export const state: Rules = {
     rule: 'An arrival that may or may not be stored is abandoned',
     without: 'A party gives up, and others pass the barrier as if it had arrived.',
     file: 'src/primitives/state/arrival.ts',
-    find: "if (this.#mayBeRecorded)",
+    find: 'if (this.#mayBeRecorded)',
     replace: 'if (false)',
     shownBy: { test: 'test/standalone/virtual/barrier.test.ts' },
   },

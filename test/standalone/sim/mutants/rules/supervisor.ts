@@ -5,8 +5,8 @@ export const supervisor: Rules = {
     rule: "settles these locks with the child's entries as dead",
     without: 'If the lock has passed to another process meanwhile, the supervisor takes it away.',
     file: 'src/supervisor/reclaim.ts',
-    find: "const isOwnEntry = belongsTo(session);",
-    replace: "const isOwnEntry = (_: Entry): boolean => true;",
+    find: 'const isOwnEntry = belongsTo(session);',
+    replace: 'const isOwnEntry = (_: Entry): boolean => true;',
     shownBy: { scenario: 'supervisor', seeds: [1, 40] },
   },
   'supervisor-writes-the-latest-version': {
@@ -14,7 +14,7 @@ export const supervisor: Rules = {
     without:
       'A cache still shows the dead process as the holder, and the supervisor undoes later grants.',
     file: 'src/admin/repair/revoke.ts',
-    find: "write: async () => (await writeRecord(casContext, record, settlement, fieldManager)).outcome,",
+    find: 'write: async () => (await writeRecord(casContext, record, settlement, fieldManager)).outcome,',
     replace: `
       write: async () => {
         const read = await casContext.api.get(lease.metadata.name);
@@ -50,8 +50,8 @@ export const supervisor: Rules = {
     without:
       'A CREATE that arrives later still names a missing session, which proves nothing for a TTL.',
     file: 'src/supervisor/reclaim.ts',
-    find: "revokedLease && !isNeeded",
-    replace: "revokedLease",
+    find: 'revokedLease && !isNeeded',
+    replace: 'revokedLease',
     shownBy: { test: 'test/standalone/virtual/supervisor.test.ts' },
   },
   'supervisor-gives-up-any-term': {
