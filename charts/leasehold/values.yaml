@@ -28,7 +28,7 @@ operator:
   enabled: true
   # One leads, the others stand by.
   replicas: 2
-  # Namespaces to look after. Default: all.
+  # Namespaces to watch. Default: all.
   namespaces: []
   # Creates the Lease of its election. False for Argo CD.
   createLease: true

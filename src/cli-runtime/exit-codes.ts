@@ -70,7 +70,7 @@ export type ExitCodeHelp = readonly [code: string, meaning: string];
 const COMMON: readonly ExitCodeHelp[] = [
   ['64', 'wrong usage'],
   ['69', 'the API server cannot be reached'],
-  ['70', 'unexpected answer of the API server, or leasehold itself failed'],
+  ['70', 'unexpected response from the API server, or leasehold itself failed'],
   ['77', 'not permitted, or not authenticated'],
   ['78', 'the kubeconfig is missing or wrong'],
 ];

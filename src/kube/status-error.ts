@@ -44,7 +44,7 @@ function explainUnknown({ error, status }: Unknown): string {
   if (isRedirect(status)) {
     return `leasehold does not follow redirects (${textOf(error)}); check the address of the API server, or log in again if that is a login page`;
   }
-  return `the API server did not answer (${textOf(error)}); check its address and the network`;
+  return `the API server did not respond (${textOf(error)}); check its address and the network`;
 }
 
 /**

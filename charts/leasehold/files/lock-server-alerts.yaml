@@ -15,15 +15,15 @@
   labels:
     severity: critical
   annotations:
-    summary: '{{ $value }} of 16 parts of lock server {{ $labels.server }} in {{ $labels.namespace }} have no owner'
-    description: Nobody gets the locks of these parts.
+    summary: '{{ $value }} of 16 partitions of lock server {{ $labels.server }} in {{ $labels.namespace }} have no owner'
+    description: Locks in these partitions cannot be acquired.
 - alert: LeaseholdServerRecovering
   expr: sum by (namespace, server) (leasehold_server_recovering) > 0
   for: 3m
   labels:
     severity: warning
   annotations:
-    summary: '{{ $value }} of 16 parts of lock server {{ $labels.server }} in {{ $labels.namespace }} grant nothing after a takeover'
+    summary: '{{ $value }} of 16 partitions of lock server {{ $labels.server }} in {{ $labels.namespace }} grant nothing after a takeover'
     description: That lasts seconds, unless servers crash again and again.
 - alert: LeaseholdServerLocksLost
   expr: round(sum by (namespace, server) (increase(leasehold_server_lost_locks_total[15m]))) > 0

@@ -2,7 +2,7 @@
 name: ''
 # Namespace of the servers and of their applications. Default: that of the release.
 namespace: ''
-# Two or more. Each owns a part of the locks. `null`: an autoscaler decides.
+# Two or more. Each owns some partitions of the locks. `null`: an autoscaler decides.
 replicas: 3
 # How long others wait for a silent server: whole seconds.
 ttl: 5s

@@ -228,7 +228,7 @@ export function deadlockFinding({ proof, members }: DeadlockView): ProblemFindin
     check: 'deadlock',
     level: proof === 'possible' ? 'warning' : 'bad',
     message: `deadlock (${proof}): ${listed(waits, MAX_NAMED_WAITS)}`,
-    remedy: `restart just one of these processes, and the others can continue: ${end}`,
+    remedy: `replace only one of these processes, and the others can continue: ${end}`,
     data: { namespace, proof, locks: members.map(({ holds }) => holds.name) },
   };
 }

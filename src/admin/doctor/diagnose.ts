@@ -158,7 +158,7 @@ async function checkAllLeases(
         remedy:
           error.code === 'FORBIDDEN'
             ? 'add that rule, or ask somebody who may list Leases to run this'
-            : 'run it again once the API server answers',
+            : 'run it again once the API server responds',
       },
     ];
   }

@@ -134,7 +134,7 @@ function connectToProxy(proxy: URL, tls: ConnectionOptions): Socket {
  */
 async function openTunnel(socket: Socket, proxy: URL, target: Target | undefined): Promise<void> {
   const onTimeout = (): void =>
-    void socket.destroy(new Error(`no answer within ${String(TUNNEL_TIMEOUT_MS / 1_000)} s`));
+    void socket.destroy(new Error(`no response within ${String(TUNNEL_TIMEOUT_MS / 1_000)} s`));
   socket.setTimeout(TUNNEL_TIMEOUT_MS, onTimeout);
   const broken = new Promise<never>((_, reject) => {
     socket.on('error', reject);
@@ -168,7 +168,7 @@ async function openByHttp(socket: Socket, proxy: URL, { host, port }: Target): P
     );
     request.end();
   });
-  if (!status.startsWith('2')) throw new Error(`the proxy answered ${status}`);
+  if (!status.startsWith('2')) throw new Error(`the proxy responded with ${status}`);
 }
 
 /** The header with the credentials in the address of an http or https proxy. */

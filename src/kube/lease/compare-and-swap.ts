@@ -205,7 +205,7 @@ function timeoutError(failure: Failure, name: string, inDoubt: boolean): Leaseho
     const cause = failure.kind === 'unknown' ? failure.error : undefined;
     return new LeaseholdError(
       'API_UNREACHABLE',
-      `the write of Lease ${name} was sent but got no response: it may have been applied, so check before you try again`,
+      `the write of Lease ${name} was sent but got no response: its outcome is unknown, so check before you try again`,
       { cause },
     );
   }

@@ -164,7 +164,7 @@ export class SharedConnections {
       } else if (connection.streams === 0) {
         session.close();
       } else if (!isAcknowledged) {
-        session.destroy(new Error('the connection is dead: it did not answer a ping'));
+        session.destroy(new Error('the connection is dead: it did not respond to a ping'));
       } else {
         isAcknowledged = false;
         session.ping(() => {

@@ -170,7 +170,7 @@ export class Transport implements Requests {
       return notSent(asError(error));
     }
     const cancelTimer = this.#clock.schedule(left, () => {
-      cancel(new Error('no answer before the deadline'));
+      cancel(new Error('no response before the deadline'));
       this.#sockets.dropIdle(lane);
     });
     const abort = (): void => cancel(new Error('aborted'));

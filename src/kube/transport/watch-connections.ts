@@ -71,7 +71,7 @@ export class WatchConnections {
       cancel(error);
     };
     const cancelTimer = this.#clock.schedule(until - this.#clock.now(), () =>
-      giveUp(new Error('no answer before the deadline')),
+      giveUp(new Error('no response before the deadline')),
     );
     const abort = (): void => giveUp(new Error('aborted'));
     signal.addEventListener('abort', abort, { once: true });

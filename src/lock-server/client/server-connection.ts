@@ -233,7 +233,7 @@ export class ServerConnection {
   /** Closes an unresponsive connection, so that the client reconnects. */
   #closeUnresponsive(): void {
     this.#channel?.destroy();
-    this.#closed('the server does not answer');
+    this.#closed('the server does not respond');
   }
 
   readonly #flush = (): void => {

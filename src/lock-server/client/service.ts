@@ -220,7 +220,7 @@ export class Service {
     return {
       servers: [...this.#connections.values()].map(({ endpoint, isReady, lastError }) => ({
         address: endpoint.address,
-        trouble: isReady ? undefined : (lastError ?? 'no answer'),
+        trouble: isReady ? undefined : (lastError ?? 'no response'),
       })),
       partitions: this.#partitions.flatMap(({ connection, number }) =>
         connection ? [number] : [],

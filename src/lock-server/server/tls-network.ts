@@ -71,7 +71,7 @@ export function dial(
   const socket = builtins.tls.connect(options);
   // Fallback for runtimes that do not support `onread`.
   socket.on('data', (bytes: Buffer) => listener.received(decoder.write(bytes)));
-  const timeoutMessage = `no answer, as if a NetworkPolicy forbids it: ${SEE_MESHES}`;
+  const timeoutMessage = `no response, as if a NetworkPolicy forbids it: ${SEE_MESHES}`;
   const timer = setTimeout(() => socket.destroy(new Error(timeoutMessage)), CONNECT_MS);
   let isHandshaking = false;
   socket.once('connect', () => (isHandshaking = true));

@@ -56,7 +56,7 @@ export class Metrics {
   );
   readonly #requests = this.#counter(
     'leasehold_api_requests_total',
-    'Requests to the API server, by verb and status code; none if no answer came.',
+    'Requests to the API server, by verb and status code; none if there was no response.',
     { verb: [], code: [] },
   );
   readonly #failures = this.#counter(

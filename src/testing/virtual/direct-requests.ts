@@ -70,7 +70,7 @@ export class DirectRequests implements Requests {
       };
       const abort = (): void => settle(unknown('aborted'));
       const cancelDeadline = host.schedule(deadline, () =>
-        settle(unknown('no answer before the deadline')),
+        settle(unknown('no response before the deadline')),
       );
       signal?.addEventListener('abort', abort, { once: true });
       host.run(() => {

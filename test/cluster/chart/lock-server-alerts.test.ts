@@ -63,7 +63,7 @@ testAlerts('operator.enabled=false,lockServers[0].name=orders', 'shop', start, {
       world.server('server-c');
     },
     labels: { ...labels, severity: 'critical' },
-    summary: 'of 16 parts of lock server orders in shop have no owner',
+    summary: 'of 16 partitions of lock server orders in shop have no owner',
   },
   LeaseholdServerRecovering: {
     // This server's long TTL makes recovery take minutes. It fails together with a client that holds locks in all
@@ -84,7 +84,7 @@ testAlerts('operator.enabled=false,lockServers[0].name=orders', 'shop', start, {
       server.crash();
     },
     labels: { ...labels, severity: 'warning' },
-    summary: 'of 16 parts of lock server orders in shop grant nothing after a takeover',
+    summary: 'of 16 partitions of lock server orders in shop grant nothing after a takeover',
   },
   LeaseholdServerLocksLost: {
     fault: (scene) => disconnectHolder(scene, 30),

@@ -149,7 +149,7 @@ describe('when the Pods of lock servers are not directly reachable', () => {
     expect(toOther).toMatchObject({ code: 69 });
     expect(toOther.errors).toMatch(/127\.0\.0\.1:\d+: cut off before TLS began/);
     expect(inPod).toMatchObject({ code: 69 });
-    expect(inPod.errors).toMatch(/127\.0\.0\.1:\d+: no answer, as if a NetworkPolicy forbids it/);
+    expect(inPod.errors).toMatch(/127\.0\.0\.1:\d+: no response, as if a NetworkPolicy forbids it/);
     expect(outside.forwarding.requests).toHaveLength(before);
   });
 });

@@ -74,7 +74,7 @@ test('watch resumes after an API server restart without repeating changes', asyn
   await program.printed(/of-before/);
   const { port } = server;
   await server.stop();
-  await program.printedToStderr(/the API server did not answer/);
+  await program.printedToStderr(/the API server did not respond/);
   server = await ApiServer.start({ port, state: server.state() });
   elect('after');
   await program.printed(/of-after/);

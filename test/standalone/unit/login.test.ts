@@ -21,7 +21,7 @@ function expectLoginHint(failure: Failure): void {
   const { message } = errorOf(failure, 'list Leases');
   expect(needsLogin(failure)).toBe(true);
   expect(message).toContain('log in again');
-  expect(message).not.toContain('did not answer');
+  expect(message).not.toContain('did not respond');
 }
 
 describe('an expired login', () => {

@@ -161,7 +161,7 @@ describe('the garbage collector', () => {
     intercept(requests, (request, send) => {
       const isLook = isUnreadable && request.query?.['labelSelector']?.startsWith('!') === true;
       if (isLook) isUnreadable = false;
-      return isLook ? Promise.resolve(noResponse(new Error('no answer'))) : send();
+      return isLook ? Promise.resolve(noResponse(new Error('no response'))) : send();
     });
     await world.time.advance(3 * 3_600_000);
     expect(isUnreadable).toBe(false);

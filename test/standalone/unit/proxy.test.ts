@@ -196,7 +196,7 @@ describe('a proxy', () => {
       if (socket.timeout) socket.emit('timeout');
     const outcome = await first;
     expect(outcome).toMatchObject({ kind: 'unknown', sent: false });
-    expect((outcome as { error: Error }).error.message).toMatch(/^proxy http:.* no answer/);
+    expect((outcome as { error: Error }).error.message).toMatch(/^proxy http:.* no response/);
     const second = transport.request(write);
     await expect.poll(() => proxy.targets).toHaveLength(2);
     transport.close();

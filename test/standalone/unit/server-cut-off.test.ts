@@ -26,7 +26,7 @@ function outside(servers: StatusEntry[], ...reachable: string[]) {
   const dial = ({ address }: Endpoint, listener: ChannelListener) => {
     queueMicrotask(() => {
       if (reachable.includes(address)) listener.opened?.();
-      else listener.closed('no answer');
+      else listener.closed('no response');
     });
     const ignore = (): void => undefined;
     return {
@@ -63,7 +63,7 @@ describe('a lock server outside of the cluster', () => {
     const { time, seen, over } = outside([server('10.0.0.7:7118', 'orders-1')]);
     const error = await time.settled(over);
     expect(error).toMatchObject({ code: 'SERVER_UNREACHABLE' });
-    expect(String(error)).toMatch(/10\.0\.0\.7:7118: no answer.*kubectl scale deployment -n shop/);
+    expect(String(error)).toMatch(/10\.0\.0\.7:7118: no response.*kubectl scale deployment -n shop/);
     expect(seen.began).toBe(false);
   });
 

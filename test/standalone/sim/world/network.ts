@@ -93,7 +93,7 @@ export class Network {
       };
       const abort = (): void => settle(unknown('aborted'));
       const cancelDeadline = host.schedule(deadline, () =>
-        settle(unknown('no answer before the deadline')),
+        settle(unknown('no response before the deadline')),
       );
       signal?.addEventListener('abort', abort, { once: true });
       const trip = new RoundTrip<T>(this.#world, host, this, settle);
