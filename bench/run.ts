@@ -56,7 +56,7 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
 };
 
 const needs =
-  'The API server is a real one, which the first bench builds with Go in some 5 minutes; `operator` and `embedded` need none.';
+  'The API server is a real one, which the first bench builds with Go in some 5 minutes; `operator`, `dashboard` and `embedded` need none.';
 
 const bench = benches[process.argv[2] ?? ''];
 if (bench) {
