@@ -5,8 +5,8 @@ import type { Transport } from '../kube/transport/transport.ts';
 import type { SessionFacts } from './facts.ts';
 
 /**
- * Reads the Events and Pods related to a Lease, if permitted. These reads are optional, so they have a short timeout
- * and do not keep the user waiting.
+ * Timeout for reading the Events and Pods related to a Lease. It is short, because these reads are optional and must
+ * not keep the user waiting.
  */
 
 const DEADLINE_MS = 3_000;
@@ -54,7 +54,10 @@ type KubernetesPod = Wire<V1Pod>;
 
 export interface PodInfo {
   readonly node: string | undefined;
-  /** When each running container has started, by the clock of the node: milliseconds since the epoch. */
+  /**
+   * The start time of each running container, by container name. Times come from the node's clock, in milliseconds
+   * since the epoch.
+   */
   readonly startedAt: ReadonlyMap<string, number>;
 }
 

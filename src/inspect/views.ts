@@ -6,7 +6,7 @@ import type { eventsOf } from './surroundings.ts';
 
 export interface LeaseNames {
   readonly namespace: string;
-  /** The name that applications use. */
+  /** The name that applications use. It differs from `lease` if it is not a valid Kubernetes name. */
   readonly name: string;
   readonly lease: string;
 }
@@ -18,8 +18,9 @@ export interface LeaseNames {
 export type SessionState = 'live' | 'overdue' | 'blank' | 'missing';
 
 /**
- * `held`: the holder is alive. `unreadable`: the entry of a holder cannot be parsed, which blocks the lock. `void`: the
- * holder has abandoned its attempt. `free`: there is no holder. Otherwise the worst state of the holders' sessions.
+ * The state of a lock. `held`: the holder is alive. `free`: there is no holder. `unreadable`: the annotation of a
+ * holder cannot be parsed, which blocks the lock. `void`: the holder's process has given up this acquisition. Any other
+ * value is the worst {@link SessionState} among the holders.
  */
 export type LockState = 'held' | 'free' | 'overdue' | 'blank' | 'missing' | 'void' | 'unreadable';
 
@@ -52,28 +53,31 @@ export interface Change extends LeaseNames {
   readonly time: string;
   readonly type: ChangeType;
   readonly attempt: string | null;
-  /** The session that acquired, waits, got the lock, released, lost or gave up. */
+  /** The session that the change concerns, such as the one that acquired or released the lock. */
   readonly session: string | null;
-  /** The process of that session, or the leader. */
+  /** The process that owns `session`. For an election, the leader. */
   readonly process: string | null;
   readonly from: string | null;
   /** The position in the queue, starting at 1. */
   readonly position: number | null;
   readonly waitedSeconds: number | null;
-  /** The duration of the hold, the term or the session. */
+  /** How long the lock was held, or how long the leader's term or the session lasted. */
   readonly heldSeconds: number | null;
   readonly fence: string | null;
   /** `exclusive`, `shared` (a reader) or `permit`. */
   readonly mode: string | null;
-  /** The number of permits of the entry. For `resized`, the semaphore's new limit. */
+  /**
+   * The number of permits that the holder or waiter has requested. For a `resized` change, the semaphore's new limit.
+   */
   readonly permits: number | null;
   readonly metadata: Metadata | null;
   readonly reason: string | null;
 }
 
 /**
- * `lost`: the session of a holder was revoked or deleted before it released the lock. `dropped`: the same for a waiter.
- * `overdue`: no renewal of a session or leader was seen for its TTL. `renewed`: a renewal arrived after `overdue`.
+ * `lost`: a holder's session was revoked or deleted before the holder released the lock. `dropped`: a waiter's session
+ * was revoked or deleted. `*-overdue`: a session or leader was not seen to renew for a full TTL. `*-renewed`: an
+ * overdue session or leader has renewed again.
  */
 export type ChangeType =
   | 'acquired'

@@ -8,7 +8,7 @@ import { inClusterAccess, isInCluster } from './config/in-cluster.ts';
 import type { KubeConfigLike } from './config/kubeconfig-like.ts';
 import { systemClock } from './system-clock.ts';
 
-/** As in the options of `connect`. */
+/** Selects a cluster and a namespace. The fields have the same meaning as the options of `connect()`. */
 export interface ClusterChoice {
   readonly kubeconfig?: string | undefined;
   readonly context?: string | undefined;
@@ -17,14 +17,17 @@ export interface ClusterChoice {
 
 /** Command-line overrides, as in kubectl. */
 export interface Overrides {
-  /** A cluster and a user of the kubeconfig that replace those of the context. */
+  /** The names of a kubeconfig cluster and user to use instead of those that the context names. */
   readonly cluster?: string | undefined;
   readonly user?: string | undefined;
   /** The user, groups and UID to impersonate. */
   readonly as?: string | undefined;
   readonly asGroup?: string | readonly string[] | undefined;
   readonly asUid?: string | undefined;
-  /** The maximum duration of a request: `5s`, or a number of seconds. 0 selects leasehold's own timeouts. */
+  /**
+   * The timeout of a request: a duration such as `5s`, or a number of seconds. With 0, leasehold uses its default
+   * timeouts.
+   */
   readonly requestTimeout?: string;
 }
 
@@ -37,7 +40,7 @@ interface OpenOptions extends Omit<ClusterChoice, 'kubeconfig'>, Overrides {
 export interface Cluster {
   readonly access: ClusterAccess;
   readonly transport: Transport;
-  /** The chosen namespace, or that of the Pod or the context. */
+  /** The namespace from the options. It defaults to the namespace of the Pod or of the kubeconfig context. */
   readonly namespace: string;
   readonly clock: Clock;
   /**
@@ -60,8 +63,8 @@ export async function openCluster(choice: OpenOptions): Promise<Cluster> {
   const namespace = choice.namespace ?? access.namespace;
   checkNamespace(namespace);
   const { kubeconfig, context, cluster, user, as, asGroup, asUid } = choice;
-  // A `KubeConfig` object cannot be passed to another process. The supervisor then uses its default credentials, if
-  // they are for the same server.
+  // Only a kubeconfig path can be passed to another process, such as the supervisor; a `KubeConfig` object cannot.
+  // Without a path, the supervisor uses its default credentials, provided that they are for the same API server.
   const file = typeof kubeconfig === 'string' ? kubeconfig && resolve(kubeconfig) : undefined;
   return {
     access,
@@ -82,7 +85,7 @@ async function accessOf(choice: OpenOptions, clock: Clock): Promise<ClusterAcces
   const isChosen = [kubeconfig, context, cluster, user].some((one) => one !== undefined);
   const inPod = !isChosen && isInCluster(process.env) && inClusterAccess(process.env, clock);
   if (inPod && (as ?? asGroup ?? asUid) === undefined) return inPod;
-  // Loaded only if it is needed, as it includes a YAML parser and more.
+  // Imported on demand, because the module loads a YAML parser and other code that most Pods do not need.
   const { kubeconfigAccess, impersonation } = await import('./config/kubeconfig.ts');
   const acting = {
     ...(as === undefined ? {} : { as }),

@@ -13,7 +13,7 @@ export interface Notice {
 }
 
 const MAX_MESSAGE_CHARACTERS = 1_024;
-/** A name has up to 253 characters, including the suffix. */
+/** Maximum length of the prefix of an Event's name. With the random suffix, the name must fit into 253 characters. */
 const MAX_NAME_CHARACTERS = 230;
 const DEADLINE_MS = 3_000;
 const COMPONENT = 'leasehold';
@@ -41,7 +41,7 @@ export function newEventName(subject: string): string {
 /**
  * Creates an Event. Sends one POST; needs `create` on `events`.
  *
- * @param event - the name, first time and count to use; generated if undefined
+ * @param event - the name, `firstTimestamp` and `count` of the Event; generated if undefined
  */
 export function writeEvent(
   requests: Requests,

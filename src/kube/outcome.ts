@@ -27,7 +27,10 @@ export interface Refused {
   readonly causes: readonly { readonly reason?: string; readonly field?: string }[];
   /** The `Retry-After` header, in milliseconds. */
   readonly retryAfter: number | undefined;
-  /** The denial may be transient, because the client had the permission before or the API server has just started. */
+  /**
+   * Set on a 403 that may be transient, because the client had the permission before or the API server has just
+   * started.
+   */
   readonly mayPass?: true;
 }
 
@@ -57,7 +60,8 @@ export function isMissing(outcome: Outcome<unknown>): boolean {
 export function isConflict(outcome: Outcome<unknown>): boolean {
   if (outcome.kind !== 'refused') return false;
   if (outcome.status === 409) return true;
-  // The API server rejects a merge patch with a different uid as an invalid change of the uid.
+  // A merge patch with the wrong uid gets 422 instead of 409, because the API server sees it as an attempt to change
+  // the uid.
   return outcome.status === 422 && outcome.causes.some((cause) => cause.field === 'metadata.uid');
 }
 

@@ -9,14 +9,17 @@ import { noResponse, type Outcome } from './outcome.ts';
 import { readBody } from './transport/read-body.ts';
 import { Sockets } from './transport/sockets.ts';
 
-/** All API servers and kubelets support this protocol, including those with which kubectl uses a newer one. */
+/**
+ * The WebSocket subprotocol for port forwarding. kubectl may use a newer one, but all API servers and kubelets support
+ * this one.
+ */
 const PROTOCOL = 'v4.channel.k8s.io';
 /**
  * The first byte of each message is its channel. The kubelet uses the error channel to explain why it cannot forward.
  */
 const DATA = 0;
 const ERROR = 1;
-/** Each channel starts with the port number. */
+/** The first bytes that arrive on each channel are the port number, not payload. */
 const PORT_BYTES = 2;
 const DEADLINE_MS = 8_000;
 const MAX_ERROR_BYTES = 500;
@@ -47,8 +50,8 @@ export async function forwardPort(
     const headers = await endpoint.headers(refused, until - clock.now(), signal);
     if (isError(headers)) return noResponse(headers);
     const socket = new WebSocket(url, PROTOCOL, {
-      // The API server rejects any other `Accept` for an upgrade. The cast is needed because the types of ws do not
-      // allow headers with several values.
+      // Override `Accept`, because the API server rejects an upgrade with any other value. The cast is needed because
+      // the types of the `ws` package do not allow headers with several values.
       headers: { ...(headers as Record<string, string>), accept: '*/*' },
       agent: sockets.agent('requests'),
       handshakeTimeout: Math.max(1, until - clock.now()),
@@ -60,10 +63,10 @@ export async function forwardPort(
     const outcome = await upgrade(false);
     return outcome.kind === 'refused' && outcome.status === 401 ? await upgrade(true) : outcome;
   } catch (error) {
-    // For example, OpenSSL cannot parse the certificate.
+    // Creating the connection can throw, for example if OpenSSL cannot parse the certificate.
     return noResponse(asError(error));
   } finally {
-    // An upgraded connection is no longer in the pool, so it stays open.
+    // Closing the pool does not close the WebSocket, because an upgraded connection has left the pool.
     sockets.close();
   }
 }

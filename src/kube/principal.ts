@@ -3,9 +3,9 @@ const HELD = 'leasehold-guard/held: ';
 const SETTLE = 'leasehold-guard/settle: ';
 
 /**
- * Identifies this process to the guard (`docs/guard.md`): `pod:<uid>` or `user:<name>`, as the API server derives it
- * from the credentials. A Pod reads the value from its token. Other processes learn it from the guard's first
- * rejection, so without a guard they send none.
+ * The identity by which the guard (the admission policy, see `docs/guard.md`) knows this process: `pod:<uid>` or
+ * `user:<name>`. The API server derives it from the credentials. A Pod reads the value from its token. Other processes
+ * learn it from the guard's first rejection, and have no value until then.
  */
 export class Principal {
   #value: string | undefined;
@@ -20,7 +20,8 @@ export class Principal {
   }
 
   /**
-   * Extracts the principal from a rejection message. Returns true if it is new, in which case the write can be retried.
+   * Stores the principal that a rejection message of the guard names. Returns true if the value has changed, in which
+   * case the write can be retried.
    */
   learn(message: string): boolean {
     const required = REQUIRED.exec(message)?.[1];
@@ -31,8 +32,8 @@ export class Principal {
 }
 
 /**
- * Whether the guard requires dead holders to be removed from the record before the lock is deleted. The guard cannot
- * check the time of a deletion.
+ * Whether the guard (the admission policy) rejected a DELETE because the lock still lists dead holders. An update must
+ * remove them first, because the guard cannot check the time of a DELETE.
  */
 export function guardRequiresEmpty(message: string): boolean {
   return message.includes('leasehold-guard/delete: ');
@@ -42,12 +43,18 @@ export function isGuardDenial(message: string): boolean {
   return message.includes('leasehold-guard/');
 }
 
-/** Whether the guard rejects the write until another Lease has expired by the server's clock. */
+/**
+ * Whether the guard (the admission policy) rejected a write because another process's Lease has not expired yet by the
+ * API server's clock.
+ */
 export function guardReportsHeld(message: string): boolean {
   return message.includes(HELD);
 }
 
-/** Whether the guard rejects the write until it considers a holder's session ended. */
+/**
+ * Whether the guard (the admission policy) rejected a write because it still considers the session of a lock holder
+ * alive.
+ */
 export function guardReportsAlive(message: string): boolean {
   return message.includes(SETTLE);
 }

@@ -14,10 +14,10 @@ const RULE_FOR_LEASES =
   'apiGroups ["coordination.k8s.io"], resources ["leases"], verbs ["get", "watch", "create", "update", "patch", "delete"]';
 
 /**
- * The error for a failed request.
+ * Converts a failed request into a `LeaseholdError`.
  *
  * @param action - what was tried, such as `create Lease invoices in namespace default`
- * @param permission - the rule of a Role that permits it
+ * @param permission - the RBAC rule that the action needs, shown after a 403
  */
 export function errorOf(
   outcome: Exclude<Outcome<unknown>, { kind: 'done' }>,
@@ -29,7 +29,10 @@ export function errorOf(
   return new LeaseholdError('API_UNREACHABLE', message, { cause: outcome.error });
 }
 
-/** Whether a request failed because the credentials were rejected, or because a plugin returned none. */
+/**
+ * Whether a request failed because the credentials were rejected, or because a credential plugin returned no
+ * credentials.
+ */
 export function needsLogin(failure: Failure): boolean {
   if (failure.status === 401) return true;
   return failure.kind === 'unknown' && isLeaseholdError(failure.error, 'CONFIGURATION');
@@ -107,7 +110,10 @@ function rejectionError(refused: Refused, action: string, permission: string): L
   return new LeaseholdError('API_ERROR', `cannot ${action}: the API server refused (${response})`);
 }
 
-/** The guard's clock has a resolution of one second, so an earlier retry would get the same rejection. */
+/**
+ * Minimum delay after a temporary rejection by the guard (the admission policy). The guard compares times in whole
+ * seconds, so an earlier retry would be rejected again.
+ */
 const GUARD_WAIT_MS = 1_000;
 
 /** Returns the minimum delay before a retry, in milliseconds. */

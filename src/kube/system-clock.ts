@@ -5,15 +5,15 @@ import { MAX_TIMER_MS } from '../util/duration.ts';
 import { outsideOfWork } from '../util/task-tracker.ts';
 
 /**
- * The wall clock may drift from the monotonic clock. A larger difference means that it was set, or
- * that the machine was suspended.
+ * Tolerance for drift between the wall clock and the monotonic clock. A larger jump means that the wall clock was set,
+ * or that the machine was suspended.
  */
 const SKEW_MS = 500;
 
 /**
- * The real clock. Linux stops its monotonic clock while the machine is suspended, but not its uptime, so `now` adds the
- * difference between the two. The uptime is read only after the wall clock has jumped, as it does after a suspend.
- * Setting the wall clock does not affect `now`.
+ * Returns the real clock. `now()` is monotonic, and includes time during which the machine was suspended. Linux omits
+ * that time from its monotonic clock but not from its uptime, so `now()` adds the difference. The uptime is read only
+ * after the wall clock has jumped, as it does after a suspend.
  */
 export function systemClock(): Clock {
   let suspended = 0;
@@ -36,18 +36,18 @@ export function systemClock(): Clock {
       }
       return monotonic + suspended;
     },
-    // The fraction of the monotonic clock distinguishes times within a millisecond.
+    // Add the fractional part of the monotonic clock, so that timestamps within the same millisecond differ.
     wall: () => Date.now() + (performance.now() % 1),
     schedule(delay, task) {
       const due = performance.now() + delay;
       let timer: NodeJS.Timeout;
       const wait = (left: number): void => {
-        // Node treats a longer delay as one millisecond, and warns if it is negative.
+        // Clamp the delay: Node replaces a delay above `MAX_TIMER_MS` with 1 ms, and warns about a negative one.
         timer = setTimeout(fire, Math.min(MAX_TIMER_MS, Math.max(0, left)));
       };
       const fire = (): void => {
-        // Node may fire a timer a millisecond early. Callers that compare the time would then miss their deadline
-        // check.
+        // Node may fire a timer a millisecond early, so wait for the remainder. Otherwise a task that checks its
+        // deadline would find that it has not passed yet.
         const left = due - performance.now();
         if (left > 0) wait(left);
         else task();

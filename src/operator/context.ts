@@ -71,7 +71,8 @@ export async function listLeases<Kept>(
 const WRITE_TIMEOUT_MS = 1_500;
 
 /**
- * Returns a compare-and-swap context whose writes time out quickly, and fail at once if the guard says to retry later.
+ * Returns a compare-and-swap context with a short timeout. Its writes fail immediately, instead of being retried, if
+ * the guard (the admission policy) rejects them temporarily.
  */
 export function failFastContext(api: LeaseApi, clock: Clock): CasContext {
   const failIfDeferred = async <T>(

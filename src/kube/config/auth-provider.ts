@@ -8,7 +8,7 @@ import type { KubeconfigContext } from './kubeconfig-context.ts';
 export function authProvider(config: KubeconfigContext, clock: Clock): CredentialSource {
   const create = (): CredentialSource => {
     const kubeConfig = new KubeConfig();
-    // The provider needs plain values, and writes new tokens into its configuration.
+    // Pass a deep copy: the auth provider expects plain JSON values, and writes refreshed tokens into the object.
     const copy = JSON.parse(JSON.stringify(config)) as KubeconfigContext;
     return clientNodeCredentials(copy, kubeConfig, clock);
   };
@@ -16,8 +16,8 @@ export function authProvider(config: KubeconfigContext, clock: Clock): Credentia
   return {
     interactive: false,
     obtain(refused) {
-      // The provider keeps returning rejected credentials from its cache, forever if they have no expiry. So create a
-      // new one.
+      // Create a new provider after a 401. The old one would keep returning the rejected credentials from its cache,
+      // forever if they have no expiry.
       if (refused) source = create();
       return source.obtain(refused);
     },

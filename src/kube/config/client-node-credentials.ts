@@ -6,7 +6,10 @@ import type { KubeconfigContext } from './kubeconfig-context.ts';
 import { isFields, configError } from './kubeconfig-fields.ts';
 import type { KubeConfigLike } from './kubeconfig-like.ts';
 
-/** client-node caches credentials, and renews expired ones only when it is called. */
+/**
+ * How often to ask `@kubernetes/client-node` for the current credentials. The library caches them, and refreshes
+ * expired ones only when it is called.
+ */
 const POLL_INTERVAL_MS = 30_000;
 
 /**
@@ -42,20 +45,22 @@ export function clientNodeCredentials(
 }
 
 /**
- * A `KubeConfig` that shares the authenticators of the original and has only the given context. The application may
- * switch the original to another cluster, whose credentials must not be sent to this one.
+ * Returns a `KubeConfig` that shares the authenticators of `original`, but contains only the given context. The
+ * application may later switch `original` to another cluster, and that cluster's credentials must not be sent to our
+ * API server.
  */
 function viewOf(original: KubeConfigLike, config: KubeconfigContext): KubeConfigLike {
   const { context, cluster, user } = config;
   return Object.assign(Object.create(original) as KubeConfigLike, {
     currentContext: context,
     contexts: [{ name: context, cluster: cluster.name, user: user.name }],
-    // leasehold reads certificate files itself, and keeps their last content while they are being replaced.
+    // Omit all certificates. leasehold reads those files itself, and keeps the previous content during a rotation.
     clusters: [{ name: cluster.name, server: cluster.server }],
     users: [
       { ...user, certFile: undefined, certData: undefined, keyFile: undefined, keyData: undefined },
     ],
-    // 2.x caches an HTTP agent on each call. The application must not get one without these certificates.
+    // client-node 2.x caches an HTTP agent on each call. Use a separate cache, so that the application never gets an
+    // agent that lacks the certificates omitted above.
     agentCache: new Map(),
   });
 }

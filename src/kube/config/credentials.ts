@@ -5,13 +5,16 @@ import { contents, isFields } from './kubeconfig-fields.ts';
 import type { KubeconfigContext } from './kubeconfig-context.ts';
 import { reread } from './reread.ts';
 
-/** The number of hanging calls from which each further call waits twice as long before it starts. */
+/**
+ * Soft limit on stuck plugin calls. Once this many are running, the wait before the next call doubles with each call.
+ */
 const MAX_CONCURRENT_CALLS = 3;
 /** A plugin that does not return within this time is considered stuck. */
 const STUCK_AFTER_MS = 30_000;
 /**
- * The delay after a run that failed, or that replaced rejected credentials. It starts well below a TTL, so that a holder
- * survives a transient failure, and doubles up to minutes, because some plugins open a browser tab on every run.
+ * The backoff after a plugin call that failed, or that followed a 401. It starts well below a session TTL, so that a
+ * lock holder survives a transient failure. It doubles up to minutes, because some plugins open a browser tab on every
+ * call.
  */
 const MIN_BACKOFF_MS = 1_000;
 const MAX_BACKOFF_MS = 5 * 60_000;
@@ -20,7 +23,10 @@ const NO_CERTIFICATE: Certificate = {};
 export type Certificate = Pick<AgentOptions, 'cert' | 'key'>;
 
 export interface Credentials {
-  /** Replaces the certificate in the kubeconfig. It is the same object until it changes. */
+  /**
+   * A client certificate from a plugin, which overrides the one in the kubeconfig. The getter returns the same object
+   * until the certificate changes.
+   */
   readonly certificate: Certificate;
   readonly authorization: ClusterAccess['authorization'];
   readonly onAccepted?: () => void;
@@ -40,13 +46,13 @@ export interface ObtainedCredentials {
 export interface CredentialSource {
   /** @param refused - whether the API server has rejected the previous credentials */
   obtain(refused: boolean): Promise<ObtainedCredentials>;
-  /** Whether the source may prompt the user. If so, calls never run concurrently. */
+  /** Whether the source may prompt the user. If so, calls of `obtain()` never run concurrently. */
   readonly interactive: boolean;
 }
 
 /**
- * Caches credentials, and obtains them on first use, on expiry and after a rejection. All waiting requests share one
- * call.
+ * Caches the credentials of `source`. They are obtained on first use, on expiry and after a 401. Concurrent requests
+ * share one call of `source.obtain()`.
  *
  * @param first - initial credentials, used until they are rejected
  */
@@ -58,9 +64,9 @@ export function cachedCredentials(
   let last = first;
   let calledAt = 0;
   let pending: Promise<ObtainedCredentials> | undefined;
-  /** How the latest run ended. Undefined while it is running. */
+  /** When the latest `obtain()` call ended, and whether a backoff follows it. Undefined while the call is running. */
   let ended: { readonly at: number; readonly backsOff: boolean } | undefined;
-  /** The runs that failed or replaced rejected credentials since the API server last accepted a request. */
+  /** Number of `obtain()` calls that failed or followed a 401. Reset when the API server accepts a request. */
   let retries = 0;
   let running = 0;
   const backoff = (): number =>

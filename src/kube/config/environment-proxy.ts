@@ -31,7 +31,7 @@ function isLocal(host: string): boolean {
   return host === 'localhost' || isWithin(host, '127.0.0.0', 8) || isWithin(host, '::1', 128);
 }
 
-/** Whether the server is in a list such as `10.0.0.0/8,192.168.0.1:6443,example.com,.internal`. */
+/** Whether the host and port match a `NO_PROXY` list, such as `10.0.0.0/8,192.168.0.1:6443,example.com,.internal`. */
 function isExcluded(host: string, port: string, list: string): boolean {
   return list.split(',').some((item) => {
     const entry = item.trim().toLowerCase();

@@ -10,7 +10,7 @@ import { pem, flag, isFields, configError, text, texts, type Fields } from './ku
 import type { KubeconfigContext } from './kubeconfig-context.ts';
 
 const API = 'client.authentication.k8s.io';
-/** The supported versions. leasehold uses only fields that all of them have. */
+/** The supported versions of `ExecCredential`. leasehold uses only fields that exist in all of them. */
 const API_VERSIONS = ['v1', 'v1beta1', 'v1alpha1'].map((version) => `${API}/${version}`);
 const KIND = 'ExecCredential';
 const STDIN = 0;
@@ -54,8 +54,8 @@ export function execPlugin(
         env,
         stdio: [interactive ? 'inherit' : 'ignore', 'pipe', 'inherit'],
       });
-      // Only the first run keeps the process alive. If a later one hangs after the client was
-      // closed, the process can still end.
+      // Only the first run of the plugin keeps the Node process alive. Otherwise a later run that hangs would prevent
+      // the process from exiting after the client was closed.
       if (hasRun) {
         plugin.unref();
         if (plugin.stdout instanceof Socket) plugin.stdout.unref();
@@ -73,8 +73,8 @@ export function execPlugin(
       }
       const credentials = parseCredentials(output);
       if (typeof credentials === 'string') throw fault(credentials);
-      // If our clock is ahead, every new credential seems to have expired. Ignore the expiry then, and rely on a 401
-      // from the API server.
+      // If new credentials appear to have expired already, the local clock is ahead. Ignore the expiry in that case,
+      // and refresh them when the API server returns 401.
       const isAhead = credentials.expiresAt !== undefined && credentials.expiresAt <= clock.wall();
       return isAhead ? { ...credentials, expiresAt: undefined } : credentials;
     },
@@ -91,7 +91,7 @@ function isInteractive(mode: string, fault: (what: string) => Error): boolean {
   throw fault('interactiveMode is Always, but standard input is not a terminal');
 }
 
-/** The cluster, for plugins that connect to the API server themselves. */
+/** Builds `spec.cluster` of the `ExecCredential`, for plugins that connect to the API server themselves. */
 function clusterInfo({ source, cluster }: KubeconfigContext): object {
   const { extensions } = cluster;
   const named = (Array.isArray(extensions) ? extensions : []).find(
@@ -116,7 +116,10 @@ function variables(env: unknown): NodeJS.ProcessEnv {
   );
 }
 
-/** Parses the output of a plugin. If it is invalid, returns the reason, which never quotes the output. */
+/**
+ * Parses the output of a plugin. Returns an error message if the output is invalid. The message never quotes the
+ * output, which may contain secrets.
+ */
 function parseCredentials(output: string): ObtainedCredentials | string {
   let printed: unknown;
   try {

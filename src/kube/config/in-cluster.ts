@@ -7,7 +7,7 @@ import type { ClusterAccess } from '../transport/sockets.ts';
 import { reread } from './reread.ts';
 
 const DIRECTORY = '/var/run/secrets/kubernetes.io/serviceaccount';
-/** The DNS names of a cluster's own API server. */
+/** Matches the in-cluster DNS names of the API server. */
 const SERVICE_NAME = /^kubernetes\.default(\.svc(\.cluster\.local)?)?$/;
 
 /** Whether this process runs in a Pod with a service account. */
@@ -16,8 +16,8 @@ export function isInCluster(env: NodeJS.ProcessEnv, directory = DIRECTORY): bool
 }
 
 /**
- * Whether this process runs in a Pod of the cluster that it connects to, judged by addresses.
- * Behind a proxy, an address may belong to another cluster.
+ * Whether `server` is the API server of the cluster in which this Pod runs, judged by its address. Returns false if a
+ * proxy is used, because the same address may then lead to another cluster.
  */
 export function isOwnCluster(
   env: NodeJS.ProcessEnv,
@@ -30,8 +30,9 @@ export function isOwnCluster(
 }
 
 /**
- * Access with the Pod's service account. It needs only a token file, a CA and two environment variables, so no
- * Kubernetes library is loaded. Pods reach this address directly, so proxies in the environment do not apply.
+ * Returns the in-cluster configuration, which uses the Pod's service account. It needs only a token file, a CA and two
+ * environment variables, so no Kubernetes library is loaded. Proxy variables are ignored, because Pods reach the API
+ * server directly.
  *
  * @throws LeaseholdError `CONFIGURATION` if the token or a variable is missing
  */

@@ -4,11 +4,11 @@ import type { CredentialSource } from './credentials.ts';
 import type { Fields } from './kubeconfig-fields.ts';
 
 /**
- * One context of a kubeconfig file or a `KubeConfig` object: client-node's model, plus the fields that the model lacks.
- * A string is never empty.
+ * One context of a kubeconfig file or a `KubeConfig` object. It uses the types of `@kubernetes/client-node`, extended
+ * by the fields that they lack. An empty string is represented as undefined.
  */
 export interface KubeconfigContext {
-  /** The file or the object, for messages. */
+  /** Names the kubeconfig file or the `KubeConfig` object in error messages. */
   readonly source: string;
   readonly context: string;
   readonly namespace: string | undefined;
@@ -25,12 +25,12 @@ export interface KubeconfigContext {
   readonly impersonation: Fields;
 }
 
-/** A kubeconfig file or a `KubeConfig` object. */
+/** Loads contexts from a kubeconfig file or a `KubeConfig` object. */
 export interface KubeconfigLoader {
   /**
-   * Reads the current content of a context.
+   * Loads a context with its cluster and user. Each call reads the kubeconfig again.
    *
-   * @param context - the current context if undefined
+   * @param context - the name of the context; `current-context` if undefined
    * @throws LeaseholdError `CONFIGURATION`
    */
   load(context: string | undefined): KubeconfigContext;

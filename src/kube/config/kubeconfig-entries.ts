@@ -1,5 +1,6 @@
 import type { Cluster, User } from '@kubernetes/client-node';
-// The parsers of `KubeConfig.loadFromString`. The package's entry point would also load all generated API clients.
+// Import only the parsers that `KubeConfig.loadFromString()` uses. The package's entry point would also load all
+// generated API clients.
 import { newClusters, newUsers } from '@kubernetes/client-node/dist/config_types.js';
 import type { KubeconfigContext } from './kubeconfig-context.ts';
 import { flag, isFields, text, type Fields } from './kubeconfig-fields.ts';
@@ -9,7 +10,7 @@ export function parseCluster(fields: Fields): KubeconfigContext['cluster'] {
   const [cluster] = newClusters([{ name: 'cluster', cluster: plainValues(fields) }]) as [Cluster];
   return {
     ...cluster,
-    // client-node removes a final slash, but exec plugins get the address as it is written.
+    // Keep the address exactly as written, because exec plugins receive it. client-node removes a trailing slash.
     server: text(fields, 'server') ?? cluster.server,
     extensions: fields.extensions,
     disableCompression: flag(fields, 'disable-compression'),
@@ -18,7 +19,7 @@ export function parseCluster(fields: Fields): KubeconfigContext['cluster'] {
 
 /** Parses a validated user with client-node, and adds the fields that client-node drops. */
 export function parseUser(fields: Fields): Pick<KubeconfigContext, 'user' | 'impersonation'> {
-  // client-node would read `token-file`, which kubectl ignores.
+  // Drop `token-file`: kubectl ignores that key, but client-node would read the file.
   const entry = { name: 'user', user: { ...plainValues(fields), 'token-file': undefined } };
   const [user] = newUsers([entry]) as [User];
   const impersonation = Object.entries(fields).filter(([key]) => /^as(-|$)/.test(key));

@@ -9,7 +9,7 @@ export type Fields = Readonly<Record<string, unknown>>;
 /** The character that the decoder substitutes for invalid UTF-8. */
 const REPLACEMENT_CHARACTER = '\uFFFD';
 
-/** The type of a field. Messages never quote a secret. */
+/** The expected type of a kubeconfig field. A `secret` is a string whose value never appears in error messages. */
 type Kind = 'string' | 'secret' | 'boolean' | 'mapping' | 'strings' | 'mapping of strings';
 export type Shape = Readonly<Record<string, Kind>>;
 
@@ -23,7 +23,8 @@ const EXPECTED: Record<Kind, string> = {
 };
 
 /**
- * Rejects fields of the wrong type, which would otherwise be ignored: without quotes, `namespace: 2024` is a number.
+ * Throws if a field has the wrong type, because it would otherwise be ignored silently. For example, YAML parses the
+ * unquoted `namespace: 2024` as a number.
  *
  * @param path - path of the fields in the file, with a trailing dot: `contexts[prod].context.`
  * @throws LeaseholdError `CONFIGURATION`
@@ -59,7 +60,10 @@ function isKind(value: unknown, kind: Kind): boolean {
   }
 }
 
-/** Names like `on` or `no` are booleans only in YAML 1.1. */
+/**
+ * Whether the value is a valid string. Unquoted words such as `on` or `no` count as strings, because only YAML 1.1
+ * treats them as booleans.
+ */
 function isString(value: unknown): boolean {
   if (typeof value === 'string') return !value.includes(REPLACEMENT_CHARACTER);
   return value instanceof Unquoted && /^(y|yes|on|n|no|off)$/i.test(value.source);
@@ -94,9 +98,9 @@ export function configError(source: string, what: string, cause?: unknown): Leas
 }
 
 /**
- * The decoded `data`, or else the content of the file at `path`.
+ * Returns a certificate or key: `data` decoded from base64 if it is set, otherwise the content of the file at `path`.
  *
- * @param key - the name of the field, for messages
+ * @param key - the name of the kubeconfig field, for error messages
  */
 export function pem(
   source: string,
@@ -117,6 +121,6 @@ export function contents(source: string, key: string, path: string): Buffer {
   } catch (error) {
     throw configError(source, `${key}: ${textOf(error)}`, error);
   }
-  // The file may be empty while it is written.
+  // Treat an empty file as an error, because another process may still be writing it.
   throw configError(source, `${key}: ${path} is empty`);
 }

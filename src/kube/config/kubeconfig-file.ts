@@ -14,9 +14,9 @@ import {
 } from './kubeconfig-fields.ts';
 import { parseYaml } from './kubeconfig-yaml.ts';
 
-/** Values that override those of the context. */
+/** Values that override those of the selected kubeconfig context. */
 export interface KubeconfigOverrides {
-  /** Names of a cluster and a user. */
+  /** The names of the kubeconfig cluster and user to use. */
   readonly cluster?: string | undefined;
   readonly user?: string | undefined;
   /** The user's impersonation fields: `as`, `as-groups` and so on. */
@@ -25,7 +25,7 @@ export interface KubeconfigOverrides {
 
 type Section = 'clusters' | 'users' | 'contexts';
 
-/** An item of a section, with its file. */
+/** An entry of `clusters`, `users` or `contexts`, with the kubeconfig file that defines it. */
 interface Item {
   readonly file: string;
   readonly fields: Fields;
@@ -39,10 +39,10 @@ interface Kubeconfig {
 }
 
 const ITEM: Record<Section, string> = { clusters: 'cluster', users: 'user', contexts: 'context' };
-/** Fields with paths that are relative to their file. */
+/** The fields that contain a path. A relative path is resolved against the directory of the kubeconfig file. */
 const PATHS = ['certificate-authority', 'client-certificate', 'client-key', 'tokenFile'];
 
-/** A server without a scheme. kubectl uses plain http for it. */
+/** Matches a server address without a scheme. kubectl uses plain HTTP for such an address. */
 const HOST_AND_PORT = /^(?!https?:)[^/]+\/?$/i;
 
 const SHAPES: Record<Section, Shape> = {
@@ -164,7 +164,7 @@ function selectContext(
   };
 }
 
-/** Returns the checked fields of a cluster, user or context, which must exist. */
+/** Returns the validated fields of the named cluster, user or context. The caller must check that the name exists. */
 function itemOf(config: Kubeconfig, section: Section, name: string): Fields {
   const item = config[section].get(name);
   if (!item) return {};
@@ -186,7 +186,7 @@ function noClusterError(source: string, why: string): Error {
   );
 }
 
-/** Undefined if the file is missing and not needed. */
+/** Reads and parses a kubeconfig file. Returns undefined if the file does not exist and `needed` is false. */
 function readDocument(path: string, needed: boolean): Fields | undefined {
   let document: unknown;
   try {
@@ -221,7 +221,7 @@ function withAbsolutePaths(fields: Fields, directory: string): Fields {
   }
   const { exec } = fields;
   const command = isFields(exec) ? text(exec, 'command') : undefined;
-  // A name without a path is searched in PATH.
+  // Resolve the command only if it contains a path separator. A bare name is looked up in PATH.
   if (isFields(exec) && command?.includes(sep)) {
     absolute.exec = { ...exec, command: resolve(directory, command) };
   }

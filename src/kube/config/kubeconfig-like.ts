@@ -1,6 +1,6 @@
 /**
- * A `KubeConfig` of `@kubernetes/client-node` 0.x, 1.x or 2.x. The type lists the methods that leasehold calls, so that
- * programs compile without that package.
+ * A `KubeConfig` of `@kubernetes/client-node` 0.x, 1.x or 2.x. The type declares only the methods that leasehold calls,
+ * so that applications compile without installing that package.
  */
 export interface KubeConfigLike {
   getCurrentContext(): string;
@@ -10,8 +10,8 @@ export interface KubeConfigLike {
   ): { readonly cluster: string; readonly user: string; readonly namespace?: string } | null;
   getCluster(name: string): { readonly server: string } | null;
   getUser(name: string): { readonly name: string } | null;
-  /** Obtains the credentials. The object needs this method or the next one. */
+  /** Adds the credentials to `options`. The object must have either this method or `applytoHTTPSOptions`. */
   applyToHTTPSOptions?(options: object): Promise<void>;
-  /** The name of `applyToHTTPSOptions` in older versions of 0.x. */
+  /** The spelling of `applyToHTTPSOptions` in older 0.x versions of client-node. */
   applytoHTTPSOptions?(options: object): Promise<void>;
 }

@@ -10,8 +10,8 @@ const SOURCE = 'the KubeConfig object';
 const GETTERS = ['getCurrentContext', 'getContexts', 'getContextObject', 'getCluster', 'getUser'];
 
 /**
- * Reads an application's `KubeConfig`. The object itself obtains the credentials, so that its custom authenticators,
- * its policy for exec plugins and its cached logins apply.
+ * Returns a loader for a `KubeConfig` object that the application has passed. Credentials are obtained through that
+ * object, so that its custom authenticators, exec plugin policy and cached logins apply.
  *
  * @throws LeaseholdError `INVALID_ARGUMENT` if the value is not a `KubeConfig`
  */
@@ -65,7 +65,10 @@ function readContext(object: KubeConfigLike, chosen: string | undefined): Kubeco
   };
 }
 
-/** Copies the fields that client-node uses: it ignores empty fields, and prefers `caFile` to `caData` and so on. */
+/**
+ * Copies a cluster or user without the fields that client-node ignores: empty fields, and inline data (such as
+ * `caData`) if the corresponding file (`caFile`) is set.
+ */
 function withoutUnused<T extends Cluster | User>(entry: T): T {
   const fields = new Map(Object.entries(entry).filter(([, value]) => (value ?? '') !== ''));
   for (const prefix of ['ca', 'cert', 'key']) {

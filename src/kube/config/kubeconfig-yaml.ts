@@ -14,7 +14,7 @@ import {
   type ScalarTagDefinition,
 } from 'js-yaml';
 
-/** A number or boolean that is written without quotes. */
+/** A YAML number or boolean, together with its original text. */
 export class Unquoted {
   /** The text in the file: `0777`, `1e5`, `yes`. */
   readonly source: string;

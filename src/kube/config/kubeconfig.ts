@@ -47,17 +47,17 @@ export async function kubeconfigAccess(
     throw configError(source, `server ${server} is not an http or https address`);
   }
   let credentials = await credentialsFor(config);
-  // Report an invalid plugin here, and not at the first request.
+  // Obtain credentials now, so that a broken plugin fails at startup instead of at the first request.
   await credentials.authorization(false);
   const tls = reread(clock, () => tlsOf(config, credentials.certificate));
   const reloadIfChanged = (): KubeconfigContext | undefined => {
     try {
       const now = withoutInsecureCredentials(loader.load(context));
-      // Credentials for another server must not be sent to this one.
+      // Ignore the reloaded kubeconfig if it names another API server: its credentials must not be sent to ours.
       const isAnother = now.cluster.server !== server;
       return isAnother || isDeepStrictEqual(now, config) ? undefined : now;
     } catch {
-      // The file may be incomplete while it is written.
+      // Keep the current configuration: another process may be in the middle of writing the kubeconfig.
       return undefined;
     }
   };
@@ -68,7 +68,7 @@ export async function kubeconfigAccess(
       next = { config: now, credentials: credentialsFor(now) };
     }
     const given = await next.credentials.catch((error: unknown) => {
-      // A file that the kubeconfig refers to may not exist yet; try again next time.
+      // Do not cache the failure: a file that the kubeconfig refers to may not exist yet.
       next = undefined;
       throw error;
     });
@@ -101,7 +101,7 @@ export async function kubeconfigAccess(
         hasFailed = true;
         throw error;
       }
-      // Reload the TLS settings, because the server may have rejected the client certificate.
+      // Reload the TLS settings if they may have changed. A 401 can also mean that the client certificate was rejected.
       if (refused || now || credentials.certificate !== certificate) tls(true);
       return header;
     },
@@ -129,7 +129,7 @@ function proxyOf(
 ): Proxy | undefined {
   const { server, proxyUrl: named } = cluster;
   if (named === undefined) {
-    // An object from `loadFromCluster` names the API server of this Pod, which is reached directly.
+    // A `KubeConfig` from `loadFromCluster()` points to the in-cluster API server, so bypass any proxy for it.
     const isDirect = loader.isInMemory && isOwnCluster(process.env, { server });
     return isDirect ? undefined : environmentProxy(process.env, server);
   }
@@ -159,7 +159,7 @@ function tlsOf({ source, cluster, user }: KubeconfigContext, given: Certificate)
     throw configError(source, 'certificate-authority has no certificate in PEM format');
   }
   try {
-    // Report invalid certificates here, and not at the first request.
+    // Parse the certificates now, so that invalid ones fail here instead of at the first request.
     createSecureContext({ ca, cert, key });
   } catch (error) {
     throw configError(
@@ -188,7 +188,10 @@ export function impersonation(user: Fields): Record<string, string | string[]> {
   return headers;
 }
 
-/** Node sends each character of a header as one byte, and the API server reads the bytes as UTF-8. */
+/**
+ * Encodes a header value as UTF-8, which the API server expects. Node sends each character of a header as one byte, so
+ * the result has one character per UTF-8 byte.
+ */
 function utf8Header(value: string): string {
   return Buffer.from(value).toString('latin1');
 }

@@ -9,8 +9,8 @@ import { textOf } from '../../util/errors.ts';
 import { publicAuthorities, TCP_KEEP_ALIVE_MS, type ClusterAccess } from '../transport/sockets.ts';
 
 /**
- * Timeout for opening a tunnel. It is shorter than the default request timeout of 10 s, so that the error names the
- * proxy.
+ * Timeout for opening a tunnel through the proxy. It is shorter than the default request timeout of 10 s, so that the
+ * user sees a proxy error instead of a generic timeout.
  */
 const TUNNEL_TIMEOUT_MS = 8_000;
 const DEFAULT_PORTS: Record<string, number> = { 'http:': 80, 'https:': 443 };
@@ -21,11 +21,11 @@ export interface Proxy {
   readonly url: URL;
   /** Where the proxy is configured, for messages. */
   readonly source: string;
-  /** The name of the environment variable that lists hosts to reach directly, if any. */
+  /** The environment variable that lists hosts which bypass the proxy (`NO_PROXY`), if it applies to this proxy. */
   readonly exceptions?: string;
 }
 
-/** Undefined if the text is not the address of an http, https or socks proxy. */
+/** Parses a proxy URL. Returns undefined unless it is a valid HTTP, HTTPS or SOCKS URL. */
 export function parseProxy(text: string, source: string): Proxy | undefined {
   if (!URL.canParse(text)) return undefined;
   const url = new URL(text);
@@ -48,10 +48,10 @@ export function proxySettings(
 }
 
 /**
- * Creates agents whose connections go through a proxy.
+ * Returns a factory for agents whose connections go through a proxy.
  *
  * @param isSecure - whether the API server uses TLS
- * @param isForwarded - whether the proxy receives and forwards each request
+ * @param isForwarded - whether the proxy forwards each HTTP request, instead of opening a tunnel
  */
 function proxyAgents(
   proxy: Proxy,
@@ -100,8 +100,8 @@ function proxyAgents(
 }
 
 /**
- * Returns the TLS settings for an HTTPS proxy. As in kubectl, the cluster's CA is trusted and the client certificate is
- * sent on request. The system CAs are trusted, too.
+ * Returns the TLS settings for the connection to an HTTPS proxy. As in kubectl, they trust the cluster's CA and offer
+ * the client certificate. They also trust the system CAs.
  */
 function tlsToProxy({ ca = [], cert, key, rejectUnauthorized }: AgentOptions): ConnectionOptions {
   const authorities = [ca, publicAuthorities()].flat();
@@ -111,7 +111,7 @@ function tlsToProxy({ ca = [], cert, key, rejectUnauthorized }: AgentOptions): C
   };
 }
 
-/** The API server's address. A hostname is resolved by the proxy. */
+/** The host and port of the API server. If the host is a DNS name, the proxy resolves it. */
 interface Target {
   readonly host: string;
   readonly port: number;
@@ -126,11 +126,11 @@ function connectToProxy(proxy: URL, tls: ConnectionOptions): Socket {
 }
 
 /**
- * Opens a tunnel to a server. After that, the socket is a connection to the server.
+ * Opens a tunnel through the proxy. Afterwards, `socket` is connected to `target`.
  *
  * @param socket - from {@link connectToProxy}; destroyed on failure
- * @param target - undefined for a forwarding proxy, which needs no tunnel: the function then only waits for the
- *   connection
+ * @param target - undefined for a forwarding proxy, which needs no tunnel. The function then only waits until the
+ *   socket is connected
  */
 async function openTunnel(socket: Socket, proxy: URL, target: Target | undefined): Promise<void> {
   const onTimeout = (): void =>
@@ -171,7 +171,7 @@ async function openByHttp(socket: Socket, proxy: URL, { host, port }: Target): P
   if (!status.startsWith('2')) throw new Error(`the proxy answered ${status}`);
 }
 
-/** The header with the credentials in the address of an http or https proxy. */
+/** Builds the `Proxy-Authorization` header from the username and password in the proxy URL, if it has any. */
 function authorizationFor(proxy: URL): Record<string, string> {
   const { name, password } = credentialsOf(proxy);
   if (name === '' && password === '') return {};
@@ -193,6 +193,6 @@ async function openBySocks(socket: Socket, proxy: URL, target: Target): Promise<
 }
 
 function credentialsOf({ username, password }: URL): { name: string; password: string } {
-  // A percent sign that does not start an escape is taken literally.
+  // Decode with `unescape()`, which keeps a percent sign that does not start a valid escape sequence.
   return { name: unescape(username), password: unescape(password) };
 }

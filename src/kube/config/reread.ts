@@ -1,7 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../util/clock.ts';
 
-/** Tokens and certificates are replaced long before they expire. */
+/**
+ * How often credential files are reloaded. This is frequent enough, because tokens and certificates are rotated long
+ * before they expire.
+ */
 const READ_EVERY_MS = 30_000;
 
 /**
@@ -24,7 +27,7 @@ export function reread<T>(clock: Clock, read: () => T, first?: T): (refused?: bo
         const now = read();
         if (!isDeepStrictEqual(now, value)) value = now;
       } catch {
-        // The old value may still work.
+        // Keep the cached value, which may still be valid.
       }
     }
     return value;

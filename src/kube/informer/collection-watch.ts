@@ -28,9 +28,12 @@ export interface CollectionListener<Kept> {
   written(kept: Kept): void;
   /** An object was deleted. The argument is its last state. */
   deleted(kept: Kept): void;
-  /** No changes arrive until `resumed` or `listed` is called. If this callback throws, the watch stops. */
+  /**
+   * Called when the list or watch has failed. No events arrive until `resumed()` or `listed()` is called. If this
+   * callback throws, the watch stops.
+   */
   interrupted(failure: Failure, everListed: boolean): void;
-  /** The watch continues, and no change was missed. */
+  /** Called when the watch has reconnected after an interruption, without missing any event. */
   resumed?(): void;
   /** The server has shown activity, for example by sending a bookmark or ending the watch. */
   onActivity?(): void;
@@ -43,7 +46,7 @@ interface WatchDeps {
 }
 
 interface CollectionEnding {
-  /** Whether changes may be missed if the next connection continues from the last version. */
+  /** Whether a relist is needed, because resuming from the last resourceVersion could miss events. */
   readonly missed: boolean;
   readonly failure: Failure | undefined;
   /** Whether the server ended the watch without sending any data. */
@@ -56,8 +59,8 @@ interface CollectionEnding {
  */
 const LIFETIME_SECONDS = 90;
 /**
- * Maximum backoff after a 403. It is long because an administrator has to grant the permission, which never happens in
- * a deleted namespace.
+ * Maximum backoff after a 403. It is long, because a 403 persists until an administrator grants the permission, or
+ * forever if the namespace was deleted.
  */
 const MAX_FORBIDDEN_BACKOFF_MS = 80_000;
 /** The statuses for a resourceVersion that is too old or unknown to the server. */
@@ -102,7 +105,7 @@ export class CollectionWatch<Kept> {
     return keepConnected(this.#deps, connect, signal, MAX_FORBIDDEN_BACKOFF_MS);
   }
 
-  /** Lists if needed, and reads one connection of the watch. */
+  /** Lists the collection if needed, then watches it until the connection ends. */
   async #listAndWatch(signal: AbortSignal): Promise<Failure | undefined> {
     const { requests, random } = this.#deps;
     if (this.#version === undefined) {
@@ -138,8 +141,8 @@ export class CollectionWatch<Kept> {
   }
 
   /**
-   * Whether our version is newer than the server's, as after a restore of etcd. Then a watch would not report any change
-   * until the server reaches that version.
+   * Whether our last resourceVersion is higher than the server's current one, as happens after an etcd restore. A watch
+   * from that version would report nothing until the server has caught up.
    */
   async #isAhead(signal: AbortSignal): Promise<boolean> {
     const now = await currentVersion(this.#deps.requests, this.#collection, signal);
@@ -180,7 +183,7 @@ export class CollectionWatch<Kept> {
     return readConnection<CollectionEnding>(stream, clock, reader, signal).ended;
   }
 
-  /** Handles one event. Returns how the watch has ended if this event ends it. */
+  /** Handles one watch event. Returns undefined if the watch continues, or the reason if the event ends it. */
   #handleEvent(event: WatchEvent): CollectionEnding | undefined {
     if (event.type === 'ERROR') {
       const { code, message } = event.error();

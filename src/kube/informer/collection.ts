@@ -5,13 +5,13 @@ import type { Requests } from '../transport/transport.ts';
 
 /** All objects of a kind, in one namespace or in all. */
 export interface Collection {
-  /** Such as `/api/v1/namespaces/default/pods`. */
+  /** The API path, such as `/api/v1/namespaces/default/pods`. */
   readonly path: string;
   /** A label selector; all objects if undefined. */
   readonly selector?: string | undefined;
 }
 
-/** The part that all objects have in common. */
+/** The fields that every listed Kubernetes object has. */
 export interface Listable {
   readonly metadata: { readonly resourceVersion?: string };
 }
@@ -19,12 +19,12 @@ export interface Listable {
 /** The result of a list: a consistent snapshot of the transformed objects. */
 export interface Collected<Kept> {
   readonly items: readonly Kept[];
-  /** The server's time at the first page, in milliseconds since the epoch. */
+  /** The API server's time when it returned the first page, in milliseconds since the epoch. */
   readonly serverTime: number | undefined;
   readonly resourceVersion: string;
 }
 
-/** As in kubectl. */
+/** Number of objects per page of a LIST; the same as kubectl's default. */
 const PAGE_SIZE = 500;
 const PAGE_DEADLINE_MS = 30_000;
 /** Maximum number of times a list is restarted because its resourceVersion was compacted. */

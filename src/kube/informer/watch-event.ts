@@ -1,6 +1,6 @@
 import type { Listable } from './collection.ts';
 
-/** One line of a watch. It is parsed only as far as needed. */
+/** One event (one JSON line) of a watch stream. The JSON is parsed lazily. */
 export class WatchEvent {
   readonly type: 'ADDED' | 'MODIFIED' | 'DELETED' | 'BOOKMARK' | 'ERROR';
   readonly line: Buffer;
@@ -24,7 +24,7 @@ export class WatchEvent {
   }
 
   /**
-   * Parses the event's object. Validate a Lease with `asLease` afterwards.
+   * Parses the object in the event, and checks only that it has metadata. Use `asLease()` to validate a Lease.
    *
    * @throws Error if the object cannot be parsed
    */
@@ -37,8 +37,8 @@ export class WatchEvent {
   }
 
   /**
-   * Returns the object's resourceVersion without parsing the line. This is safe because the field precedes all
-   * user-controlled fields.
+   * Returns the object's resourceVersion by a text search, without parsing the JSON. The first match is the real field,
+   * because the API server serializes it before all user-controlled fields.
    */
   version(): bigint {
     const key = '"resourceVersion":"';

@@ -5,7 +5,7 @@ import type { Readable } from 'node:stream';
 export interface WatchStream {
   /** Starts reading. Calls `onEnd` once, without an error if the server has ended the watch normally. */
   read(onBytes: (bytes: Buffer) => void, onEnd: (error?: Error) => void): void;
-  /** Leaves new events in a buffer, if possible in the kernel, so that this process does not wake up. */
+  /** Stops reading. New events stay buffered, in the kernel if possible, so that they do not wake this process. */
   pause(): void;
   resume(): void;
   close(): void;
@@ -20,7 +20,8 @@ export function watchStream(
   source: { pause(): unknown; resume(): unknown },
   close: () => void,
 ): WatchStream {
-  // Without a listener, an early error would end the process. The event `close` reports it, too.
+  // Without a listener, an error before `read()` is called would crash the process. Ignoring the error is safe, because
+  // `read()` detects the closed stream.
   response.on('error', () => undefined);
   return {
     read(onBytes, onEnd) {
@@ -38,8 +39,9 @@ export function watchStream(
         isEnded = true;
         onEnd(error);
       };
-      // TLS delivers one event at a time. Batch them with `setImmediate`, because only the last one matters. This also
-      // defers the callback until after Node's next read from the socket, which would undo a pause.
+      // Batch chunks with `setImmediate()`: TLS delivers one watch event per chunk, but only the latest state of a
+      // Lease matters. The delay also makes `pause()` work from within `onBytes`. A synchronous pause would be undone
+      // by Node's next read from the socket.
       response.on('data', (bytes: Buffer) => {
         if (arrived.push(bytes) === 1) setImmediate(deliver);
       });

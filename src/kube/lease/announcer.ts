@@ -1,25 +1,27 @@
 import type { Lease } from '../../protocol/lease.ts';
 
-/** Placeholder for the Lease name of an attempt on a lock server, whose locks have no Lease. */
+/** Used instead of a Lease name for locks on a lock server, because those locks are not stored in Leases. */
 export const NO_LEASE = '-';
 
 /**
- * Records what the supervisor has to release if this process dies: each session from its confirmed creation until its
- * end, each attempt from before its first request until it has been removed from its lock, and each election term from
- * before the request that starts it until it has been removed from the Lease.
+ * Notifies the supervisor (`leasehold run`) of everything that it must release if this process dies:
+ *
+ * - A session, from its confirmed creation until its end.
+ * - An attempt (one acquisition of a lock), from before its first request until it is removed from the lock.
+ * - A leader's term, from before the request that starts it until it is removed from the Lease.
  */
 export interface Announcer {
   sessionBegan(session: AnnouncedSession): void;
   sessionEnded(session: string): void;
   attemptBegan(session: string, attempt: string, lock: string): void;
   attemptSettled(attempt: string): void;
-  /** Replaces the last term of the same election. */
+  /** Announces a leadership term. It replaces any term announced earlier for the same election. */
   termBegan(term: AnnouncedTerm): void;
-  /** Ends this term. Does nothing if another term of the election is announced. */
+  /** Withdraws the term with this `acquireTime`. Does nothing if a different term is announced for the election. */
   termEnded(election: string, acquireTime: string): void;
   /**
-   * Records the last known Lease of an attempt or a term, so that the supervisor can settle it without a read. The
-   * Lease may be stale. It is undefined if this process no longer tracks it.
+   * Passes the last known Lease of a lock or election to the supervisor, which can then release it without a GET. The
+   * Lease may be stale. `lease` is undefined if this process no longer tracks it.
    *
    * @param key - the attempt id, or the name of the election's Lease
    */
@@ -29,7 +31,7 @@ export interface Announcer {
 export interface AnnouncedSession {
   readonly name: string;
   readonly uid: string;
-  /** Seconds. */
+  /** The session's TTL, in seconds. */
   readonly ttl: number;
 }
 

@@ -10,19 +10,20 @@ import type { LeaseView } from './lease-view.ts';
 import { RetryPolicy } from './retry-policy.ts';
 
 interface CasState {
-  /** Whether an earlier write of this call has an unknown outcome, and so may have been applied. */
+  /** Whether an earlier write in this compare-and-swap loop has an unknown outcome, and so may have been applied. */
   readonly inDoubt: boolean;
-  /** Whether the state comes from the response to this call's last read or write, as opposed to a cache or watch. */
+  /** Whether the Lease comes from the response to this loop's last read or write, rather than from a cache or watch. */
   readonly isFresh: boolean;
 }
 
-/** The next step for a Lease, given its last known state. */
+/** What the `decide` callback of {@link change} returns: a final result, a read, or a write. */
 export type Decision<T> =
   | { readonly result: T }
-  /** Read the Lease from the API server, and decide again. */
+  /** Read the Lease from the API server, then call `decide` again. */
   | 'read'
   /**
-   * Send one conditional write. `done` builds the result from the response; without `done`, `decide` is called again.
+   * Send one conditional write. If it succeeds, `done` converts the response into the final result. Without `done`,
+   * `decide` is called again.
    */
   | { readonly write: () => Promise<Outcome<unknown>>; readonly done?: (response: unknown) => T };
 
@@ -32,14 +33,14 @@ export type Decision<T> =
  */
 export type Backoff = Pick<RetryPolicy, 'onFailure' | 'onConflict' | 'reset'>;
 
-/** The source of the latest known state: a {@link LeaseView}, or plain reads. */
+/** Provides the latest known state of a Lease. It is either a {@link LeaseView} or an adapter that only sends GETs. */
 export type LeaseSource = Pick<LeaseView, 'name' | 'state' | 'version' | 'changes' | 'read'>;
 
 interface RetryLimits {
   readonly clock: Clock;
   /** How long to keep retrying, in milliseconds. The default is 30,000, or unlimited if there is a `signal`. */
   readonly timeoutMs?: number;
-  /** Cuts backoff delays short once it is aborted. */
+  /** Once this signal has aborted, retries no longer wait for their backoff. */
   readonly shutdownSignal?: AbortSignal | undefined;
 }
 
@@ -51,7 +52,7 @@ interface CasOptions extends RetryLimits {
 /** Dependencies of a compare-and-swap on a Lease that has no watch. */
 export interface CasContext extends RetryLimits {
   readonly api: LeaseApi;
-  /** Decides when to retry, and reports failures as events. By default they are not reported. */
+  /** Decides when to retry, and may report failures as events. The default policy emits no events. */
   readonly retryPolicy?: Backoff;
 }
 
@@ -101,7 +102,7 @@ export async function change<T>(
   const { view, clock, backoff, signal } = options;
   const until = clock.now() + (options.timeoutMs ?? (signal ? Infinity : DEFAULT_TIMEOUT_MS));
   let casState: CasState = { inDoubt: false, isFresh: false };
-  /** Whether the known state predates the last write, so that the Lease must be read again. */
+  /** Whether the cached Lease is older than the last write, and must therefore be read again. */
   let isStale = false;
   const backOff = async (failure: Failure, delay: number): Promise<void> => {
     if (clock.now() + delay >= until) throw timeoutError(failure, view.name, casState.inDoubt);
@@ -110,15 +111,16 @@ export async function change<T>(
   while (!signal?.aborted) {
     const state = isStale ? undefined : view.state();
     const deciding = state ? decide(state.lease, casState) : 'read';
-    // Do not await a synchronous decision. Nothing may run between a decision and its write: for example, a call whose
-    // operation is included in the write could be cancelled.
+    // Await the decision only if it is a promise, so that no other code runs between a synchronous decision and its
+    // write. Otherwise a caller could cancel its operation after `decide` has included it in the write.
     const decision = deciding instanceof Promise ? await deciding : deciding;
     if (decision === 'read') {
       const read = await view.read({ signal });
       if (isAborted(signal)) return undefined;
       const isRead = read.kind === 'done' || isMissing(read);
       if (!isRead) await backOff(read, backoff.onFailure(read, 'read'));
-      // If the read returned 404, the watch may have delivered an older Lease in the meantime; that state is not fresh.
+      // After a 404, a Lease in the view does not come from this read. It may be an older state that the watch
+      // delivered in the meantime, so it does not count as fresh.
       const isKnown = read.kind === 'done' || view.state()?.lease === undefined;
       casState = { ...casState, isFresh: isRead && isKnown };
       isStale &&= !isRead;
@@ -134,7 +136,8 @@ export async function change<T>(
       casState = { ...casState, isFresh: !isStale };
       continue;
     }
-    // A 404 for a create is not a conflict: it means that the namespace is missing.
+    // A 404 counts as a conflict only if the Lease existed before. For a create, it means that the namespace is
+    // missing.
     const hasChanged = isConflict(written) || (isMissing(written) && state?.lease !== undefined);
     const inDoubt = casState.inDoubt || (written.kind === 'unknown' && written.sent);
     casState = { inDoubt, isFresh: false };
@@ -150,8 +153,8 @@ interface KnownState {
 }
 
 /**
- * Runs {@link change} on a Lease that has no watch. If the guard rejects a write until the Lease of another process has
- * expired, this function throws instead of waiting.
+ * Runs {@link change} on a Lease that has no watch. Throws instead of retrying if the guard (the admission policy)
+ * rejects the write because another process's Lease has not expired yet.
  *
  * @param known - the last known state; if undefined, the Lease is read first
  */

@@ -2,19 +2,19 @@ import type { Clock } from '../../util/clock.ts';
 import type { LeaseOutcome } from '../outcome.ts';
 
 /**
- * How long a watch may lag before polling starts. The time is counted in several timer steps, so that a process that
- * was paused first handles the events that arrived during the pause.
+ * How long a watch may lag before polling starts. The wait is split into `STEPS` timers. After a process pause, a
+ * single timer would fire before the events that arrived during the pause are handled.
  */
 const MAX_WATCH_LAG_MS = 2_000;
 const STEPS = 4;
 const MIN_POLL_INTERVAL_MS = 2_000;
 const MAX_POLL_INTERVAL_MS = 15_000;
-/** The poll interval, as a fraction of the time since the last change. */
+/** The poll interval, as a fraction of the time since the Lease last changed. */
 const POLL_INTERVAL_FRACTION = 1 / 10;
 
 /**
- * Polls a Lease while its watch is lagging: the watch has not delivered its initial state, or a change that a read or
- * write has already revealed. This happens if no watch can be opened, behind a proxy that buffers the stream, and on a
+ * Polls a Lease while its watch is lagging. A watch lags if it has not delivered its initial state, or a change that is
+ * already known from a GET or a write. Typical causes are a watch that cannot be opened, a buffering proxy, and a
  * half-open connection.
  */
 export class FallbackPoller {
@@ -30,7 +30,7 @@ export class FallbackPoller {
     this.#read = read;
   }
 
-  /** Records that the watch has yet to deliver a state. */
+  /** Records that a watch event is due. Polling starts unless `caughtUp()` is called in time. */
   expectEvent(isChange: boolean): void {
     if (isChange || !this.#cancel) this.#since = this.#clock.now();
     if (!this.#cancel && !this.#stopping.signal.aborted) this.#wait(STEPS);
@@ -57,7 +57,8 @@ export class FallbackPoller {
   async #poll(): Promise<void> {
     const timer = this.#cancel;
     const outcome = await this.#read(this.#stopping.signal);
-    // The watch caught up during the read. If it is lagging again, a new timer is already running.
+    // Stop this poll loop if the watch caught up during the read. If the watch is lagging again, a new timer is already
+    // running.
     if (this.#cancel !== timer) return;
     const interval = (this.#clock.now() - this.#since) * POLL_INTERVAL_FRACTION;
     const pause = Math.min(MAX_POLL_INTERVAL_MS, Math.max(MIN_POLL_INTERVAL_MS, interval));

@@ -2,12 +2,13 @@ import type { LeaseOutcome } from '../outcome.ts';
 import type { LeaseView } from './lease-view.ts';
 
 /**
- * Tracks whether a view is fresh enough for one call: newer than the start of the call, and newer than the call's last
- * rejected write. With an older view, a waiter could jump ahead of processes that joined the queue after that view.
+ * Tracks whether a cached Lease (a {@link LeaseView}) is recent enough for one operation, such as acquiring a lock. It
+ * must be newer than the start of the operation and than its last rejected write. With an older Lease, a waiter could
+ * overtake processes that joined the queue earlier.
  */
 export class Freshness {
   readonly #view: LeaseView;
-  /** `view.changes` at the start of the call; undefined when the view has become newer. */
+  /** The value of `view.changes` when the operation started. Undefined once the view is known to be more recent. */
   #atStart: number | undefined;
   /** `view.changes` when the last rejected write was sent. */
   #atRefusal: number | undefined;
@@ -17,7 +18,7 @@ export class Freshness {
     this.#atStart = atStart;
   }
 
-  /** Whether the view is too old. A watch event or {@link read} makes it fresh. */
+  /** Whether the cached Lease is too old to act on. A watch event or a call of {@link read} refreshes it. */
   get isStale(): boolean {
     const { known, synced, changes } = this.#view;
     if (changes === this.#atRefusal) return true;

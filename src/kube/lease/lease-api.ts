@@ -10,7 +10,7 @@ import type { WatchStream } from '../informer/watch-stream.ts';
 export interface LeasePatch {
   metadata: {
     uid: string;
-    /** Makes the patch a compare-and-swap. */
+    /** If set, the patch applies only to this version of the Lease (compare-and-swap). */
     resourceVersion?: string;
     annotations?: Record<string, string | null>;
   };
@@ -18,13 +18,13 @@ export interface LeasePatch {
 }
 
 export interface RequestLimits {
-  /** Milliseconds. */
+  /** The request timeout, in milliseconds. */
   readonly deadline?: number;
   readonly signal?: AbortSignal | undefined;
   readonly lane?: Lane;
   /**
-   * The owner of the changed fields in `managedFields`. Using a separate manager preserves the timestamp of the
-   * holder's last renewal.
+   * The manager to record in `managedFields`. Writes to another process's Lease use their own manager. The holder's
+   * `managedFields` timestamp then still shows its last renewal.
    */
   readonly fieldManager?: string;
 }
@@ -33,22 +33,25 @@ export interface RequestLimits {
 export const REQUEST_FIELD_MANAGER = 'leasehold-ask';
 
 /**
- * The field managers of writes that revoke the session or lock of another process. They record who revoked it, and
- * when.
+ * The field managers of writes that revoke the session or lock of another process. `managedFields` then shows who
+ * revoked it, and when.
  */
 export const REVOKER = {
-  /** A waiter, after a TTL without a renewal. */
+  /** Used by a waiter that has seen no renewal of the session for a full TTL. */
   waiter: 'leasehold-waiter',
-  /** `leasehold run`, after the end of its command. */
+  /** Used by the supervisor (`leasehold run`) after its child process has exited. */
   supervisor: 'leasehold-supervisor',
-  /** The operator, or a command that repairs something. */
+  /** Used by the operator, and by CLI commands that revoke a session or release a lock by force. */
   repair: 'leasehold-repair',
 } as const;
 
-/** All requests that the protocol sends for the Leases of one namespace. */
+/** The client for the Leases of one namespace. */
 export interface LeaseApi {
   readonly namespace: string;
-  /** The last failure of each waiting call, with its time on the local clock; see {@link RetryPolicy}. */
+  /**
+   * The latest error of each operation that is still retrying, with its time on the local clock. Maintained by
+   * {@link RetryPolicy}.
+   */
   readonly recentErrors: Map<string, { readonly error: LeaseholdError; readonly at: number }>;
   get(name: string, limits?: RequestLimits): Promise<LeaseOutcome>;
   /** Reads from the API server's cache. That is faster, but the Lease may be slightly old. */
@@ -69,7 +72,7 @@ export interface LeaseApi {
 
 /**
  * @param deadline - the default request timeout, in milliseconds
- * @param isPermitted - whether a rules review has confirmed all required permissions
+ * @param isPermitted - whether a SelfSubjectRulesReview has confirmed all required permissions
  */
 export function leaseApi(
   requests: Requests,
@@ -138,7 +141,10 @@ function validateResponse(outcome: Done<unknown>, name: string, isDeletion: bool
   }
 }
 
-/** A PUT without a resourceVersion is unconditional, and one without a uid may create an object. */
+/**
+ * Throws unless the Lease has a uid and a resourceVersion. A PUT without a resourceVersion is unconditional, and a PUT
+ * without a uid may create the Lease.
+ */
 function assertConditions(lease: Lease): { uid: string; resourceVersion: string } {
   const { uid, resourceVersion } = lease.metadata;
   if (!uid || !resourceVersion) {

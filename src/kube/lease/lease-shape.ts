@@ -4,7 +4,10 @@ import type { Lease } from '../../protocol/lease.ts';
 const STRING_FIELDS = ['holderIdentity', 'acquireTime', 'renewTime', 'strategy', 'preferredHolder'];
 const INTEGER_FIELDS = ['leaseDurationSeconds', 'leaseTransitions'];
 
-/** Validates that a value is a Lease with all fields that other code relies on, and not arbitrary JSON from a proxy. */
+/**
+ * Returns the value as a Lease, or throws if a field that leasehold uses is invalid. A proxy may return arbitrary JSON
+ * instead of a Lease.
+ */
 export function asLease(value: unknown, name?: string): Lease {
   const problem = problemOf(value, name);
   if (problem !== undefined) throw new Error(`the response is not a valid Lease: ${problem}`);

@@ -22,10 +22,13 @@ export class LeaseView {
   #lease: Lease | undefined;
   #event: WatchEvent | undefined;
   #version = 0n;
-  /** Number of accepted states. Shows whether the state has changed during a request. */
+  /**
+   * Counts the updates of the cached state. Comparing it before and after a request shows whether the state changed in
+   * between.
+   */
   #changes = 0;
   #watch: LeaseWatch | undefined;
-  /** Polls while the watch is lagging. Defined only while there is a watch. */
+  /** Polls the Lease while the watch is lagging. Undefined if no watch is running. */
   #poller: FallbackPoller | undefined;
   #synced = false;
   #watchFailure: Failure | undefined;
@@ -79,7 +82,7 @@ export class LeaseView {
     return this.#watchFailure;
   }
 
-  /** Whether the Lease contains this text. Does not parse it. */
+  /** Whether the JSON of the Lease contains `text`. This avoids parsing the last watch event. */
   mentions(text: string): boolean {
     if (this.#event) return this.#event.line.includes(text);
     return this.#lease !== undefined && JSON.stringify(this.#lease).includes(text);
@@ -124,7 +127,8 @@ export class LeaseView {
         if (state.version >= this.#version) poller.caughtUp();
       },
       nothingToReport: () => {
-        // Keep polling if another request has found the Lease in the meantime.
+        // Stop polling, unless another request has found the Lease in the meantime: the watch must still deliver that
+        // state.
         if (!this.#event && !this.#lease) poller.caughtUp();
       },
       failed: (outcome) => {
@@ -143,7 +147,7 @@ export class LeaseView {
     this.#synced = false;
   }
 
-  /** Forgets the Lease, but not its version, so that no older state is accepted. */
+  /** Drops the cached Lease. Keeps its resourceVersion, so that older states are still ignored. */
   forget(): void {
     this.#known = false;
     this.#lease = undefined;
@@ -159,7 +163,8 @@ export class LeaseView {
     const before = this.#changes;
     const outcome = await this.#api.get(this.name, limits);
     if (outcome.kind === 'done') {
-      // If the version is lower although nothing has changed meanwhile, etcd was restored.
+      // If the cache has not changed during the GET, accept even a lower resourceVersion: it means that etcd was
+      // restored.
       this.#accept(outcome.body, versionOf(outcome.body), this.#changes === before);
     } else if (isMissing(outcome) && this.#changes === before) {
       this.#acceptAbsent(this.#version);
@@ -172,7 +177,7 @@ export class LeaseView {
    * used to detect an etcd restore.
    */
   wrote(lease: Lease, changes?: number): void {
-    // Drop `managedFields` to save memory: they are most of a small Lease.
+    // Drop `managedFields` to save memory: they make up most of a small Lease.
     const { managedFields: _, ...metadata } = lease.metadata;
     this.#accept({ ...lease, metadata }, versionOf(lease), this.#changes === changes);
   }
@@ -196,8 +201,8 @@ export class LeaseView {
 
   #accept(lease: Lease, version: bigint, force: boolean): void {
     if (version < this.#version && !force) return;
-    // With an equal version, the response is a duplicate or predates a deletion, so ignore it. The exception is a
-    // different uid, which means that etcd was restored.
+    // Ignore a response with the same resourceVersion as the cache: it is a duplicate, or the Lease has been deleted
+    // since. The exception is a Lease with a different uid, which means that etcd was restored.
     const isOther = (): boolean =>
       force && this.state()?.lease?.metadata.uid !== lease.metadata.uid;
     if (this.#known && version === this.#version && !isOther()) return;
@@ -214,7 +219,8 @@ export class LeaseView {
   }
 
   #accepted(version: bigint, isWatched = false): void {
-    // A healthy watch will soon deliver the same state. Start polling if it does not.
+    // This state did not come from the watch, so a healthy watch will soon deliver it too. Start polling if it does
+    // not.
     if (!isWatched) this.#poller?.expectEvent(true);
     this.#known = true;
     this.#version = version;
@@ -223,7 +229,8 @@ export class LeaseView {
   }
 
   /**
-   * Runs the listeners outside the async context of the call that caused the change, because they serve other calls.
+   * Calls the listeners in a background async context. They belong to other callers, so they must not inherit the
+   * context of the caller that caused the change.
    */
   #notify(): void {
     inBackground(this.#deps.clock, () => {

@@ -20,14 +20,17 @@ import type { WatchStream } from '../informer/watch-stream.ts';
 import { WatchError, WatchReader, type WatchedState } from './watch-reader.ts';
 
 export interface WatchListener {
-  /** A connection is being opened. The initial state that follows is no older than this moment. */
+  /** Called before each connection attempt. The initial state of that connection is at least as recent as this call. */
   opening(): void;
   /** The server has accepted the watch, but may not have reported a state yet. */
   opened(): void;
-  /** Reads the current Lease and updates the view. Used if the watch does not send an initial state. */
+  /** Reads the Lease with a GET and updates the cache. Used if the watch does not send an initial state. */
   read(signal: AbortSignal): Promise<LeaseOutcome>;
   state(state: WatchedState): void;
-  /** The initial read has found no Lease, so the watch has no initial state to deliver and is not lagging. */
+  /**
+   * Called when the initial GET has found no Lease. The watch then has no event to deliver, so it does not count as
+   * lagging.
+   */
   nothingToReport(): void;
   /** The watch was interrupted and is reconnecting. Changes are not reported in the meantime. */
   failed(failure: Failure): void;
@@ -35,7 +38,10 @@ export interface WatchListener {
 
 interface LeaseEnding {
   readonly failure: Failure | undefined;
-  /** `refused`: the server does not support this watch mode. `doubtful`: the server may not support it. */
+  /**
+   * What this connection revealed about its {@link WatchMode}. `refused`: the server does not support the mode.
+   * `doubtful`: the connection ended before the initial state arrived, so the mode may be unsupported.
+   */
   readonly mode?: 'refused' | 'doubtful';
 }
 
@@ -44,14 +50,17 @@ interface LeaseEnding {
  * is not an error.
  */
 const IDLE_TIMEOUT_MS = 90_000;
-/** The server ends a watch after about this time. */
+/** The base value of `timeoutSeconds`, after which the server ends a watch. */
 const LIFETIME_SECONDS = 900;
 /**
- * The lifetime of a watch without bookmarks. It is shorter, because only its timely end shows that the connection
- * works.
+ * The base value of `timeoutSeconds` for a watch without bookmarks. It is shorter, because an idle watch then gets no
+ * data: a dead connection is detected only when the server fails to end the watch on time.
  */
 const NO_BOOKMARKS_LIFETIME_SECONDS = 300;
-/** Error statuses that are unrelated to the watch mode, and so do not cause a fallback to another mode. */
+/**
+ * HTTP errors that are not caused by the watch's query parameters (its {@link WatchMode}). They trigger no fallback to
+ * another mode.
+ */
 const MODE_INDEPENDENT_STATUSES: readonly number[] = [401, 403, 404, 408, 410, 429, 502, 503, 504];
 
 interface WatchMode {
@@ -62,7 +71,10 @@ interface WatchMode {
   readonly hasBookmarks: boolean;
 }
 
-/** The watch modes, in order of preference. */
+/**
+ * The sets of query parameters with which a watch can be opened, in order of preference. Not every API server supports
+ * every mode.
+ */
 const MODES: readonly [WatchMode, ...WatchMode[]] = [
   {
     query: {
@@ -73,19 +85,20 @@ const MODES: readonly [WatchMode, ...WatchMode[]] = [
     sendsInitialState: true,
     hasBookmarks: true,
   },
-  // Version 0 is never too old.
+  // Use resourceVersion 0, which the server never rejects as too old.
   {
     query: { resourceVersion: '0', allowWatchBookmarks: 'true' },
     sendsInitialState: false,
     hasBookmarks: true,
   },
-  // Some servers treat version 0 with bookmarks like the first mode, which they do not support.
+  // Omit bookmarks. Some servers handle resourceVersion 0 with bookmarks like `sendInitialEvents=true`, and then reject
+  // the watch.
   { query: { resourceVersion: '0' }, sendsInitialState: false, hasBookmarks: false },
 ];
 
 /**
- * Try the preferred mode again after this time, because the server may have been upgraded or the error may have been
- * transient.
+ * How long to use a fallback watch mode before trying the preferred mode again. The server may have been upgraded, or
+ * the error may have been transient.
  */
 const FALLBACK_MS = 600_000;
 
@@ -107,8 +120,8 @@ class WatchModes {
   }
 
   /**
-   * Records that the server rejects this mode. If it rejects all modes, the mode is not the cause, so start again with
-   * the first.
+   * Records that the server has rejected this watch mode, so that the next mode is used. If the last mode is rejected
+   * too, the errors have another cause, so the first mode is used again.
    */
   refused(mode: WatchMode, now: number): void {
     const next = MODES.indexOf(mode) + 1;
@@ -121,14 +134,15 @@ function modeAfter(mode: WatchMode): WatchMode | undefined {
   return MODES[MODES.indexOf(mode) + 1];
 }
 
-/** A watch that goes on until it is stopped. */
+/** A watch of one Lease that reconnects until `stop()` is called. */
 export interface LeaseWatch {
   readonly stop: () => void;
   /** Reconnects, because an event could not be parsed. */
   readonly restart: (error: unknown) => void;
   /**
    * Pauses reading for `delay` ms, so that a waiter at the end of a long queue does not wake up for every event. Events
-   * stay in the kernel's buffer. Keep the delay well below a second, or the server ends the watch.
+   * stay in the kernel's buffer. Keep the delay well below a second, because the API server closes watches that are
+   * read too slowly.
    */
   readonly pause: (delay: number) => void;
 }
@@ -150,7 +164,9 @@ export function watchLease(
   const { signal } = stopping;
   let stream: WatchStream | undefined;
   let connection: { readonly end: (ending: LeaseEnding) => void } | undefined;
-  /** The mode of the next connection. If undefined, use the best mode that the server has not rejected. */
+  /**
+   * The watch mode for the next connection. If undefined, the preferred mode that the server has not rejected is used.
+   */
   let next: WatchMode | undefined;
   let resume: (() => void) | undefined;
   /** Whether the last connection hit the idle timeout, as happens behind a proxy that buffers the stream. */
@@ -201,16 +217,18 @@ export function watchLease(
     initial: 'told' | 'done' | 'refused',
   ): Promise<LeaseEnding> => {
     const reader = new WatchReader(name, initial === 'told');
-    // A 404 has no resourceVersion to compare with, so an event may be older than the read.
+    // If the initial GET returned 404, there is no resourceVersion to compare events with. An event may then be older
+    // than that GET.
     let mayBeOld = initial === 'refused';
     if (mayBeOld && !wasSilent) listener.nothingToReport();
-    // After an idle timeout, the new connection is trusted only once it has delivered an event or a bookmark.
+    // If the previous connection hit the idle timeout, a proxy may be buffering the stream. The new connection then
+    // counts as lagging until it delivers an event or a bookmark.
     let isUnproven = mayBeOld && wasSilent;
     wasSilent = false;
     const doubtful = (): Pick<LeaseEnding, 'mode'> =>
       reader.awaitsInitialState ? { mode: 'doubtful' } : {};
-    // The latest event that must be verified by a read. After a process pause, hundreds may arrive at once, so only one
-    // read runs at a time.
+    // The latest event that may be older than the initial 404, and must be verified by a GET. Only one such GET runs at
+    // a time, because hundreds of events may arrive at once after a process pause.
     let unverified: WatchedState | undefined;
     const takeUnverified = (): WatchedState | undefined => {
       const state = unverified;
@@ -294,7 +312,7 @@ export function watchLease(
   };
 }
 
-/** Whether this status is unrelated to the watch mode. */
+/** Whether an error with this HTTP status has a cause other than the watch's query parameters. */
 function isModeIndependent(status: number | undefined): boolean {
   return status === undefined || status < 400 || MODE_INDEPENDENT_STATUSES.includes(status);
 }

@@ -10,30 +10,34 @@ import { errorOf, isTemporary, retryAfterOf } from '../status-error.ts';
 
 const FIRST_RETRY_MS = 20;
 const MAX_RETRY_MS = 2_000;
-/** A change can cut a backoff short, but not below this time. */
+/** The minimum wait before a retry when a change of the Lease cuts the backoff short. */
 const MIN_RETRY_MS = 100;
 /**
- * After the first conflict, the Lease is read again immediately. After further ones, the delay is random, with a limit
- * that doubles between these two values.
+ * The range of the backoff after a conflict. The first conflict is retried immediately. After that the delay is random,
+ * and its upper bound doubles from the first value to the second.
  */
 const FIRST_CONFLICT_MS = 2;
 const MAX_CONFLICT_MS = 500;
 /**
- * After a restart, kube-apiserver denies permitted requests until its caches are filled: for seconds, in large clusters
- * for minutes. If the denial lasts longer, the permission was removed.
+ * How long a 403 may be retried as transient. After a restart, kube-apiserver denies permitted requests until its
+ * caches have synced, which takes seconds, or minutes in large clusters. A longer denial means that the permission was
+ * removed.
  */
 const MAX_DENIAL_MS = 5 * 60_000;
-/** After this time without a denial, the next denial starts a new period. */
+/** If no request was denied for this long, the next 403 restarts the `MAX_DENIAL_MS` timeout. */
 const DENIAL_RESET_MS = 60_000;
 /** A persistent error is reported again after this time. */
 const REPORT_AGAIN_MS = 5 * 60_000;
-/** A broken connection is reported only if it is not replaced within this time. */
+/** A network error of a watch or of renewals is reported only if the failures last at least this long. */
 const RECONNECT_MS = 2_000;
-/** Waiting calls retry more often than this, so an older failure is considered resolved. */
+/**
+ * An error older than this counts as resolved: an operation that is still failing retries more often, and so would have
+ * recorded a newer error.
+ */
 const RECENT_MS = 30_000;
-/** Maximum number of recorded failures; the oldest is dropped first. */
+/** Maximum size of `LeaseApi.recentErrors`. The oldest error is evicted first. */
 const MAX_RECENT_ERRORS = 1_000;
-/** The key for failures of the session, which affect all locks. */
+/** The key in `LeaseApi.recentErrors` for errors of the session, which affect all locks. */
 export const SESSION_KEY = '';
 
 class FailureHistory {
@@ -54,11 +58,11 @@ class FailureHistory {
 }
 
 /**
- * The retry policy of one waiting call. It decides which errors are transient, how long to back off, and when to emit
- * the event `api-trouble`.
+ * The retry policy of one operation, such as acquiring a lock. It decides which errors are transient, how long to back
+ * off, and when to emit the event `api-trouble`.
  */
 export class RetryPolicy {
-  /** Returns a policy that emits no events, for CLI commands, which report only their result. */
+  /** Returns a policy that emits no events. CLI commands use it, because they report only their final result. */
   static silent(
     { api, clock }: { readonly api: LeaseApi; readonly clock: Clock },
     lease: string,
@@ -73,9 +77,9 @@ export class RetryPolicy {
   readonly #options: { readonly what: string; readonly most: number; readonly key: string };
   #retry = FIRST_RETRY_MS;
   #conflict = 0;
-  /** Failures of the call's own requests. */
+  /** Failures of the requests that the operation sends directly. */
   readonly #history = new FailureHistory();
-  /** Failures of the call's watch or renewals. */
+  /** Failures of the operation's background requests: its watch and its renewals. */
   readonly #backgroundHistory = new FailureHistory();
   /** When the watch or the renewals started failing. */
   #failingSince: number | undefined;
@@ -155,7 +159,7 @@ export class RetryPolicy {
     }
   }
 
-  /** Reports the failure of a watch, if any. Returns the error if it is permanent. */
+  /** Reports the view's watch failure, if there is one. Returns the error if it is permanent. */
   checkWatch({ watchFailure }: Pick<LeaseView, 'watchFailure'>): LeaseholdError | undefined {
     return this.#checkBackground(watchFailure, 'watch');
   }
@@ -214,7 +218,10 @@ function isExpectedFailure(outcome: Failure): boolean {
   return isConflict(outcome) || isMissing(outcome) || outcome.status === 410;
 }
 
-/** Returns the latest recent failure for this Lease or the session since `since`, or undefined if there was none. */
+/**
+ * Returns the error that the operation on this Lease, or else the session, has recently hit. Errors from before `since`
+ * are ignored.
+ */
 export function recentErrorOf(
   { api, deps }: { readonly api: LeaseApi; readonly deps: Pick<Deps, 'clock'> },
   lease: string,

@@ -7,8 +7,8 @@ export interface WatchedState {
   readonly event: WatchEvent | undefined;
   readonly version: bigint;
   /**
-   * Whether this is the first state of a connection. It may be accepted even if its version is lower than the known
-   * one.
+   * Whether this is the initial state of a connection. Unlike later events, it may replace a cached Lease with a higher
+   * resourceVersion, as is needed after an etcd restore.
    */
   readonly initial: boolean;
 }
@@ -28,7 +28,7 @@ export class WatchReader {
   readonly #splitter = new LineSplitter();
   readonly #name: string;
   #hasRead = false;
-  /** Whether events still belong to the initial state. */
+  /** True until the bookmark that ends the initial events has arrived. */
   #initial: boolean;
   #present: WatchEvent | undefined;
 
@@ -37,7 +37,7 @@ export class WatchReader {
     this.#initial = initialExpected;
   }
 
-  /** Whether anything but an error was read. */
+  /** Whether the watch has delivered any event other than `ERROR`. */
   get hasRead(): boolean {
     return this.#hasRead;
   }
@@ -46,14 +46,14 @@ export class WatchReader {
     return this.#initial;
   }
 
-  /** Returns the last state in these bytes, if any. */
+  /** Parses a chunk of the watch stream. Returns the latest state of the Lease in it, if there is one. */
   read(bytes: Buffer): WatchedState | undefined {
     let last: WatchedState | undefined;
     for (const line of this.#splitter.push(bytes)) {
       const event = WatchEvent.of(line);
       if (event.type === 'ERROR') throw new WatchError(event.error());
       this.#hasRead = true;
-      // Validate a deleted object here, because it is not stored and so never parsed later.
+      // Validate the object of a `DELETED` event now. Other events are validated lazily, but this object is discarded.
       if (event.type === 'DELETED') asLease(event.object(), this.#name);
       const state = this.#initial ? this.#readInitial(event) : readChange(event);
       if (state) last = { ...state, initial: state.initial || (last?.initial ?? false) };

@@ -8,11 +8,14 @@ import type { LeaseApi } from './lease-api.ts';
 
 interface Written {
   readonly outcome: Outcome<unknown>;
-  /** The Lease that a PUT has returned. For a deletion, this is the emptied record, if the guard required one first. */
+  /**
+   * The Lease from the response to the PUT, if one succeeded. A deletion sends a PUT only if the admission policy (the
+   * guard) requires removing the holders first.
+   */
   readonly lease: Lease | undefined;
 }
 
-/** Writes what `settle` has decided, by compare-and-swap: the changed record, or its deletion. */
+/** Applies the result of `settle()` to the Lease of a lock by compare-and-swap: updates the Lease, or deletes it. */
 export async function writeRecord(
   { api, clock }: { readonly api: LeaseApi; readonly clock: Clock },
   record: LockRecord,

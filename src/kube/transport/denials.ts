@@ -4,12 +4,15 @@ import type { KubeRequest, Requests } from './transport.ts';
 
 const VERBS = ['get', 'watch', 'post', 'put', 'patch', 'delete'];
 /**
- * How often a denial is confirmed. With several API servers, one may report that it is ready while another denies the
- * request.
+ * How many times a denial is rechecked before it counts as final. With several API servers, the readiness check may
+ * reach a ready replica while one that is still starting has denied the request.
  */
 export const ROUNDS = 4;
 const FAILED_CHECK = /^\[-\]\S+ failed/m;
-/** The checks of `/readyz` that fail only during startup. Others, such as `etcd` or `kms-providers`, do not affect RBAC. */
+/**
+ * Matches the failed `/readyz` checks that mean the API server is still starting. Other checks, such as `etcd` or
+ * `kms-providers`, do not affect RBAC.
+ */
 const FAILED_STARTUP_CHECK = /^\[-\](informer-sync|poststarthook\/\S+) failed/m;
 
 /**
@@ -23,7 +26,7 @@ export class Permissions {
   readonly #isStarting: () => Promise<boolean>;
 
   /**
-   * @param areKnown - whether a rules review has confirmed all permissions
+   * @param areKnown - whether a SelfSubjectRulesReview has confirmed all permissions
    * @param isStarting - checks whether the API server is still starting
    */
   constructor(areKnown: boolean, isStarting: () => Promise<boolean>) {
@@ -32,11 +35,11 @@ export class Permissions {
   }
 
   /**
-   * Sends a request, and marks a denial (403) as `mayPass` if the client had the permission before, or if the API
-   * server has just started.
+   * Sends a request. Marks a 403 as possibly transient (`mayPass`) if the client had the permission before, or if the
+   * API server has just started.
    *
-   * @param probe - sends a GET. Called if this verb was never granted: if the GET is permitted, only this verb is
-   *   missing
+   * @param probe - sends a GET. It is called if `verb` has never succeeded. If the GET is permitted, the server is not
+   *   denying everything, so the permission for `verb` is really missing
    */
   async classify<T>(
     verb: string,
@@ -60,15 +63,15 @@ export class Permissions {
     return outcome;
   }
 
-  /** Whether the user had this permission before. A user with any other permission is assumed to have had `get`. */
+  /** Whether a request with this verb was permitted before. `get` is assumed to be permitted if any other verb was. */
   #had(verb: string): boolean {
     return this.#granted.has(verb) || (verb === 'get' && this.#granted.size > 0);
   }
 }
 
 /**
- * Checks whether the API server is still starting. Pass the lane of the denied request, so that the check is likely to
- * reach the same replica.
+ * Checks `/readyz` to see whether the API server is still starting. Pass the lane (connection pool) of the denied
+ * request, so that the check is likely to reach the same replica.
  */
 export async function isStarting(
   requests: Requests,
@@ -76,25 +79,30 @@ export async function isStarting(
 ): Promise<boolean> {
   const ready = await requests.request({ method: 'GET', path: '/readyz', ...limits });
   if (ready.kind === 'done') return false;
-  // The response is plain text, so its outcome is `unknown`.
+  // A failing `/readyz` returns plain text instead of a `Status` object, so the outcome is `unknown`.
   if (ready.kind === 'unknown') {
     const { status, text = '' } = ready;
     if (FAILED_CHECK.test(text)) return FAILED_STARTUP_CHECK.test(text);
-    // No response, or a server error without the list of checks, proves nothing: the server may be restarting.
+    // Assume that the server is restarting if it sent no response, or a 5xx without the list of checks.
     return status === undefined || status >= 500;
   }
-  // Every user may read `/readyz`, but only after the server has loaded its roles.
+  // A denial of `/readyz` also indicates startup: every user may read that path once the server has loaded its RBAC
+  // roles.
   return ready.status === 429 || ready.message.includes('cannot get path "/readyz"');
 }
 
 /**
- * Whether the server has not loaded any roles yet, even if it reports that it is ready. These three roles always exist.
+ * Whether the message shows that the API server has not loaded its RBAC roles yet, which can happen even if it reports
+ * ready. The message then says that a built-in role, which always exists, was not found.
  */
 export function hasNotLoadedRoles({ message }: Pick<Refused, 'message'>): boolean {
   return /"system:(basic-user|discovery|public-info-viewer)" not found/.test(message);
 }
 
-/** Whether the user lacks the permission. Admission also responds with 403, but it rejects the object, not the user. */
+/**
+ * Whether the request was denied by authorization. A 403 from admission control does not count, because it rejects the
+ * object rather than the user.
+ */
 function isDenied(outcome: Outcome<unknown>): outcome is Refused {
   if (outcome.kind !== 'refused' || outcome.status !== 403 || isGuardDenial(outcome.message)) {
     return false;
@@ -104,8 +112,8 @@ function isDenied(outcome: Outcome<unknown>): outcome is Refused {
 }
 
 /**
- * Whether the outcome proves that the user has the permission. The server checks authorization before it processes a
- * request.
+ * Whether the outcome proves that the user has the permission. Errors such as 404 or 409 prove it too, because the
+ * server authorizes a request before it processes it.
  */
 function isPermitted(outcome: Outcome<unknown>): boolean {
   if (outcome.kind === 'refused') return ![401, 429].includes(outcome.status) && !isDenied(outcome);

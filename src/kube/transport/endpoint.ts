@@ -37,13 +37,13 @@ export class Endpoint {
     this.address = {
       host,
       port: Number(url.port) || (this.secure ? 443 : 80),
-      // A final dot only matters for DNS.
+      // Strip a trailing dot: it matters for DNS resolution, but is not part of the TLS server name.
       servername: isIP(host) === 0 ? host.replace(/\.$/, '') : '',
     };
     this.#prefix = (access.forwarding ? url.origin : '') + url.pathname.replace(/\/$/, '');
   }
 
-  /** The path of a request, with the prefix in the server's address, if any. */
+  /** Builds the path and query of a request. If the server URL has a path prefix, it is prepended. */
   path(path: string, query: string): string {
     return `${this.#prefix}${path}?${query}`;
   }
@@ -75,7 +75,7 @@ export class Endpoint {
     return headers;
   }
 
-  /** Reports the status of a response. A success ends the backoff of a credential plugin. */
+  /** Called with the HTTP status of each response. A 2xx resets the backoff of the credential plugin. */
   onStatus(status: number): void {
     if (status >= 200 && status < 300) this.#access.onAccepted?.();
   }
@@ -97,7 +97,7 @@ export class Endpoint {
   }
 
   #buildHeaders(authorization: string | undefined): RequestHeaders {
-    // Read these after the credentials, because obtaining credentials may reload the kubeconfig.
+    // Read these headers only after the credentials, because obtaining credentials may reload the kubeconfig.
     const { headers: impersonation, forwarding } = this.#access;
     if (
       !impersonation &&

@@ -4,7 +4,10 @@ import type { Failure } from '../outcome.ts';
 import type { WatchStream } from '../informer/watch-stream.ts';
 
 export const OPEN_DEADLINE_MS = 10_000;
-/** A connection is dead if the server has not ended the watch this long after its lifetime. */
+/**
+ * Grace period after a watch's `timeoutSeconds`. If the server has not ended the watch by then, the connection is
+ * considered dead.
+ */
 export const LATE_END_MS = 10_000;
 const FIRST_BACKOFF_MS = 20;
 const MAX_BACKOFF_MS = 5_000;
@@ -12,7 +15,7 @@ const MAX_BACKOFF_MS = 5_000;
 export interface Ending {
   /** Undefined if the connection ended normally. */
   readonly failure: Failure | undefined;
-  /** Reconnect without backoff, to try another watch mode. */
+  /** Whether to reconnect without backoff, in order to retry the watch with different query parameters. */
   readonly isAtOnce?: boolean;
 }
 
@@ -45,7 +48,10 @@ export async function keepConnected(
 export interface ConnectionReader<End> {
   /** Returns how much longer the connection may stay idle, in milliseconds. */
   idleTimeout(): number;
-  /** Handles received bytes. Returns a result if they end the connection. If it throws, `broken` is called. */
+  /**
+   * Handles received bytes. Returns a result to end the connection, or undefined to continue. If it throws, `broken()`
+   * is called.
+   */
   read(bytes: Buffer): End | undefined;
   broken(error: unknown): End;
   silent(): End;
@@ -53,7 +59,7 @@ export interface ConnectionReader<End> {
   ended(error: Error | undefined): End;
 }
 
-/** Reads one connection until it ends, `signal` aborts, or `end` is called. */
+/** Feeds a watch stream to `reader` until the stream ends, `signal` aborts, or the returned `end()` is called. */
 export function readConnection<End>(
   stream: WatchStream,
   clock: Clock,

@@ -2,8 +2,8 @@ const LINE_FEED = 0x0a;
 const MAX_LINE_BYTES = 8 * 1024 * 1024;
 
 /**
- * Splits a byte stream into lines. It does not decode them, as most events of a busy lock are only searched for one
- * attempt id.
+ * Splits a byte stream into lines, without decoding them to strings. Most watch events of a busy lock are never parsed:
+ * a waiter only searches them for its own id.
  */
 export class LineSplitter {
   #pending: Buffer[] = [];

@@ -26,9 +26,9 @@ export function readBody(response: Readable): Promise<Buffer | Error> {
 }
 
 /**
- * Wraps `resolve` so that the reference to it is dropped after the first call. Node keeps the first request and
- * response of a connection, with their listeners, in memory for the lifetime of the connection. They would otherwise
- * retain `resolve`, its promise, and the value: up to a page of 500 objects.
+ * Wraps `resolve`, and drops the reference to it after the first call to avoid a memory leak. Node keeps the first
+ * request and response of a connection, with their listeners, until the connection closes. Through `resolve`, the
+ * listeners would retain the response body, which can be a page of 500 objects.
  */
 export function callOnce<T>(resolve: (value: T) => void): (value: T) => void {
   let callback: typeof resolve | undefined = resolve;

@@ -21,12 +21,17 @@ interface StatusBody {
   details?: { causes?: unknown } | null;
 }
 
-/** Error messages are truncated to this length. The guard's messages are shorter. */
+/**
+ * Error messages from the server are truncated to this length. Messages of leasehold's admission policies are shorter,
+ * and so stay complete.
+ */
 const MAX_MESSAGE_CHARACTERS = 4_096;
 /** Caps `Retry-After`. API servers request a few seconds; a much longer delay would let every session expire. */
 const MAX_RETRY_AFTER_MS = 60_000;
 const MAX_LOCATION_CHARACTERS = 300;
-/** Enough for the list of checks that `/readyz` returns, which has about 2 KiB. */
+/**
+ * How much of a plain-text response is kept. It is enough for the list of checks from `/readyz`, which is about 2 KiB.
+ */
 const MAX_TEXT_BYTES = 16_384;
 
 /**
@@ -76,7 +81,10 @@ export function isRedirect(status: number | undefined): boolean {
   return status !== undefined && status >= 300 && status < 400;
 }
 
-/** Omits the query and the user info: login pages put secrets there, and values that differ in every response. */
+/**
+ * Describes the target of a redirect for an error message. Omits the query and the user info, because login pages put
+ * secrets and per-request values there.
+ */
 function redirectTarget({ location = '' }: ResponseHeaders): string {
   const target = location
     .replace(/[?#].*/s, '')

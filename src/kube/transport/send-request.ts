@@ -36,7 +36,8 @@ export function sendRequest(
 ): Cancel {
   // With a string body, Node would write the headers as UTF-8 instead of Latin-1.
   const body = request.body === undefined ? undefined : Buffer.from(request.body);
-  // Not a raw header array, which is faster: instrumentation of `node:http` may expect an object.
+  // Pass the headers as an object. A raw array would be faster, but instrumentation of `node:http` may expect an
+  // object.
   const headers = body
     ? {
         ...request.headers,
@@ -66,7 +67,7 @@ export function sendRequest(
   call.end(body);
   return (reason) => {
     call.destroy(reason);
-    // Node emits no error for a request that it has already destroyed.
+    // Report the failure here, because Node emits no `error` event if the request was already destroyed.
     fail(reason);
   };
 }

@@ -7,19 +7,22 @@ import type { Clock } from '../../util/clock.ts';
 import type { Endpoint, RequestHeaders } from './endpoint.ts';
 import { secureContextOf, type ClusterAccess } from './sockets.ts';
 
-/** The ping interval. A connection that has not acknowledged the previous ping by then is dead. */
+/**
+ * The HTTP/2 ping interval. A connection is considered dead if a ping is still unacknowledged when the next one is due.
+ */
 const PING_EVERY_MS = 15_000;
 const CONNECT_DEADLINE_MS = 10_000;
-/** The error of servers that negotiate a protocol but do not support HTTP/2. */
+/** The TLS error from a server that supports ALPN but not HTTP/2. */
 const NO_COMMON_PROTOCOL = 'ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL';
 
 interface Connection {
   readonly session: ClientHttp2Session;
   /**
-   * The TLS settings of the connection. Once they change, it gets no new streams, because its certificate may expire.
+   * The TLS settings with which the connection was opened. Once they are outdated, the connection gets no new streams,
+   * because its client certificate may expire.
    */
   readonly tls: ClusterAccess['tls'];
-  /** Whether the server has sent its settings, which include the stream limit. */
+  /** Whether the server has sent its HTTP/2 SETTINGS frame, which contains the stream limit. */
   isReady: boolean;
   streams: number;
 }
@@ -41,8 +44,8 @@ export class SharedConnections {
   }
 
   /**
-   * Starts a GET, which may still fail. Returns an Error if there is no connection, and undefined if the server or a proxy
-   * does not support HTTP/2.
+   * Starts a GET and returns its stream, which may still fail later. Returns an Error if no connection can be opened,
+   * and undefined if the server or a proxy does not support HTTP/2.
    */
   async get(path: string, headers: RequestHeaders): Promise<ClientHttp2Stream | Error | undefined> {
     const connection = await this.#reserve();
@@ -59,7 +62,7 @@ export class SharedConnections {
       });
       return stream;
     } catch (error) {
-      // The connection was just closed.
+      // `request()` throws if the connection has just closed. Release the reserved stream slot.
       connection.streams -= 1;
       return asError(error);
     }
@@ -71,8 +74,8 @@ export class SharedConnections {
   }
 
   /**
-   * Finds a connection with a free stream slot and reserves the slot synchronously, because a thousand calls may arrive
-   * together.
+   * Returns a connection with a free stream slot, and opens one if needed. The slot is checked and reserved in one
+   * synchronous step, so that concurrent calls cannot exceed the stream limit.
    */
   async #reserve(): Promise<Connection | undefined> {
     for (;;) {
@@ -98,7 +101,7 @@ export class SharedConnections {
       return undefined;
     }
     const session = builtins.http2.connect(this.#access.server, { createConnection: () => socket });
-    // Each stream reports the error, too.
+    // Ignore errors of the HTTP/2 session, because each of its streams reports them too.
     session.on('error', () => undefined);
     const connection: Connection = { session, tls, isReady: false, streams: 0 };
     this.#connections.add(connection);
@@ -119,7 +122,7 @@ export class SharedConnections {
       secureContext: secureContextOf(tls),
       ALPNProtocols: ['h2'],
     };
-    // The agent is used only to open the connection, possibly through a proxy. It does not pool it.
+    // The agent only opens the connection, possibly through a proxy. The connection is not added to the agent's pool.
     const agent = this.#access.agent?.(options) ?? new builtins.https.Agent(options);
     return new Promise((resolve) => {
       let giveUp = (): void => agent.destroy();
@@ -159,7 +162,7 @@ export class SharedConnections {
     const ping = (): void => {
       if (session.destroyed) return;
       if (!connection.isReady) {
-        // The server never sent its settings.
+        // The server has not sent its HTTP/2 SETTINGS frame within one ping interval.
         session.destroy();
       } else if (connection.streams === 0) {
         session.close();

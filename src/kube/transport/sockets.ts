@@ -7,18 +7,21 @@ import { inBackground, type Clock } from '../../util/clock.ts';
 
 /** How to reach and authenticate to one API server. */
 export interface ClusterAccess {
-  /** Such as `https://10.0.0.1:443`, possibly with a path. */
+  /** The URL of the API server, such as `https://10.0.0.1:443`. It may include a path. */
   readonly server: string;
   readonly namespace: string;
   /** Where the configuration comes from, for messages: `the service account of this Pod`, or the path of a kubeconfig. */
   readonly source: string;
-  /** The current settings: the same object until any of them changes. Read before each request. */
+  /** The current TLS settings, read before each request. The getter returns the same object until a setting changes. */
   readonly tls: AgentOptions;
   /** Impersonation headers, sent with every request. */
   readonly headers?: Readonly<Record<string, string | string[]>>;
   /** Creates an agent that connects through a proxy; absent if there is no proxy. */
   agent?(options: AgentOptions): HttpAgent;
-  /** Headers for a forwarding proxy, which receives requests with absolute URLs; absent otherwise. */
+  /**
+   * Extra headers for an HTTP proxy that forwards requests instead of tunneling them. If set, requests use absolute
+   * URLs.
+   */
   readonly forwarding?: Readonly<Record<string, string>>;
   /**
    * Returns the `Authorization` header, if any. Called before each request, so it has to cache.
@@ -31,7 +34,8 @@ export interface ClusterAccess {
 }
 
 /**
- * What a connection is used for. Each lane has its own sockets, so that a thousand lock requests do not delay a renewal.
+ * Selects a connection pool. Each lane has its own sockets, so that a burst of lock requests cannot delay a session
+ * renewal.
  */
 export type Lane = 'requests' | 'heartbeats' | 'watches';
 
@@ -41,7 +45,10 @@ export const MAX_SOCKETS: Record<Lane, number> = {
   watches: Number.POSITIVE_INFINITY,
 };
 
-/** Shorter than the minutes after which API servers and load balancers drop idle connections. */
+/**
+ * Idle sockets are closed after this time, before an API server or load balancer drops them, which usually takes
+ * minutes.
+ */
 const IDLE_SOCKET_MS = 55_000;
 export const TCP_KEEP_ALIVE_MS = 15_000;
 
@@ -71,14 +78,18 @@ export class Sockets {
     let agent = this.#agents.get(lane);
     if (!agent) {
       agent = this.#detachFromCaller(this.#create(lane));
-      // The agent serves only one server. Node's default pool key would concatenate all certificates on every request.
+      // Use a constant pool key, since the agent connects to only one server. Node's default `getName()` concatenates
+      // all certificates on every request.
       agent.getName = () => lane;
       this.#agents.set(lane, agent);
     }
     return agent;
   }
 
-  /** Drops idle sockets. Call it after a timeout, as they are probably dead, too. */
+  /**
+   * Closes the idle sockets of a connection pool. Call it after a request has timed out, because the pool's other
+   * sockets are then probably dead too.
+   */
   dropIdle(lane: Lane): void {
     const agent = this.#agents.get(lane);
     if (agent) dropIdle(agent);
@@ -90,7 +101,8 @@ export class Sockets {
   }
 
   #rotate(tls: AgentOptions): void {
-    // Let requests in flight finish. Watches are long-lived, so they are closed on the second change instead.
+    // Destroy the agents that the previous TLS change retired, unless they still have requests in flight. Agents for
+    // watches are destroyed regardless, because watches are long-lived.
     const busy = this.#retired.filter(([lane, agent]) => lane !== 'watches' && isBusy(agent));
     for (const entry of this.#retired) if (!busy.includes(entry)) entry[1].destroy();
     this.#retired = [...busy, ...this.#agents];
@@ -100,8 +112,8 @@ export class Sockets {
   }
 
   /**
-   * Makes the agent create sockets outside the caller's async context. A socket serves many calls, and would otherwise
-   * retain the context of the first.
+   * Makes the agent create sockets outside the caller's async context. A socket is reused by many requests, and would
+   * otherwise keep the first caller's context in memory.
    */
   #detachFromCaller(agent: HttpAgent & Partial<AgentInternals>): HttpAgent {
     const add = agent.addRequest?.bind(agent);
@@ -118,7 +130,7 @@ export class Sockets {
     const options: AgentOptions & { highWaterMark?: number } = {
       ...this.#tls,
       ...(isSecure ? { secureContext: secureContextOf(this.#tls) } : {}),
-      // A paused watch then reads only one more chunk from the kernel.
+      // With this minimal buffer, a paused watch reads at most one more chunk from the kernel.
       ...(lane === 'watches' ? { highWaterMark: 1 } : {}),
       keepAlive: true,
       keepAliveMsecs: TCP_KEEP_ALIVE_MS,
@@ -143,8 +155,8 @@ function dropIdle({ freeSockets }: HttpAgent): void {
 const contexts = new WeakMap<AgentOptions, SecureContext>();
 
 /**
- * Returns the context that all connections with these settings share, so that the certificates are parsed only once. If
- * the settings have no CA, the CAs of Node and of the operating system are trusted.
+ * Returns a cached `SecureContext` for these TLS settings, so that the certificates are parsed only once. If the
+ * settings have no CA, the CAs of Node and of the operating system are trusted.
  */
 export function secureContextOf(tls: AgentOptions): SecureContext {
   const known = contexts.get(tls);
@@ -163,7 +175,10 @@ export function publicAuthorities(): string[] {
   return [...new Set([...builtins.tls.getCACertificates('default'), ...system])];
 }
 
-/** Whether the system has a CA store. Node prints a warning if it is missing, as it is in many container images. */
+/**
+ * Whether the operating system has a CA store. Many container images have none, and Node prints a warning when it tries
+ * to read a missing store.
+ */
 function hasSystemStore(): boolean {
   if (process.platform !== 'linux' || process.env.SSL_CERT_FILE) return true;
   return existsSync(process.env.SSL_CERT_DIR ?? '/etc/ssl/certs');

@@ -39,8 +39,9 @@ export interface Requests {
 
 const DEFAULT_DEADLINE_MS = 10_000;
 /**
- * A request that was queued is sent only if this much of its timeout remains, or half of it. A timeout in flight closes
- * a connection and leaves the outcome of a write unknown; with a long queue, that would happen to every request.
+ * A queued request is sent only if this much of its timeout remains, or half of the timeout if that is less. Otherwise,
+ * with a long queue, every request would time out in flight. Each such timeout closes a connection, and leaves the
+ * outcome of a write unknown.
  */
 const MIN_REMAINING_MS = 1_000;
 
@@ -166,7 +167,7 @@ export class Transport implements Requests {
     try {
       cancel = sendRequest(this.#endpoint, this.#sockets.agent(lane), rendered, resolve);
     } catch (error) {
-      // For example, OpenSSL cannot parse the certificate.
+      // Creating the request can throw, for example if OpenSSL cannot parse the certificate.
       return notSent(asError(error));
     }
     const cancelTimer = this.#clock.schedule(left, () => {
@@ -190,7 +191,8 @@ export class Transport implements Requests {
 
   #render(request: KubeRequest, headers: RequestHeaders, left: number): HttpRequest {
     const { method, query, body, contentType = 'application/json' } = request;
-    // Let the server give up no later than we do, so that fewer outcomes are unknown.
+    // Pass the remaining time as the server-side timeout. The server then gives up no later than the client, which
+    // leaves fewer writes with an unknown outcome.
     const timeout = `timeout=${String(Math.max(1, Math.ceil(left)))}ms`;
     const queryString = query ? `${new URLSearchParams(query).toString()}&${timeout}` : timeout;
     return {

@@ -13,7 +13,7 @@ import { watchStream, type WatchStream } from '../informer/watch-stream.ts';
 
 /**
  * The number of watches that get a dedicated connection. While such a watch is paused, its events stay in the kernel
- * and do not wake the process. Further watches share HTTP/2 connections, which takes a fifth of the memory.
+ * and do not wake the process. Watches beyond this limit share HTTP/2 connections, and need only a fifth of the memory.
  */
 const MAX_DEDICATED_CONNECTIONS = 16;
 
@@ -28,7 +28,10 @@ interface WatchResponse {
 /** Aborts a request, before or during its response. */
 type Cancel = (error?: Error) => void;
 
-/** Opens watches: the first ones over HTTP/1.1, further ones over shared HTTP/2 connections. */
+/**
+ * Opens watches. Up to `MAX_DEDICATED_CONNECTIONS` watches get their own HTTP/1.1 connection, and the rest share HTTP/2
+ * connections.
+ */
 export class WatchConnections {
   readonly #endpoint: Endpoint;
   readonly #sockets: Sockets;
@@ -162,7 +165,7 @@ async function readRejection({
   const bytes = await readBody(body);
   if (isError(bytes)) return noResponse(bytes);
   const outcome = parseResponse<WatchStream>(status, headers, bytes);
-  // Only a 200 response is a watch.
+  // A 2xx status other than 200 does not start a watch, so treat it as a failure.
   return outcome.kind === 'done'
     ? { ...noResponse(new Error('the response is not a watch')), status }
     : outcome;

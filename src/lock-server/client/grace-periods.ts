@@ -7,8 +7,9 @@ interface GracePeriod {
 }
 
 /**
- * The holds that this process has lost, and that a lock server may still count. The client does not free such a hold
- * while the work under it may be stopping: until its `run` has ended, or until a server could have expired it anyway.
+ * Delays the release of locks that this process has lost, but that a lock server may still consider held. The delay
+ * gives the aborted work time to stop before another process gets the lock. It ends when the `run()` callback returns,
+ * or when the server could have expired the lock anyway.
  */
 export class GracePeriods {
   readonly #clock: Clock;
@@ -19,10 +20,10 @@ export class GracePeriods {
   }
 
   /**
-   * Starts the grace period of a lost hold.
+   * Starts the grace period of a lock that this process has lost.
    *
    * @param deadline - the earliest time at which a server may expire the hold, by the clock of this process
-   * @param onEnd - frees the hold
+   * @param onEnd - releases the lock at the server
    */
   start(hold: Hold, deadline: number, onEnd: () => void): void {
     const { promise: ended, resolve }: PromiseWithResolvers<void> = Promise.withResolvers();

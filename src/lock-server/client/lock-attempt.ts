@@ -10,7 +10,7 @@ import type { PartitionClient } from './partition-client.ts';
 export interface LockSpec {
   readonly lock: string;
   readonly mode: Mode;
-  /** The total number of permits; 1 for locks. */
+  /** The total number of permits of a semaphore; 1 for a lock. */
   readonly of: number;
 }
 
@@ -36,16 +36,22 @@ export class LockAttempt extends ProcessHold {
   isSent = false;
   /** Whether the server queued the request instead of granting it immediately. */
   hasQueued = false;
-  /** The ticket of a waiter, or the token of a holder; zeros if it has none yet. */
+  /**
+   * With `counter`, the waiter's ticket (its order in the queue) or the holder's fencing token. Both are 0 until the
+   * server assigns them.
+   */
   epoch = 0;
   counter = 0;
-  /** The connection of a lost session, on which the client frees this hold after its grace period. */
+  /**
+   * Set if the session was lost while this attempt held the lock: the connection of that session. The client releases
+   * the lock on it when the grace period ends.
+   */
   formerConnection: ServerConnection | undefined;
   /** Resolves when the pending downgrade has finished. */
   pendingDowngrade: Promise<unknown> | undefined;
-  /** Called with the result of the downgrade request. */
+  /** Called with the result of a downgrade from an exclusive to a shared lock. */
   onDowngraded: ((isShared: boolean) => void) | undefined;
-  /** Called when the attempt has finished, with whether the server confirmed the release. */
+  /** Called when the attempt has finished. `confirmed` is whether the server confirmed the release. */
   onFinished: ((confirmed: boolean) => void) | undefined;
   readonly settle: ResolveAttempt;
   readonly reject: (error: unknown) => void;
@@ -70,7 +76,7 @@ export class LockAttempt extends ProcessHold {
     this.isTry = isTry;
   }
 
-  /** The attempt id for events: the session's suffix and a counter. */
+  /** Identifies this attempt in emitted events. It consists of the suffix of the session's name and a counter. */
   get id(): string {
     return `${this.#partition.service.suffix}.${String(this.number)}`;
   }

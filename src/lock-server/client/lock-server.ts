@@ -18,8 +18,9 @@ import type { LockSpec } from './lock-attempt.ts';
 const MAX_NAME_LENGTH = 1_024;
 
 /**
- * A client for the in-memory locks of the servers that run as `leasehold server NAME`. These locks are independent of
- * `leasehold.lock` locks with the same name. See `docs/lock-server.md`. Create it with {@link Leasehold.server}.
+ * A client for the lock servers that run as `leasehold server NAME` and keep locks in memory. Their locks are
+ * independent of Lease-based locks with the same name. Create the client with {@link Leasehold.server}. See
+ * `docs/lock-server.md`.
  */
 export class LockServer {
   readonly name: string;
@@ -86,7 +87,7 @@ export class LockServer {
   }
 }
 
-/** The backend of a {@link Lock} or {@link Semaphore} that a lock server grants. */
+/** Implements a {@link Lock} or {@link Semaphore} by sending requests to a lock server. */
 class ServerLockBackend implements LockBackend, Granter {
   readonly grantedBy: string;
   readonly deps: Deps;

@@ -1,9 +1,9 @@
 import type { Deps } from '../../util/deps.ts';
 import type { Service } from './service.ts';
 
-/** Shorter outages are not reported: failover after a server crash rarely takes longer. */
+/** An outage is reported only after this time, because a normal failover after a server crash rarely takes longer. */
 const REPORT_AFTER_MS = 5_000;
-/** Interval for repeating the same error. API server errors use the same interval. */
+/** A persistent error is reported again after this time, the same interval as for API server errors. */
 const REPEAT_INTERVAL_MS = 5 * 60_000;
 
 /** Reports when callers are waiting for an unreachable lock service, and when the service is reachable again. */

@@ -14,29 +14,35 @@ import type { ServerConnection } from './server-connection.ts';
 import type { Service } from './service.ts';
 import { LockAttempt, type ResolveAttempt, type LockSpec } from './lock-attempt.ts';
 
-/** Fraction of the TTL by which a response extends validity, measured from when the request was sent. */
+/**
+ * After a server response, the client may rely on its locks for this fraction of the TTL, measured from when it sent
+ * the request.
+ */
 const VALIDITY_FRACTION = 0.8;
-/** `tryAcquire` fails if the partition's owner is not reached within this time. */
+/** `tryAcquire()` fails if the server that owns the lock's partition is not reached within this time. */
 const TRY_TIMEOUT_MS = 5_000;
 
 const CLOSE_TIMEOUT_MS = 1_000;
 /**
- * V8 keeps the deleted entries of a long-lived Map until a full garbage collection. Copying them costs a busy client a
- * fifth of its time, so the Map is replaced after this many deletions.
+ * The Map of attempts is rebuilt after about this many deletions. V8 retains the deleted entries of a long-lived Map
+ * until a full garbage collection, which would cost a busy client a fifth of its time.
  */
 const FRESH_MAP_AFTER = 64;
 
 /**
- * Tracks the holds and waits of this process in one partition of a service, and how long the holds are valid. It is
- * attached to the partition's owner while the connection to that server is open. On each attach, a `hello` message
- * sends the full state to the server.
+ * Tracks the locks that this process holds or waits for in one partition, and how long the held locks stay valid. The
+ * client attaches to the server that owns the partition. On each attach, it sends a `hello` message that lists all
+ * those locks.
  */
 export class PartitionClient {
   readonly number: number;
   readonly service: Service;
   /** The connection to the server that owns the partition, if one does. */
   connection: ServerConnection | undefined;
-  /** The connection to the owner while the hello is postponed, see {@link attach}. */
+  /**
+   * The connection to the partition's owner while {@link attach} is postponed until the work under lost locks has
+   * stopped.
+   */
   #pendingConnection: ServerConnection | undefined;
   readonly #gracePeriods: GracePeriods;
   #attempts = new Map<number, LockAttempt>();
@@ -46,10 +52,14 @@ export class PartitionClient {
   #epoch = 0;
   #helloAt = 0;
   /**
-   * Whether the server has acknowledged the last hello. Messages before the acknowledgement belong to an earlier hello.
+   * Whether the server has acknowledged the last `hello` (the full state sync). Until then, its messages refer to an
+   * earlier state and are ignored.
    */
   #isHelloAcked = false;
-  /** Attempts that the last hello omitted, which makes the server free them. */
+  /**
+   * Attempts that were being released when the last `hello` message was sent. That message omits them, so the server
+   * releases them.
+   */
   #omitted: readonly LockAttempt[] = [];
   #validUntil = -Infinity;
   /** The earliest time at which a server may expire the holds of this client. */
@@ -74,8 +84,8 @@ export class PartitionClient {
   }
 
   /**
-   * Since when a caller has been waiting while the partition has no reachable owner; undefined if no such caller
-   * exists.
+   * Since when callers have been waiting for this partition while its server is unreachable. Undefined if the server is
+   * reachable, or if no caller is waiting.
    */
   get unreachableSince(): number | undefined {
     if (this.connection) return undefined;
@@ -86,12 +96,15 @@ export class PartitionClient {
     return undefined;
   }
 
-  /** When the holds expire unless a server confirms them again, by the clock of this process. */
+  /** When the held locks expire unless a server confirms them again, by the clock of this process. */
   get validUntil(): number {
     return Math.min(this.#validUntil, this.service.sessionValidUntil);
   }
 
-  /** Computed on each call, as the timers of a stalled process do not fire. */
+  /**
+   * Whether the held locks are still valid. It reads the clock on each call, because the expiry timer does not fire
+   * while the process is stalled.
+   */
   get isValid(): boolean {
     if (this.clock.now() < this.validUntil) return true;
     this.#expire();
@@ -154,8 +167,9 @@ export class PartitionClient {
     if ((this.connection ?? this.#pendingConnection) && epoch < this.#epoch) return;
     if (this.clock.now() >= this.validUntil) this.#expire();
     this.#epoch = epoch;
-    // A hello would free the holds whose work is still stopping. It must not claim them either: a new owner could evict
-    // a valid holder in favor of an expired one. So the hello waits for the end of their grace periods.
+    // Postpone the `hello` (the full state sync) until the work under lost locks has had time to stop. If the message
+    // omitted those locks, the server would release them too early. If it listed them, a new server could evict a valid
+    // holder in favor of this client.
     if (this.#hasStopping) {
       if (this.connection) this.detach(this.connection);
       this.#pendingConnection = connection;
@@ -181,11 +195,13 @@ export class PartitionClient {
   }
 
   /**
-   * Extends validity: the server has received a message sent at `sentAt`, and still owned the partition in this epoch.
+   * Extends the validity of the held locks. Called when the server confirms that it still owned the partition in
+   * `epoch` when it received the message sent at `sentAt`.
    */
   confirmed(sentAt: number, epoch: number): void {
     if (!this.connection || epoch !== this.#epoch || !this.#isHelloAcked) return;
-    // An expired hold stays lost, even if the response arrives before the expiry timer fires.
+    // Expire overdue locks first. A late response must not revive them, even if it arrives before the expiry timer
+    // fires.
     if (this.clock.now() >= this.validUntil) this.#expire();
     this.#validUntil = Math.max(this.#validUntil, sentAt + VALIDITY_FRACTION * this.connection.ttl);
     this.#expiresAt = Math.max(this.#expiresAt, sentAt + this.connection.ttl);
@@ -254,7 +270,8 @@ export class PartitionClient {
   async release(hold: Hold<LockAttempt>): Promise<void> {
     const attempt = hold.entry;
     if (!attempt.holds.delete(hold)) {
-      // The hold is lost. Only the end of a `run` proves that the work under it has stopped.
+      // The lock was already lost. End its grace period early only if the `run()` callback has returned, because
+      // nothing else proves that the work has stopped.
       if (hold.isWorkOver) this.#gracePeriods.end(hold);
       return;
     }
@@ -275,11 +292,12 @@ export class PartitionClient {
   }
 
   /**
-   * Marks all holds as lost when the session ends, and detaches from the session's connection. Callers keep waiting,
-   * and the hello of the next session requests their locks again.
+   * Marks all held locks as lost when the session ends, and detaches from the session's connection. Waiting callers
+   * keep waiting, and the next session requests their locks again.
    *
-   * @param isRevoked - other processes may already treat the session as dead, so a grace period would protect nothing
-   * @returns resolves when the grace periods of the holds have ended
+   * @param isRevoked - whether the session was revoked. Other processes may then already treat it as dead, so a grace
+   *   period would protect nothing
+   * @returns resolves when the grace periods of the lost locks have ended
    */
   endSession(reason: string, isRevoked: boolean): Promise<void> {
     this.#validUntil = -Infinity;
@@ -287,7 +305,8 @@ export class PartitionClient {
     for (const attempt of this.#inState('holds')) this.#abortHold(attempt, reason);
     if (isRevoked) this.#gracePeriods.endWhere((hold) => !hold.isDelegated);
     const { connection } = this;
-    // The goodbye may be delayed, and until then the server could grant these locks to the old session.
+    // Cancel pending lock requests now. The `bye` message that ends the session may be delayed, and until then the
+    // server could grant these locks to the old session.
     for (const attempt of this.#inState('waits', 'granted')) this.#sendFree(attempt, connection);
     for (const attempt of this.#inState('stops')) {
       attempt.formerConnection = connection;
@@ -304,24 +323,25 @@ export class PartitionClient {
     }
   }
 
-  /** Rejects all waiters, and releases each hold when the work under it has ended. */
+  /** Rejects all waiters, and releases each held lock once the work that it protects has ended. */
   async close(reason: LeaseholdError): Promise<void> {
     this.#isClosing = true;
     this.rejectWaiters(reason);
-    // The work callback may close the client synchronously. Yield first, because the hold registers the work only after
-    // the callback returns.
+    // Yield first: a `run()` callback may call `close()` synchronously, and its work is registered only after the
+    // callback returns.
     await Promise.resolve();
     await this.#closeHolds(reason);
-    // Close again: the work may have created new holds by downgrading in the meantime.
+    // Repeat, because a running callback may have downgraded its lock in the meantime, which creates a new hold.
     await this.#closeHolds(reason);
-    // Closing releases a hold outside of `run` at once, whether it is lost or not.
+    // A lock that was acquired without `run()` is released immediately on `close()`, even if it is lost and in its
+    // grace period.
     this.#gracePeriods.endWhere((hold) => !hold.isWorkRunning && !hold.isDelegated);
     await this.#gracePeriods.ended();
   }
 
   async #closeHolds(reason: LeaseholdError): Promise<void> {
     const close = async (attempt: LockAttempt): Promise<void> => {
-      // Wait for a pending downgrade, because it replaces the hold.
+      // Wait for a pending downgrade first, because it replaces `attempt.hold` with a new object.
       await attempt.pendingDowngrade;
       await attempt.hold?.close(reason);
     };
@@ -334,7 +354,7 @@ export class PartitionClient {
     this.#pendingConnection = undefined;
     this.#cancelExpiryTimer();
     this.#cancelReleaseTimeout?.();
-    // No server will confirm these releases any more.
+    // Finish pending releases as unconfirmed, because no server response can arrive any more.
     for (const attempt of this.#inState('leaves')) this.#finish(attempt, false);
   }
 
@@ -394,12 +414,16 @@ export class PartitionClient {
     connection?.send(['free', this.number, attempt.number]);
   }
 
-  /** Sends all holds and waits to the owner, in several chunks if the message is long. */
+  /**
+   * Sends the `hello` message, which lists all held and awaited locks, to the partition's owner. A long message is
+   * split into chunks.
+   */
   #sendHello(connection: ServerConnection): void {
     this.#helloAt = this.clock.now();
     const holds = [...this.#inState('holds')].map(({ claim }) => claim);
     const waiting = [...this.#inState('waits', 'granted')];
-    // Waiters that already have a ticket come first. Others are included up to the per-client limit.
+    // The message may list at most `MAX_LOCKS_PER_CLIENT` locks. Prefer waiters that already have a queue position
+    // (`epoch > 0`).
     const queued = waiting
       .filter(({ isTry }) => !isTry)
       .sort((a, b) => Number(b.epoch > 0) - Number(a.epoch > 0))
@@ -427,7 +451,7 @@ export class PartitionClient {
       }
     }
     send(true);
-    // The hello omitted the other attempts, which cancels any earlier request for them. Request them again.
+    // The server cancels every lock request that the `hello` message omits, so send those requests again.
     const claimed = new Set(queued);
     for (const attempt of waiting) if (!claimed.has(attempt)) this.#sendRequest(attempt);
   }
@@ -465,9 +489,9 @@ export class PartitionClient {
   }
 
   /**
-   * Releases the lock or cancels the wait at the server.
+   * Asks the server to release the lock, or to cancel the wait.
    *
-   * @returns a promise of whether the server confirmed that; undefined if the attempt was never sent
+   * @returns a promise of whether the server confirmed that; undefined if the lock request was never sent
    */
   #leave(attempt: LockAttempt): Promise<boolean> | undefined {
     attempt.state = 'leaves';
@@ -503,19 +527,23 @@ export class PartitionClient {
   #onLost(number: number, reason: string): void {
     const attempt = this.#attempts.get(number);
     if (attempt?.state === 'holds') {
-      // The server has already removed the hold, so it gets no grace period.
+      // Release without a grace period, because the server has already taken the lock from this client.
       void this.#leave(attempt);
       attempt.lost(reason);
     }
     if (attempt?.state !== 'waits' && attempt?.state !== 'granted') return;
-    // The caller has not seen the revoked grant, so it waits again at the end of the queue.
+    // The server revoked a grant that was not yet delivered to the caller. Request the lock again, at the end of the
+    // queue.
     attempt.state = 'waits';
     attempt.epoch = 0;
     attempt.counter = 0;
     this.#sendRequest(attempt);
   }
 
-  /** Aborts the work under a hold that a server may still count, and frees the hold when the work had time to stop. */
+  /**
+   * Marks a held lock as lost, which aborts its work. The server may still consider the lock held, so it is released
+   * only after a grace period in which the work can stop.
+   */
   #abortHold(attempt: LockAttempt, reason: string): void {
     const { hold } = attempt;
     attempt.state = 'stops';
@@ -525,7 +553,7 @@ export class PartitionClient {
     attempt.lost(reason);
   }
 
-  /** Frees a lost hold at the server after its grace period has ended. */
+  /** Releases a lost lock at the server, once its work has had time to stop. */
   #onGracePeriodEnd(attempt: LockAttempt): void {
     if (attempt.state === 'stops') void this.#leave(attempt);
     else this.#sendFree(attempt, attempt.formerConnection);
@@ -540,7 +568,7 @@ export class PartitionClient {
     }
   }
 
-  /** Starts a timer that expires the holds when their validity ends. */
+  /** Starts a timer that marks the held locks as lost when `validUntil` passes. */
   #startExpiryTimer(): void {
     if (this.#hasExpiryTimer) return;
     this.#hasExpiryTimer = true;
@@ -551,7 +579,9 @@ export class PartitionClient {
     });
   }
 
-  /** Starts a timer that finishes pending releases as unconfirmed if no server is reached for a full TTL. */
+  /**
+   * Starts a timer that stops waiting for the confirmation of pending releases if no server is reached within `ttl` ms.
+   */
   #startReleaseTimeout(ttl = TRY_TIMEOUT_MS): void {
     this.#cancelReleaseTimeout ??= this.clock.schedule(ttl, () => {
       this.#cancelReleaseTimeout = undefined;

@@ -13,11 +13,14 @@ import type { SessionCredentials, Service } from './service.ts';
 
 /** Minimum number of heartbeats that a client sends per TTL. */
 const HEARTBEATS_PER_TTL = 6;
-/** Timeout for the server's `welcome`. The `hi` message may have been lost. */
+/**
+ * How long to wait for the server's `welcome` response to the `hi` (authentication) message. After that the client
+ * reconnects, because `hi` may have been lost.
+ */
 const WELCOME_TIMEOUT_MS = 3_000;
 const FIRST_RETRY_MS = 20;
 const MAX_RETRY_MS = 1_000;
-/** Timeout for the server to close the connection after `bye`. */
+/** How long to wait for the server to close the connection after the client has sent its final `bye` message. */
 const GOODBYE_TIMEOUT_MS = 500;
 
 /**
@@ -26,13 +29,13 @@ const GOODBYE_TIMEOUT_MS = 500;
  */
 export class ServerConnection {
   readonly endpoint: Endpoint;
-  /** How long the server keeps this client's locks after its last message, in ms. */
+  /** How long the server keeps this client's locks after the client's last message, in ms. */
   ttl = 0;
   /** Why the last connection closed or could not be opened. */
   lastError: string | undefined;
   /** Whether the service's member list contains this server. */
   isMember = true;
-  /** The reason that the server sent before it closed the last connection. */
+  /** The error message that the server sent before it closed the last connection, if any. */
   rejection: string | undefined;
   readonly #service: Service;
   readonly #deps: Deps;
@@ -77,7 +80,10 @@ export class ServerConnection {
     if (this.#out.length >= FLUSH_THRESHOLD) this.#flush();
   }
 
-  /** Sends a heartbeat. The response lists the partitions whose validity it extends. */
+  /**
+   * Sends a heartbeat. The response lists the partitions that the server still owns, and extends the validity of this
+   * client's locks in them.
+   */
   sendHeartbeat(): void {
     this.#lastHeartbeat += 1;
     this.#pendingHeartbeats.set(this.#lastHeartbeat, this.#deps.clock.now());
@@ -94,9 +100,10 @@ export class ServerConnection {
   }
 
   /**
-   * Sends `bye` and closes the connection. The client must have dropped all its holds before.
+   * Sends the `bye` message, which releases all locks of the session, and closes the connection. The client must no
+   * longer rely on any lock.
    *
-   * @returns whether the server received the `bye`
+   * @returns whether the server received the message
    */
   async end(): Promise<boolean> {
     this.retire();
@@ -118,7 +125,10 @@ export class ServerConnection {
     });
   }
 
-  /** Keeps the current connection for the last releases, but neither reconnects nor attaches to partitions. */
+  /**
+   * Stops reconnecting and attaching to partitions. The current connection stays open, so that the remaining locks can
+   * be released.
+   */
   retire(): void {
     this.#isRetired = true;
     this.#cancelDial();
@@ -195,8 +205,8 @@ export class ServerConnection {
         const sentAt = this.#pendingHeartbeats.get(message[1]);
         this.#pendingHeartbeats.delete(message[1]);
         if (sentAt === undefined) break;
-        // Reset the backoff only after a heartbeat. Otherwise a client that is rejected right after `welcome` would
-        // reconnect in a tight loop.
+        // Reset the reconnect backoff on a heartbeat response, not on authentication. Otherwise a client that is
+        // rejected right after authenticating would reconnect in a tight loop.
         this.#backoffMs = FIRST_RETRY_MS;
         for (const [partition, epoch] of message[2]) {
           this.#service.confirmed(this, partition, epoch, sentAt);
@@ -219,7 +229,8 @@ export class ServerConnection {
     this.#cancelHeartbeat = clock.schedule(interval, () => {
       const now = clock.now();
       const [oldest = now] = this.#pendingHeartbeats.values();
-      // After a pause of this process, the response may have arrived but is read only after this timer has run.
+      // If this timer fired late, the process was paused, and the heartbeat response may be waiting unread. Do not
+      // close the connection in that case.
       const isLate = now - due > interval / 4;
       if (now - oldest > interval / 2 && !isLate) {
         this.#closeUnresponsive();

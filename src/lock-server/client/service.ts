@@ -26,24 +26,30 @@ import { ServerConnection } from './server-connection.ts';
 import { PartitionClient } from './partition-client.ts';
 import { OutageReporter } from './outage-reporter.ts';
 
-/** How long a closing client waits for its last responses. */
+/** How long `close()` waits for the servers to confirm the last releases. */
 const CLOSE_TIMEOUT_MS = 1_000;
-/** How long admin commands wait for a server. The shorter timeout below applies if all connections have failed. */
+/**
+ * How long admin commands wait for a lock server. `ALL_FAILED_TIMEOUT_MS` applies instead if all connections have
+ * failed.
+ */
 const REACH_TIMEOUT_MS = 4_000;
 const ALL_FAILED_TIMEOUT_MS = 1_500;
-/** The first connection may take longer, for example if it is tunneled through the API server. */
+/**
+ * How long admin commands wait for the first connection to a lock server. It is longer, because the connection may be
+ * tunneled through the API server.
+ */
 const FIRST_REACH_TIMEOUT_MS = 12_000;
 const POLL_MS = 20;
-/** Leaves room in the line for the query's id. */
+/** Maximum length of an admin query as JSON. The query id and the message type must fit into the same line. */
 const MAX_QUERY_LENGTH = MAX_LINE_LENGTH - 100;
 
-/** In seconds. */
+/** The minimum TTL of the session of a lock server client, in seconds. */
 const SESSION_TTL = 900;
 
 /**
- * Returns session options with a long TTL. Servers track a client's liveness by heartbeats on its connections, and use
- * its session only for authentication and as proof of death. So 10,000 clients need not send the API server thousands
- * of renewals per second.
+ * Returns session options with a long TTL, so that 10,000 clients do not send the API server thousands of renewals per
+ * second. A long TTL is enough, because lock servers check liveness by heartbeats on their own connections. They use
+ * the session only to authenticate the client, and to learn that it was revoked.
  */
 export function withLongTtl(options: SessionOptions): SessionOptions {
   return { ...options, ttl: Math.max(options.ttl, SESSION_TTL), isWatched: true };
@@ -65,7 +71,10 @@ export interface SessionCredentials {
   readonly secret: string;
 }
 
-/** A session uses one secret for all services, because its Lease stores only one hash. */
+/**
+ * The secret of each session. A session uses the same secret for all lock services, because its Lease stores only one
+ * hash.
+ */
 const secrets = new WeakMap<Session, string>();
 
 /**
@@ -92,7 +101,10 @@ export interface Reachability {
   readonly partitions: readonly number[];
 }
 
-/** The client of one lock service. It connects to all servers of the service on first use. */
+/**
+ * The client of one lock service, which is the set of lock servers that share a name. It connects to all of them on
+ * first use.
+ */
 export class Service {
   readonly name: string;
   readonly context: ServiceContext;
@@ -103,9 +115,12 @@ export class Service {
   readonly #endpoints: Endpoints;
   /** Once set, new lock requests are rejected. */
   #isClosed = false;
-  /** Aborted once all holds are released; closes the connections. */
+  /** Aborted during `close()`, once all locks are released. This closes the connections. */
   readonly #closing = new AbortController();
-  /** Pending goodbyes of ended sessions. They run concurrently with the next session. */
+  /**
+   * Pending {@link #leave} calls, which disconnect ended sessions from the servers. They run concurrently with the next
+   * session.
+   */
   readonly #goodbyes = new Set<Promise<void>>();
   #session: Session | undefined;
   #servers: Group | undefined;
@@ -183,8 +198,8 @@ export class Service {
   }
 
   /**
-   * Connects, and waits until every partition (or only that of `lock`) has a reachable owner. The timeout is shorter if
-   * all connections have failed, and longer while a first connection is being opened.
+   * Connects, and waits until a server is reachable for every partition, or only for the partition of `lock` if it is
+   * given. The timeout is shorter if all connections have failed, and longer while a first connection is being opened.
    */
   async reach(lock?: string): Promise<Reachability> {
     this.use();
@@ -302,7 +317,7 @@ export class Service {
     if (!connection.isMember) this.#drop(connection);
   }
 
-  /** Rejects all waiters, and releases each hold when the work under it has ended. */
+  /** Rejects all waiters, and releases each held lock once the work that it protects has ended. */
   async close(): Promise<void> {
     this.#isClosed = true;
     const { clock } = this.context.deps;
@@ -319,8 +334,8 @@ export class Service {
   }
 
   /**
-   * The main loop: connects with the current session, and starts over with a new one when that is lost, until the
-   * client closes.
+   * The main loop. It connects to the servers with the current session, and reconnects with a new session whenever one
+   * is lost. It ends when the client closes.
    */
   async #run(): Promise<void> {
     const { sessions, group } = this.context;
@@ -337,8 +352,9 @@ export class Service {
         return;
       }
       if (!session) continue;
-      // Register an attempt that no Lease contains. A supervisor that revokes the session then cannot find the attempt,
-      // and so keeps the revoked session for the servers to see instead of deleting it.
+      // Register a placeholder lock attempt that appears in no Lease. After a crash, the supervisor deletes a session
+      // only if it has found all of its attempts. The placeholder makes it keep the revoked session instead, so that
+      // the lock servers can see the revocation.
       const attempt = session.newAttempt(NO_LEASE);
       const credentials = await unlessAborted(publishCredentials(session), closing);
       if (!credentials || !session.valid) {
@@ -382,7 +398,10 @@ export class Service {
     void connection.end();
   }
 
-  /** Sends `bye` when the session is lost or the client closes, so that the servers need not wait for the TTL. */
+  /**
+   * Sends the `bye` message when the session is lost or the client closes. The servers then release the session's locks
+   * without waiting for the TTL.
+   */
   async #leave(session: Session, attempt: Attempt): Promise<void> {
     const reason = session.signal.aborted ? session.loss : 'the client was closed';
     const connections = [...this.#connections.values()];
@@ -393,10 +412,11 @@ export class Service {
       partitionClient.endSession(reason, session.isRevoked),
     );
     this.#session = undefined;
-    // Wait for the grace periods first, because `bye` frees all locks of the session.
+    // Give the work under lost locks time to stop first, because the `bye` message releases all locks of the session.
     await Promise.all(gracePeriods);
     const acknowledged = await Promise.all(connections.map((connection) => connection.end()));
-    // If the client never requested a lock, no server can have a hold for it.
+    // The session has left no lock on any server if the client never requested one, or if it had none left and all
+    // servers acknowledged `bye`.
     if (this.#lastAttemptId === 0 || (isClean && !acknowledged.includes(false))) attempt.gone();
     else attempt.abandon('a lock server may still have holds of this session');
   }

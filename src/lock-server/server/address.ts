@@ -4,15 +4,15 @@ import type { Deps } from '../../util/deps.ts';
 import { membersOf } from './service-names.ts';
 import type { Endpoint } from './network.ts';
 
-/**
- * The address that a lock server publishes in the server group. Its text form is `host:port`, with IPv6 in brackets.
- */
+/** The address that a lock server publishes to its clients. Its text form is `host:port`, with IPv6 in brackets. */
 interface Address {
   readonly host: string;
   readonly port: number;
 }
 
-/** The host, the port and the server's key must fit into the metadata of a group member. */
+/**
+ * Limits the host, because the host, the port and the certificate hash must fit into the metadata of a group member.
+ */
 const MAX_HOST_LENGTH = 180;
 const NAME = /^[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?(\.[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?)*\.?$/i;
 
@@ -36,20 +36,22 @@ export function formatAddress({ host, port }: Address): string {
   return `${isIPv6(host) ? `[${host}]` : host}:${String(port)}`;
 }
 
-/** A name that ends with a number can only be an IPv4 address. */
+/** Whether the text is a hostname or an IPv4 address. If its last label is numeric, it must be a valid IPv4 address. */
 function isHost(text: string): boolean {
   if (text.length > MAX_HOST_LENGTH || !NAME.test(text)) return false;
   return isIPv4(text) || !/(^|\.)[0-9]+\.?$/.test(text);
 }
 
-/** A server, as a member of the group. */
+/** A lock server's entry in the membership group of its service. */
 interface Member {
   readonly id: string;
   readonly session: string;
   readonly metadata: Metadata;
 }
 
-/** Reads the endpoints of a service's lock servers from their group metadata. */
+/**
+ * Extracts the address and certificate hash of each lock server from the metadata that it publishes as a group member.
+ */
 export class Endpoints {
   readonly #lease: string;
   readonly #observe: Deps['observe'];

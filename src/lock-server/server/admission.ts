@@ -11,14 +11,17 @@ export type PartitionMessage = Exclude<
   readonly ['hi' | 'beat' | 'bye' | 'question', ...unknown[]]
 >;
 
-/** The client list that is stored in the Lease of a partition for the next owner. */
+/**
+ * Stores the list of a partition's clients in the partition's Lease. The next server that owns the partition reads the
+ * list to learn who may hold locks.
+ */
 export interface ClientListStore {
-  /** The list at the start of this owner's term. */
+  /** The stored client list when this server took over the partition. */
   readonly names: ClientList;
   /**
-   * Replaces the list, and retries until the write is confirmed. Never rejects.
+   * Replaces the stored client list, and retries until the write is confirmed. Never rejects.
    *
-   * @returns false if the Lease has no list and this owner will not write one
+   * @returns false if the Lease now has no list, and this server will not write another
    */
   write(names: ClientList, signal: AbortSignal): Promise<boolean>;
 }
@@ -28,11 +31,11 @@ export interface AdmissionOptions {
   readonly clock: Clock;
   /** If undefined, the Lease has no client list, and all clients are admitted immediately. */
   readonly list: ClientListStore | undefined;
-  /** The clients of the previous owner; undefined if they are unknown. */
+  /** The clients of the server that owned the partition before; undefined if they are unknown. */
   readonly awaited: Iterable<string> | undefined;
   /**
-   * A client counts as quiet after this many ms without a lock request. The time grows if quiet clients often become
-   * active again.
+   * A client counts as quiet after this many ms without a lock request, and is then listed with its current locks only.
+   * The actual interval grows if quiet clients often become active again.
    */
   readonly quietAfterMs: number;
   readonly connections: Iterable<Connection>;
@@ -40,21 +43,27 @@ export interface AdmissionOptions {
   readonly dispatch: (connection: Connection, message: PartitionMessage) => void;
 }
 
-/** While clients wait for registration, the interval between writes is 1 ms per listed client, up to this limit. */
+/**
+ * Rate limit for writes of the client list while new clients wait to be added: 1 ms between writes per listed client,
+ * up to this maximum.
+ */
 const MAX_WRITE_INTERVAL_MS = 1_000;
-/** A list with at most this many clients is written without delay. */
+/** A client list with at most this many clients is written immediately when a new client must be added. */
 const SHORT_LIST_SIZE = 100;
-/** Writes for which no client waits are not urgent: delay them by this many ms per client. */
+/** Writes that only clean up the client list are not urgent. They are delayed by this many ms per listed client. */
 const CLEANUP_DELAY_PER_CLIENT_MS = 10;
-/** Limit on the buffered messages of a client that waits for registration. A correct client needs fewer. */
+/**
+ * Maximum number of messages buffered for a client while it waits to be added to the stored client list. A well-behaved
+ * client sends fewer.
+ */
 const MAX_BUFFERED_MESSAGES = 2 * MAX_LOCKS_PER_CLIENT;
 /** Buffered messages are handled in batches of this size, so that other clients are served in between. */
 const MAX_BATCH_SIZE = 512;
 
 /**
- * Delays a client's lock requests until the client is registered in the Lease of the partition. If this server crashes,
- * the next owner must know every client that may hold a lock. The client's later messages for the partition are
- * buffered too, in order.
+ * Delays a client's lock requests until the client is registered, that is, stored in the client list in the partition's
+ * Lease. If this server crashes, the next owner must know every client that may hold a lock. While a client waits, all
+ * its messages for the partition are buffered in order.
  */
 export class Admission {
   readonly #options: AdmissionOptions;
@@ -63,8 +72,8 @@ export class Admission {
   readonly #stopped = new AbortController();
   #wroteAt = -Infinity;
   /**
-   * Time of the last check for quiet clients. Undefined during recovery, when some clients have not yet reported their
-   * holds.
+   * When the server last checked for clients that have stopped requesting locks. Undefined during the recovery after a
+   * takeover, because some clients have not reported their locks yet.
    */
   #checkedAt: number | undefined;
   #checkInterval: number;
@@ -80,8 +89,8 @@ export class Admission {
   }
 
   /**
-   * Whether a message from a client that was not yet registered may be handled now. If not, it is buffered and handled
-   * later.
+   * Whether this message may be handled now. If the client must first be added to the stored client list, the message
+   * is buffered and handled afterwards.
    */
   admits(connection: Connection, client: string, message: PartitionMessage): boolean {
     const waiting = this.#waiting.get(connection);
@@ -101,7 +110,10 @@ export class Admission {
     return false;
   }
 
-  /** Drops the buffered messages of a closed connection. The client's next hello contains its full state. */
+  /**
+   * Drops the buffered messages of a closed connection. That is safe, because the client resends its full state when it
+   * reconnects.
+   */
   closed(connection: Connection): void {
     this.#waiting.delete(connection);
   }
@@ -118,9 +130,9 @@ export class Admission {
   }
 
   /**
-   * Stops admitting clients. A write in flight may still be applied.
+   * Stops admitting clients. A write of the client list that is in flight may still be applied.
    *
-   * @returns the clients that would have been on the next list
+   * @returns the clients that the next write would have listed
    */
   end(): readonly string[] {
     this.#stopped.abort();
@@ -160,7 +172,9 @@ export class Admission {
     });
   }
 
-  /** Marks clients as quiet if they have requested no lock since the last check. */
+  /**
+   * Finds the clients that have requested no lock since the last check, and lists them with their current locks only.
+   */
   readonly #checkQuietClients = (): void => {
     const { clock, number, quietAfterMs, connections, locksOf } = this.#options;
     const active = new Set<string | undefined>();
@@ -209,7 +223,10 @@ export class Admission {
   };
 }
 
-/** Whether the message requests or claims a lock. The next owner need not know clients that neither hold nor wait. */
+/**
+ * Whether the message requests a lock, or reports held or awaited locks. Only then must the client be stored in the
+ * Lease for the partition's next owner.
+ */
 function requestsLocks(message: PartitionMessage): boolean {
   const [kind] = message;
   if (kind === 'hello') return message[3].length + message[4].length > 0;

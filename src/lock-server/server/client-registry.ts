@@ -11,25 +11,31 @@ import {
 /** The clients listed in the Lease of a partition, each with its locks; undefined if the Lease has no list. */
 export type ClientList = Clients | undefined;
 
-/** After a list was removed for its length, a new one is written only when it fits into this fraction of the limit. */
+/**
+ * If the client list was removed from the Lease because it was too long, it is written again only once it fits into
+ * this fraction of the size limit.
+ */
 const RELIST_FRACTION = 0.75;
-/** Maximum number of clients marked as quiet per check. Each one that becomes active again costs a write. */
+/**
+ * Maximum number of clients that one check marks as quiet (listed with their current locks only). It is limited,
+ * because each such client costs a Lease write when it requests a lock again.
+ */
 const MAX_QUIET_PER_CHECK = 10;
 
 /**
- * Tracks which clients the next owner of a partition is sure to know, even after a crash. These are the clients on both
- * the stored list and the list in flight, which may replace it at any time. Without a list, the next owner assumes that
- * any client may hold any lock.
+ * Tracks the client list in a partition's Lease, from which the partition's next owner learns who may hold locks, even
+ * after a crash. Without a list, the next owner assumes that any client may hold any lock.
  *
- * Only clients that are listed with "any lock" count as registered. Quiet clients are listed with their current locks,
- * and must register again to get others.
+ * A client is registered, and may get new locks, if it is listed with "any lock". It must be listed so in both the
+ * stored list and a list being written, because that write may take effect at any time. Quiet clients, which have not
+ * requested a lock recently, are listed with their current locks only.
  */
 export class ClientRegistry {
-  /** The clients that belong on the next list. */
+  /** The clients to include in the next write of the client list. */
   readonly #clients = new Map<string, ClientLocks>();
-  /** The clients that are waiting for their registration to be written. */
+  /** The clients whose lock requests are delayed until a write has added them to the stored list. */
   readonly #waiting = new Set<string>();
-  /** Whether a client that was marked as quiet has requested a lock again. */
+  /** Whether a client has requested a lock again after {@link markQuietClients} marked it as inactive. */
   #wasPremature = false;
   #length = 0;
   #stored: ClientList;
@@ -37,13 +43,16 @@ export class ClientRegistry {
   #inFlight: { readonly names: ClientList } | undefined;
   /** Whether clients or locks were removed since the last write. */
   #hasShrunk = false;
-  /** Whether this owner knows every client that may hold a lock. False during a recovery without a client list. */
+  /**
+   * Whether this server knows every client that may hold a lock. False while it recovers a partition whose Lease had no
+   * client list.
+   */
   #knowsAll: boolean;
   #isOpen = false;
 
   /**
-   * @param stored - the list in the Lease after this owner's first write
-   * @param awaited - the clients of the previous owner, even if they did not fit into that write; undefined if they are
+   * @param stored - the client list in the Lease right after this server took over the partition
+   * @param awaited - the clients of the previous owner, even if they did not fit into `stored`; undefined if they are
    *   unknown
    */
   constructor(stored: ClientList, awaited: Iterable<string> | undefined) {
@@ -61,7 +70,10 @@ export class ClientRegistry {
     return !this.#inFlight?.names || isListedWithAnyLock(this.#inFlight.names, client);
   }
 
-  /** Adds a client that requests a lock to the next list. Returns whether it is already registered. */
+  /**
+   * Includes a client that requests a lock in the next write of the list. Returns true if the stored list already
+   * allows it to get any lock.
+   */
   add(client: string): boolean {
     if (!isListedWithAnyLock(this.#clients, client)) {
       if (this.#clients.has(client)) this.#wasPremature = true;
@@ -73,7 +85,8 @@ export class ClientRegistry {
   }
 
   /**
-   * Lists some quiet clients with their current locks only. They must register again before they request other locks.
+   * Changes the entries of some quiet (inactive) clients from "any lock" to their current locks. Those clients must
+   * register again before they get other locks.
    *
    * @returns whether a quiet client has become active again since the last call
    */
@@ -85,7 +98,8 @@ export class ClientRegistry {
       if (budget === 0) break;
       if (this.#waiting.has(client) || !isQuiet(client)) continue;
       const clientLocks = withLocks(locksOf(client));
-      // A quiet client cannot gain locks, so an equal size means that its entry is unchanged.
+      // Skip the client if its set of locks is unchanged. Comparing sizes is enough, because an inactive client can
+      // release locks but not gain any.
       if (held?.size === clientLocks.held?.size) continue;
       if (this.#length + lengthOf(client, clientLocks) > RELIST_FRACTION * MAX_LIST_LENGTH)
         continue;
@@ -96,19 +110,25 @@ export class ClientRegistry {
     return wasPremature;
   }
 
-  /** Removes a client that the server has forgotten, and that no longer relies on any hold. */
+  /** Removes a client from the list. Call it only when the client no longer relies on any lock. */
   forget(client: string): void {
     this.#waiting.delete(client);
     if (this.#unlist(client)) this.#hasShrunk = true;
   }
 
-  /** Called when recovery has ended: only clients of this owner can still rely on a hold, so all others are removed. */
+  /**
+   * Called when the recovery after a takeover has ended. Removes the previous owner's clients that have not connected
+   * to this server, because they can no longer rely on any lock.
+   */
   recovered(isClient: (name: string) => boolean): void {
     this.#knowsAll = true;
     for (const client of [...this.#clients.keys()]) if (!isClient(client)) this.forget(client);
   }
 
-  /** Which write the Lease needs, if any: `names` is urgent, because clients wait for it; `order` is only a cleanup. */
+  /**
+   * Whether the client list must be written. `names`: urgently, because clients wait to be added or the list has grown
+   * too long. `order`: only as a cleanup. Undefined: no write is due.
+   */
   get neededWrite(): 'names' | 'order' | undefined {
     if (this.#inFlight || this.#isOpen || !this.#knowsAll) return undefined;
     if (!this.#stored) return this.#fits ? 'order' : undefined;
@@ -116,7 +136,10 @@ export class ClientRegistry {
     return this.#hasShrunk ? 'order' : undefined;
   }
 
-  /** Marks a write as in flight, and returns the list to write; undefined if it would be too long. */
+  /**
+   * Marks a write of the client list as in flight. Returns the list to write, or undefined if the list is too long and
+   * must be removed from the Lease.
+   */
   beginWrite(): ClientList {
     const names = this.#fits ? new Map(this.#clients) : undefined;
     this.#inFlight = { names };
@@ -130,7 +153,10 @@ export class ClientRegistry {
     for (const client of this.#waiting) if (this.has(client)) this.#waiting.delete(client);
   }
 
-  /** Admits all clients from now on: the Lease has no list, and this owner will not write one. */
+  /**
+   * Treats all clients as registered from now on. Called when the Lease has no client list, and this server will not
+   * write one.
+   */
   open(): void {
     this.#isOpen = true;
     this.#stored = this.#inFlight = undefined;
@@ -142,8 +168,8 @@ export class ClientRegistry {
   }
 
   /**
-   * Inserts the client at the end, so that clients that become active again are not always the first to be marked as
-   * quiet.
+   * Adds a client, or moves it to the end of the map. {@link markQuietClients} starts at the front, and would otherwise pick the
+   * same clients again and again.
    */
   #list(client: string, clientLocks: ClientLocks): void {
     this.#unlist(client);

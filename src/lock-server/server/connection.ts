@@ -15,8 +15,8 @@ import type { Channel, ChannelListener } from './network.ts';
 const MAX_BACKLOG = 8 * 1024 * 1024;
 
 /**
- * Number of messages read from one client before yielding to others. Long messages count extra, and a query uses the
- * whole budget.
+ * The budget for handling one client's messages before yielding to other clients. A message costs 1 plus an amount for
+ * its length, and an admin query uses the whole budget.
  */
 const MAX_BATCH_COST = 512;
 const CHARACTERS_PER_COST = 100;
@@ -36,11 +36,17 @@ export class Connection implements ChannelListener {
   isClosed = false;
   /** The client's session, once the client is authenticated. */
   session: string | undefined;
-  /** Bit mask of the partitions for which the client has sent a hello on this connection. */
+  /** Bit mask of the partitions for which the client has sent its full state (a `hello` message) on this connection. */
   attached = 0;
-  /** Bit mask of the partitions in which the client is registered and has requested locks on this connection. */
+  /**
+   * Bit mask of the partitions in which the client has recently requested locks on this connection, and is in the
+   * stored client list.
+   */
   registered = 0;
-  /** The chunks of incomplete hellos that were received so far, by partition. */
+  /**
+   * The parts received so far of `hello` messages (the client's held and awaited locks) that arrive in several chunks,
+   * by partition.
+   */
   readonly hellos = new Map<number, { readonly holds: Claim[]; readonly waits: Claim[] }>();
   readonly #channel: Channel;
   readonly #owner: ConnectionOwner;
@@ -50,7 +56,7 @@ export class Connection implements ChannelListener {
   #unread: readonly string[] = [];
   #isPaused = false;
   #out = '';
-  /** Bit mask of the partitions that the messages in {@link #out} concern. */
+  /** Bit mask of the partitions that the buffered outgoing messages refer to. */
   #partitionMask = 0;
 
   constructor(channel: Channel, owner: ConnectionOwner, clock: Clock) {
@@ -138,9 +144,9 @@ export class Connection implements ChannelListener {
   }
 
   /**
-   * Writes the pending messages. Ownership is checked after all state changes and right before the write. If this
-   * server has lost one of the partitions, the client must not receive the messages, so the connection is closed. The
-   * client's next hello resynchronizes the state.
+   * Writes the buffered messages, after checking that this server still owns their partitions. The check must come
+   * after all state changes and right before the write. If it fails, the messages are dropped and the connection is
+   * closed. The client resends its full state when it reconnects.
    */
   readonly flush = (): void => {
     const text = this.#out;

@@ -1,6 +1,6 @@
 import type { Mode } from '../../protocol/mode.ts';
 
-/** One hold or wait of a client. */
+/** One holder or waiter of a lock. */
 export interface Entry {
   readonly client: string;
   readonly id: number;
@@ -12,20 +12,20 @@ export interface Entry {
   /** The metadata, as JSON. */
   readonly data: string | null;
   readonly isTry: boolean;
-  /** The fencing token of a holder, or the ticket of a waiter. */
+  /** With `counter`, the fencing token of a holder, or the ticket that determines a waiter's order in the queue. */
   epoch: number;
   counter: number;
   holds: boolean;
   /** When the wait or hold started, by the server's wall clock. For display only. */
   since: number;
-  /** The reason given in a release request for this holder, if there was one. */
+  /** If this holder was asked to release the lock, the reason that was given. Otherwise null. */
   asked: string | null;
 }
 
 export interface LockState {
   readonly name: string;
   readonly holders: Entry[];
-  /** Sorted by ticket. */
+  /** The waiters, sorted by `epoch` and `counter`, which is their order of arrival. */
   readonly queue: Entry[];
 }
 

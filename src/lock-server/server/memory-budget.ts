@@ -1,16 +1,19 @@
 import type { Entry } from './lock-state.ts';
 
 const MIB = 2 ** 20;
-/** For the idle server, its supervisor and TLS handshakes. */
+/** Memory set aside for the idle server process, its supervisor process and TLS handshakes. */
 const RESERVED_BYTES = 128 * MIB;
-/** A server with a very low memory limit still serves some clients. */
+/** The minimum budget, so that a server with a very low memory limit still serves some clients. */
 const MIN_BUDGET_BYTES = 16 * MIB;
-/** Measured growth of the resident memory, rounded up: see `docs/sizing.md`. */
+/** Resident memory per connection and per holder or waiter, measured and rounded up. See `docs/sizing.md`. */
 const CONNECTION_BYTES = 75 * 1024;
 const ENTRY_BYTES = 1_250;
-/** Connections alone may use this share of the budget, so that their clients can still acquire locks. */
+/** Connections may use at most this share of the memory budget, which leaves room for locks. */
 const CONNECTIONS_SHARE = 0.85;
-/** Lock requests are rejected above this share of the budget, so that holders can still reconnect. */
+/**
+ * New lock requests are rejected above this share of the memory budget. The rest is reserved for current holders that
+ * reconnect.
+ */
 const LOCKS_SHARE = 0.95;
 const MIN_HANDSHAKES = 32;
 const HANDSHAKES_PER_CONNECTION = 0.05;
@@ -23,13 +26,16 @@ export function bytesOf({ lock, data }: Entry): number {
 }
 
 /**
- * Divides the memory limit of a lock server between connections and locks. All servers have the same clients, so they
- * would run out of memory together. Usage is estimated from counts, because the resident memory does not shrink when
- * clients leave.
+ * Divides the memory limit of a lock server between connections and locks. Without a budget, all servers would run out
+ * of memory at the same time, because every client connects to each of them. Usage is estimated from counts, because
+ * the resident memory does not shrink when clients leave.
  */
 export class MemoryBudget {
   readonly maxConnections: number;
-  /** Includes sockets that are in their TLS handshake, or have been rejected and are closing. */
+  /**
+   * Maximum number of open sockets. Unlike `maxConnections`, it includes sockets that are in their TLS handshake, or
+   * were rejected and are closing.
+   */
   readonly maxSockets: number;
   readonly #bytes: number;
 

@@ -14,7 +14,10 @@ export const PROTOCOL = 1;
 export const PARTITIONS = 16;
 /** Maximum length of a line that a server reads, in characters. */
 export const MAX_LINE_LENGTH = 65_536;
-/** Maximum length of one chunk of a hello, in characters, unless a single entry is longer. */
+/**
+ * Maximum length in characters of one chunk of a `hello` message, which lists a client's held and awaited locks. A
+ * chunk with a single longer entry may exceed it.
+ */
 export const HELLO_CHUNK_LENGTH = 16_000;
 /** Maximum number of locks that one client may hold or wait for in one partition. */
 export const MAX_LOCKS_PER_CLIENT = 5_000;
@@ -30,8 +33,9 @@ export type LockRequest = readonly [
 ];
 
 /**
- * A hold or wait that a client reports in its hello: the request, and the token of the hold or the ticket of the wait.
- * Epoch and counter are zero if the client has no ticket yet.
+ * A lock that a client reports as held or awaited in its `hello` message. It consists of the original request, and of
+ * the holder's fencing token or the waiter's queue ticket (`epoch` and `counter`). Both numbers are 0 if the waiter has
+ * no ticket yet.
  */
 export type Claim = readonly [...request: LockRequest, epoch: number, counter: number];
 
@@ -66,7 +70,10 @@ export type FromClient =
 
 /** A message from a partition to one of its clients. */
 export type FromPartition =
-  /** Acknowledges a hello, and lists the claimed holds that are lost. */
+  /**
+   * Acknowledges the client's `hello` (its full state). `lost` has the request ids of locks that the client reported as
+   * held, but no longer holds.
+   */
   | readonly ['ok', partition: number, epoch: number, lost: readonly number[]]
   | readonly ['got', partition: number, id: number, epoch: number, counter: number]
   | readonly [
@@ -90,7 +97,7 @@ export type FromServer =
   | readonly ['beat', beat: number, partitions: readonly (readonly [number, number])[]]
   | readonly ['answer', number: number, answer: unknown];
 
-/** FNV-1a over the code units of a lock's name. */
+/** Hashes a lock's name with 32-bit FNV-1a over its UTF-16 code units. */
 export function hashOf(lock: string): number {
   let hash = 0x811c9dc5;
   for (let index = 0; index < lock.length; index += 1) {
@@ -170,7 +177,10 @@ function matches(fields: readonly unknown[], checks: readonly Check[], from = 0)
   return checks.every((check, index) => check(fields[from + index], fields[from + index - 1]));
 }
 
-/** Buffered output is flushed at this many characters, so that the peer can work while this side produces more. */
+/**
+ * Buffered output is flushed once it has this many characters, so that the peer can start processing before the whole
+ * batch is produced.
+ */
 export const FLUSH_THRESHOLD = 2_000;
 
 /** Splits the chunks received on a connection into lines. */

@@ -24,7 +24,7 @@ export interface Endpoint {
   readonly address: string;
   /** SHA-256 of the server's certificate, in base64url. */
   readonly key: string;
-  /** The name of the server's session Lease, for clients. */
+  /** The name of the lock server's session Lease. Set only on the client side. */
   readonly session?: string;
 }
 

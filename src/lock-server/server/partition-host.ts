@@ -14,32 +14,39 @@ import type { Channel, ChannelListener } from './network.ts';
 import { Partition, type Limits } from './partition.ts';
 import type { Clients } from './recovery-state.ts';
 
-/** A connection is closed if the client has not sent `hi` within this time. */
+/** A connection is closed if the client has not sent its credentials (the `hi` message) within this time. */
 const HI_TIMEOUT_MS = 5_000;
-/** Maximum number of concurrent session reads, to limit the load on the API server and on this server. */
+/**
+ * Maximum number of concurrent GETs of session Leases for authentication. It limits the load on the API server and on
+ * this server.
+ */
 const MAX_CONCURRENT_READS = 8;
 /** Number of checks for expired clients per TTL. */
 const CHECKS_PER_TTL = 8;
-/** Live clients send their hello to a new owner within this time. Reservations for waiters end after it. */
+/**
+ * After a takeover of a partition, the previous owner's waiters keep their queue positions for this long. Live clients
+ * report their locks to the new owner within this time.
+ */
 const WAITER_RESERVATION_MS = 500;
 /**
- * A client that requests no lock in a partition for this many TTLs is listed in the Lease with its current locks only.
+ * A client counts as inactive in a partition after this many TTLs without a lock request. The partition's Lease then
+ * lists it with its current locks only, so that it cannot block other locks after a failover.
  */
 const QUIET_TTLS = 2;
 /**
- * Most clients have sent their hello by this time. After it, the server watches the sessions of the others to detect
- * their death.
+ * Delay between taking over a partition and watching the sessions of clients that have not reported their locks yet, in
+ * case they are dead. Most clients report within this time, and so need no watch.
  */
 const WATCH_DELAY_MS = 50;
 /**
- * After a pause of this process, no client is expired for this long, so that messages that arrived meanwhile are read
- * first.
+ * After this process was paused, it expires no client for this long. That gives it time to read the heartbeats that
+ * arrived during the pause.
  */
 const AFTER_PAUSE_MS = 1_000;
 
 export interface HostOptions {
   readonly clock: Clock;
-  /** How long the server keeps a client's locks after its last message, in ms. */
+  /** How long the server keeps a client's locks after the client's last message, in ms. */
   readonly ttl: number;
   readonly limits: Limits & { readonly connections: number };
   readonly memory?: MemoryBudget;
@@ -57,7 +64,7 @@ export interface HostOptions {
 interface Client {
   readonly session: string;
   readonly uid: string;
-  /** The number of the client's latest connection. */
+  /** The sequence number of the client's latest connection. A new connection must have a higher number. */
   readonly number: number;
   connection: Connection | undefined;
   lastMessageAt: number;
@@ -69,7 +76,10 @@ interface ServedPartition {
   /** Whether this process still owns the partition, by its own clock. */
   readonly isValid: () => boolean;
   readonly admission: Admission;
-  /** Aborted when recovery ends, or when the server gives up the partition before that. */
+  /**
+   * Aborted when the recovery of the previous owner's locks ends, or when the server gives up the partition before
+   * that.
+   */
   readonly recovery: AbortController;
 }
 
@@ -90,10 +100,14 @@ export class LockServerHost implements ConnectionOwner {
   #resumedAt = -Infinity;
   #cancelCheck: () => void = () => undefined;
   /**
-   * `refused`: requests and connections that exceeded a limit. `lost`: locks of clients that sent nothing for a TTL.
+   * Counters for metrics. `refused`: requests and connections rejected by a limit. `forgotten`: removed clients.
+   * `lost`: locks taken from clients that sent nothing for a TTL.
    */
   readonly #counts = { granted: 0, refused: 0, forgotten: 0, lost: 0 };
-  /** Until when clients may rely on the TTL of a previous owner, which may be longer than ours. */
+  /**
+   * No client is expired before this time. Clients may still rely on the TTL of a partition's previous owner, which can
+   * be longer than this server's TTL.
+   */
   #promisedUntil = -Infinity;
 
   constructor(options: HostOptions) {
@@ -142,11 +156,11 @@ export class LockServerHost implements ConnectionOwner {
   };
 
   /**
-   * Starts serving a partition.
+   * Starts serving a partition. It begins in recovery, during which the previous owner's clients report their locks.
    *
    * @param awaited - the clients of the previous owner; undefined if they are unknown
-   * @param recoverFor - ms until all holds from previous owners have expired
-   * @returns `recovered` aborts when the recovery has ended
+   * @param recoverFor - ms until all locks granted by previous owners have expired
+   * @returns the partition, and a signal `recovered` that aborts when the recovery has ended
    */
   begin(
     served: {
@@ -267,7 +281,6 @@ export class LockServerHost implements ConnectionOwner {
   ownsAll(partitions: number): boolean {
     for (let rest = partitions; rest !== 0; rest &= rest - 1) {
       const lowest = 31 - Math.clz32(rest & -rest);
-      // Messages for a partition that we no longer own are stale.
       if (this.#served.get(lowest)?.isValid() !== true) return false;
     }
     return true;
@@ -358,7 +371,8 @@ export class LockServerHost implements ConnectionOwner {
   #route(client: Client, connection: Connection, message: PartitionMessage): void {
     const [, number] = message;
     const served = this.#served.get(number);
-    // Ignore the message: the client gets `gone` for a partition that this server no longer owns.
+    // Ignore a message for a partition that this server no longer owns. The client is notified of that by a `gone`
+    // message.
     if (!served) return;
     const isRegistered = ((connection.registered >> number) & 1) === 1;
     if (!isRegistered && !served.admission.admits(connection, client.session, message)) return;
@@ -380,7 +394,7 @@ export class LockServerHost implements ConnectionOwner {
     switch (message[0]) {
       case 'get':
       case 'try': {
-        // Avoid a rest element here: it takes as long as the grant itself.
+        // Do not destructure with `...rest`: on this hot path, it would take as long as granting the lock.
         const [kind, , id, name, mode, weight, of, data] = message;
         partition.get(session, [id, name, mode, weight, of, data], kind === 'try');
         break;
@@ -419,7 +433,8 @@ export class LockServerHost implements ConnectionOwner {
   #handleHeartbeat(connection: Connection, beat: number): void {
     const partitions: [number, number][] = [];
     for (const [number, { partition, isValid }] of this.#served) {
-      // Skip partitions we no longer own: `flush` would close a connection that other partitions still use.
+      // Skip partitions that this server no longer owns. Otherwise `flush()` would close the connection, which other
+      // partitions still use.
       if (((connection.attached >> number) & 1) === 1 && isValid()) {
         partitions.push([number, partition.epoch]);
       }
@@ -450,12 +465,16 @@ export class LockServerHost implements ConnectionOwner {
     return this.#forgetInPartitions(session);
   }
 
-  /** Ends the recovery after `recoverFor`, or earlier if the clients that it waits for are proven dead. */
+  /**
+   * Schedules the end of the partition's recovery, the phase in which the previous owner's clients report their locks.
+   * It ends after `recoverFor` ms, or earlier if all clients that have not reported are proven dead.
+   */
   #recover(partition: Partition, recoverFor: number, signal: AbortSignal): void {
     const { clock, watchForDeath } = this.#options;
     let watched: (() => void)[] = [];
     const watch = (): void => {
-      // Restart the watches: their number is limited, and some clients have sent their hello in the meantime.
+      // Restart the session watches, because their number is limited. Clients that have reported their locks in the
+      // meantime no longer need one.
       for (const end of watched) end();
       watched = partition.awaited.map((session) =>
         watchForDeath(session, undefined, () => this.#onClientDeath(session)),
@@ -474,7 +493,10 @@ export class LockServerHost implements ConnectionOwner {
     });
   }
 
-  /** Frees the locks of a client whose session was revoked, and which therefore relies on no hold. */
+  /**
+   * Releases the locks of a client whose session was revoked. That is safe, because such a client no longer relies on
+   * any lock.
+   */
   #onClientDeath(session: string): void {
     const client = this.#clients.get(session);
     if (client) this.#forget(client);

@@ -19,15 +19,22 @@ import { SERVER_ROLE, serviceNames } from './service-names.ts';
 /** The annotation on the Lease of a partition. Its value consists of `key=value` pairs. */
 export const PARTITION_ANNOTATION = 'leasehold.dev/partition';
 const FORMAT = 1;
-/** An epoch is the number of seconds since this date, unless owners change more often than once per second. */
+/**
+ * The origin of epoch numbers. Each new owner of a partition starts an epoch, whose number is the seconds since this
+ * date, or the previous epoch plus 1 if that is higher.
+ */
 const EPOCH_0 = Date.UTC(2026, 0, 1);
-/** When an epoch began, as Unix time in ms. Accurate to a second, unless owners change more often than that. */
+/**
+ * Returns when an epoch (one server's ownership of a partition) began, as Unix time in ms. It is accurate to a second,
+ * unless owners change more than once per second.
+ */
 export function beganAt(epoch: number): number {
   return EPOCH_0 + epoch * 1_000;
 }
 
 /**
- * The latest time at which the recovery of the epoch in this Lease ends, as Unix time in ms.
+ * Returns the latest time at which the partition's current owner finishes recovering the previous owner's locks, as
+ * Unix time in ms.
  *
  * @throws LeaseholdError `UNREADABLE_RECORD`
  */
@@ -38,21 +45,25 @@ export function recoveredBy(lease: Lease): number {
 
 /** How long the first server retries creating the Leases of a new service. */
 const CREATE_TIMEOUT_MS = 5_000;
-/** Timeout for the last write of an epoch. It is short because the next owner is waiting. */
+/**
+ * Timeout for the last write to a partition's Lease before a handover. It is short, because the next owner is waiting.
+ */
 const END_TIMEOUT_MS = 2_000;
-/** Retry delay after the API server has rejected both a client list and its removal. */
+/**
+ * Retry delay after the API server has rejected both the write of the client list and the write that removes the list.
+ */
 const RETRY_DELAY_MS = 1_000;
 
 interface StoredTerm {
   readonly epoch: number;
-  /** The longest TTL that any owner has promised to clients, in ms. */
+  /** The longest client TTL that any owner of the partition has used and that clients may still rely on, in ms. */
   readonly ttl: number;
   /**
-   * The clients that may hold or wait for locks: all that the owner serves, or those that did at an orderly handover.
-   * Undefined if they are unknown.
+   * The clients that may hold or wait for locks; undefined if they are unknown. While a server owns the partition,
+   * these are its registered clients. After a clean handover, they are the clients that it had at that moment.
    */
   readonly clients: Clients | undefined;
-  /** The random id of the term that wrote this state. */
+  /** A random id that identifies the writer of this state. Each takeover of the partition generates a new id. */
   readonly by: string;
 }
 
@@ -62,8 +73,8 @@ export interface TermContext {
 }
 
 /**
- * Starts a new epoch of a partition whose lock this process holds. Must finish before the server responds to any client
- * for the partition. Sends one GET and one PUT.
+ * Takes over a partition by writing a new epoch number to its Lease. This process must hold the partition's lock, and
+ * must not respond to any client for the partition before this finishes. Sends one GET and one PUT.
  *
  * @returns undefined if `signal` aborted first
  * @throws LeaseholdError if the API server rejects a request, or `UNREADABLE_RECORD`
@@ -76,9 +87,9 @@ export async function beginTerm(
 ): Promise<PartitionTerm | undefined> {
   const { clock, random } = deps;
   const by = randomHex(random) + randomHex(random);
-  /** The stored state before the first write of this term. */
+  /** The state that the partition's previous owner left in the Lease. */
   let before: StoredTerm | undefined;
-  /** The Lease as this term has written it. */
+  /** The Lease after the takeover was written. */
   let written: Lease | undefined;
   const found = await compareAndSwap<StoredTerm>(
     { api, clock, signal },
@@ -96,8 +107,8 @@ export async function beginTerm(
       const next: StoredTerm = {
         epoch: Math.max((stored?.epoch ?? 0) + 1, epoch),
         ttl: Math.max(stored?.ttl ?? 0, ttl),
-        // Keep the clients listed in case this owner crashes too. List them with any lock, because their locks change
-        // from now on.
+        // Keep the previous owner's clients listed, in case this server crashes too. List them with "any lock", because
+        // the set of locks that they hold may change from now on.
         clients: stored?.clients && withAnyLock(stored.clients.keys()),
         by,
       };
@@ -113,12 +124,12 @@ export async function beginTerm(
   return new PartitionTerm({ api, clock }, lease, ttl, found, written, before?.clients);
 }
 
-/** One owner's epoch of one partition. It maintains the client list in the partition's Lease. */
+/** One server's period of ownership of one partition. It maintains the client list in the partition's Lease. */
 class PartitionTerm implements ClientListStore {
   readonly epoch: number;
-  /** The clients of the previous owner; undefined if they are unknown. */
+  /** The clients of the partition's previous owner, which must report their locks; undefined if they are unknown. */
   readonly awaited: Clients | undefined;
-  /** How long clients of previous owners may still rely on their holds, in ms. */
+  /** How long clients may still rely on locks that previous owners of the partition granted, in ms. */
   readonly recoverFor: number;
   readonly names: ClientList;
   readonly #casContext: { readonly api: LeaseApi; readonly clock: Clock };
@@ -130,8 +141,8 @@ class PartitionTerm implements ClientListStore {
   #writing: Promise<unknown> = Promise.resolve();
 
   /**
-   * @param ttl - the TTL that this process promises to clients, in ms
-   * @param first - the state that the first write of the term stored
+   * @param ttl - how long this server keeps a client's locks after the client's last message, in ms
+   * @param first - the state that this server wrote when it took over the partition
    */
   constructor(
     casContext: { readonly api: LeaseApi; readonly clock: Clock },
@@ -165,11 +176,11 @@ class PartitionTerm implements ClientListStore {
   async end(clients: Clients | undefined): Promise<void> {
     const { clock } = this.#casContext;
     const found = this.#first;
-    // The next owner is waiting, so give up after a timeout. That is safe: the older list contains every client that
-    // may hold a lock.
+    // The next owner is waiting, so give up after a timeout. That is safe, because the list already in the Lease
+    // contains every client that may hold a lock.
     const until = clock.now() + END_TIMEOUT_MS;
     if (!(await settlesWithin(this.#writing, END_TIMEOUT_MS, clock))) return;
-    // Keep a previous owner's longer TTL while clients may still rely on it.
+    // If a previous owner used a longer TTL, keep it in the Lease for as long as clients may still rely on it.
     const mayRely = clock.now() - this.#begunAt < found.ttl;
     const last = { ...found, ttl: mayRely ? found.ttl : this.#ttl, clients };
     await this.#replace(last, { timeoutMs: until - clock.now() }).catch(() => undefined);
@@ -179,15 +190,16 @@ class PartitionTerm implements ClientListStore {
     try {
       return (await this.#replace({ ...this.#first, clients }, { signal })) === true;
     } catch {
-      // The list may have been rejected for its length. Remove it below: without a list, the next owner waits a full
-      // TTL.
+      // The client list may have been rejected as too long, so remove it from the Lease below. That is safe: without a
+      // list, the next owner waits a full TTL before it grants locks.
     }
     while (!signal.aborted) {
       try {
         await this.#replace({ ...this.#first, clients: undefined }, { signal });
         break;
       } catch (error) {
-        // No server can take over from an unreadable Lease until an administrator repairs it, so it is safe to stop.
+        // Stop retrying if the Lease is unreadable. That is safe, because no server can take over the partition until
+        // an administrator repairs the Lease.
         if (isLeaseholdError(error, 'UNREADABLE_RECORD')) break;
         await pause(this.#casContext.clock, RETRY_DELAY_MS, signal);
       }
@@ -213,8 +225,8 @@ class PartitionTerm implements ClientListStore {
       if (!current) return { result: false };
       const stored = storedIn(current);
       const isOwn = stored.by === next.by;
-      // A list from another writer may lack clients of this term. Remove it, so that the next owner does not rely on
-      // it.
+      // If another server wrote the stored list, that list may lack clients of this server. Remove the list in that
+      // case, so that the next owner does not rely on it.
       const text = withStored(
         current,
         isOwn ? next : { ...stored, clients: undefined },
@@ -243,10 +255,10 @@ async function settlesWithin(
 }
 
 /**
- * Creates the Leases of a new service, in which no lock is held yet. The service's own Lease is created last, and marks
- * the service as no longer new. A partition Lease that is missing after that counts as deleted: its holders are
- * unknown, and its first owner must wait a full TTL. So if a CREATE is not confirmed, this function checks that the
- * service is still new and repeats all CREATEs.
+ * Creates the Leases of a new lock service: first one per partition, then a marker Lease for the service. Once the
+ * marker exists, a missing partition Lease counts as deleted, and its first owner must wait a full TTL for unknown
+ * holders. So if a CREATE is not confirmed, this function checks that the marker is still absent and repeats all
+ * CREATEs.
  *
  * @throws LeaseholdError if the API server rejects a request
  */
@@ -287,7 +299,8 @@ export async function createService(
 }
 
 /**
- * Whether the Lease may still be missing after its CREATE. A conflict other than `AlreadyExists` can come from a quota.
+ * Whether the Lease may still be missing after its CREATE. Of all errors, only `AlreadyExists` proves that it exists: a
+ * ResourceQuota can also cause a 409.
  */
 function mayBeMissing(created: LeaseOutcome): created is Failure {
   return (

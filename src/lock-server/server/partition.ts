@@ -12,45 +12,54 @@ import { hashOf, type LockRequest, type Claim, type FromPartition } from './mess
 
 /** The capacity limits of one partition. Requests beyond them are rejected. */
 export interface Limits {
-  /** Holds and waits of one client. */
+  /** Maximum number of locks that one client holds or waits for. */
   readonly ofClient: number;
-  /** Waiters for one lock. */
+  /** Maximum number of waiters for one lock. */
   readonly ofLock: number;
-  /** Total holds and waits. */
+  /** Maximum number of holders and waiters in the partition. */
   readonly ofPartition: number;
 }
 
-/** The counter of tokens and tickets has 29 bits; a new epoch begins with 0. */
+/**
+ * The maximum of the 29-bit counter in fencing tokens and queue tickets. The counter restarts at 0 in each epoch, that
+ * is, each time a server takes over the partition.
+ */
 const MAX_COUNTER = 2 ** 29 - 1;
 
 export interface PartitionOptions {
   readonly number: number;
   readonly epoch: number;
   /**
-   * The clients of the previous owner. If they are unknown (undefined), only a call of {@link Partition.recovered} ends
-   * the recovery.
+   * The clients of the partition's previous owner, which must report their locks. If they are unknown (undefined), no
+   * lock is granted until {@link Partition.recovered} is called.
    */
   readonly awaited: Clients | undefined;
   readonly limits: Limits;
-  /** Whether the server has no memory for new requests. Holds and waits from an earlier owner are still accepted. */
+  /**
+   * Whether the server has no memory for new lock requests. Holders and waiters inherited from the partition's previous
+   * owner are still accepted.
+   */
   readonly isOutOfMemory?: () => boolean;
   /** Metrics counters that the partition increments: grants, and requests that exceeded a limit. */
   readonly counts: { granted: number; refused: number };
   readonly wall: () => number;
   /**
-   * Sends a message to a client if it is attached. Otherwise the message is dropped, and the client's next hello
-   * resynchronizes the state.
+   * Sends a message to a client. The message is dropped if the client is not attached to this partition. That is safe,
+   * because the client resends its full state when it attaches.
    */
   readonly send: (client: string, message: FromPartition) => void;
   readonly onRecovered: () => void;
-  /** Called when half of the epoch's tokens are used, so that a new epoch can start in time. */
+  /**
+   * Called when the fencing token counter reaches half of its range, so that the server can start a new epoch before it
+   * overflows.
+   */
   readonly onFull: () => void;
 }
 
 /**
- * The in-memory locks of one partition during one epoch. It starts empty and in recovery, during which the clients of
- * the previous owner claim their holds. A lock is not granted while a client that has not reported yet may hold it. If
- * the clients are unknown, that applies to all locks.
+ * The in-memory locks of one partition during one epoch (one period of ownership by one server). It starts empty and in
+ * recovery, during which the previous owner's clients report the locks that they hold. A lock is not granted while a
+ * client that has not reported yet may hold it. If those clients are unknown, no lock is granted during recovery.
  */
 export class Partition {
   readonly number: number;
@@ -58,12 +67,15 @@ export class Partition {
   readonly #options: PartitionOptions;
   readonly locks = new Map<string, LockState>();
   isRecovering = true;
-  /** Total number of holds and waits. */
+  /** Total number of holders and waiters. */
   entries = 0;
-  /** The estimated memory of all holds and waits. */
+  /** The estimated memory of all holders and waiters, in bytes. */
   entryBytes = 0;
   readonly #clients = new Map<string, Map<number, Entry>>();
-  /** Undefined if the previous owner's clients are unknown, or after the recovery. */
+  /**
+   * Tracks the previous owner's clients that have not reported their locks yet. Undefined if those clients are unknown,
+   * or once the recovery has ended.
+   */
   #recovery: RecoveryState | undefined;
   #counter = 0;
 
@@ -75,13 +87,13 @@ export class Partition {
     if (this.#recovery?.size === 0) this.recovered();
   }
 
-  /** The known clients that may hold locks and that the recovery still waits for. */
+  /** The previous owner's clients that may hold locks, and have not reported them to this server yet. */
   get awaited(): readonly string[] {
     const clients = [...(this.#recovery?.clients ?? [])];
     return clients.flatMap(([name, { held }]) => (held?.size === 0 ? [] : [name]));
   }
 
-  /** The largest number of holds and waits that any one client has. */
+  /** The largest number of locks that any one client holds or waits for. */
   get maxEntriesPerClient(): number {
     let most = 0;
     for (const { size } of this.#clients.values()) most = Math.max(most, size);
@@ -99,7 +111,7 @@ export class Partition {
   }
 
   /**
-   * Returns the clients that hold or wait for locks, for the next owner.
+   * Returns the clients that hold or wait for locks, to be stored for the partition's next owner.
    *
    * @returns undefined if some clients may be unknown
    */
@@ -119,13 +131,19 @@ export class Partition {
     return clients;
   }
 
-  /** Stops waiting for clients that held no lock. They lose only their position in the queue. */
+  /**
+   * Limits the recovery to the previous owner's clients that held a lock. Waiters that report later lose only their
+   * position in the queue.
+   */
   awaitHolders(): void {
     this.#recovery?.forgetWaits();
     this.#advanceRecovery();
   }
 
-  /** Replaces the client's holds and waits with those in its hello. Entries that the hello omits are freed. */
+  /**
+   * Handles a `hello` message, which lists all locks that the client holds or waits for. Any of its entries that the
+   * message omits are removed.
+   */
   hello(client: string, holds: readonly Claim[], waits: readonly Claim[]): void {
     const clientEntries = this.#entriesOf(client);
     const claimedIds = new Set([...holds, ...waits].map(([id]) => id));
@@ -153,7 +171,8 @@ export class Partition {
       else if (!known && claim[6] > 0) this.#enqueue(client, claim, false);
       touched.add(this.#lockOf(claim[1]));
     }
-    // Resend release requests: they may have been lost with the previous connection.
+    // Resend pending requests to release a lock (`wanted` messages), because they may have been lost with the previous
+    // connection.
     for (const entry of clientEntries.values()) {
       if (entry.asked === null) continue;
       this.#options.send(client, ['wanted', this.number, entry.id, entry.asked]);
@@ -161,9 +180,10 @@ export class Partition {
     for (const lock of touched) this.#grantWaiters(lock);
     for (const [id, name, mode, weight, of, data, epoch, counter] of waits) {
       const waiter = clientEntries.get(id);
-      // A wait without a ticket is handled as a new request, and may be rejected.
+      // A waiter that had no queue position yet is handled as a new lock request, which may be rejected.
       if (!waiter) this.get(client, [id, name, mode, weight, of, data], false);
-      // Send the ticket to a waiter that lacks it. Otherwise the waiter would lose its position under the next owner.
+      // Send the waiter its ticket (its order in the queue) if it does not have the current one. It needs the ticket to
+      // keep its position after a failover.
       else if (!waiter.holds && (waiter.epoch !== epoch || waiter.counter !== counter)) {
         this.#sendPosition(waiter);
       }
@@ -214,13 +234,16 @@ export class Partition {
     const entry = this.#clients.get(client)?.get(id);
     if (entry) {
       this.#remove(entry);
-      // Notify the next holder before the releasing client, because it has waited longer.
+      // Send the grant to the next holder before confirming the release, because the next holder has waited longer.
       this.#grantWaiters(entry.lock);
     }
     this.#options.send(client, ['freed', this.number, id]);
   }
 
-  /** Downgrades a hold to shared mode. The holder gets a new, higher token, so that its late writes can be rejected. */
+  /**
+   * Downgrades a held lock to shared mode. The holder gets a higher fencing token, so that delayed writes with its
+   * exclusive token can be rejected.
+   */
   downgrade(client: string, id: number): void {
     const entry = this.#clients.get(client)?.get(id);
     if (!entry?.holds) return;
@@ -231,7 +254,7 @@ export class Partition {
   }
 
   /**
-   * Removes all entries of a client that no longer relies on any hold.
+   * Removes a client from all locks and queues. Call it only when the client no longer relies on any lock.
    *
    * @returns how many locks it held
    */
@@ -257,7 +280,10 @@ export class Partition {
     this.#grantWaiters(entry.lock);
   }
 
-  /** Ends the recovery. Call it only when no client can still rely on an unclaimed hold from an earlier epoch. */
+  /**
+   * Ends the recovery, and starts granting all locks. Call it only when every lock granted by a previous owner has been
+   * reported or has expired.
+   */
   recovered(): void {
     if (!this.isRecovering) return;
     this.isRecovering = false;
@@ -295,7 +321,10 @@ export class Partition {
     else this.#grantAllQueues();
   }
 
-  /** Whether the lock may be held by a client that has not reported yet. */
+  /**
+   * Whether the lock must not be granted yet, because a client of the previous owner may still report that it holds or
+   * awaits the lock.
+   */
   #isReserved(lock: string): boolean {
     return this.isRecovering && (this.#recovery?.isReserved(hashOf(lock)) ?? true);
   }
@@ -305,8 +334,8 @@ export class Partition {
   }
 
   /**
-   * Grants the locks that are no longer reserved. A queued `try` waited only for the recovery, so it fails if the lock
-   * is held.
+   * Grants the locks that the recovery no longer blocks. A `tryAcquire()` request is queued only while the recovery
+   * blocks its lock, so it now fails if the lock is held.
    */
   #grantAllQueues(): void {
     for (const lock of [...this.locks.values()]) {
@@ -327,7 +356,7 @@ export class Partition {
   ): Entry {
     const since = this.#options.wall();
     const lock = this.#lockOf(name);
-    // Avoid spread syntax here: it would take longer than the rest of the method.
+    // Do not use spread syntax: on this hot path, it would take longer than the rest of the method.
     const entry: Entry = {
       client,
       id,
@@ -349,7 +378,10 @@ export class Partition {
     return entry;
   }
 
-  /** Restores a hold from an earlier epoch. If claims conflict, the later grant wins. */
+  /**
+   * Restores a lock that a client got from a previous owner of the partition. If two clients report conflicting holds,
+   * the one with the higher fencing token wins.
+   */
   #claim(client: string, claim: Claim): boolean {
     const [, name, mode, weight, of, , epoch, counter] = claim;
     if (epoch >= this.epoch) return false;
@@ -366,7 +398,10 @@ export class Partition {
     return true;
   }
 
-  /** Inserts a waiter in ticket order. A waiter without a ticket gets a new one, and goes to the end. */
+  /**
+   * Inserts a waiter into the queue, ordered by its ticket (`epoch` and `counter`). A waiter without a ticket gets a
+   * new one, and goes to the end.
+   */
   #enqueue(client: string, claim: Claim, isTry: boolean): Entry {
     const [, , , , , , epoch, counter] = claim;
     const entry = this.#add(client, claim, isTry);
@@ -400,7 +435,8 @@ export class Partition {
         this.#grant(next);
       }
     }
-    // Compare identity: this object may already have been deleted and replaced by a new lock of the same name.
+    // Delete an unused lock from the map, but only if the map still has this object. It may already have been replaced
+    // by a new lock of the same name.
     const isEmpty = holders.length + queue.length === 0;
     if (isEmpty && this.locks.get(name) === lock) this.locks.delete(name);
   }

@@ -13,9 +13,9 @@ export interface EntryInfo {
   readonly data: string | null;
   /** The fencing token of a holder, as a decimal string. */
   readonly fence: string | null;
-  /** The reason of a request to release the lock. */
+  /** If this holder was asked to release the lock, the reason that was given. Otherwise null. */
   readonly asked: string | null;
-  /** Unix time in ms, by the server's clock. */
+  /** When the hold or wait began, as Unix time in ms by the lock server's clock. */
   readonly since: number;
 }
 
@@ -41,7 +41,7 @@ export interface LockPage {
 export interface PartitionStats {
   readonly epoch: number;
   readonly isRecovering: boolean;
-  /** Total number of holds and waits. */
+  /** Total number of holders and waiters. */
   readonly entries: number;
   readonly ofBusiestClient: number;
   readonly longestQueue: number;
@@ -62,9 +62,9 @@ export interface QueryResponses {
 /** Limits of one response: the number of locks, and the number of holders and of waiters per lock. */
 const MAX_LOCKS = 500;
 const MAX_ENTRIES = 100;
-/** A page ends once it has about this many characters, because other clients wait while it is built. */
+/** A page of the lock list ends once it has about this many characters. Building a page blocks all other clients. */
 const MAX_CHARACTERS = 200_000;
-/** Estimated length of an entry without its metadata. */
+/** Estimated JSON length of one holder or waiter, excluding its metadata. */
 const ENTRY_CHARACTERS = 150;
 
 /**
@@ -135,8 +135,8 @@ function list(partition: Partition, after: string): LockPage {
 }
 
 /**
- * Returns the next page of locks by name, plus one lock if there are more. Avoids sorting all locks, as there may be
- * 100,000.
+ * Returns the first `MAX_LOCKS` + 1 locks whose names sort after `after`. The extra lock shows that there is another
+ * page. It avoids sorting all locks, as there may be 100,000.
  */
 function firstAfter(locks: Iterable<LockState>, after: string): readonly LockState[] {
   const limit = MAX_LOCKS + 1;
@@ -186,7 +186,7 @@ function snapshotOf({ name, holders, queue }: LockState): LockSnapshot {
   };
 }
 
-/** The fencing token: 34 bits of the epoch and 29 of the counter. */
+/** Builds a fencing token: the epoch in the upper 34 bits, and the counter in the lower 29 bits. */
 export function fenceOf(epoch: number, counter: number): bigint {
   return (BigInt(epoch) << 29n) | BigInt(counter);
 }

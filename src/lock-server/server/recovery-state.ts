@@ -1,7 +1,10 @@
-/** A set of locks, as hashes of their names. Undefined means any lock, for example if there were too many to list. */
+/**
+ * A set of locks, as hashes of their names. Undefined is a wildcard for all locks, used for example if there were too
+ * many to list.
+ */
 export type LockHashes = ReadonlySet<number> | undefined;
 
-/** The locks that a client held and waited for in a partition when the previous owner's term ended. */
+/** The locks that a client held and waited for under the partition's previous owner. */
 export interface ClientLocks {
   readonly held: LockHashes;
   readonly waited: LockHashes;
@@ -18,14 +21,15 @@ const MAX_LISTED_LOCKS = 12_000;
 export const MAX_LIST_LENGTH = 192 * 1_024;
 
 /**
- * Tracks the clients of the previous owner that have not sent a hello yet. The locks that they held stay reserved until
- * they do. The locks that they waited for are reserved briefly, so that they keep their position in the queue.
+ * Tracks the previous owner's clients that have not reported their locks to this server yet. The locks that they held
+ * are reserved (not granted to others) until they report. The locks that they waited for are reserved only briefly, so
+ * that they keep their position in the queue.
  */
 export class RecoveryState {
   readonly #clients: Map<string, ClientLocks>;
-  /** Number of reservations per lock hash. */
+  /** For each lock hash, how many holders and waiters of the previous owner still block new grants of that lock. */
   readonly #reservations = new Map<number, number>();
-  /** Number of reservations that cover all locks. */
+  /** Number of "any lock" entries of clients that have not reported yet. While it is above 0, no lock is granted. */
   #wildcardReservations = 0;
 
   constructor(clients: Clients) {
@@ -62,7 +66,10 @@ export class RecoveryState {
     this.#adjustReservations(clientLocks, -1);
   }
 
-  /** Drops the reservations for waits. This is safe: a waiter loses only its position in the queue. */
+  /**
+   * Stops reserving locks for the previous owner's waiters. This is safe: a waiter loses only its position in the
+   * queue.
+   */
   forgetWaits(): void {
     for (const [client, clientLocks] of [...this.#clients]) {
       this.markReported(client);
@@ -94,7 +101,8 @@ export function formatClients(clients: Clients): string | undefined {
     (sum, { held, waited }) => sum + (held?.size ?? 0) + (waited?.size ?? 0),
     0,
   );
-  // Never replace an empty set by `*`: a client that held nothing must not reserve locks for the whole recovery.
+  // If there are too many locks to list, write `*` (any lock), but never for an empty set. Otherwise a client that held
+  // nothing would block all locks until the recovery ends.
   const isWildcard = (hashes: LockHashes): boolean =>
     !hashes || (hashes.size > 0 && count > MAX_LISTED_LOCKS);
   const textOf = (hashes: LockHashes): string =>
@@ -115,8 +123,8 @@ export function withLocks(held: LockHashes): ClientLocks {
 }
 
 /**
- * Adds clients that neither hold nor wait, if they fit. The next owner can then serve them without registering them
- * first.
+ * Adds idle clients, which hold and await no lock, to the client list if they fit. The partition's next owner can then
+ * grant them locks without first writing them to the Lease.
  */
 export function withIdle(clients: Clients, names: Iterable<string>): Clients {
   const all = new Map(clients);
@@ -125,14 +133,17 @@ export function withIdle(clients: Clients, names: Iterable<string>): Clients {
 }
 
 /**
- * The maximum number of characters that {@link formatClients} needs for a client with {@link ANY_LOCK} or
- * {@link withLocks}.
+ * Returns an upper bound on the length of one client's entry in the output of {@link formatClients}. It applies to
+ * entries made with {@link ANY_LOCK} or {@link withLocks}.
  */
 export function lengthOf(client: string, { held }: ClientLocks): number {
   return client.length + ':*:*,'.length + (held?.size ?? 0) * MAX_HASH_LENGTH;
 }
 
-/** Returns undefined if any part of the list is malformed. The clients then count as unknown. */
+/**
+ * Parses the client list of a partition's Lease. Returns undefined if any part is malformed, and the clients then count
+ * as unknown.
+ */
 export function parseClients(text: string | undefined): Clients | undefined {
   if (text === undefined) return undefined;
   const clients = new Map<string, ClientLocks>();

@@ -22,25 +22,27 @@ import { secretHash } from './secret.ts';
 import { beginTerm, createService, type TermContext } from './partition-term.ts';
 
 /**
- * The clients' TTL as a multiple of the server's TTL. If all servers crash, clients keep their locks for at least 1.9
- * server TTLs, and replacement servers detect the crash after 1.1. The difference is the time for those servers to
- * start, and for clients to notice and reconnect.
+ * The clients' TTL as a multiple of the servers' TTL. It is longer, so that clients keep their locks even if all
+ * servers crash. A client relies on its locks for 80% of its TTL (2.4 server TTLs) after a heartbeat, and sends one
+ * every 0.5 server TTLs, so at least 1.9 remain. Replacement servers detect the crash after slightly more than one
+ * server TTL. The rest is the time for them to start, and for clients to reconnect.
  */
 const CLIENT_TTL_FACTOR = 3;
 /**
- * Partitions are handed over this far apart, and each is served until its turn. A handover takes four requests, which
- * would otherwise queue behind those of all other partitions at the API server.
+ * The delay between the handovers of successive partitions. Each partition is served until its handover starts. A
+ * handover takes four API requests, which would be slower if all partitions sent theirs at once.
  */
 export const STAGGER_MS = 25;
 /**
- * Maximum number of disconnected clients whose sessions are watched. The holds of further clients last until their TTL
- * expires.
+ * Maximum number of disconnected clients whose sessions are watched for revocation. Clients beyond this limit keep
+ * their locks until their TTL expires.
  */
 const MAX_WATCHED_SESSIONS = 100;
 
 /**
- * A TTL so long that only a revoked session counts as dead. If its session is merely missing or not renewed, a client
- * may rely on its locks for as long as the servers have promised, which is less than this.
+ * The TTL with which client sessions are watched. It is so long that, in practice, only a revoked session counts as
+ * dead. A missing or unrenewed session is not enough: its client may rely on its locks until the lock server's much
+ * shorter client TTL has passed.
  */
 const WATCH_TTL_SECONDS = 3_600;
 
@@ -55,7 +57,7 @@ export interface ServeContext extends TermContext {
   readonly deaths: DeathDetector;
   readonly shards: Shards;
   readonly network: Network;
-  /** Without it, memory is not limited. */
+  /** The memory budget. If undefined, memory use is not limited. */
   readonly memory?: MemoryBudget | undefined;
   /** The TTL of this process's session, in milliseconds. */
   readonly ttl: number;
@@ -75,7 +77,8 @@ export async function serve(
 ): Promise<void> {
   const { api, deps, sessions, shards, network, memory = new MemoryBudget() } = context;
   const { clock } = deps;
-  // Watch our own session: after a forced deletion of its Pod, the server has only two seconds to hand over.
+  // Watch this server's own session, to notice its loss immediately. After a forced deletion of its Pod, the server has
+  // only two seconds to hand over its partitions.
   sessions.watch();
   const names = serviceNames(name);
   const ttl = context.ttl * CLIENT_TTL_FACTOR;
@@ -110,8 +113,8 @@ export async function serve(
       const served = { number, epoch, isValid, list: term };
       const { partition, recovered } = host.begin(served, awaited, recoverFor, () => full.abort());
       await firstAbort(leave, full.signal);
-      // A handover now would restart the recovery, so wait until recovery is complete, unless this server is shutting
-      // down.
+      // Finish recovering the previous owner's locks before handing the partition over, because the next owner would
+      // have to restart that recovery. Skip the wait if this server is shutting down.
       if (owned.valid) await firstAbort(recovered, signal);
       if (owned.valid) await pause(clock, number * STAGGER_MS);
       const named = host.end(partition);
@@ -139,7 +142,8 @@ export async function serve(
 }
 
 /**
- * Watches the sessions of disconnected clients. Once a session is revoked, its client no longer relies on its holds.
+ * Returns a function that watches the session of a disconnected client, and calls `onDead` once it is revoked. The
+ * client then no longer relies on its locks.
  */
 function sessionWatcher({ api, deaths }: ServeContext, name: string) {
   let watched = 0;

@@ -3,7 +3,10 @@ import { leaseName } from '../../protocol/lease-name.ts';
 export interface ServiceNames {
   /** The Lease that marks the service as existing. The first server creates it. */
   readonly service: string;
-  /** The name that the servers pass to `shards`. It is the prefix of their group and of their partition locks. */
+  /**
+   * The name under which the servers divide the partitions with `shards()`. It is the name prefix of their membership
+   * group and of the partition locks.
+   */
   readonly shards: string;
   readonly partition: (number: number) => string;
 }
@@ -14,8 +17,8 @@ export const SERVER_ROLE = 'server';
 const MEMBERS = '.members';
 
 /**
- * Returns the Lease names of a service. All start with the Lease name of a lock called `name`, so each can be derived
- * from any other.
+ * Returns the Lease names of a lock service. They share one prefix, the Lease name that a lock called `name` would
+ * have, so each name can be derived from any other.
  *
  * @throws LeaseholdError `INVALID_ARGUMENT`
  */
@@ -27,14 +30,18 @@ export function serviceNames(name: string): ServiceNames {
   return { service: leaseName(service).lease, shards: service, partition };
 }
 
-/** The name of the group of the service's servers, which clients watch. */
+/**
+ * Returns the name of the membership group that the lock servers of a service join. Clients watch it to discover the
+ * servers.
+ */
 export function membersOf(name: string): string {
   return `${serviceNames(name).shards}${MEMBERS}`;
 }
 
 /**
- * The inverse of {@link membersOf}; undefined for other Leases. The result may differ from the original name, but
- * identifies the same service.
+ * The inverse of {@link membersOf}: returns the service name, or undefined if the Lease is not the group of a lock
+ * service. If the original name was not a valid Lease name, the result is its sanitized form, which identifies the same
+ * service.
  */
 export function serviceOfMembers(lease: string): string | undefined {
   const suffix = `.server${MEMBERS}`;

@@ -57,7 +57,7 @@ export function dial(
     socket: through,
     minVersion: 'TLSv1.3',
     // No CA is needed: the certificate is compared with the pinned hash below, before anything is sent. The empty `ca`
-    // keeps Node from loading its default CAs, which take two megabytes.
+    // keeps Node from loading its default CAs, which take 2 MB of memory.
     rejectUnauthorized: false,
     ca: [],
     onread: {
@@ -95,9 +95,9 @@ export function dial(
 }
 
 /**
- * Batches writes under load. Several messages in one write indicate many concurrent callers; responses from other
- * servers will make them send more, and one write is cheaper than two. Only clients may do this: a server must write
- * immediately after it has checked that it owns the partition.
+ * Writes `text`. If it contains several messages, the client is busy and will probably send more after its pending
+ * reads, so the socket is corked until then to save a write. Only clients may delay writes: a server must write
+ * immediately after checking that it owns the partition.
  */
 function writeBatched(socket: TLSSocket, text: string): void {
   if (socket.writableCorked === 0 && text.indexOf('\n') < text.length - 1) {
@@ -127,8 +127,8 @@ async function listen(
   // A failed handshake is the client's problem, not an error of the server.
   server.on('tlsClientError', (_, socket) => socket.destroy());
   await new Promise<void>((resolve, reject) => {
-    // This listener stays: it also absorbs later accept errors (too many open files), which must not affect other
-    // connections.
+    // Keep this listener after startup. It also swallows later accept errors, such as too many open files, which would
+    // otherwise crash the server.
     server.on('error', reject);
     server.listen({ port, host }, resolve);
   });
@@ -144,14 +144,15 @@ async function listen(
 }
 
 /**
- * A socket needs memory before its handshake is complete, when the connection limit does not count it yet. Above `max`,
- * the oldest handshake is evicted. Node's `maxConnections` drops the newest, so idle sockets could keep clients out.
+ * Limits open sockets to `max`, including those in their TLS handshake, which use memory but do not count as
+ * connections yet. Above the limit, the oldest socket in a handshake is closed. Node's `maxConnections` would drop the
+ * newest socket instead, so idle sockets could lock clients out.
  */
 function limitSockets(server: Server, max: number): void {
   let open = 0;
   /**
-   * Sockets in their TLS handshake, keyed by their addresses: the only public link between a TCP socket and its TLS
-   * socket.
+   * Sockets in their TLS handshake, keyed by local and remote address. Node has no other public way to match a TLS
+   * socket to its TCP socket.
    */
   const handshakes = new Map<string, Socket>();
   const idOf = ({ localAddress, remoteAddress, remotePort }: Socket): string =>
@@ -187,7 +188,7 @@ function channelOf(socket: TLSSocket, closed: (reason: string) => void): Channel
     resume: () => void socket.resume(),
     end: () => {
       socket.end();
-      // The peer may never close its half of the connection.
+      // Destroy the socket after a timeout, because the peer may never close its half of the connection.
       const timer = setTimeout(() => socket.destroy(), CONNECT_MS);
       socket.once('close', () => clearTimeout(timer));
     },
@@ -201,7 +202,7 @@ function keyOf(certificate: Buffer | undefined): string | undefined {
   );
 }
 
-/** The first address of this machine that others can reach. */
+/** Returns the first non-loopback IP address of this machine, preferring IPv4. Falls back to `127.0.0.1`. */
 function ownAddress(): string {
   const all = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
   const found =

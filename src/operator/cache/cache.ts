@@ -21,19 +21,19 @@ interface CacheOptions extends Pick<
   Context,
   'requests' | 'clock' | 'random' | 'namespaces' | 'report'
 > {
-  /** The number of TTLs after which a queue that has not moved counts as stuck; never if 0. */
+  /** A lock's queue counts as stuck if the holders have not changed for this many TTLs. 0 disables the check. */
   readonly stuckAfter: number;
 }
 
 /** Statistics of one watch, or of all watches of one resource. */
 export interface WatchHealth {
-  /** Pods, or the Leases of locks and jobs. */
+  /** The watched resource: Pods, or the Leases of locks and jobs. */
   readonly kind: 'pods' | 'leases';
   /** When the watch last received data, in milliseconds since the epoch; 0 if never. */
   receivedAt: number;
-  /** How often all objects were listed. */
+  /** Number of completed LISTs. */
   lists: number;
-  /** How often a watch ended with an error. */
+  /** Number of times that a list or watch has failed. */
   interruptions: number;
   /** Set by a 403 response, and cleared when the watch receives data again. */
   isForbidden: boolean;
@@ -64,7 +64,7 @@ export class Cache {
     this.stuck = new StuckQueues(options.clock, options.stuckAfter);
     this.locks.subscribe((before, after, isAfterGap) => {
       this.stuck.changed(before, after);
-      // Skip the initial list: the waits and holds in it began at an unknown time.
+      // Skip the initial list, because the durations of the waits and holds in it cannot be measured.
       if (this.#isSynced) this.holderChanges.changed(before, after, isAfterGap);
     });
   }
@@ -144,7 +144,8 @@ export class Cache {
       deleted: (item) => store.delete(item),
       interrupted: (failure) => {
         health.interruptions += 1;
-        // A forbidden namespace was probably deleted with its RBAC rules. It must not keep the cache from syncing.
+        // A 403 for a single namespace probably means that it was deleted, along with its RBAC rules. Mark it as
+        // synced, so that it does not block the whole cache.
         const isForbidden = failure.kind === 'refused' && failure.status === 403;
         if (isForbidden && namespace !== undefined) {
           health.isForbidden = true;

@@ -11,7 +11,10 @@ import { unlessThrown } from '../../util/errors.ts';
 export interface CachedJob {
   readonly namespace: string;
   readonly name: string;
-  /** The problems that the job has, or will have unless its Lease changes. Empty if the Lease is not a job. */
+  /**
+   * The job's current problems, and those that it will have later unless its Lease changes. Empty if the Lease is not a
+   * job.
+   */
   readonly troubles: readonly UpcomingProblem[];
 }
 
@@ -21,7 +24,10 @@ interface WorstProblem extends Pick<JobProblem, 'kind'> {
   readonly lastsMs: number;
 }
 
-/** Returns undefined if the job cannot be parsed. Its cached state remains true, because no process runs such a job. */
+/**
+ * Converts a Lease into its cached form. Returns undefined if the job cannot be parsed, so the cache keeps its previous
+ * state. That state stays accurate, because no process runs a job that it cannot parse.
+ */
 export function cachedJob(lease: Lease): CachedJob | undefined {
   const { namespace = '', name } = lease.metadata;
   if (!isSchedule(lease)) return { namespace, name, troubles: [] };

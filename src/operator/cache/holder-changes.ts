@@ -1,16 +1,16 @@
 import type { Clock } from '../../util/clock.ts';
 import type { CachedEntry, CachedLock } from './lock-store.ts';
 
-/** An attempt started or stopped holding a lock. Found by comparing two states of the lock. */
+/** A holder was added to or removed from a lock. Detected by comparing two successive states of the lock. */
 export type HolderChange =
   | {
       readonly type: 'granted';
       readonly lock: CachedLock;
       readonly entry: CachedEntry;
-      /** In milliseconds; undefined if the start of the wait was not observed. */
+      /** How long the new holder waited, in milliseconds. Undefined if the start of the wait was not observed. */
       readonly waitedMs: number | undefined;
     }
-  /** The attempt no longer holds the lock. */
+  /** A holder has released or lost the lock. */
   | {
       readonly type: 'ended';
       readonly before: CachedLock;
@@ -24,7 +24,10 @@ export type HolderChange =
 /** Compares successive states of each lock, and notifies listeners of grants and ended holds, with their durations. */
 export class HolderChanges {
   readonly #clock: Clock;
-  /** When each attempt began to wait or hold, by our clock. Contains only attempts whose start was observed. */
+  /**
+   * When each waiter began to wait and each holder began to hold, by the operator's clock. Entries whose start was not
+   * observed are absent.
+   */
   readonly #waits = new Map<string, number>();
   readonly #holds = new Map<string, number>();
   readonly #listeners = new Set<(change: HolderChange) => void>();
@@ -59,7 +62,10 @@ export class HolderChanges {
     }
   };
 
-  /** Records the start time of new entries, and returns the removed entries with their lifetimes. */
+  /**
+   * Records the start time of entries that are new in `after`. Returns the entries that were removed since `before`,
+   * each with how long it existed.
+   */
   #removedEntries(
     since: Map<string, number>,
     namespace: string,

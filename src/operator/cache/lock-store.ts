@@ -15,7 +15,10 @@ export interface SessionRef {
 type CachedEntryField = 'id' | 'session' | 'sessionUid' | 'ttl' | 'lockDelay' | 'seen' | 'since';
 
 export interface CachedEntry extends Pick<Entry, CachedEntryField> {
-  /** Whether the entry has a newer format version. This version never grants the lock to such an entry. */
+  /**
+   * Whether a newer version of leasehold wrote the entry, in a format that this operator does not support. The operator
+   * never grants the lock to such an entry.
+   */
   readonly isNewer: boolean;
 }
 
@@ -59,7 +62,7 @@ function foreignWrite({ metadata }: Lease): string | undefined {
   let latest: { manager: string; time: string } | undefined;
   for (const { manager = '', time = '' } of metadata.managedFields ?? []) {
     if (manager.startsWith('leasehold') && !REVOKING_MANAGERS.has(manager)) continue;
-    // All times are UTC in one format, so they sort as text.
+    // Comparing the timestamps as strings works, because they are all in UTC and have the same format.
     if (!latest || time > latest.time) latest = { manager, time };
   }
   return latest && `${latest.manager} ${latest.time}`;
@@ -81,15 +84,18 @@ export class LockStore extends Store<CachedLock> {
     return [...(this.#bySession.get(sessionKey(session)) ?? [])];
   }
 
-  /** The longest TTL in the session's entries, in milliseconds; 0 if it has none. */
+  /**
+   * The longest TTL that the session has stated in any lock that it holds or waits for, in milliseconds; 0 if there is
+   * no such lock.
+   */
   longestTtl(session: SessionRef): number {
     const entries = this.locksOf(session).flatMap(({ holders, queue }) => [...holders, ...queue]);
     return Math.max(0, ...entries.filter(belongsTo(session)).map(({ ttl }) => ttl * 1_000));
   }
 
   /**
-   * When the longest wait for any lock of this session began; Infinity if there are no waiters. Waiters write this time
-   * by their own clocks, which is accurate enough to prioritize revocations.
+   * Returns when the longest-waiting other session began to wait for any lock of this session; Infinity if there are no
+   * waiters. The time comes from the waiter's own clock, which is accurate enough to prioritize revocations.
    */
   oldestWaiter(session: SessionRef): number {
     let oldest = Infinity;

@@ -1,7 +1,7 @@
 import { CONTAINER_ANNOTATION } from '../../protocol/lease.ts';
 import { isObject } from '../../util/json-fields.ts';
 
-/** Names the election that a Pod leads. The operator writes it. */
+/** The label that the operator sets on a leader's Pod. Its value names the election. */
 export const LEADER_LABEL = 'leasehold.dev/leader';
 /** A ReplicaSet deletes Pods with the lowest cost first. The default is 0. */
 export const DELETION_COST = 'controller.kubernetes.io/pod-deletion-cost';
@@ -11,13 +11,13 @@ export const POD_FIELD_MANAGER = 'leasehold-operator';
 /** A container run that has ended, as the kubelet reports it. */
 export interface Termination {
   readonly containerID: string;
-  /** By the node's clock, truncated to seconds, in milliseconds since the epoch. */
+  /** When the container started, by the node's clock. In milliseconds since the epoch, truncated to whole seconds. */
   readonly startedAt: number;
   readonly finishedAt: number;
   /**
-   * When the API server stored the first report of this termination: by its clock, truncated to seconds, in
-   * milliseconds since the epoch. Undefined if the container had already restarted, or if the operator missed that
-   * report.
+   * When the API server first stored a Pod status with this termination, by the server's clock. In milliseconds since
+   * the epoch, truncated to whole seconds. Undefined if the container had already restarted in that status, or if the
+   * operator missed that update.
    */
   readonly reportedAt: number | undefined;
   readonly reason: string;
@@ -31,25 +31,27 @@ export interface ObservedContainer {
   /** Whether the container may be running or may still start, because the kubelet has not reported its termination. */
   readonly mayRun: boolean;
   /**
-   * When the current run started, by the node's clock, in milliseconds since the epoch. 0 if unknown; Infinity while
+   * When the container last started, by the node's clock, in milliseconds since the epoch. 0 if unknown; Infinity while
    * the container waits for a restart.
    */
   readonly runsSince: number;
-  /** The runs that have provably terminated, latest first. */
+  /** The terminations of this container that the runtime has confirmed, latest first. */
   readonly terminations: readonly Termination[];
 }
 
-/** The cached fields of a Pod: a few percent of its full size. */
+/** The fields of a Pod that the operator caches. They take only a few percent of the memory of the full object. */
 export interface ObservedPod {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
   readonly resourceVersion: string;
-  /** By the API server's clock, truncated to seconds, in milliseconds since the epoch. */
+  /** The Pod's `creationTimestamp`, which comes from the API server's clock, in milliseconds since the epoch. */
   readonly createdAt: number | undefined;
-  /** Name of its node; empty before it is scheduled. */
+  /** The name of the Pod's node; empty until the Pod is scheduled. */
   readonly node: string;
-  /** The hostname in its containers. Undefined for a Pod with `hostNetwork`, which uses the node's hostname. */
+  /**
+   * The hostname that the Pod's containers see. Undefined for a Pod with `hostNetwork`, which uses the node's hostname.
+   */
   readonly hostname: string | undefined;
   /** With `setHostnameAsFQDN`: the fully qualified hostname, without the cluster domain. */
   readonly longHostname: string | undefined;
@@ -57,7 +59,9 @@ export interface ObservedPod {
   readonly holdingContainer: string | undefined;
   /** The Pod's leader label, and whether the operator wrote it. */
   readonly leads: { readonly value: string; readonly isOurs: boolean } | undefined;
-  /** Whether the operator or another client set the Pod's deletion cost. Undefined if it has none. */
+  /**
+   * Who set the Pod's deletion cost annotation: the operator (`ours`) or another client. Undefined if it is not set.
+   */
   readonly deletionCost: 'ours' | 'of-others' | undefined;
   readonly containers: readonly ObservedContainer[];
 }
@@ -102,7 +106,7 @@ export function observedPod(pod: unknown): ObservedPod | undefined {
       const containerName = text(container.name);
       const own = statuses.filter((one) => text(one.name) === containerName);
       const isInit = inSpec === 'initContainers' && container.restartPolicy !== 'Always';
-      // Two statuses of one container contradict each other, so neither counts.
+      // If a container has more than one status, the statuses may contradict each other, so ignore all of them.
       const known = own.length === 1 ? own[0] : undefined;
       return {
         name: containerName,
@@ -139,7 +143,10 @@ export function observedPod(pod: unknown): ObservedPod | undefined {
   };
 }
 
-/** The kubelet shortens a hostname to 63 characters. */
+/**
+ * Returns the hostname in the Pod's containers. If it is derived from the Pod's name, the kubelet truncates it to 63
+ * characters.
+ */
 function hostnameOf(name: string, spec: Json): string | undefined {
   if (spec.hostNetwork === true) return undefined;
   const chosen = text(spec.hostnameOverride) || text(spec.hostname);
@@ -156,7 +163,8 @@ function longHostnameOf(
 }
 
 /**
- * Returns the Pod with `reportedAt` set only for terminations whose first report the operator observed.
+ * Returns a copy of the Pod in which a termination has `reportedAt` only if the operator saw the first status update
+ * that contained it.
  *
  * @param before - the previously cached state of the Pod
  * @param isObserved - whether the watch has delivered every state since `before`
@@ -214,12 +222,12 @@ function terminationsOf(status: Json, writtenAt: number | undefined): Terminatio
     termination(at(state, 'terminated'), writtenAt),
     termination(at(at(status, 'lastState'), 'terminated'), undefined),
   ].filter((one) => one !== undefined);
-  // The status reports the same container as both running and terminated, so it proves nothing.
+  // Ignore a contradictory status that reports the same container ID as both running and terminated.
   const running = state.running === undefined ? undefined : at(state, 'running');
   if (running && found.some(({ containerID }) => containerID === text(status.containerID)))
     return [];
-  // A run starts after the previous one has ended. If the times say otherwise, the node's clock was
-  // set back, and its times cannot be compared.
+  // A container can restart only after its previous instance has ended. If the timestamps show the opposite, the node's
+  // clock was set back, so ignore the terminations.
   const latest = running ?? at(state, 'terminated');
   const began = parseTime(latest.startedAt);
   const earlier = found.filter(({ containerID }) => containerID !== latest.containerID);
@@ -262,7 +270,10 @@ function termination(terminated: Json, reportedAt: number | undefined): Terminat
   return { containerID, startedAt, finishedAt, reportedAt, reason, exitCode };
 }
 
-/** Undefined for a zero time of Go or Unix, which means that the time is unknown. */
+/**
+ * Parses a timestamp into milliseconds since the epoch. Returns undefined if it is invalid, or is Go's or Unix's zero
+ * time, which means "unknown".
+ */
 function parseTime(value: unknown): number | undefined {
   const time = typeof value === 'string' ? Date.parse(value) : Number.NaN;
   return Number.isNaN(time) || time <= 0 ? undefined : time;

@@ -4,13 +4,13 @@ import { withReportTimes, type ObservedPod } from './observed-pod.ts';
 import { Store } from './store.ts';
 
 /**
- * How many terminated, and how many possibly running, deleted Pods to remember. The next leader may need them as
- * evidence.
+ * How many deleted Pods to remember. The limit applies separately to terminated Pods and to Pods that may still be
+ * running. The operator replica that leads next may need them as evidence of whether a process has died.
  */
 const MAX_DELETED_PODS = 1_000;
 /**
- * How many older deleted Pods to remember by name only. Their processes may still hold Leases, which the operator must
- * not release.
+ * How many more deleted Pods to remember by name only, after they exceed `MAX_DELETED_PODS`. Their processes may still
+ * hold Leases, which the operator must not release.
  */
 const MAX_DELETED_NAMES = 10_000;
 
@@ -102,7 +102,7 @@ export class PodStore extends Store<ObservedPod> {
 
   #remember(pod: ObservedPod): void {
     if (!mayLive(pod)) remember(this.#terminated, pod.uid, pod, MAX_DELETED_PODS);
-    // A Pod that was never scheduled has never run.
+    // Do not remember a Pod that was never scheduled, because it has never run a process.
     else if (pod.node !== '') this.#rememberMaybeRunning(pod);
   }
 
@@ -110,7 +110,8 @@ export class PodStore extends Store<ObservedPod> {
     const oldest = remember(this.#maybeRunning, pod.uid, pod, MAX_DELETED_PODS);
     if (!oldest) return;
     const key = [oldest.namespace, oldest.name, oldest.hostname].join('/');
-    // Keep the oldest Pod of each name: any Lease that a later Pod could hold could also be held by the oldest.
+    // Keep only the oldest Pod of each name. It is enough to block the release of a Lease, because any Lease that could
+    // belong to a later Pod of that name could also belong to the oldest.
     if (this.#names.has(key)) return;
     remember(this.#names, key, { ...oldest, containers: [] }, MAX_DELETED_NAMES);
   }
@@ -131,8 +132,8 @@ function remember(
 }
 
 /**
- * Whether a process of the Pod may be running. A termination is not enough: a restarted container still reports its
- * last one.
+ * Whether a process of the Pod may still be running. A reported termination alone does not rule that out, because a
+ * restarted container still reports its previous termination.
  */
 function mayLive(pod: ObservedPod): boolean {
   const isRunning = pod.containers.some(({ isInit, mayRun }) => !isInit && mayRun);

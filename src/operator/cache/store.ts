@@ -3,7 +3,7 @@ export interface NamespacedName {
   readonly name: string;
 }
 
-/** `before` is undefined for a new object, `after` for a deleted one. */
+/** Called for each change. `before` is undefined for a new object, and `after` is undefined for a deleted one. */
 type ChangeListener<Item> = (
   before: Item | undefined,
   after: Item | undefined,
@@ -22,7 +22,10 @@ export class Store<Item extends NamespacedName> {
     this.#keyOf = keyOf;
   }
 
-  /** Calls the listener for every change until the signal aborts. After a relist, it receives the differences. */
+  /**
+   * Calls the listener for every change until the signal aborts. After a relist, it is called for each listed or
+   * removed object.
+   */
   subscribe(listener: ChangeListener<Item>, signal?: AbortSignal): void {
     if (signal?.aborted) return;
     this.#listeners.add(listener);
@@ -41,7 +44,7 @@ export class Store<Item extends NamespacedName> {
     return this.#items.get(key);
   }
 
-  /** Replaces all objects of a namespace, or of all namespaces if undefined. */
+  /** Replaces the stored objects of `namespace` with `items`. If `namespace` is undefined, replaces all objects. */
   replace(items: readonly Item[], namespace: string | undefined): void {
     const present = new Set(items.map(this.#keyOf));
     for (const item of items) this.update(item, true);

@@ -4,17 +4,19 @@ import type { CachedLock } from './lock-store.ts';
 
 export interface StuckQueue {
   readonly lock: CachedLock;
-  /** How long the lock has had waiters and the same holders, in milliseconds. */
+  /** How long the lock has had waiters without any change of its holders, in milliseconds. */
   readonly standsMs: number;
 }
 
-/** Detects queues that have not moved for longer than a multiple of the first waiter's TTL. */
+/**
+ * Detects locks that have waiters, and whose holders have not changed for a given multiple of the first waiter's TTL.
+ */
 export class StuckQueues {
   readonly #clock: Clock;
   readonly #ttls: number;
   readonly #unmoved = new Map<string, { lock: CachedLock; since: number }>();
 
-  /** @param ttls - the multiple of the TTL; 0 disables detection */
+  /** @param ttls - after how many TTLs without progress a queue counts as stuck; 0 disables detection */
   constructor(clock: Clock, ttls: number) {
     this.#clock = clock;
     this.#ttls = ttls;

@@ -29,9 +29,9 @@ type SessionState = 'live' | 'silent' | 'blank';
 
 export interface SessionSweep {
   readonly counts: Readonly<Record<SessionState, number>>;
-  /** The longest time since the last renewal of any session that is not revoked, in milliseconds. */
+  /** The age of the oldest last renewal among all sessions that are not revoked, in milliseconds. */
   readonly oldestMs: number;
-  /** When the sweep ended, by the wall clock. Undefined before the first one. */
+  /** When the sweep ended, by the wall clock. Undefined until the first sweep has ended. */
   readonly at: number | undefined;
 }
 
@@ -50,23 +50,23 @@ interface ListedSession {
 }
 
 /**
- * Sweeps all sessions. The first sweep runs when this replica becomes the leader, and finds processes that died while
- * there was no leader. Later sweeps run every five minutes and clean up leftover sessions and lock entries. The rules
- * are in `docs/operator.md`.
+ * Periodically lists all sessions and cleans up (a sweep). The first sweep runs when this replica becomes the leader,
+ * and finds processes that died while there was no leader. Later sweeps run every five minutes, and remove leftover
+ * sessions and lock entries. The rules are in `docs/operator.md`.
  */
 export class GarbageCollector implements Controller<Context['namespaces']> {
   readonly #context: Context;
   readonly #sessions: SessionController;
   readonly #orphans: Orphans;
   /**
-   * Sessions that stopped renewing and whose process is probably dead: the last heartbeat, and when we first observed
-   * it.
+   * Sessions that have stopped renewing and whose process is probably dead. `beat` identifies the last renewal, and
+   * `since` is when the operator first saw it.
    */
   readonly #silent = new Map<string, { beat: string; since: number }>();
   #missing: MissingSessions;
   /**
-   * The longest TTL observed for each session, in milliseconds. Remembered because other clients can shorten it in the
-   * Lease.
+   * The longest TTL observed for each session, in milliseconds. The TTL in the session's Lease is not enough, because
+   * another client can shorten it.
    */
   readonly #ttls = new Map<string, { session: SessionRef; ttl: number }>();
   #lastSweep: SessionSweep = {
@@ -88,7 +88,8 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
 
   async run(signal: AbortSignal): Promise<void> {
     const { clock, random, namespaces } = this.#context;
-    // Another replica may have been the leader in between, so observations from an earlier term prove nothing.
+    // Discard what this replica observed during an earlier term as leader. Another replica may have led since, so those
+    // observations are outdated.
     this.#silent.clear();
     this.#missing = new MissingSessions(this.#context);
     for (let sweeps = 0; !signal.aborted;) {
@@ -111,7 +112,8 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
     let oldestMs = 0;
     const seen = new Set<string>();
     for (const namespace of namespaces) {
-      // Snapshot the locks before listing the sessions: a session is created before any entry that refers to it.
+      // Snapshot the locks before listing the sessions. A session is created before any lock refers to it, so the LIST
+      // cannot miss a session of these locks just because it is new.
       const locks = [...this.#context.lockStore.all()].filter(
         (lock) => namespace === undefined || lock.namespace === namespace,
       );
@@ -186,7 +188,10 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
     };
   }
 
-  /** Adds the longest known TTL of the session. Another client may have shortened the TTL in its Lease. */
+  /**
+   * Returns the session with the longest TTL known for it, because another client may have shortened the TTL in its
+   * Lease.
+   */
   #withTtl(lastSweep: ListedSession): ListedSession {
     const key = sessionKey(lastSweep.session);
     const known = this.#ttls.get(key)?.ttl ?? 0;
@@ -232,9 +237,9 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
   }
 
   /**
-   * Revokes a session whose process is probably, but not provably, dead: its Pod is gone, it never had one, or its
-   * container has terminated. Like a waiter, the operator must first observe no renewal for a TTL. This frees locks
-   * that have no waiters.
+   * Revokes a session that has stopped renewing and whose process is probably, but not provably, dead. That is the case
+   * if its Pod is gone, it never had a Pod, or its container has terminated. The operator first waits a TTL for a
+   * renewal, as a waiter would. This frees locks that have no waiter to revoke the session.
    */
   async #collectSilent({ session, ttl, beat, mayRun }: ListedSession): Promise<void> {
     const { apiOf, clock, settler, report } = this.#context;

@@ -13,20 +13,23 @@ interface KnownSessions {
 }
 
 /**
- * Removes lock entries whose session does not exist. Absence from a LIST proves nothing: any client can remove the
- * session's labels, and its owner may have renewed it right up to its deletion. So one GET must find the session
- * missing, and another must confirm that after a full TTL.
+ * Removes holders and waiters whose session Lease does not exist. Absence from a LIST is not enough, because any client
+ * can remove the session's labels, so a GET must confirm it. A second GET must confirm it a full TTL later, because the
+ * session may have been renewed right before its deletion.
  */
 export class MissingSessions {
   readonly #context: Pick<Context, 'apiOf' | 'clock' | 'settler'>;
-  /** For each entry, when a GET first found its session missing. */
+  /** For each holder or waiter, when a GET first found its session missing. */
   readonly #since = new Map<string, number>();
 
   constructor(context: Pick<Context, 'apiOf' | 'clock' | 'settler'>) {
     this.#context = context;
   }
 
-  /** Sends a GET for each session that is not listed, and a read and a write for each lock to settle. */
+  /**
+   * Removes the entries whose session has been missing for a full TTL from these locks. Sends a GET for each session
+   * that is not listed, and a read and a write for each lock that changes.
+   */
   async drop(locks: readonly CachedLock[], known: KnownSessions): Promise<void> {
     const before = this.#context.clock.now() - REMEMBERED_MS;
     for (const [key, since] of this.#since) if (since < before) this.#since.delete(key);
@@ -37,7 +40,8 @@ export class MissingSessions {
         const { id, ttl } = entry;
         const key = `${lock.namespace}/${lock.name}/${id}`;
         const ref = sessionOf(lock, entry);
-        // An entry of a newer format version may refer to its session differently.
+        // Skip entries without a session name and uid. A newer version of leasehold may refer to the session
+        // differently.
         const isNamed = ref.name !== '' && ref.uid !== '';
         if (!isNamed || known.isListed(ref)) {
           this.#since.delete(key);
@@ -66,7 +70,7 @@ export class MissingSessions {
     return now - since;
   }
 
-  /** Returns undefined if the request failed. */
+  /** Whether the session was deleted, or replaced by a Lease with another uid. Returns undefined if the GET failed. */
   async #isMissing({ namespace, name, uid }: SessionRef): Promise<boolean | undefined> {
     const read = await this.#context.apiOf(namespace).get(name);
     if (isMissing(read)) return true;

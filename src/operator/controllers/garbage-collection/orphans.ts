@@ -5,10 +5,13 @@ import { listLeases, type Context } from '../../context.ts';
 const MIN_SILENCE_MS = 3_600_000;
 const MIN_SILENT_DURATIONS = 10;
 
-/** Reports Leases of other programs whose holder has stopped renewing. Each is reported once and never changed. */
+/**
+ * Reports orphans: Leases that are not leasehold sessions, locks or state, and whose holder has stopped renewing. Each
+ * orphan is reported once, and is never modified.
+ */
 export class Orphans {
   readonly #context: Context;
-  /** The orphans found by the last scan, keyed with their last renewal time. */
+  /** The orphans that the last scan found. Each key includes the Lease, its holder and its last renewal time. */
   #known = new Set<string>();
 
   constructor(context: Context) {

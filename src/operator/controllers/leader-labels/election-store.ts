@@ -11,26 +11,29 @@ import { Store, keyOfName } from '../../cache/store.ts';
 import type { Context } from '../../context.ts';
 import { WorkQueue } from '../../work-queue.ts';
 
-/** Selects the elections whose leaders' Pods are labeled. Sessions and locks never match. */
+/**
+ * Label selector for the election Leases that have opted in to a label on the leader's Pod. It excludes sessions and
+ * locks.
+ */
 export const LABELED_ELECTIONS = `${LEADER_LABEL_LABEL}=${ENABLED},!${ROLE_LABEL}`;
 
-/** client-go's default, used if the Lease has no duration. */
+/** The lease duration to assume if the Lease has none. It is the usual default of client-go's leader election. */
 const FALLBACK_SECONDS = 15;
 const RETRY_MS = 1_000;
 
 interface CachedElection {
   readonly namespace: string;
   readonly name: string;
-  /** Empty if there is no leader, or if the leader has not renewed within the lease duration. */
+  /** The leader's identity. Empty if there is no leader, or if the leader has not renewed within the lease duration. */
   readonly holder: string;
   readonly principal: string | undefined;
-  /** Changes with every renewal. */
+  /** A fingerprint of the Lease that changes with every renewal. */
   readonly beat: string;
   /** The leader loses its Lease after this many milliseconds without a renewal. */
   readonly duration: number;
-  /** When the heartbeat last changed, by our clock. */
+  /** When the operator first saw the latest renewal, by its own clock. */
   readonly since: number;
-  /** When the holder became empty, by our clock. */
+  /** Since when the election has had no leader, by the operator's clock. */
   readonly vacantSince: number | undefined;
 }
 
@@ -51,7 +54,7 @@ export class ElectionStore extends Store<CachedElection> {
     await this.#expiryChecks.run(signal, async ([key = '']) => this.#check(key));
   }
 
-  /** Returns undefined for a malformed Lease. */
+  /** Converts a Lease into its cached form. Returns undefined if the Lease is malformed. */
   read(lease: Lease): CachedElection | undefined {
     const { namespace, name, uid = '', annotations = {} } = lease.metadata;
     if (typeof namespace !== 'string' || typeof name !== 'string') return undefined;
@@ -77,11 +80,12 @@ export class ElectionStore extends Store<CachedElection> {
     const key = keyOfName(election);
     const before = this.get(key);
     const isRenewed = before?.beat !== election.beat;
-    // An expired leader stays expired until it renews.
+    // If the Lease was not renewed, keep the cached holder and times, so that an expired leader stays expired.
     const { holder, since, vacantSince } = isRenewed ? election : before;
     const vacant = holder === '' ? (before?.vacantSince ?? vacantSince) : undefined;
     super.update({ ...election, holder, since, vacantSince: vacant }, isAfterGap);
-    // If an earlier check is already scheduled, it stays, and reschedules itself for the remaining time.
+    // Schedule an expiry check. If an earlier check is pending, the queue keeps that one, and `#check()` then
+    // reschedules itself for the remaining time.
     if (holder !== '') this.#expiryChecks.addAfter(key, election.duration);
   }
 
@@ -96,7 +100,7 @@ export class ElectionStore extends Store<CachedElection> {
     }
     // The cache may be stale, so read the Lease before treating its leader as expired.
     const read = await this.#context.apiOf(namespace).get(name);
-    // The watch has reported a renewal meanwhile.
+    // Stop if the watch has delivered a renewal during the GET.
     if (this.get(key)?.beat !== beat) return;
     if (read.kind !== 'done' && !isMissing(read)) {
       this.#expiryChecks.addAfter(key, RETRY_MS);

@@ -18,29 +18,40 @@ import { WorkQueue } from '../../work-queue.ts';
 import { LABELED_ELECTIONS, ElectionStore } from './election-store.ts';
 import { haveEndpointsMoved } from './moved-endpoints.ts';
 
-/** Endpoints change within tens of milliseconds, or when the new leader becomes ready. */
+/**
+ * The interval for polling EndpointSlices after a leader change. It starts short, because they usually update within
+ * tens of milliseconds. It then grows, because the new leader may not be ready yet.
+ */
 const FIRST_POLL_MS = 50;
 const MAX_POLL_MS = 1_000;
-/** How long the former leader keeps its label while the new one is not ready. */
+/** How long the former leader's Pod keeps the leader label, at most, while the new leader's Pod is not ready. */
 const MAX_OVERLAP_MS = 30_000;
-/** How long a released Lease may wait for its next leader. client-go's candidates poll every 2 to 4.4 s. */
+/**
+ * How long the former leader keeps its label after the Lease became free. It covers the time until a candidate takes
+ * over: client-go candidates poll every 2 to 4.4 s.
+ */
 const VACANCY_MS = 5_000;
 /** Deletion cost of the leader's Pod. Other Pods have 0 by default. */
 const COST_OF_LEADER = '1000';
 
 /**
- * Keeps the label `leasehold.dev/leader` on the Pods of leaders, and on no others, so that a
- * Service can select them. It also sets a deletion cost, so that a rolling update replaces the
- * leader last. On every change it compares the labels with the leaders and writes the difference by
- * compare-and-swap, so another operator can continue at any point.
+ * Keeps the label `leasehold.dev/leader` on exactly the Pods of leaders, so that a Service can select them. It also
+ * sets a deletion cost, so that a rolling update replaces the leader last. On every change it compares the labels with
+ * the leaders, and patches the difference by compare-and-swap. Another operator replica can therefore take over at any
+ * point.
  */
 export class LeaderLabelController implements Controller<string> {
   readonly #context: Context;
   readonly #elections: ElectionStore;
   readonly #queue: WorkQueue<string>;
-  /** Namespaces whose elections have been listed. Before that, a correct label could be mistaken for a stale one. */
+  /**
+   * Namespaces whose elections have been listed. Other namespaces are not reconciled yet, because a correct label would
+   * be mistaken for a stale one.
+   */
   readonly #listed = new Set<string | undefined>();
-  /** For each namespace, the handovers between Pods that are in progress, and when each began. */
+  /**
+   * For each namespace, the leader changes in which the former leader's Pod still has the label, and when each began.
+   */
   readonly #overlaps = new Map<string, Map<string, number>>();
   /** UIDs of Pods that have changed on the API server, but not yet in the cache. */
   readonly #outdated = new Set<string>();
@@ -205,7 +216,8 @@ export class LeaderLabelController implements Controller<string> {
     }
     if (isMissing(written) || signal.aborted) return true;
     if (isConflict(written)) {
-      // The cached Pod is stale. The watch will deliver the new state, or just has.
+      // The cached Pod is stale. Mark it, so that its next watch event triggers a reconcile. Also retry, because that
+      // event may have arrived already.
       this.#outdated.add(uid);
       return false;
     }
@@ -223,7 +235,7 @@ function costOf({ deletionCost }: ObservedPod, leads: boolean): Record<string, s
 
 export interface LabeledElection {
   readonly value: string;
-  /** Undefined if there is no leader, or if the leader's Pod is unknown. */
+  /** The leader's Pod. Undefined if there is no leader, or if its Pod is unknown. */
   readonly leader: ObservedPod | undefined;
   /** The Lease became free recently. The former leader keeps its label, because a candidate may take over soon. */
   readonly isRecentlyVacant?: boolean;
@@ -232,19 +244,19 @@ export interface LabeledElection {
 interface Removal {
   readonly pod: ObservedPod;
   readonly value: string;
-  /** The Pod that gets the label instead. `pod` keeps the label until clients can reach the successor. */
+  /** The new leader's Pod. `pod` keeps the label until Services route to this successor. */
   readonly successor: ObservedPod | undefined;
 }
 
-/** The writes that leave the label on the leaders' Pods and on no others. */
+/** The label changes after which exactly the leaders' Pods have the leader label. */
 interface LabelPlan {
   readonly set: readonly { readonly pod: ObservedPod; readonly value: string }[];
   readonly remove: readonly Removal[];
 }
 
 /**
- * Compares the labels of the Pods in a namespace with the leaders. A Pod that leads several elections keeps the label
- * it already has, or gets that of the first election by name. The label of an unknown election is removed only if the
+ * Computes the label changes for the Pods of a namespace. If a Pod leads several elections, it keeps its current label,
+ * or else gets the label of the first election by name. A label that names an unknown election is removed only if the
  * operator wrote it.
  */
 export function planLabels(
@@ -275,9 +287,10 @@ export function planLabels(
 }
 
 /**
- * Finds the Pod of a leader.
+ * Finds the Pod of a leader by its `holderIdentity`.
  *
- * @param principal - the principal in the Lease, which decides if several Pods match the identity
+ * @param principal - the holder's principal from the Lease, such as `pod:<uid>`. It selects the Pod if several match
+ *   the identity
  */
 export function podOfLeader(
   identity: string,

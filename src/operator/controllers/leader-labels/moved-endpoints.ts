@@ -71,12 +71,15 @@ function endpointsOf(item: Listable): readonly Endpoint[] {
   throw new Error('the endpoints of a slice are not a list');
 }
 
-/** The API defines an unknown condition as true. */
+/** Whether the endpoint is ready. The EndpointSlice API defines a missing `ready` condition as true. */
 function isReady({ conditions }: Endpoint): boolean {
   return conditions?.ready ?? true;
 }
 
-/** A terminating Pod is not ready, but still receives traffic while the Service has no other endpoint. */
+/**
+ * Whether the endpoint can receive traffic. A terminating Pod is not ready, but still receives traffic while the
+ * Service has no other endpoint.
+ */
 function isServing(endpoint: Endpoint): boolean {
   return endpoint.conditions?.serving ?? isReady(endpoint);
 }

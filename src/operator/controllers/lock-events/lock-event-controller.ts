@@ -13,17 +13,21 @@ import type { Controller } from '../controller.ts';
 import { lockRef, type PodRef, type Report, type StuckBehind } from '../../events/report.ts';
 import { RateLimiter } from '../../rate-limiter.ts';
 
-/** A grant gets an Event only after a wait this long. Most waits take milliseconds. */
+/**
+ * An Event is emitted for a lock grant only if the new holder has waited at least this long. Most waits take
+ * milliseconds.
+ */
 const LONG_WAIT_MS = 1_000;
 /**
- * A hold that ends by revocation has lasted at least this fraction of the TTL, because the last renewal is at most a
- * third of the TTL before the grant.
+ * If waiters revoke a holder, it has held the lock for at least this fraction of the TTL. Sessions renew every third of
+ * the TTL, so the holder's last renewal was at most that long before the grant, and waiters revoke a full TTL after
+ * that renewal.
  */
 const MIN_HOLD_FRACTION = 2 / 3;
 const STUCK_CHECK_INTERVAL_MS = 15_000;
 /** A queue that is still stuck is reported again after this time. */
 const REMIND_MS = 3_600_000;
-/** These reads are only needed for reports, so their rate limit is low. */
+/** Rate limit for reading the sessions of holders. It is low, because the reads only add detail to reports. */
 const READ_RATE = { burst: 20, perSecond: 5 };
 const MAX_PENDING = 100;
 
@@ -33,14 +37,14 @@ type LossCause = Pick<Extract<Report, { type: 'lost' }>, 'how' | 'by'>;
 const ENDED_BY_SUPERVISOR: LossCause = { how: 'ended', by: REVOKER.supervisor };
 
 /**
- * Reports notable changes of locks: grants after a long wait, lost locks, and stuck queues. It never writes a Lease.
- * Most holds end with a release and need no request. If the cause is unclear, it reads the holder's session, a few
- * times per second at most.
+ * Reports notable changes of locks: grants after a long wait, lost locks, and stuck queues. It never writes a Lease. A
+ * normal release needs no API request. If it is unclear why a holder left a lock, the controller reads the holder's
+ * session, with a rate limit.
  */
 export class LockEventController implements Controller<EndedHold> {
   readonly #context: Context;
   readonly #rate: RateLimiter;
-  /** How many ended holds are queued for {@link reconcile}. */
+  /** Number of removed lock holders that are queued for {@link reconcile}. */
   #pending = 0;
   #lastReconcile = Promise.resolve();
   /** For each stuck queue, when to report it again. */
@@ -79,13 +83,17 @@ export class LockEventController implements Controller<EndedHold> {
     });
   }
 
-  /** Finds out why a hold ended, and reports it if the holder lost the lock. */
+  /**
+   * Finds out why a holder was removed from a lock, and reports it if the holder lost the lock instead of releasing it.
+   */
   async reconcile(change: EndedHold): Promise<void> {
     const { settler, report } = this.#context;
     const session = sessionOfHold(change);
-    // The session may have been proven dead meanwhile. In that case the loss was already reported, with the proof.
+    // The operator may have proven the session dead while this change was queued. The settler then reports the lost
+    // lock, with the proof.
     if (settler.isKnownDead(session)) return;
-    // If the supervisor wrote the lock, that is evidence enough, and it has usually deleted the session.
+    // If the supervisor (`leasehold run`) removed the holder, the cause is known. Skip reading the session, which the
+    // supervisor has usually deleted already.
     const isBySupervisor = foreignWriterOf(change) === REVOKER.supervisor;
     const lease = isBySupervisor ? undefined : await this.#sessionLease(session);
     const cause = isBySupervisor
@@ -104,8 +112,8 @@ export class LockEventController implements Controller<EndedHold> {
   }
 
   /**
-   * Returns how the hold ended and which client ended it. Undefined after a normal release, or if it is reported
-   * elsewhere.
+   * Returns how the holder lost the lock, and which field manager caused that. Returns undefined after a normal
+   * release, or if another component reports the loss.
    */
   async #lossCauseOf(change: EndedHold, session: Lease): Promise<LossCause | undefined> {
     const { before, after } = change;
@@ -114,7 +122,8 @@ export class LockEventController implements Controller<EndedHold> {
       if (by === undefined) return undefined;
       if (by === REVOKER.waiter) return { how: 'expired', by };
       if (by === REVOKER.supervisor) return ENDED_BY_SUPERVISOR;
-      // Skip the session's owner, and leasehold commands, which write their own Event.
+      // Report nothing if the session's own process or a leasehold command revoked it. Such commands write their own
+      // Event.
       return by.startsWith('leasehold') ? undefined : { how: 'stolen', by };
     }
     const writer = foreignWriterOf(change);
@@ -186,8 +195,9 @@ export class LockEventController implements Controller<EndedHold> {
   }
 
   /**
-   * Finds the Pod by the name of the session, which starts with the Pod's name. That needs no
-   * request and is good enough for a report. It fails if the session had to shorten the name.
+   * Finds a session's Pod in the cache, using the fact that a session's name starts with its Pod's name. This needs no
+   * API request, and is good enough for a report. It finds nothing if the Pod's name was truncated in the session's
+   * name.
    */
   #podNamed(namespace: string, { session }: CachedEntry): PodRef | undefined {
     const name = session.replace(/-[0-9a-f]{8}$/, '');
@@ -196,18 +206,20 @@ export class LockEventController implements Controller<EndedHold> {
   }
 }
 
-/** Whether the hold may have ended without a release. */
+/** Whether the holder may have lost the lock, as opposed to releasing it. */
 function mayBeLost(change: EndedHold): boolean {
   const { after, entry, heldMs = Infinity } = change;
   if (foreignWriterOf(change) !== undefined) return true;
   if (isRemovedByHand(change) || isDeletedWhileAwaited(change)) return true;
-  // When waiters revoke a dead holder, one of them gets the lock. So a deleted lock was released normally.
+  // Check whether waiters may have revoked the holder. That is impossible if the Lease was deleted, because one of them
+  // would have got the lock.
   return after !== undefined && heldMs >= MIN_HOLD_FRACTION * entry.ttl * 1_000;
 }
 
 /**
- * Whether the holder's entry was removed by hand: leasehold would have granted the lock to the next waiter in the same
- * write. `managedFields` does not record a client that only removes fields.
+ * Whether a person or another tool removed the holder. The sign is a lock with waiters but no holder: leasehold would
+ * have granted it in the same write. `managedFields` cannot show this, because it does not record a client that only
+ * removes fields.
  */
 function isRemovedByHand({ after, isAfterGap }: EndedHold): boolean {
   if (!after || isAfterGap || after.isUnreadable) return false;
@@ -219,7 +231,10 @@ function isDeletedWhileAwaited({ before, after, isAfterGap }: EndedHold): boolea
   return after === undefined && before.queue.length > 0 && !isAfterGap;
 }
 
-/** The field manager of the write that ended the hold, unless it is a holder or waiter. */
+/**
+ * Returns the field manager of the write that removed the holder. Undefined if a holder or waiter of the lock made that
+ * write.
+ */
 function foreignWriterOf({ before, after }: EndedHold): string | undefined {
   if (!after || after.foreignWrite === before.foreignWrite) return undefined;
   return after.foreignWrite?.split(' ')[0];

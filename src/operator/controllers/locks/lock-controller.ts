@@ -4,8 +4,9 @@ import type { Context } from '../../context.ts';
 import type { Controller } from '../controller.ts';
 
 /**
- * Settles a lock whenever it changes and still has an entry of a dead session. That happens when a request that the
- * process sent before it died arrives late. There is no work queue, because the settler serializes the runs of each lock.
+ * Removes dead sessions from a lock whenever the lock changes. A dead session can reappear in a lock if a request that
+ * its process sent before dying arrives late. No work queue is needed, because the `Settler` serializes the updates of
+ * each lock.
  */
 export class LockController implements Controller<CachedLock> {
   readonly #context: Context;

@@ -10,10 +10,14 @@ import { failFastContext, type Context } from '../../context.ts';
 import { lockRef } from '../../events/report.ts';
 import type { Proof } from '../../proofs/death.ts';
 
-/** How many dead sessions to remember. The locks of a forgotten session are settled by their waiters. */
+/**
+ * How many dead sessions to remember. If an evicted session still has locks, the waiters of those locks remove it
+ * themselves.
+ */
 const MAX_DEAD_SESSIONS = 5_000;
 /**
- * How long after the lock-delay a session still counts as dead. Limited because an etcd restore may revive the session.
+ * How long a session is remembered as dead, counted from the end of its lock delay. The time is limited, because an
+ * etcd restore may bring the session back to life.
  */
 const FORGOTTEN_AFTER_MS = 3_600_000;
 /** How many locks of one session are settled concurrently. A process may hold a thousand. */
@@ -22,22 +26,25 @@ const CONCURRENCY = 4;
 interface Death {
   readonly session: SessionRef;
   readonly proof: Proof | undefined;
-  /** By our clock. */
+  /** When the operator learned of the death, by its own clock. */
   readonly reportedAt: number;
-  /** Whether the session is revoked or missing. Until then it gets no new locks, but keeps those that it holds. */
+  /**
+   * Whether the session is already revoked or deleted. While this is false, the session gets no new locks, but keeps
+   * those that it holds.
+   */
   isFinal: boolean;
   finalSince: number;
 }
 
 interface SettleRun {
   readonly result: Promise<boolean>;
-  /** A follow-up run, queued because more sessions may have died since this run started. */
+  /** A queued second update of the lock. It is needed if more sessions have died since the current update started. */
   next: Promise<boolean> | undefined;
 }
 
 /**
- * Removes dead sessions from locks and grants the locks to the next waiters, with the same `settle` function as
- * clients.
+ * Removes dead sessions from locks, and grants the locks to the next waiters. It uses the same `settle()` function as
+ * clients do.
  */
 export class Settler {
   readonly #context: Pick<Context, 'apiOf' | 'clock' | 'lockStore' | 'report'>;
@@ -98,14 +105,15 @@ export class Settler {
   }
 
   /**
-   * Settles one lock and reports any error. Runs for the same lock never overlap.
+   * Removes dead sessions from one lock, grants it to the next waiters, and reports any error. Calls for the same lock
+   * are serialized.
    *
    * @returns whether the lock was settled
    */
   settle(lock: CachedLock): Promise<boolean> {
     const running = this.#settling.get(keyOfName(lock));
     if (!running) return this.#begin(lock);
-    // The current run may have read the lock before this session was known to be dead, so run once more afterwards.
+    // The update in progress may have read the lock before the latest death was known, so queue one more update.
     running.next ??= running.result.then(() => this.#begin(lock));
     return running.next;
   }
@@ -120,7 +128,7 @@ export class Settler {
         return false;
       })
       .finally(() => {
-        // If a follow-up run is queued, it replaces this run in the map.
+        // Keep the map entry if another update is queued: that update will replace it.
         if (settling.next === undefined) this.#settling.delete(key);
       });
     const settling: SettleRun = { result, next: undefined };
@@ -129,7 +137,8 @@ export class Settler {
   }
 
   /**
-   * Settles a lock and drops these entries, whose sessions have been missing for a TTL.
+   * Removes the given holders and waiters, whose sessions have been missing for a TTL, and grants the lock to the next
+   * waiters.
    *
    * @returns whether the lock was settled
    */
@@ -168,15 +177,19 @@ export class Settler {
   }
 
   #shouldRemove(lock: CachedLock, entry: Entry): boolean {
-    // Entries of a newer format version are never removed.
+    // Never remove an entry that a newer version of leasehold wrote in a newer format.
     if (entry.version > FORMAT_VERSION) return false;
     if (this.#orphaned.has(entryKey(lock, entry.id))) return true;
     const death = this.#deathOf(lock.namespace, entry);
-    // Only waiters have `seen`. A dying session is removed from queues, but keeps the locks that it holds.
+    // Remove a waiter (only waiters have `seen`) as soon as its session is about to be revoked. Remove a holder only
+    // after the revocation and the lock delay.
     return death !== undefined && (this.#isLockDelayOver(death, entry) || entry.seen !== undefined);
   }
 
-  /** Whether the entry's lock-delay has passed. If not, the next sweep settles the lock. */
+  /**
+   * Whether the entry's lock delay has passed since its session was revoked. If not, the garbage collector's next sweep
+   * removes the entry.
+   */
   #isLockDelayOver(
     { isFinal, finalSince }: Death,
     entry: Pick<Entry, 'lockDelay' | 'seen'>,
@@ -206,7 +219,10 @@ export class Settler {
   }
 }
 
-/** The key includes the lock, because an entry ID can be copied into another lock. */
+/**
+ * Returns a unique key for a holder or waiter. It includes the lock, because the same entry ID can be copied into
+ * another lock.
+ */
 function entryKey(lock: CachedLock, id: string): string {
   return `${keyOfName(lock)}/${id}`;
 }

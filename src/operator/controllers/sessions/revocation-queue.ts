@@ -3,13 +3,16 @@ import type { Clock } from '../../../util/clock.ts';
 import { Wakeup } from '../../../util/wakeup.ts';
 import { RateLimiter } from '../../rate-limiter.ts';
 
-/** With this rate, a failed node with 500 sessions takes 4 s. */
+/** Rate limit for revocations. At this rate, revoking the 500 sessions of a failed node takes 4 s. */
 const RATE = { burst: 100, perSecond: 100 };
-/** Concurrent revocations per namespace, so that a namespace whose writes hang or fail does not delay the others. */
+/**
+ * Maximum number of concurrent revocations per namespace, so that a namespace whose writes hang or fail does not delay
+ * the others.
+ */
 const CONCURRENCY = 8;
 /**
- * Sessions whose locks have waiters go first. To prevent starvation, every tenth slot goes to the oldest revocation if
- * it has been queued for a minute.
+ * Sessions whose locks have waiters are revoked first. To prevent starvation, every tenth revocation is the oldest one
+ * in the queue instead, if that has been queued for at least this long.
  */
 const STARVATION_MS = 60_000;
 const SLOTS_PER_STARVED = 10;
@@ -18,21 +21,22 @@ const SLOTS_PER_STARVED = 10;
 interface Revocation {
   readonly namespace: string;
   /**
-   * When the longest wait for the session's locks began, by the waiter's wall clock. Infinity if there are no waiters.
+   * When the longest-waiting waiter for any of the session's locks began to wait, by that waiter's wall clock. Infinity
+   * if there are no waiters.
    */
   readonly awaitedSince: number;
   readonly run: () => Promise<boolean>;
 }
 
 interface QueuedRevocation extends Revocation {
-  /** By our clock. */
+  /** When the revocation was queued, by the operator's clock. */
   readonly addedAt: number;
   readonly end: (isDone: boolean | undefined) => void;
 }
 
 /**
- * A rate-limited priority queue of revocations: the session whose locks have the oldest waiter goes first. The next
- * task is chosen only when a slot is free, because more urgent sessions may be added until then.
+ * A rate-limited priority queue of session revocations. The session whose locks have the oldest waiter goes first. The
+ * next task is chosen only when it can start, because a more urgent one may be added until then.
  */
 export class RevocationQueue {
   readonly #clock: Clock;

@@ -9,7 +9,7 @@ import { exceptOneRenewal, verdictOn, type Proof } from '../../proofs/death.ts';
 import { WorkQueue } from '../../work-queue.ts';
 import { RevocationQueue } from './revocation-queue.ts';
 
-/** Maximum number of Pod UIDs in one label selector. They fill half of the allowed URL length. */
+/** Maximum number of Pod UIDs in one label selector. This many UIDs take half of the allowed URL length. */
 const MAX_PODS_PER_LIST = 50;
 
 /** A session whose container has terminated according to the node's clock. That alone is not yet proof of death. */
@@ -23,7 +23,8 @@ interface DeadSession extends Suspect {
   readonly session: SessionRef;
   readonly proof: Proof;
   /**
-   * Whether the watch delivered the first report of the termination. If not, the proof also relies on missed renewals.
+   * Whether the operator saw the first Pod update that reported the termination. If not, the proof of death also
+   * requires that the session has missed a renewal.
    */
   readonly isObserved: boolean;
 }
@@ -82,10 +83,11 @@ export class SessionController implements Controller<readonly ObservedPod[]> {
    * @returns the sessions that could not be revoked, or whose locks could not be settled
    */
   async reclaim(deadSessions: readonly DeadSession[], signal: AbortSignal): Promise<DeadSession[]> {
-    // The next leader sweeps all sessions.
+    // This replica is no longer the leader. The next leader finds these sessions when it lists all sessions at its
+    // start.
     if (signal.aborted) return [];
     const { lockStore, settler } = this.#context;
-    // These sessions are proven dead, so they must not be granted a lock while they are queued.
+    // Mark the sessions now, so that the operator grants them no lock while they wait in the revocation queue.
     for (const { session, proof } of deadSessions) settler.markDying(session, proof);
     const results = await Promise.all(
       deadSessions.map((dead) =>
@@ -118,7 +120,8 @@ export class SessionController implements Controller<readonly ObservedPod[]> {
         report(doubtAbout(lease, 'end', proof));
         return true;
       } else if (kind === 'foreign' || (kind === 'gone' && !isObserved)) {
-        // A deleted session may have been renewed right up to its deletion. {@link MissingSessions} handles it.
+        // Do not free the locks yet: a deleted session may have been renewed right before its deletion.
+        // {@link MissingSessions} frees them after a full TTL.
         settler.markAlive(session);
         return true;
       }
@@ -139,7 +142,8 @@ export class SessionController implements Controller<readonly ObservedPod[]> {
     const unfinished = deadSessions && (await this.reclaim(deadSessions, signal));
     const failed = new Set(unfinished?.map(({ pod }) => pod.uid));
     for (const pod of pods) {
-      // After the last retry, the Pod is left to the next sweep of the garbage collector.
+      // Requeue the Pod after a failure. If its retries run out, the garbage collector's next sweep handles its
+      // sessions.
       this.#queue.done(pod, unfinished !== undefined && !failed.has(pod.uid));
     }
   }
@@ -172,8 +176,8 @@ export class SessionController implements Controller<readonly ObservedPod[]> {
   }
 
   /**
-   * Returns the sessions that are proven dead. Reports those where the clocks disagree, and requeues the Pod if it is
-   * too early to decide.
+   * Returns the suspects that are proven dead. If the node's and the API server's timestamps disagree, it reports the
+   * session instead. If it is too early to decide, it requeues the Pod.
    *
    * @param serverTime - the API server's time when it returned the sessions
    */
@@ -181,11 +185,11 @@ export class SessionController implements Controller<readonly ObservedPod[]> {
     const { lockStore, pods, report } = this.#context;
     const deadSessions: DeadSession[] = [];
     for (const { lease, pod: before } of suspects) {
-      // Use the latest cached state of the Pod, which may contradict the termination.
+      // Use the latest cached state of the Pod, because a newer status may invalidate the reported termination.
       const pod = pods.find(before.uid) ?? before;
       const { name, namespace = '', uid = '' } = lease.metadata;
       const session = { name, namespace, uid };
-      // Another client may have shortened the TTL in the Lease.
+      // Use the longest known TTL, because another client may have shortened the TTL in the session's Lease.
       const statedTtl = (lease.spec?.leaseDurationSeconds ?? Infinity) * 1_000;
       const ttl = Math.max(statedTtl, lockStore.longestTtl(session));
       const verdict = verdictOn(pod, lease, { serverTime, ttl });

@@ -36,8 +36,8 @@ interface DeadLeader {
 
 /**
  * Releases the election Lease of a leader whose container has terminated, as the leader would have on a clean shutdown.
- * This works for elections of any library that are opted in. The Leases are listed after each termination instead of
- * watched, because a watch would deliver every renewal.
+ * This works with any leader election library, if the Lease or its namespace has opted in. The controller lists the
+ * Leases after each termination, because a watch would deliver every renewal.
  */
 export class TermController implements Controller<string> {
   readonly #context: Context;
@@ -95,7 +95,8 @@ export class TermController implements Controller<string> {
     if (!fresh) return false;
     let isDone = true;
     for (const { lease, proof } of ended) {
-      // The identity may also match a Pod that the watch has not reported yet.
+      // Check again with the freshly listed Pods: the leader's identity may also match a Pod that was not in the cache
+      // yet.
       if (!isProven(proof, verdictOnTerm(lease, fresh, patterns, listed.serverTime))) continue;
       await this.#rate.wait(signal);
       if (isAborted(signal)) return false;
@@ -155,7 +156,10 @@ export class TermController implements Controller<string> {
   }
 }
 
-/** Whether the new verdict still proves the leader dead, by the same container termination. */
+/**
+ * Whether the rechecked verdict `now` still says that the leader is dead, based on the same container as the original
+ * proof.
+ */
 function isProven({ containerID }: TermEnd, now: TermVerdict | undefined): boolean {
   return now?.kind === 'dead' && now.proof.containerID === containerID;
 }
@@ -168,20 +172,27 @@ const DISABLED = 'disabled';
 export interface TermEnd extends ContainerEnd {
   /** `holderIdentity` of the Lease. */
   readonly holder: string;
-  /** By the node's clock, like `renewTime`, in milliseconds since the epoch. */
+  /**
+   * The Lease's `acquireTime` and `renewTime`, in milliseconds since the epoch. The leader wrote them, so they come
+   * from the node's clock.
+   */
   readonly acquireTime: number;
   readonly renewTime: number;
 }
 
 export type TermVerdict = Judgement & { readonly proof: TermEnd };
 
-/** Maximum assumed latency of a renewal. If the clocks differ by more, their times prove nothing. */
+/**
+ * The longest time that a renewal is assumed to take to reach the API server. If the node's and the server's timestamps
+ * of a renewal differ by more, the clocks are skewed and cannot prove a death.
+ */
 const LATENCY_MS = 2_000;
 
 /** Whether the operator may release this Lease: it is the Lease of an election, held, and opted in. */
 export function isReclaimable(lease: Lease, isNamespaceOptedIn: boolean): boolean {
   const labels = lease.metadata.labels ?? {};
-  // Skip leasehold's sessions, locks and state, and coordinated elections, which the API server decides.
+  // Skip leasehold's own session, lock and state Leases. Also skip coordinated leader elections (`spec.strategy`), in
+  // which the API server picks the leader.
   if (labels[ROLE_LABEL] !== undefined || lease.spec?.strategy) return false;
   // A Lease without `leaseTransitions` is a heartbeat, not an election.
   if (typeof lease.spec?.leaseTransitions !== 'number') return false;
@@ -191,10 +202,13 @@ export function isReclaimable(lease: Lease, isNamespaceOptedIn: boolean): boolea
 }
 
 /**
- * Decides whether a container termination proves that a leader is dead. The leader's identity must match exactly one
- * Pod, in the namespace of the Lease. All containers that the leader may run in must have terminated after its term
- * began, and it must not have renewed since, by the clocks of both node and API server. Returns undefined if anything
- * is unclear; the Lease then expires normally.
+ * Decides whether a container termination proves that a leader is dead. Three conditions must hold:
+ *
+ * - The leader's identity matches exactly one Pod, which is in the namespace of the Lease.
+ * - Every container that the leader may run in has terminated after the term began.
+ * - The leader has not renewed since, by the clocks of both the node and the API server.
+ *
+ * Returns undefined if anything is unclear. The Lease then expires normally.
  *
  * @param serverTime - the API server's time when it returned the Lease; undefined if unknown
  */
@@ -209,23 +223,25 @@ export function verdictOnTerm(
   const acquireTime = Date.parse(spec?.acquireTime ?? '');
   const renewTime = Date.parse(spec?.renewTime ?? '');
   const renewedAt = renewedAtServer(lease);
-  // This also fails if a time is missing.
+  // The negated comparison also rejects a missing timestamp, which parses as NaN.
   if (!(acquireTime <= renewTime) || renewedAt === undefined) return undefined;
   const { candidates, elsewhere, isUnique } = holdersOf(holder, known, patterns);
   const [pod, another] = [...candidates, ...elsewhere].filter(
     (one) => !isCreatedAfter(one, renewedAt),
   );
   if (!pod || another || pod.namespace !== metadata.namespace) return undefined;
-  // A new Pod with the same name may already have replaced the deleted one, without being in the cache yet.
+  // If the identity is not unique to one process, a deleted Pod proves nothing. A new Pod with the same name may
+  // already use the identity, and not be in the cache yet.
   if (!isUnique && !known.isPresent(pod.uid)) return undefined;
   const container = metadata.annotations?.[CONTAINER_ANNOTATION] ?? pod.holdingContainer;
-  // A unique identity belongs to one process, which was running when its term began. A non-unique identity may be
-  // reused by the next process, which continues the term and keeps its `acquireTime`. In that case the last renewal
-  // must precede the termination, so that a later renewal conflicts with the release.
+  // Look for a termination after the leader's process was last known to run. For an identity that is unique to one
+  // process, that time is `acquireTime`. A restarted process can reuse any other identity and keep `acquireTime`, so
+  // `renewTime` is used instead. If that process renews later, the release fails with a conflict.
   const since = endSince(pod, container, isUnique ? acquireTime : renewTime);
   if (!since) return undefined;
-  // Ignore containers, such as sidecars, that terminated before the last renewal and so cannot have written it. If the
-  // identity is not unique, the next process may be in any container, so every termination must be later.
+  // With a unique identity, ignore containers (such as sidecars) that terminated before the last renewal, because they
+  // cannot have written it. With any other identity, a restarted leader may run in any container, so all containers
+  // must have terminated after that renewal.
   const later = since.ends.filter(({ finishedAt }) => isUnique && finishedAt >= renewedAt);
   const judgement = judge({
     ends: later.length > 0 ? later : since.ends,
@@ -242,7 +258,8 @@ export function verdictOnTerm(
 }
 
 /**
- * A Pod that was created after the last renewal cannot have written it. Both times come from the API server's clock.
+ * Whether the Pod was created after the last renewal, and so cannot have written that renewal. Both times come from the
+ * API server's clock.
  */
 function isCreatedAfter({ createdAt }: ObservedPod, renewedAt: number): boolean {
   return createdAt !== undefined && createdAt > renewedAt;
