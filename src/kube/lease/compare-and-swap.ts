@@ -67,9 +67,9 @@ const DEFAULT_TIMEOUT_MS = 30_000;
  *       // Deleted, or deleted and created again.
  *       if (lease?.metadata.uid !== shown.metadata.uid) return { result: 'gone' };
  *       // Revoked by another process, or by a write of this call whose response was lost.
- *       if (isBlank(lease)) return { result: inDoubt ? 'done' : 'already' };
+ *       if (isSessionRevoked(lease)) return { result: inDoubt ? 'done' : 'already' };
  *       if (clock.now() >= tooLate) return { result: 'given up' };
- *       return { write: () => api.replace(blanked(lease)), done: () => 'done' };
+ *       return { write: () => api.replace(asRevoked(lease, now)), done: () => 'done' };
  *     });
  *
  * What happens after a write:
@@ -79,7 +79,7 @@ const DEFAULT_TIMEOUT_MS = 30_000;
  *     transient rejection               back off, read
  *     permanent rejection               throw, unless the backoff policy allows a retry
  *
- * Waiters, candidates and jobs wait for a watch or a tick between their writes, so they have loops of their own.
+ * Waiters, candidates and jobs wait for a watch or a tick between their writes, so they use their own loops.
  *
  * To cancel the call, pass a `signal`: nothing is sent once it has aborted, but what was sent may still take effect.
  *

@@ -103,7 +103,7 @@ export class ServerConnection {
    * Sends the `bye` message, which releases all locks of the session, and closes the connection. The client must no
    * longer rely on any lock.
    *
-   * @returns whether the server received the message
+   * @returns true if the server closed the connection in time, or if there was no connection
    */
   async end(): Promise<boolean> {
     this.retire();

@@ -416,7 +416,7 @@ export class Service {
     await Promise.all(gracePeriods);
     const acknowledged = await Promise.all(connections.map((connection) => connection.end()));
     // The session has left no lock on any server if the client never requested one, or if it had none left and all
-    // servers acknowledged `bye`.
+    // connections ended cleanly.
     if (this.#lastAttemptId === 0 || (isClean && !acknowledged.includes(false))) attempt.gone();
     else attempt.abandon('a lock server may still have holds of this session');
   }

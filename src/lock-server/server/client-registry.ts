@@ -168,8 +168,8 @@ export class ClientRegistry {
   }
 
   /**
-   * Adds a client, or moves it to the end of the map. {@link markQuietClients} starts at the front, and would otherwise pick the
-   * same clients again and again.
+   * Adds a client, or moves it to the end of the map. {@link markQuietClients} starts at the front, and would otherwise
+   * pick the same clients again and again.
    */
   #list(client: string, clientLocks: ClientLocks): void {
     this.#unlist(client);
