@@ -27,11 +27,14 @@ export interface ManagerOptions {
   readonly report: Reporter;
   /** Namespaces to watch; all if undefined. */
   readonly namespaces: readonly string[] | undefined;
-  /** Patterns of holder identities; those of well-known libraries if undefined. */
+  /**
+   * Regular expressions that extract the Pod name from a `holderIdentity`. The default covers well-known leader
+   * election libraries.
+   */
   readonly patterns?: readonly RegExp[] | undefined;
   /** Whether to label the Pods of leaders. The default is `false`. */
   readonly leaderLabel?: boolean | undefined;
-  /** Report a queue that has not moved for this many TTLs; never if 0. */
+  /** The operator reports a lock whose queue has not moved for this many TTLs. 0 disables the report. */
   readonly stuckAfter: number;
 }
 
@@ -51,7 +54,8 @@ export class Manager {
     this.cache = new Cache({ ...options, namespaces, report });
     const context = createContext(options, this.cache, namespaces, report);
 
-    // These controllers keep their state from one term to the next. The others are created for each term.
+    // These controllers are created once, so that they keep their state when this replica leads again. The other
+    // controllers are created for each term as leader.
     const sessions = new SessionController(context);
     const garbageCollector = new GarbageCollector(context, sessions);
     const lockEvents = new LockEventController(context);
@@ -68,7 +72,7 @@ export class Manager {
     ];
   }
 
-  /** The result of the last sweep of sessions that this replica made as the leader. */
+  /** The result of the garbage collector's last scan of all sessions. Only the leading replica scans. */
   get lastSweep(): SessionSweep {
     return this.#garbageCollector.lastSweep;
   }

@@ -15,19 +15,20 @@ const RULES: readonly Rule[] = [
   core('pods', 'list', 'watch'),
   // `patch` is optional: without it the operator creates new Events instead of updating existing ones.
   core('events', 'create'),
-  // To read whether the namespace is opted in. A Role in the namespace is enough.
+  // The operator reads a namespace's labels to see whether the namespace has opted in. A Role in that namespace is
+  // enough.
   core('namespaces', 'get'),
   leases('get', 'list', 'watch', 'update', 'delete'),
 ];
 
-/** The additional permissions that it needs to label the Pods of leaders. */
+/** The additional permissions that the operator needs to label the Pods of leaders. */
 const LABEL_RULES: readonly Rule[] = [
   core('pods', 'patch'),
   core('services', 'list'),
   { group: 'discovery.k8s.io', resource: 'endpointslices', verbs: ['list'] },
 ];
 
-/** The permissions that it needs in its own namespace, for leader election. */
+/** The permissions that the operator needs in its own namespace, for leader election. */
 const OWN_RULES = [leases('get', 'watch', 'create', 'update', 'patch')];
 
 /**
@@ -83,7 +84,8 @@ async function missingIn(
 async function isAllowed(requests: Requests, access: Access): Promise<boolean> {
   const review = await reviewAccess(requests, access);
   if (review.kind === 'done') return review.body !== false;
-  // If reviews are forbidden, a missing permission shows up on first use.
+  // If the access review itself is forbidden, assume that the permission exists. A missing permission then fails on
+  // first use.
   if (review.kind === 'refused' && review.status === 403) return true;
   throw errorOf(review, 'reach the API server to review permissions');
 }

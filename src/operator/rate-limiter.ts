@@ -8,7 +8,7 @@ export class RateLimiter {
   readonly #clock: Clock;
   readonly #burst: number;
   readonly #interval: number;
-  /** When the bucket is full again. */
+  /** The time at which the token bucket will be full again, on the monotonic clock. */
   #fullAt = 0;
 
   constructor(clock: Clock, limits: { burst: number; perSecond: number }) {

@@ -12,7 +12,10 @@ import { Manager, type ManagerOptions } from './manager.ts';
 import { checkOperatorPermissions } from './permissions.ts';
 
 export const ELECTION = 'leasehold-operator';
-/** If the leading operator is killed, another one leads within 8 s, well below the TTL of its clients. */
+/**
+ * The timing of the operator's own election. If the leading replica is killed, another replica leads within about 8 s.
+ * That is well below the default session TTL of 15 s.
+ */
 export const ELECTION_TIMES = {
   leaseDuration: '8s',
   renewDeadline: '6s',

@@ -2,16 +2,16 @@ import { unlessAborted } from '../util/abort.ts';
 import type { Clock } from '../util/clock.ts';
 import { Wakeup } from '../util/wakeup.ts';
 
-/** Retries use exponential backoff: eight retries take about a minute. */
+/** The base delay of the exponential backoff. Eight retries take about a minute in total. */
 const FIRST_RETRY_MS = 125;
 const MAX_RETRIES = 8;
 
 interface WorkQueueOptions<Value> {
-  /** Values with the same key are deduplicated, and the latest one wins. Defaults to `String`. */
+  /** Returns the key of a value. A new value replaces a queued value with the same key. Defaults to `String`. */
   readonly keyOf?: (value: Value) => string;
   /**
-   * The queued values of a lane are processed as one batch, one batch at a time. Lanes run concurrently. Defaults to
-   * `String`.
+   * Assigns a value to a lane, which is a partition of the queue. Each lane processes one batch at a time, with all of
+   * its queued values. Lanes run concurrently. Defaults to `String`.
    */
   readonly laneOf?: (value: Value) => string;
   /** How often a failed value is retried before it is dropped. */
@@ -86,7 +86,8 @@ export class WorkQueue<Value> {
 
   /** Adds the value after `delay` milliseconds, unless it is already scheduled for an earlier time. */
   addAfter(value: Value, delay: number): void {
-    // This replica no longer leads. The next leader reconciles everything.
+    // The queue has stopped because this replica no longer leads. Drop the value: the next leader reconciles
+    // everything.
     if (this.#signal?.aborted) return;
     const key = this.#keyOf(value);
     const at = this.#clock.now() + delay;
@@ -95,7 +96,7 @@ export class WorkQueue<Value> {
     delayed?.cancel();
     const cancel = this.#clock.schedule(delay, () => {
       this.#delayed.delete(key);
-      // If the key is already queued, that value is newer and must not be replaced.
+      // If a value with this key was queued during the delay, keep that value, because it is newer.
       if (!this.#pending.has(key)) this.add(value);
     });
     this.#delayed.set(key, { at, cancel });

@@ -10,8 +10,8 @@ export interface Candidate {
 }
 
 /**
- * The name of the shared lock that lists the candidates of an election. A lock is used so that dead candidates are
- * removed.
+ * The name of the lock that lists the candidates of an election. Candidates hold it in shared mode, so a dead candidate
+ * is removed like any dead holder.
  */
 export function candidatesOf(lease: string): string {
   return `candidates of ${lease}`;

@@ -1,4 +1,7 @@
-/** The program whose cron dialect an expression uses, and the leasehold options to use instead. */
+/**
+ * Describes a cron expression in the syntax of another scheduler: the name of that scheduler (`of`), and the equivalent
+ * leasehold options.
+ */
 export interface ForeignCron {
   readonly of: string;
   /** The equivalent options, as source code. */
@@ -17,7 +20,10 @@ const WORDS: Record<string, string> = {
   yearly: '0 0 1 1 *',
 };
 
-/** Detects cron syntax of other programs that is invalid in leasehold or has a different meaning. */
+/**
+ * Detects the cron syntax of other schedulers, such as Quartz or systemd, if it is invalid in leasehold or has a
+ * different meaning.
+ */
 export function foreignCron(expression: string): ForeignCron | undefined {
   const text = expression.trim();
   const zoned = /^(?:CRON_)?TZ=(\S+)\s+(.+)$/.exec(text);
@@ -32,7 +38,8 @@ export function foreignCron(expression: string): ForeignCron | undefined {
   if (rate) return { of: 'AWS', options: `every: '${rate[1] ?? ''}${rate[2]?.[0] ?? ''}'` };
   const inner = /^cron\((.*)\)$/.exec(text)?.[1];
   const fields = (inner ?? text).trim().split(/\s+/);
-  // AWS has a year field instead of a seconds field, so its `?` (any day) appears in our hour or month field.
+  // An AWS expression has six fields: no seconds first, and a year last. Detect it by the year, or by a `?` (any day)
+  // where leasehold expects the hour or the month.
   const isAws =
     inner ?? (fields[2]?.includes('?') || fields[4]?.includes('?') || isYear(fields[5]));
   if (fields.length === 6 && isAws) return { of: 'AWS', options: fromQuartz(['0', ...fields]) };
@@ -46,8 +53,8 @@ export function foreignCron(expression: string): ForeignCron | undefined {
 }
 
 /**
- * Whether the weekdays are ambiguous: the expression has Quartz's `?` and numeric weekdays, which Quartz counts from
- * SUN = 1.
+ * Whether the expression looks like Quartz syntax (it has `?`) and has numeric weekdays. Those are ambiguous: 1 is
+ * Sunday in Quartz, but Monday in leasehold.
  */
 export function hasAmbiguousWeekdays(expression: string): boolean {
   const fields = expression.trim().split(/\s+/);

@@ -3,7 +3,7 @@ import { mayHoldBeside } from './mode.ts';
 import type { Resizing } from './permits.ts';
 import type { Wait } from './waits.ts';
 
-/** A lock with the entries of its live sessions. */
+/** A lock with its live holders and waiters. */
 export interface ContendedLock {
   readonly namespace: string;
   /** The name of the lock's Lease. */
@@ -15,7 +15,10 @@ export interface ContendedLock {
   readonly resized: Resizing | undefined;
 }
 
-/** A wait and its session. `process`: the session waits for one lock and holds another, and nothing else is known. */
+/**
+ * A wait for a lock, and the session that waits. The kind `process` means that the session waits for one lock and holds
+ * another, but it is unknown whether the same caller does both.
+ */
 export interface SessionWait extends Omit<Wait, 'kind'> {
   readonly kind: Wait['kind'] | 'process';
   readonly session: string;
@@ -29,20 +32,20 @@ export interface Participant {
   readonly waitsFor: ContendedLock;
 }
 
-/** Each session waits for the lock of the next one, and the last for that of the first. */
+/** A deadlock. Each session waits for a lock that the next session holds, and the last session waits for the first. */
 export type Cycle = readonly [Participant, ...Participant[]];
 
 /**
- * The wait-for graph, reduced to the waiters that are stuck. A waiter can proceed if no stuck waiter is ahead of it,
- * and it would get its lock once all others that can proceed have released theirs. The rest are stuck until one of them
- * gives up; see Holt, "Some deadlock properties of computer systems" (1972).
+ * The wait-for graph, reduced to the waiters that are deadlocked (stuck). The reduction repeatedly removes each waiter
+ * that no stuck holder and no earlier stuck waiter blocks, and assumes that it will release its locks. The remaining
+ * waiters are stuck until one of them gives up. See Holt, "Some deadlock properties of computer systems" (1972).
  */
 export class WaitGraph {
   readonly #locks = new Map<string, ContendedLock>();
   readonly #waits: readonly SessionWait[];
-  /** For the attempt id of each hold: the waits during which that hold is not released. */
+  /** Maps the attempt id of a holder to the waits that must end before it releases its lock. */
   readonly #during = new Map<string, SessionWait[]>();
-  /** Attempts that are stuck, as holders or in a queue. */
+  /** The ids of the holders and waiters that cannot proceed. */
   readonly #stuck = new Set<string>();
 
   constructor(locks: Iterable<ContendedLock>, waits: Iterable<SessionWait>) {
@@ -84,7 +87,7 @@ export class WaitGraph {
     return undefined;
   }
 
-  /** Cycles that share no wait. Every wait in a cycle is part of one of them, or leads to one. */
+  /** Yields deadlock cycles that have no wait in common. A cycle that overlaps an earlier result is skipped. */
   *cycles(): Generator<Cycle, void, undefined> {
     const reported = new Set<SessionWait>();
     for (const wait of this.#waits) {
@@ -113,11 +116,11 @@ export class WaitGraph {
     return first && [first, ...others];
   }
 
-  /** Removes waiters that can proceed, until there are none. */
+  /** Marks all holders and waiters as stuck, and then unmarks those that can proceed until nothing changes. */
   #reduce(): void {
     for (const { holders, queue } of this.#locks.values()) {
       for (const { id, version } of [...holders, ...queue]) {
-        // Unknown modes of newer versions are left out.
+        // Skip entries that a newer version of leasehold wrote, because their lock modes are unknown.
         if (version <= FORMAT_VERSION) this.#stuck.add(id);
       }
     }
@@ -149,7 +152,7 @@ export class WaitGraph {
     return this.#locks.get(keyOf(namespace, lock));
   }
 
-  /** The stuck holders that this wait depends on. */
+  /** Returns the deadlocked holders that block this wait. */
   #blockersOf(
     { behind }: SessionWait,
     { holders, queue, resized }: ContendedLock,
@@ -159,20 +162,24 @@ export class WaitGraph {
     if (holding.length > 0) return holding;
     const index = queue.findIndex(({ id }) => id === behind);
     const upTo = queue.slice(0, index + 1).filter(({ id }) => this.#stuck.has(id));
-    // Whether these holders block the entry itself or a waiter before it.
+    // The holders block this wait if they block its own queue entry, or an earlier one, because waiters are served in
+    // order.
     const isBlocked = upTo.some((entry) => !mayHoldBeside(stuckHolders, entry, resized));
     return isBlocked ? stuckHolders : [];
   }
 }
 
-/** "A holds x and waits for y; B holds y and waits for x". */
+/** Describes a deadlock, for example "session A holds x and waits for y; session B holds y and waits for x". */
 export function cycleText(cycle: Cycle): string {
   const text = ({ wait, holds, waitsFor }: Participant): string =>
     `session ${wait.session} holds ${holds.name} and waits for ${waitsFor.name}`;
   return cycle.map(text).join('; ');
 }
 
-/** Whether the two waits may block each other: two tasks of one process may be independent. */
+/**
+ * Whether one wait can block the other. Two waits of the same session may belong to independent tasks, so they count
+ * only if their callers are known (the kind is not `process`).
+ */
 function mayBlock(from: SessionWait, to: SessionWait): boolean {
   return from.session !== to.session || (from.kind !== 'process' && to.kind !== 'process');
 }

@@ -44,7 +44,12 @@ export function isFree(lease: Lease): boolean {
   return !lease.spec?.holderIdentity;
 }
 
-/** @throws LeaseholdError `FOREIGN_LEASE` for a lock, a session or a state of leasehold, which may look free or expired */
+/**
+ * Rejects a Lease that leasehold uses as a lock, a session or a state. Such a Lease may look like a free or expired
+ * election.
+ *
+ * @throws LeaseholdError `FOREIGN_LEASE`
+ */
 export function checkNoRole(lease: Lease): void {
   const role = lease.metadata.labels?.[ROLE_LABEL];
   if (role === undefined) return;
@@ -66,7 +71,7 @@ export function createdSpec(identity: string, seconds: number, now: string): Lea
   };
 }
 
-/** The Lease after a candidate has taken it, free or expired. */
+/** Returns the Lease as a candidate writes it to take over a free or expired election. */
 export function takenOver(lease: Lease, identity: string, seconds: number, now: string): Lease {
   const silent = isFree(lease)
     ? {}
@@ -85,8 +90,8 @@ export function renewed(lease: Lease, seconds: number, now: string): Lease {
 }
 
 /**
- * The Lease after its leader has released it. Leasehold candidates other than `transferTo` wait briefly before they
- * take it.
+ * Returns the Lease as a leader writes it to resign. If `transferTo` names a successor, other leasehold candidates wait
+ * briefly before they take the Lease.
  */
 export function released(
   lease: Lease,
@@ -110,15 +115,18 @@ export function transferTarget(lease: Lease): string | undefined {
 }
 
 /**
- * Records in a released Lease how long its leader was a candidate. Only a leader that will not campaign again writes
- * this.
+ * Adds to a released Lease how long the departing leader had been a candidate. Only a leader that is shutting down
+ * writes this, so that recently started candidates can take over first.
  */
 export function withCandidacyAge(lease: Lease, milliseconds: number): Lease {
   const seconds = String(Math.floor(milliseconds / 1_000));
   return annotated(lease, { [CANDIDACY_AGE_ANNOTATION]: seconds });
 }
 
-/** How long the last leader was a candidate, in ms; undefined if it campaigns again. */
+/**
+ * How long the last leader had been a candidate, in ms. Undefined unless that leader released the Lease because it was
+ * shutting down.
+ */
 export function lastCandidacyAge(lease: Lease): number | undefined {
   const seconds = isFree(lease)
     ? lease.metadata.annotations?.[CANDIDACY_AGE_ANNOTATION]
@@ -141,7 +149,7 @@ export function termOf(lease: Lease): string {
 
 /** What a leader publishes in the Lease until its term ends. */
 export interface Published {
-  /** From the application, such as an address or a version. */
+  /** A value that the application publishes, such as an address or a version. */
   readonly value?: string | undefined;
   readonly priority?: number | undefined;
 }
@@ -169,7 +177,10 @@ export function publishedIn(lease: Lease): Published {
   };
 }
 
-/** Includes `acquireTime`, because a Lease that was deleted and recreated counts its transitions from 0. */
+/**
+ * Identifies a term uniquely. Includes `acquireTime`, because `leaseTransitions` restarts at 0 when a Lease is deleted
+ * and recreated.
+ */
 function exactTermOf(lease: Lease): string {
   return `${termOf(lease)}/${lease.spec?.acquireTime ?? ''}`;
 }
@@ -181,8 +192,9 @@ export function withPrincipal(lease: Lease, principal: string | undefined): Leas
 }
 
 /**
- * Sets or clears the marker that programs in other containers rely on the leader. Without the marker, a container name
- * set by hand is kept.
+ * Sets the container annotation to `*` if programs in other containers rely on this leader, and otherwise removes a
+ * `*`. With `*`, the termination of the leader's own container does not release the Lease. A container name that was
+ * set by hand is kept, unless `*` replaces it.
  */
 export function withContainer(lease: Lease, container: string | undefined): Lease {
   const isForOthers = container === ANY_CONTAINER;

@@ -2,17 +2,17 @@ import type { Mode } from './mode.ts';
 import { formatPairs, parsePairs } from '../util/pairs.ts';
 
 /**
- * One attempt in a lock record: an annotation `holder.leasehold.dev/<attempt id>` or `queue.leasehold.dev/<attempt id>`
- * whose value is `key=value` pairs separated by single spaces.
+ * One holder or waiter of a lock. It is stored in the annotation `holder.leasehold.dev/<attempt id>` or
+ * `queue.leasehold.dev/<attempt id>`, as `key=value` pairs separated by single spaces.
  */
 export interface Entry {
   /** The attempt id: the session's suffix and a counter. */
   readonly id: string;
-  /** The format version. Clients wait for an entry of a newer version, and never modify it. */
+  /** The format version. Clients treat an entry of a newer version as blocking, and never modify it. */
   readonly version: number;
   readonly session: string;
   readonly sessionUid: string;
-  /** In seconds. */
+  /** The TTL of the session, in seconds. */
   readonly ttl: number;
   readonly mode: string;
   /** The number of permits that the entry takes; 1 unless its mode is `permit`. */
@@ -23,20 +23,29 @@ export interface Entry {
   readonly lockDelay: number;
   /** For a waiter: the resourceVersion at which its owner first read the record. The queue is sorted by it. */
   readonly seen: bigint | undefined;
-  /** For a holder: the fencing token. The entry of the lock's creator lacks it until the record is first rewritten. */
+  /**
+   * For a holder: the fencing token. The process that created the Lease has none in its entry until the Lease is next
+   * updated.
+   */
   readonly fence: bigint | undefined;
   /** When the wait or hold started, as Unix time in ms by the owner's clock. For display only. */
   readonly since: number | undefined;
-  /** The value as it was read. Rewriting the entry keeps the keys that this version does not know. */
+  /** The raw annotation value. Updates start from this text, so that they keep keys that this version does not know. */
   readonly text: string;
 }
 
 export const FORMAT_VERSION = 1;
 const MAX_TTL = 2_147_483_647;
-/** In seconds. Longer delays in a record are capped, so that a dead process cannot block a lock for longer. */
+/**
+ * The maximum lock-delay, in seconds. A longer delay in an entry is capped, so that a dead process cannot block a lock
+ * for longer.
+ */
 export const MAX_LOCK_DELAY = 3_600;
 const ID = /^[0-9a-z]+-[0-9]+$/;
-/** A cache of parsed entries by id. Each change of a lock delivers all entries again, and most are unchanged. */
+/**
+ * A cache of parsed entries, keyed by id. Each watch event for a lock contains all of its entries, and most of them are
+ * unchanged.
+ */
 const recent = new Map<string, Entry>();
 const MAX_RECENT = 256;
 
@@ -56,12 +65,12 @@ export function formatEntry(entry: {
   more?: string | undefined;
   /** The application's metadata; see `metadata.ts`. */
   data?: string | undefined;
-  /** In seconds. */
+  /** How long the lock stays taken after the holder dies, in seconds. */
   lockDelay?: number | undefined;
   seen?: bigint;
   /** The writer's identity, which the guard (admission policy) checks. */
   principal?: string | undefined;
-  /** A Kubernetes MicroTime. */
+  /** When the wait or hold started, as a Kubernetes MicroTime. */
   since: string;
 }): string {
   const { session, sessionUid: uid, ttl, mode, weight, of, more, data, principal, seen } = entry;
@@ -76,14 +85,16 @@ export function formatEntry(entry: {
 }
 
 /**
- * Truncates a MicroTime to the second for `since`. Short entries matter, because every watcher of the lock receives
- * them.
+ * Truncates a MicroTime to whole seconds, for an entry's `since` field. This keeps entries short, because every watcher
+ * of the lock receives all of them.
  */
 export function sinceText(microTime: string): string {
   return `${microTime.slice(0, 19)}Z`;
 }
 
-/** The value with one pair set, or removed when `value` is undefined; all other pairs are kept. */
+/**
+ * Returns the entry text with `key` set to `value`, or without `key` if `value` is undefined. All other pairs are kept.
+ */
 export function withField(text: string, key: string, value: string | undefined): string {
   const pairs = text.split(' ').filter((pair) => !pair.startsWith(`${key}=`));
   if (value !== undefined) pairs.push(`${key}=${value}`);

@@ -10,8 +10,8 @@ const USERS: Readonly<Record<string, string>> = {
 };
 
 /**
- * The error for a Lease that is used for another purpose. It does not suggest deleting the Lease: that could make a job
- * run a tick twice, or a counter repeat its numbers.
+ * The error for a Lease that is already used for another purpose. The message does not suggest deleting the Lease,
+ * because that could make a scheduled job run twice, or a counter repeat its numbers.
  *
  * @param wanted - what the caller expected the Lease to be, such as `lock`
  */

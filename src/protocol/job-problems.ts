@@ -10,12 +10,15 @@ interface Job extends Pick<ScheduleRecord, 'plan' | 'run' | 'last' | 'earlier' |
 }
 
 /**
- * `late`: no process has started a due tick. `paused`: a tick was skipped by a pause. `failing`: the last run failed
- * and has no retry left.
+ * A problem of a scheduled job. `late`: a run is due, but no process has started it. `paused`: a due run was skipped
+ * because the job is paused. `failing`: the last run failed and has no retry left.
  */
 export interface JobProblem {
   readonly kind: 'late' | 'paused' | 'failing';
-  /** The first missed tick, or when the first of the known failed runs ended, as Unix time in ms. */
+  /**
+   * When the problem began, as Unix time in ms: the time of the first missed run, or the end of the first failed run
+   * that is known.
+   */
   readonly since: number;
 }
 
@@ -25,8 +28,8 @@ export interface UpcomingProblem extends JobProblem {
 }
 
 /**
- * The problems that a job has or will have unless its Lease changes. Callers can cache them instead of recomputing
- * ticks.
+ * Returns the current problems of a job, and the problems that it will have unless its Lease changes. Callers can cache
+ * the result until the Lease changes.
  */
 export function upcomingProblems(job: Job): UpcomingProblem[] {
   const due = dueTick(job);
@@ -38,26 +41,29 @@ export function upcomingProblems(job: Job): UpcomingProblem[] {
   ];
 }
 
-/** The first tick that a process could start but none has started. It may be in the future. */
+/** The next scheduled time (tick) for which no process has started a run. It may be in the past or in the future. */
 function dueTick({ plan, run, last, pausing, createdAt }: Job): number | undefined {
   const latest = run ?? last;
-  // Ticks during a pause stay skipped after it.
+  // Ticks that were skipped during a pause are not run later, so count from the time of the last pause or resume.
   const changed = pausing?.until ?? pausing?.since;
   const begins = latest ? latest.began + (plan?.atLeast ?? 0) : createdAt;
   const known = [latest?.tick, endOf(run, last), begins, changed].filter((at) => at !== undefined);
   if (!plan || known.length === 0) return undefined;
-  // The plan may be invalid after a manual edit.
+  // `ticksOf()` throws if a manual edit has made the stored schedule invalid.
   return unlessThrown(() => ticksOf(plan).next(Math.max(...known)));
 }
 
-/** Ticks during a run are skipped. */
+/**
+ * When the latest run ended, or when the current run must end. Ticks before that time are skipped, so they do not count
+ * as late.
+ */
 function endOf(run: ScheduleRecord['run'], last: LastRun | undefined): number | undefined {
   return run ? run.began + run.atMost : (last?.ended ?? last?.began);
 }
 
 /**
- * When the current series of failed runs started. If the last run may still be retried, returns the end of its retry
- * window instead.
+ * When the first run in the current series of failures ended. If only the latest tick has failed and can still be
+ * retried, returns the deadline for that retry instead.
  */
 function failedSince({ plan, last, earlier, pausing }: Job): number | undefined {
   if (!plan || !last) return undefined;
@@ -65,7 +71,7 @@ function failedSince({ plan, last, earlier, pausing }: Job): number | undefined 
   const good = runs.findIndex(({ outcome }) => outcome === 'done' || outcome === 'stopped');
   const first = runs.slice(0, good === -1 ? undefined : good).at(-1);
   if (!first) return undefined;
-  // All tries of a tick count as one.
+  // If only one tick has failed, the job does not count as failing while that tick can still be retried.
   const again = first.tick === last.tick && nextTry({ run: undefined, last, pausing }, plan);
   return again ? again.until : (first.ended ?? first.began);
 }

@@ -19,10 +19,16 @@ import type { LockRef, PodRef, Report, StuckBehind } from './report.ts';
 const MAX_QUEUED = 2_000;
 /** Once this many Events are queued, only warnings are accepted. */
 const MAX_QUEUED_NORMAL = 1_000;
-/** Events about a failed node are written within seconds, without flooding the API server. */
+/**
+ * The rate limit for writing Events. It protects the API server, and is high enough to write all Events about a failed
+ * node within seconds.
+ */
 const RATE = { burst: 200, perSecond: 50 };
 
-/** Counts an Event. `dropped` means that the limit for its object, or the limit of the queue, was exceeded. */
+/**
+ * Increments the metric for Events. `dropped` means that the Event's object exceeded its rate limit, or that the queue
+ * was full.
+ */
 type EventCounter = (reason: string, result: 'written' | 'failed' | 'dropped') => void;
 
 /** Writes Events about what the operator does, for `kubectl describe` of the Lease and the Pod. */
@@ -88,12 +94,18 @@ export class EventWriter {
  */
 const BURST = 25;
 const REFILL_MS = 300_000;
-/** At most 10 different messages about one object in 10 minutes. Further ones share one Event. */
+/**
+ * The maximum number of different messages per object and reason in 10 minutes. Additional messages are combined into
+ * one Event.
+ */
 const MAX_SIMILAR = 10;
 const SIMILAR_MS = 600_000;
 /** The API server deletes Events after an hour by default. */
 const EVENT_TTL_MS = 3_600_000;
-/** How many objects to track. The limits of an evicted object are reset. */
+/**
+ * The maximum number of objects whose rate limits are tracked. An object that is evicted starts with a full burst
+ * again.
+ */
 const MAX_OBJECTS = 2_000;
 
 interface Admitted {
@@ -112,8 +124,8 @@ interface ObjectHistory {
 }
 
 /**
- * Limits the number of Events, so that one busy object does not fill the API server. Equal Events
- * are counted in one, and similar ones are combined.
+ * Limits the number of Events, so that one busy object does not flood the API server. A repeated Event increments the
+ * `count` of the existing Event, and similar Events are combined into one.
  */
 export class EventSeries {
   readonly #clock: Clock;
@@ -162,7 +174,7 @@ export class EventSeries {
   #historyOf(key: string): ObjectHistory {
     const fresh = { tokens: BURST, refilledAt: this.#clock.now() };
     const history = this.#objects.get(key) ?? { ...fresh, similar: new Map(), series: new Map() };
-    // The map is ordered by last use.
+    // Delete and insert the key again, so that the map stays in LRU order.
     this.#objects.delete(key);
     this.#objects.set(key, history);
     evictOldest(this.#objects, MAX_OBJECTS);
@@ -222,7 +234,7 @@ function settled({
   proof,
   ...report
 }: ReportOf<'settled'>): SubjectNotice[] {
-  // No Event if the dead session only waited, or if the lock had no waiters and was deleted.
+  // Write no Event if the dead session was only a waiter, or if the lock had no waiters and so was deleted.
   if (!held || holders.length === 0) return [];
   const from = session ? ` from session ${session.name}` : ' from a session that does not exist';
   const why = proof ? `, as ${causeOf(proof)}` : '';

@@ -15,7 +15,8 @@ export function operatorLog(logger: EventLogger, clock: Clock): Reporter {
       return;
     }
     const error = textOf(report.error);
-    // Deduplicate by the error alone: `what` may contain object names, and one cause often affects many objects.
+    // Deduplicate by the error text, and ignore `report.what`, which may contain an object name. One cause often makes
+    // the same action fail for many objects.
     const recent = recentErrors.get(error);
     const now = clock.now();
     if (recent && now - recent.loggedAt < REPEAT_INTERVAL_MS) {

@@ -19,7 +19,10 @@ export function lockRef({ namespace, name, uid }: CachedLock): LockRef {
   return { namespace, lock: name, lockUid: uid };
 }
 
-/** What blocks a stuck queue: the state of the holder's session, or `nobody` or `unreadable` if no holder is known. */
+/**
+ * Why the queue of a lock does not move. The holder's session is `alive`, `silent` (not renewed), `blank` (revoked) or
+ * `missing`. Or the lock has no holder (`nobody`), or the holder's annotation cannot be parsed (`unreadable`).
+ */
 export type StuckBehind = 'alive' | 'silent' | 'blank' | 'missing' | 'nobody' | 'unreadable';
 
 /** What the operator has done or found, for its logs, metrics and Events. */
@@ -28,9 +31,12 @@ export type Report =
       readonly type: 'revoked';
       readonly session: SessionRef;
       readonly by: 'container-terminated' | 'silent';
-      /** Undefined if `by` is `silent`. */
+      /**
+       * The container termination that proves the death. Undefined if the session was revoked because it was not
+       * renewed (`by` is `silent`).
+       */
       readonly proof: Proof | undefined;
-      /** Time from the detection of the death to the revocation, by our clock. */
+      /** The time from detecting the death to revoking the session, by the operator's clock. */
       readonly tookMs: number;
     }
   | (LockRef & {
@@ -40,7 +46,7 @@ export type Report =
       /** The dead session that was removed; undefined if the session was missing. */
       readonly session: SessionRef | undefined;
       readonly proof: Proof | undefined;
-      /** Whether the dead session held the lock. If not, it waited. */
+      /** True if the dead session held the lock, false if it was a waiter. */
       readonly held: boolean;
       readonly tookMs: number;
     })
@@ -68,7 +74,9 @@ export type Report =
       readonly pod: PodRef | undefined;
       readonly waitedMs: number;
     })
-  /** A holder lost a lock without releasing it. If the operator took the lock, the report is `settled` instead. */
+  /**
+   * A holder lost a lock without releasing it. If the operator itself removed the holder, it reports `settled` instead.
+   */
   | (LockRef & {
       readonly type: 'lost';
       /**
@@ -93,8 +101,8 @@ export type Report =
       readonly holder: string | undefined;
     })
   /**
-   * A holder's container has terminated, but the clocks of its node and of the API server disagree. The Lease is left
-   * to expire.
+   * A holder's container has terminated, but the clocks of its node and of the API server disagree. The termination
+   * then proves nothing, so the operator lets the Lease expire.
    */
   | {
       readonly type: 'doubtful';
@@ -116,7 +124,10 @@ export type Report =
 
 export type Reporter = (report: Report) => void;
 
-/** Builds the report for a Lease whose holder's container has terminated while the clocks disagree. */
+/**
+ * Builds the `doubtful` report: the holder's container has terminated, but the clocks of its node and of the API server
+ * disagree.
+ */
 export function doubtAbout({ metadata, spec }: Lease, why: Doubt, proof: ContainerEnd): Report {
   const { namespace = '', name: lease } = metadata;
   const holder = spec?.holderIdentity ?? '';
@@ -126,8 +137,8 @@ export function doubtAbout({ metadata, spec }: Lease, why: Doubt, proof: Contain
 const MAX_REMEMBERED = 5_000;
 
 /**
- * Wraps a reporter so that each `doubtful` report passes only once. The operator finds the same case in every
- * reconcile.
+ * Wraps a reporter to drop repeated `doubtful` reports, which warn about clock skew. Otherwise every reconcile of a
+ * Lease would repeat the warning.
  */
 export function deduplicateDoubts(report: Reporter): Reporter {
   const reported = new Set<string>();

@@ -82,7 +82,7 @@ export class Metrics {
     { change: ['set', 'removed'] },
   );
   readonly #leads: Gauge;
-  /** Namespaces whose histograms exist. */
+  /** The namespaces whose histogram series have been initialized. */
   readonly #namespaces = new Set<string>();
 
   constructor(clock: Clock) {
@@ -97,8 +97,10 @@ export class Metrics {
   }
 
   /**
-   * @param labels - the known values of each label. Their series start at 0, because Prometheus misses the first
-   *   increase of a series that starts at 1.
+   * Creates a counter.
+   *
+   * @param labels - the known values of each label. Their series are initialized to 0, because Prometheus misses the
+   *   first increase of a series that starts at 1.
    */
   #counter(name: string, help: string, labels: Record<string, readonly string[]> = {}): Counter {
     const labelNames = Object.keys(labels);
@@ -135,7 +137,7 @@ export class Metrics {
       if (report.held) this.#lost.inc({ how: 'reclaimed' });
       if (!report.held || !report.proof || report.holders.length === 0) return;
       const took = this.#clock.wall() - report.proof.finishedAt;
-      // The two times come from clocks of two machines, so the difference may be negative.
+      // `finishedAt` comes from the node's clock and not from the operator's, so clock skew can make `took` negative.
       if (took >= 0) this.#deathToHolder.observe(took / 1_000);
     }
   }
@@ -164,8 +166,8 @@ export class Metrics {
 }
 
 /**
- * Labels for a lock's namespace. Unless `honorLabels` is set, Prometheus overwrites `namespace` with that of the
- * operator's Pod, so `lock_namespace` repeats it.
+ * The metric labels for a lock's namespace. Both have the same value, because Prometheus overwrites `namespace` with
+ * the operator's own namespace unless `honorLabels` is set.
  */
 const NAMESPACE_LABELS = ['namespace', 'lock_namespace'];
 
@@ -176,7 +178,7 @@ function namespaceLabels(namespace: string): Readonly<Record<string, string>> {
 /** A value and its labels. Values with equal labels are added up. */
 type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
 
-/** The metrics whose values are computed when Prometheus reads them. */
+/** Registers the metrics whose values are computed on each scrape. */
 function observeState(registry: Registry, manager: Manager, clock: Clock): void {
   const { locks, jobs, pods, stuck, watches } = manager.cache;
   const computed =
@@ -267,12 +269,12 @@ function observeState(registry: Registry, manager: Manager, clock: Clock): void 
 }
 
 /**
- * Aggregates the watches of each resource. The API server ends even an idle watch within two minutes, so a long silence
- * indicates a fault, and the watch that has been silent longest is reported.
+ * Aggregates the health of all watches per resource. `receivedAt` is taken from the watch that has received nothing for
+ * the longest time. An old value indicates a fault, because the API server ends even an idle watch within two minutes.
  */
 function healthByKind(watches: readonly WatchHealth[]): WatchHealth[] {
   return [...Map.groupBy(watches, ({ kind }) => kind)].map(([kind, ofKind]) => {
-    // A forbidden watch must not hide the state of the others.
+    // Ignore forbidden watches. They receive nothing, so they would always determine the oldest `receivedAt`.
     const permitted = ofKind.filter(({ isForbidden }) => !isForbidden);
     return {
       kind,

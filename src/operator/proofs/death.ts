@@ -15,13 +15,13 @@ export interface ContainerEnd {
   readonly containerID: string;
   readonly reason: string;
   readonly exitCode: number | undefined;
-  /** By the node's clock, in milliseconds since the epoch. */
+  /** When the container terminated, by the node's clock, in milliseconds since the epoch. */
   readonly finishedAt: number;
 }
 
 /** The evidence that the process of a session is dead. It is logged with each revocation. */
 export interface Proof extends ContainerEnd {
-  /** By the node's clock, in milliseconds since the epoch. */
+  /** When the session started, by the node's clock, in milliseconds since the epoch. */
   readonly sessionStart: number;
 }
 
@@ -29,7 +29,7 @@ export type Verdict = Judgement & { readonly proof: Proof };
 
 /** Facts about a session that are not in its Lease. */
 interface SessionFacts {
-  /** The server's clock when it returned the session. Undefined if unknown. */
+  /** The API server's time when it returned the session's Lease. Undefined if unknown. */
   readonly serverTime: number | undefined;
   /** The longest known TTL of the session, in milliseconds. */
   readonly ttl: number;
@@ -84,7 +84,7 @@ export function verdictOn(
  */
 export function mayRunIn(pod: ObservedPod, session: Lease): boolean {
   const renewTime = Date.parse(session.spec?.renewTime ?? '');
-  // A container that started after the last renewal belongs to another process.
+  // A container that started after the session's last renewal cannot contain the session's process.
   const mayBeIn = ({ mayRun, runsSince }: ObservedContainer): boolean =>
     mayRun && !(runsSince > renewTime);
   const name = session.metadata.annotations?.[CONTAINER_ANNOTATION];
@@ -93,14 +93,17 @@ export function mayRunIn(pod: ObservedPod, session: Lease): boolean {
   return pod.containers.some((one) => !one.isInit && mayBeIn(one));
 }
 
-/** The time within which a live process renews a Lease with this TTL, in milliseconds. */
+/**
+ * The time within which a live process renews a Lease, in milliseconds: the renewal interval (a third of the TTL), plus
+ * a tenth of the TTL for delays.
+ */
 export function timeToRenew(ttl: number): number {
   return ttl / 3 + ttl / 10;
 }
 
 /**
- * Returns the termination of the container in which the session started. It uses only the node's clock, so it is not
- * yet proof.
+ * Returns the termination of the container in which the session started. The result relies only on the node's clock, so
+ * it does not yet prove that the process is dead.
  */
 export function endOfSession(
   pod: ObservedPod,
@@ -119,7 +122,7 @@ export function endOfSession(
 
 interface Ending {
   readonly end: ContainerEnd;
-  /** All container runs that the process may have been in. */
+  /** The terminations of all containers in which the process may have run. */
   readonly ends: readonly Termination[];
 }
 
@@ -151,7 +154,7 @@ export function endSince(
   return last && { ...last, ends };
 }
 
-/** Returns the termination of the container run that includes the time `start`. */
+/** Returns the termination of the container instance that was running at the time `start`. */
 function endOfRun(
   { name: pod, uid: podUid }: ObservedPod,
   { name: container, terminations }: ObservedContainer,
@@ -164,23 +167,24 @@ function endOfRun(
   return { end, ends: [run] };
 }
 
-/** Whether the session started in this run of the container, and not in a later one. */
+/** Whether this container instance was running at the time `start`. A restart creates a new instance. */
 function isDuring(start: number, { startedAt, finishedAt }: Termination): boolean {
   return startedAt <= start && start < finishedAt;
 }
 
 /**
- * The moment at which the clocks of the node and the API server disagreed, so that a termination proves nothing: the
- * Lease's creation, its last renewal, or the container's termination.
+ * The event at which the clocks of the node and the API server disagreed: the Lease's creation, its last renewal, or
+ * the container's termination. With such clock skew, a termination does not prove that the holder is dead.
  */
 export type Doubt = 'beginning' | 'renewal' | 'end';
 
-/** The conclusion from container terminations about a process that renews a Lease. */
+/** Whether container terminations prove that the process that renews a Lease is dead. */
 export type Judgement =
   | {
       readonly kind: 'dead';
       /**
-       * Whether the watch delivered the first report of the termination. If not, the proof also needs missed renewals.
+       * Whether the operator's watch saw the kubelet first report the termination. If not, the process counts as dead
+       * only after it has also missed a renewal.
        */
       readonly isObserved: boolean;
     }
@@ -188,9 +192,9 @@ export type Judgement =
   | { readonly kind: 'early'; readonly wait: number }
   | { readonly kind: 'doubtful'; readonly why: Doubt };
 
-/** Servers and kubelets truncate times to seconds. */
+/** The API server and the kubelet truncate timestamps to seconds. */
 const RESOLUTION_MS = 1_000;
-/** How far a node's clock may be ahead of the server's. */
+/** The maximum time by which a node's clock may be ahead of the API server's clock. */
 const MAX_AHEAD_MS = 2_000;
 
 /**
@@ -203,25 +207,28 @@ function agree(written: number, stored: number, latency: number): boolean {
 }
 
 /**
- * Decides whether a process is dead, from the terminations of its possible containers and from the clocks of node and
- * API server. The node's clock alone proves nothing: if it was set back, a process that started after the termination
- * appears to have started before it.
+ * Decides whether a process is dead, from the terminations of the containers in which it may have run. Compares the
+ * node's timestamps with the API server's, because the node's clock may have been set back. A process that started
+ * after a termination would then appear to have started before it.
  */
 export function judge(evidence: {
-  /** The container runs that the process may have been in. All of them have ended. */
+  /** The terminations of all containers in which the process may have run. */
   readonly ends: readonly Termination[];
   /** A time at which the process was certainly running, by the API server's clock, truncated to seconds. */
   readonly seen: number;
-  /** Whether the container may have ended in the same second as `seen`. */
+  /** Whether a termination counts as proof even if it happened in the same second as the time `seen`. */
   readonly mayBeSameSecond: boolean;
-  /** When the process last renewed, by the node's clock. */
+  /** When the process last renewed its Lease, by the node's clock. */
   readonly renewTime: number;
-  /** When the server stored that renewal, by its own clock. */
+  /** When the API server stored the last renewal, by the API server's clock. */
   readonly renewedAt: number;
   readonly latency: number;
   /** The API server's time when it returned the Lease. Undefined if unknown. */
   readonly serverTime: number | undefined;
-  /** How long the process must not have renewed, if the operator missed the first report of the termination. */
+  /**
+   * If the operator missed the first report of the termination, the process counts as dead only after this many
+   * milliseconds without a renewal.
+   */
   readonly silence: number;
 }): Judgement | undefined {
   const { ends, seen, renewTime, renewedAt, serverTime } = evidence;
@@ -230,7 +237,8 @@ export function judge(evidence: {
   // `finishedAt` is truncated to the second, so the real termination may be up to a second later.
   if (renewTime >= last + RESOLUTION_MS) return { kind: 'doubtful', why: 'end' };
   const latest = evidence.mayBeSameSecond ? seen : seen + RESOLUTION_MS;
-  // The termination is not provably later than `seen`, for example in the same second. The clocks may still be correct.
+  // There is no proof unless every container terminated after `seen`, when the process was running. This is not
+  // reported as clock skew, because both times may simply fall in the same second.
   if (ends.some(({ finishedAt }) => finishedAt < latest)) return undefined;
   const isObserved = ends.every(
     ({ finishedAt, reportedAt }) =>
@@ -245,9 +253,9 @@ export function judge(evidence: {
 }
 
 /**
- * Guards a write against renewals that were stored after the proof. One renewal may have been in flight when the
- * process died, so the proof is checked again. After a second renewal the process counts as alive, regardless of
- * timestamps.
+ * Handles renewals that are stored after a process was proven dead. One renewal may have been in flight when the
+ * process died, so after the first renewal the proof is checked again. After a second renewal the process counts as
+ * alive, regardless of timestamps.
  *
  * @param read - the Lease that the proof is based on
  * @param isProven - rechecks the proof. It cannot rely on missed renewals, because the API server's time is unknown

@@ -15,11 +15,11 @@ export interface KnownPods {
 interface NamedHolder {
   /** The name or hostname of the Pod. */
   readonly pod: string;
-  /** The part that may be unique to the process; empty if there is none. */
+  /** The part of the holder identity that may be unique to the process, such as a UUID. Empty if there is none. */
   readonly unique: string;
 }
 
-/** Longer identities are not matched, which bounds the cost of the regular expressions. Pod names are shorter. */
+/** Longer holder identities are ignored, to bound the cost of the regular expressions. No Pod name is this long. */
 const MAX_IDENTITY_LENGTH = 512;
 
 /**
@@ -31,7 +31,7 @@ const KNOWN_PATTERNS: readonly RegExp[] = [
   /^(?<pod>[a-z0-9.-]+)_(?<unique>[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})$/,
   // leasehold: `<pod>_<8 hex digits>`.
   /^(?<pod>[a-z0-9.-]+)_(?<unique>[0-9a-f]{8})$/,
-  // cert-manager's controller.
+  // cert-manager's controller: the Pod name and a fixed suffix.
   /^(?<pod>[a-z0-9.-]+)-external-cert-manager-controller$/,
   // CSI sidecars, ingress-nginx, Kyverno, Argo Workflows: the hostname or the name of the Pod alone.
   /^(?<pod>[a-z0-9.-]+)$/,
@@ -63,7 +63,7 @@ function pattern(source: string): RegExp {
 /** The Pods that an identity may belong to. */
 interface Holders {
   readonly candidates: readonly ObservedPod[];
-  /** Pods of other namespaces, which may hold Leases here, too. */
+  /** Matching Pods in other namespaces. A Pod can hold a Lease outside its own namespace. */
   readonly elsewhere: readonly ObservedPod[];
   /** Whether the identity belongs to a single process. */
   readonly isUnique: boolean;
@@ -95,8 +95,8 @@ export function holdersOf(
 }
 
 /**
- * Substring test that ignores dashes and case. Detects a "unique" part that is derived from the Pod, and so is shared
- * by all its processes.
+ * A substring test that ignores dashes and case. It detects an identity suffix that is copied from the Pod's uid or
+ * name. All processes of the Pod share such a suffix, so it is not unique.
  */
 function contains(text: string, part: string): boolean {
   const plain = (one: string): string => one.replaceAll('-', '').toLowerCase();

@@ -21,15 +21,16 @@ import type { LeaderObservation } from './observe.ts';
 import type { LocalCandidate } from './local-candidate.ts';
 
 /**
- * How often the Lease is read in addition to the watch. The reads also keep open the connection that will be used to
- * take the Lease, because opening a new one takes longer than the rest of a failover. For that reason the Lease is read
- * once at the start, and this interval is shorter than the idle timeout of connections.
+ * How often the Lease is read in addition to the watch. The reads also keep a connection open for the write that takes
+ * the Lease, because opening a connection takes longer than the rest of a failover. So the Lease is read once at the
+ * start, and this interval is shorter than the idle timeout of connections.
  */
 const POLL_MS = 45_000;
 /** The poll interval until the watch has delivered its first state. After an outage, a watch may be slow to connect. */
 const FIRST_POLL_MS = 1_000;
 /**
- * How long older candidates wait so that younger ones can take a free Lease first. Long enough even on a busy machine.
+ * How long candidates that started earlier wait, so that recently started candidates can take a free Lease first. The
+ * delay is long enough even on a busy machine.
  */
 const HEAD_START_MS = 100;
 
@@ -77,8 +78,8 @@ export class Campaign {
   }
 
   /**
-   * May return a won Lease even after an abort, if a write that was in flight succeeded. The caller must then release
-   * the Lease, or the election has no leader until the Lease expires.
+   * Campaigns until this candidate has taken the Lease. May succeed even after an abort, if a write was already in
+   * flight. The caller must then release the Lease, or the election has no leader until the Lease expires.
    *
    * @throws LeaseholdError `ABORTED`, `FOREIGN_LEASE`, or a rejection by the API server
    */
@@ -128,7 +129,8 @@ export class Campaign {
       : 0;
     const takeAt = Math.max(this.#candidate.mayLeadFrom, freeAt);
     if (this.#now >= takeAt) return hasLeader ? this.#takeIfExpired() : this.#take(lease);
-    // No write is needed now, so reset the backoff of earlier failed writes. A successful read would not reset it.
+    // The Lease cannot be taken yet, so no write is being retried. Reset the backoff here, because successful reads do
+    // not reset it.
     this.#retryPolicy.reset();
     if (!this.#hasPolled) this.#pollAt = this.#now;
     const preemptAt = hasLeader ? this.#requestResignation(lease) : Number.POSITIVE_INFINITY;
@@ -145,7 +147,7 @@ export class Campaign {
     this.#pollAt = this.#now + this.#retryPolicy.onFailure(read, 'read');
   }
 
-  /** Requests that a leader of lower priority resign, if that is due. Returns the time of the next check. */
+  /** Asks a leader of lower priority to resign, once `preemptAfter` has passed. Returns the time of the next check. */
   #requestResignation(lease: Lease): number {
     const { preemption, mayLeadFrom } = this.#candidate;
     const preemptAt = preemption?.dueAt(lease, mayLeadFrom) ?? Number.POSITIVE_INFINITY;
@@ -170,7 +172,7 @@ export class Campaign {
     if (outcome.kind === 'done') return { lease: outcome.body, sentAt };
     if (isConflict(outcome) || (isMissing(outcome) && lease)) {
       const read = await this.#read();
-      // The read failed too. Back off, or the same write would conflict again.
+      // If the read fails too, back off. The cached Lease is still stale, so an immediate retry would conflict again.
       if (read.kind !== 'done' && !isMissing(read)) await this.#backOff(read);
       return undefined;
     }
@@ -194,8 +196,8 @@ export class Campaign {
   }
 
   /**
-   * Returns the won Lease if it shows that a write of unknown outcome succeeded. Returns undefined if the renew
-   * deadline of that write has passed: the Lease is then taken over as if another process were the leader.
+   * Detects that a write whose response was lost did take the Lease. Returns undefined if `renewDeadline` has passed
+   * since that write was sent. This candidate must then take the Lease again, as if another process were the leader.
    */
   #recognizeWin(lease: Lease | undefined): WonLease | undefined {
     const { context, settings } = this.#candidate;
@@ -234,8 +236,8 @@ export class Campaign {
   }
 
   /**
-   * Handles a write that is known to have failed. The last write of unknown outcome may still succeed, so it is
-   * announced to the supervisor again.
+   * Updates the supervisor after a write has definitely failed. The supervisor must know which term to release if this
+   * process dies. An earlier write with an unknown outcome may still start a term, so that term is announced again.
    */
   #onWriteFailed(acquireTime: string): void {
     const { announcer, name } = this.#candidate.context;
@@ -263,8 +265,8 @@ export class Campaign {
   }
 
   /**
-   * When the leader's Lease expires. Waits at least this candidate's own lease duration, so that an edited Lease cannot
-   * make a live leader appear dead.
+   * Returns when the leader's Lease expires. Uses the longer of the Lease's duration and this candidate's own, so that
+   * a duration shortened by hand cannot make a live leader appear dead.
    */
   #expiresAt(lease: Lease): number {
     const { leaseSeconds, leaseDuration } = this.#candidate.settings;
@@ -286,8 +288,8 @@ export class Campaign {
   }
 
   /**
-   * The timeout is half the renew deadline. If the connection dies after a winning write, that leaves time to detect
-   * the win and lead.
+   * The default request timeout is half of `renewDeadline`. If the response to a write that takes the Lease is lost,
+   * the other half remains to read the Lease and start leading.
    */
   #requestOptions(deadline = this.#candidate.settings.renewDeadline / 2) {
     return { lane: 'heartbeats', deadline } as const;

@@ -25,9 +25,9 @@ import { Term, type Leadership } from './term.ts';
 export class Election {
   readonly name: string;
   readonly #context: ElectionContext & { readonly status: StatusReader };
-  /** Tracks all running work of the client, so that the client's `close` can wait for it. */
+  /** Tracks all running work of the client, so that the client's `close()` can wait for it. */
   readonly #tasks: TaskTracker;
-  /** Tracks the work of `run`, so that `resign` and `transfer` can wait for it. */
+  /** Tracks the work of `run()`, so that `resign()` and `transfer()` can wait for it. */
   readonly #leaderTasks = new TaskTracker();
   readonly #closing = new AbortController();
   readonly #observation = new LeaderObservation();
@@ -35,7 +35,10 @@ export class Election {
   #hasCampaigned = false;
   #isCampaigning = false;
   #term: Term | undefined;
-  /** Aborted campaigns that are still finishing. If one of them wins the Lease anyway, it releases it. */
+  /**
+   * Aborted campaigns that are still finishing. A campaign that wins the Lease after its abort releases the Lease
+   * again.
+   */
   readonly #abortedCampaigns = new Set<Promise<void>>();
 
   /** @internal */
@@ -50,7 +53,7 @@ export class Election {
     this.#candidate = this.#createCandidate(settings);
   }
 
-  /** The name of this candidate, which is in the Lease while it leads. */
+  /** The name of this candidate. It is the Lease's `holderIdentity` while this candidate leads. */
   get identity(): string {
     return this.#candidate.settings.identity;
   }
@@ -287,7 +290,10 @@ export class Election {
     if (healthProblem !== undefined) this.#term?.endUnhealthy(healthProblem);
   }
 
-  /** Ends the term and waits for its work, unless the caller is that work itself, which would deadlock. */
+  /**
+   * Ends the term and waits for the leader's work to end. Does not wait if called from inside that work, because that
+   * would deadlock.
+   */
   async #stepDown(transferTo?: string): Promise<void> {
     if (this.#term) await this.#leaderTasks.untilClosed(this.#term.stepDown(transferTo));
   }

@@ -36,9 +36,9 @@ export interface ElectionContext {
 }
 
 /**
- * Tracks whether this process may lead, and from when. It may lead once it has been healthy for `standFor`. The
- * application's `health` callback is called only while the process campaigns or leads. A candidate that has a priority
- * is in the candidate list for as long as it may lead.
+ * Tracks whether this process may become the leader, and from when. It may once it has been healthy for the duration
+ * `standFor`. The application's `health` callback is called only while the process campaigns or leads. A candidate that
+ * has a priority is in the election's candidate list for as long as it may lead.
  */
 export class LocalCandidate {
   readonly context: ElectionContext;
@@ -107,8 +107,8 @@ export class LocalCandidate {
   }
 
   /**
-   * Warns once per term if the leader uses a different lease duration than this candidate. Some libraries wait only for
-   * their own duration, so two processes could lead at once.
+   * Warns once per term if the leader uses a different lease duration than this candidate. Some libraries ignore the
+   * duration in the Lease and use their own, so different durations can lead to two leaders at once.
    */
   compareDuration(lease: Lease): void {
     const { holderIdentity: leader, leaseDurationSeconds: seconds } = lease.spec ?? {};
@@ -157,7 +157,8 @@ export class LocalCandidate {
   }
 
   /**
-   * Calls `health` and returns the problem, if any. If an earlier call is still pending, waits for that call instead.
+   * Calls `health()` and returns why the process is unhealthy, or undefined if it is healthy. If an earlier call is
+   * still pending, waits for that call instead.
    */
   async #runHealthCheck(
     health: NonNullable<ElectionSettings['health']>,

@@ -30,21 +30,24 @@ export interface Leader {
   readonly transitions: number;
   /** What the leader has published with {@link Leadership.publish}. Undefined if nothing. */
   readonly value: string | undefined;
-  /** Undefined for leaders without a priority, and for those of other libraries. */
+  /** The leader's priority. Undefined if it has none, or if it uses another library. */
   readonly priority: number | undefined;
 }
 
 /** The Lease is also read this often, in case the watch misses something. */
 const POLL_MS = 60_000;
 
-/** Tracks how long the leader has not renewed, as seen by this process. Kept across campaigns. */
+/**
+ * Tracks for how long this process has seen no renewal by the leader. All campaigns of an election share one instance.
+ */
 export class LeaderObservation {
   readonly #observation = new Observation();
   /** The Lease of this process's last term. */
   ownTerm: TermLease | undefined;
 
   /**
-   * Records the Lease as seen at `now`. Returns the time since which its holder and `renewTime` have been unchanged.
+   * Records the Lease as seen at `now`. Returns the time since which the Lease's holder and `renewTime` have been
+   * unchanged.
    */
   update(lease: Lease, now: number): number {
     const { uid } = lease.metadata;

@@ -43,7 +43,7 @@ export interface ElectionOptions {
    * `docs/election.md`.
    */
   readonly health?: () => boolean | Promise<boolean>;
-  /** A call of `health` that takes longer counts as unhealthy. The default is 1 s. */
+  /** A call of `health` that takes longer than this counts as unhealthy. The default is 1 s. */
   readonly healthTimeout?: Duration;
 }
 
@@ -53,7 +53,10 @@ export interface CampaignOptions {
 }
 
 export interface StandOptions extends CampaignOptions {
-  /** The value that each term publishes from its beginning, see {@link Leadership.publish}. It costs no request. */
+  /**
+   * The value that this candidate publishes as soon as it becomes the leader: see {@link Leadership.publish}. It needs
+   * no additional request.
+   */
   readonly value?: string;
 }
 
@@ -72,7 +75,10 @@ export interface ElectionSettings {
   readonly healthTimeout: number;
 }
 
-/** As in client-go: a renewal is tried at least once more before the deadline, jitter included. */
+/**
+ * `renewDeadline` must exceed `retryPeriod` by this factor, as in client-go. That leaves time for a renewal before the
+ * deadline, even with jitter.
+ */
 const JITTER_FACTOR = 1.2;
 const MAX_PRIORITY = 1_000_000;
 const MAX_VALUE_BYTES = 1_024;

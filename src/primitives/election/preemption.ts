@@ -8,8 +8,8 @@ import type { ElectionSettings } from './options.ts';
 import type { ElectionContext } from './local-candidate.ts';
 
 /**
- * Requests that a leader of lower priority resign in favor of this candidate. The request is sent only after the
- * candidate has both observed the leader's term and been eligible to lead for `preemptAfter`.
+ * Asks a leader of lower priority to resign in favor of this candidate. Two conditions must have held for the duration
+ * `preemptAfter`: this candidate has seen the same leader, and this candidate has been eligible to lead.
  */
 export class Preemption {
   readonly #context: ElectionContext;
@@ -55,7 +55,8 @@ export class Preemption {
   async requestResignation(lease: Lease, signal: AbortSignal): Promise<void> {
     this.#isRequesting = true;
     try {
-      // Defer to a candidate of higher priority only once per term, because that candidate may be unable to lead.
+      // Let a candidate of higher priority send its request first. Wait for it only once per term, because it may be
+      // unable to lead.
       if (!this.#hasDeferred && (await this.#isHigherPriorityListed())) {
         this.#hasDeferred = true;
         this.#notBefore = this.#now + 2 * this.#settings.retryPeriod;
@@ -77,12 +78,16 @@ export class Preemption {
       const candidates = await listCandidates(api, name.lease);
       return candidates.some(({ priority }) => priority > this.#self.priority);
     } catch {
-      // Without the list, the Lease may change hands several times until the best candidate leads.
+      // If the candidate list cannot be read, assume that no candidate has a higher priority. At worst, the leader
+      // changes several times before the best candidate leads.
       return false;
     }
   }
 
-  /** Writes the request by compare-and-swap. It names this term, so that a later leader ignores it. */
+  /**
+   * Writes the request to resign by compare-and-swap. The request names the current term, so that a later leader
+   * ignores it.
+   */
   async #writeRequest(lease: Lease): Promise<void> {
     const { name, uid = '', resourceVersion = '' } = lease.metadata;
     const annotations = {

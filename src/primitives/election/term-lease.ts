@@ -19,7 +19,7 @@ import type { LocalCandidate } from './local-candidate.ts';
 import type { WonLease } from './campaign.ts';
 
 interface TermLeaseOwner {
-  /** The Lease contains a request to this leader to resign. Called again with each renewal. */
+  /** Called with each renewal for as long as the Lease contains a request for this leader to resign. */
   onRequest(request: ResignRequest): void;
   onLost(loss: Loss): void;
 }
@@ -30,23 +30,24 @@ interface Publication extends PromiseWithResolvers<void> {
 }
 
 /**
- * The Lease of one term. Renews it, including the published value, and releases it. After the term, reports how long
- * the Lease has been unchanged since this process last wrote it.
+ * Manages the Lease during one term as leader: renews it, writes the published value, and releases it. After the term,
+ * it reports when this process last renewed the Lease, for the next campaign.
  */
 export class TermLease {
   /**
-   * Whether the work of the term has ended. If so, no process acts as leader, even if the Lease still names this one.
+   * Whether the leader's work has ended. If so, this process no longer acts as the leader, even if the Lease still
+   * names it.
    */
   workHasEnded = false;
   readonly #candidate: LocalCandidate;
   readonly #keepAlive: KeepAlive;
   readonly #acquireTime: string;
   #published: Published;
-  /** Values that are not stored yet, oldest first. */
+  /** The values passed to `publish()` that the API server has not stored yet, oldest first. */
   readonly #publications: Publication[] = [];
   /**
-   * The send times of the last confirmed write and of all later writes, keyed by `renewTime`. Any of them may be the
-   * stored one.
+   * The send times of the last confirmed write and of all later writes, keyed by `renewTime`. Responses can be lost, so
+   * the Lease may contain any of these writes.
    */
   readonly #writes: Map<string, number>;
 
@@ -82,8 +83,8 @@ export class TermLease {
             observe({ type: 'leadership-warning', election, validForMs: until - clock.now() });
           },
           onLost: (loss) => {
-            // An expired term is still recorded in the Lease, so keep it announced: a supervisor may have to release
-            // it.
+            // Tell the supervisor that the term has ended, unless the term expired. The Lease still names an expired
+            // term, so the supervisor may have to release it.
             if (loss.reason !== 'expired') this.#endAnnouncement();
             owner.onLost(loss);
           },
@@ -97,7 +98,8 @@ export class TermLease {
   start(): void {
     const { announcer, name } = this.#candidate.context;
     const { identity } = this.#candidate.settings;
-    // Announce the term again, because another write may have been announced after the winning one.
+    // Announce the term to the supervisor again. The campaign may have announced a later write than the one that took
+    // the Lease.
     announcer.termBegan({ election: name.lease, identity, acquireTime: this.#acquireTime });
     announcer.seen?.(name.lease, this.#keepAlive.lease);
     this.#keepAlive.start();
@@ -138,7 +140,8 @@ export class TermLease {
   async release(transferTo: string | undefined, candidacyMs: number | undefined): Promise<boolean> {
     const { api, name, deps } = this.#candidate.context;
     const { clock } = deps;
-    // Forget our writes, so that other candidates go first even if the release is lost.
+    // Forget this term's writes, so that this process does not retake the Lease ahead of other candidates if the
+    // release fails.
     this.#writes.clear();
     await this.#keepAlive.end();
     const { retryPeriod } = this.#candidate.settings;
@@ -158,7 +161,7 @@ export class TermLease {
         return { write: () => api.replace(next, this.#keepAlive.limits()), done: () => 'released' };
       }).catch(() => 'expires');
     let outcome = await tryRelease({ lease: this.#keepAlive.lease });
-    // There is no leader until the release succeeds. So retry after any error, even sooner than `Retry-After` says.
+    // The election has no active leader until the release succeeds. So retry after any error, and ignore `Retry-After`.
     while (outcome === 'expires' && clock.now() < this.#keepAlive.validUntil) {
       await pause(clock, casContext.timeoutMs);
       outcome = await tryRelease();
@@ -168,13 +171,15 @@ export class TermLease {
   }
 
   /**
-   * The time of the last renewal, if the Lease is still as this process left it. Minus infinity if the work has also
-   * ended, because the Lease can then be retaken immediately. Undefined if another process has written the Lease, or if
-   * this leader resigned or was asked to resign, so that other candidates go first.
+   * Returns the time from which this former leader counts the lease duration before it retakes the Lease:
+   *
+   * - The send time of its last renewal, if no other process has written the Lease since.
+   * - Minus infinity if its work has also ended, so that it retakes the Lease immediately.
+   * - Undefined if another process has written the Lease, or if this leader resigned or was asked to resign.
    */
   unrenewedSince(lease: Lease): number | undefined {
-    // Another leader was seen, so forget our writes. That leader may still be active if an etcd restore brings our
-    // version back.
+    // The Lease no longer belongs to this term, so forget this term's writes. If an etcd restore brings one of them
+    // back, a later leader may still be active, and the Lease must not be retaken early.
     if (!this.#isMine(lease)) this.#writes.clear();
     const sentAt = this.#writes.get(lease.spec?.renewTime ?? '');
     if (sentAt === undefined || resignRequest(lease)) return undefined;
@@ -188,8 +193,8 @@ export class TermLease {
   }
 
   /**
-   * Whether the Lease belongs to this term. Comparing the identity is not enough: two processes may share one by
-   * mistake.
+   * Whether the Lease belongs to this term. Also compares the uid and `acquireTime`, because two processes may use the
+   * same identity by mistake.
    */
   #isMine({ metadata, spec }: Lease): boolean {
     return (
@@ -211,7 +216,7 @@ export class TermLease {
   #onRenewed(lease: Lease): void {
     const { announcer, name } = this.#candidate.context;
     const { renewTime } = lease.spec ?? {};
-    // Earlier writes cannot take effect any more.
+    // Forget the writes that were sent before the stored renewal, because they can no longer take effect.
     for (const earlier of this.#writes.keys()) {
       if (earlier === renewTime) break;
       this.#writes.delete(earlier);

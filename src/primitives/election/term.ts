@@ -71,7 +71,7 @@ export class Term implements Leadership {
   readonly #candidate: LocalCandidate;
   readonly #stop = new AbortController();
   readonly #onEnd: () => void;
-  /** The work of `Election.run` under this term, and its async context. */
+  /** The promise of the `work` callback that `Election.run()` started in this term, and its async context. */
   #work: Promise<void> | undefined;
   #workContext: AsyncResource | undefined;
   #request: ResignRequest | undefined;
@@ -109,7 +109,8 @@ export class Term implements Leadership {
   }
 
   /**
-   * Checks the clock before the signal, because after a process pause the signal aborts later than the term expires.
+   * Whether the term is valid and its work has not been told to stop. Checks the clock too, because after a process
+   * pause the term may have expired before `signal` aborts.
    */
   isLeading(): boolean {
     return this.valid && !this.signal.aborted;
@@ -145,7 +146,8 @@ export class Term implements Leadership {
   /** Registers the work that runs under this term. A graceful resignation waits for it. */
   attachWork(work: Promise<void>): void {
     this.#work = work;
-    // Abort listeners run in the async context of the work, because they may resign or close the client.
+    // Capture the work's async context for the abort listeners. A listener may call `resign()` or `close()`, which use
+    // that context to avoid waiting for their own caller.
     this.#workContext = new AsyncResource('leasehold');
   }
 
@@ -206,7 +208,7 @@ export class Term implements Leadership {
   }
 
   /**
-   * Signals the work to stop, on the first call only. If there are several calls, the last one determines the
+   * Handles a request to resign. The first request signals the work to stop. The latest request determines the
    * successor.
    */
   #requestStop(request: ResignRequest): void {
@@ -239,7 +241,7 @@ export class Term implements Leadership {
   #resign(transferTo: string | undefined): Promise<void> {
     if (!this.#resigning) {
       const over: PromiseWithResolvers<void> = Promise.withResolvers();
-      // Set first: the work may call resign() when its signal aborts.
+      // Set `#resigning` before `#release()` aborts the signal, because an abort listener may call `resign()` again.
       this.#resigning = over.promise;
       over.resolve(this.#release(transferTo));
     }

@@ -22,11 +22,11 @@ import {
 } from './member.ts';
 import { dropDead } from './neighbors.ts';
 
-/** How often the record is read, in case the watch misses a change. */
+/** How often the group's Lease is read, in case the watch misses a change. */
 const POLL_MS = 60_000;
 /**
- * Passive followers of a group may number in the thousands. They poll this many times less often, and rely on the
- * members to remove dead entries.
+ * A process that only calls `follow()` polls this many times less often, because a group may have thousands of such
+ * processes. It relies on the members to remove dead members.
  */
 const FOLLOWER_POLL_FACTOR = 30;
 
@@ -55,15 +55,18 @@ export class Group {
   knownMembers: readonly Member[] | undefined;
   /** @internal A persistent API error that prevents watching the group. */
   watchError: LeaseholdError | undefined;
-  /** The group's record, treated as a shared lock. */
+  /** The group's Lease. It is a lock that all members hold in shared mode. */
   readonly #target: LockTarget;
   readonly #retryPolicy: RetryPolicy;
-  /** The memberships of this process, including ended ones whose entries may still be in the record. */
+  /** The memberships of this process, including ended ones whose entries may still be in the group's Lease. */
   readonly #memberships = new Set<GroupMembership>();
   readonly #joining = new Set<Promise<unknown>>();
   readonly #closing = new AbortController();
   readonly #listeners = new Set<() => void>();
-  /** Reference count of the members, observers and followers in this process. The watch runs while it is above 0. */
+  /**
+   * Counts the active users of this group in this process: `join()`, `observe()` and `follow()`. The watch runs while
+   * the count is above 0.
+   */
   #refCount = 0;
   #followers = 0;
   #stop: () => void = () => undefined;
@@ -149,7 +152,8 @@ export class Group {
     try {
       while (!end.aborted) {
         const members = this.knownMembers;
-        // After this error no more changes arrive. Ignore an error from before this call, which may be outdated.
+        // Throw if the watch has failed, because no more changes would arrive. Do so only after the first wakeup: an
+        // error from before this call may be outdated.
         if (this.watchError && wasWoken) throw this.watchError;
         if (members && members !== reported) {
           const change = changeBetween(reported ?? [], members);
@@ -218,7 +222,7 @@ export class Group {
     }
   }
 
-  /** Schedules the removal of an entry that may remain in the record because its session was lost. */
+  /** Schedules the removal of a member's entry that may remain in the group's Lease because its session was lost. */
   async #expire(attempt: Attempt | undefined): Promise<void> {
     if (!mayRemain(attempt)) return;
     const { clock } = this.#target.context.deps;
@@ -284,7 +288,7 @@ export class Group {
       if (stop.aborted) return;
       if (this.#refCount === this.#followers && poll % FOLLOWER_POLL_FACTOR > 0) continue;
       await view.read({ signal: stop });
-      // If the Lease is not a group or cannot be read, no member is removed.
+      // Ignore errors: if the Lease is not a group or cannot be read, this poll removes no member.
       await dropDead(this.#target, stop).catch(() => undefined);
     }
   }

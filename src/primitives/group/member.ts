@@ -12,18 +12,18 @@ export interface Member {
   /** Identifies this membership. A process that joins again gets a new id. */
   readonly id: string;
   readonly metadata: Metadata;
-  /** Name of the Lease of its session, which starts with the name of its Pod or host. */
+  /** The name of the member's session Lease. It starts with the name of the member's Pod or host. */
   readonly session: string;
   /**
    * Orders members by when they joined. Members that were admitted by the same write have the same value; order those
    * by id.
    */
   readonly arrival: bigint;
-  /** When the member joined, by the clock of the process that admitted it. For display only. */
+  /** When the member joined, by the clock of the process that wrote its entry. For display only. */
   readonly since: Date | undefined;
 }
 
-/** The current members, and the changes since the last state. */
+/** The current members, and the changes since the previous result of `observe()`. */
 export interface GroupState {
   /** Ordered by id. */
   readonly members: readonly Member[];
@@ -32,14 +32,15 @@ export interface GroupState {
   readonly left: readonly Member[];
 }
 
-/** The members ordered by id. Readers of a lock with the same name do not count. */
+/** Returns the live members, ordered by id. Ignores holders that use the same Lease as a read lock. */
 export function membersOf(record: LockRecord, isDead: (entry: Entry) => boolean): Member[] {
   const members: Member[] = [];
   for (const entry of record.holders) {
     if (!isMember(entry) || isDead(entry)) continue;
     const { id, session } = entry;
     const metadata = metadataOf(entry) ?? {};
-    // The creator of the record has no fencing token until the next write, so fall back to the current version.
+    // The member that created the Lease has no fencing token until the next write, so use the Lease's resourceVersion
+    // instead.
     const arrival = entry.fence ?? record.version;
     const since = entry.since === undefined ? undefined : new Date(entry.since);
     members.push({ id, metadata, session, arrival, since });
@@ -82,7 +83,7 @@ export interface Membership extends AsyncDisposable {
   leave(): Promise<void>;
 }
 
-/** A membership that is a shared hold of the group's record. */
+/** Implements a membership as a hold on the group's lock in shared mode. */
 export class GroupMembership implements Membership {
   readonly group: string;
   readonly metadata: Metadata;
@@ -100,7 +101,7 @@ export class GroupMembership implements Membership {
       target,
       grant,
       (reason) => this.#lost(reason),
-      // The group itself watches the record.
+      // The watch on the Lease is always needed, because `Group` uses it to track the members.
       () => true,
     );
     this.#hold = new Hold(entry, { release: () => this.#leave() });

@@ -9,15 +9,21 @@ import type { LockTarget } from '../lock/context.ts';
 import { settleNow, writeSettlement } from '../lock/writes.ts';
 import { FollowedSessions } from '../../session/followed-sessions.ts';
 
-/** Each member watches the sessions of the next two. So a group of n members needs 2n watches and not n². */
+/**
+ * Members form a ring, and each one watches the sessions of this many successors. So a group of n members needs 2n
+ * watches instead of n².
+ */
 const WATCHED_NEIGHBORS = 2;
 /**
- * Members on one node often die together. So a death starts an alarm, during which each member watches this many
- * sessions, plus one for each dead member that it has found. A member that joins a group of at most this size also
- * starts an alarm, because all earlier members may be dead.
+ * How many successors a member watches for a while after it has found a dead member, plus one for each dead member
+ * found. Members on one node often die together, and this wider watch finds them in parallel. A new member of a group
+ * up to this size also starts a wider watch, because all earlier members may be dead.
  */
 const WATCHED_NEIGHBORS_IN_ALARM = 16;
-/** How long an alarm lasts, in TTLs. Sessions that died together are found within one TTL. */
+/**
+ * How long a member watches additional sessions after it has found a dead member, in TTLs. Members that died together
+ * are found within one TTL.
+ */
 const ALARM_TTLS = 3;
 /**
  * The set of watched sessions is updated at most once per this interval, because many members may join and leave at
@@ -26,8 +32,8 @@ const ALARM_TTLS = 3;
 const CHECK_INTERVAL_MS = 1_000;
 
 /**
- * Watches the sessions of the next members, in a ring ordered by id. Removes dead ones from the
- * record by the same settlement that waiters of a lock write.
+ * Detects dead members by watching the sessions of this member's successors, in a ring ordered by id. Removes dead
+ * members from the group's Lease in the same way as waiters remove dead holders from a lock.
  */
 export class NeighborMonitor {
   readonly #target: LockTarget;
@@ -35,13 +41,16 @@ export class NeighborMonitor {
   readonly #followed: FollowedSessions;
   readonly #unsubscribe: () => void;
   readonly #stopping = new AbortController();
-  /** The ids of the dead members found during the current alarm. */
+  /** The ids of recently found dead members. Each one increases the number of watched sessions by one. */
   readonly #deadIds = new Set<string>();
   #alarmUntil = 0;
-  /** Whether etcd was restored from a backup. Then the record may contain members that have left since. */
+  /** Whether etcd was restored from a backup. The group's Lease may then list members that left after the backup. */
   #isRestored = false;
   #version = 0n;
-  /** The entries that have been challenged, and the time of the last challenge of each session. */
+  /**
+   * The entries whose owners were asked to confirm them (challenged), and the time of the last challenge of each
+   * session.
+   */
   readonly #challenged = new Set<string>();
   readonly #challengedAt = new Map<string, number>();
   #cancelCheck: (() => void) | undefined;
@@ -64,7 +73,8 @@ export class NeighborMonitor {
     );
     const { holders } = recordIn(view.state()?.lease) ?? { holders: [] };
     if (holders.length <= WATCHED_NEIGHBORS_IN_ALARM) this.#startAlarm(holders);
-    // Deferred, because the check may find that our own session is lost, which calls `stop`.
+    // Defer the first check until construction is complete. The check may find that this process's session is lost,
+    // which calls `stop()`.
     soon(() => this.#check());
   }
 
@@ -103,8 +113,8 @@ export class NeighborMonitor {
   }
 
   /**
-   * Challenges an entry. Returns false if that must be retried later, because a session can hold only one challenge
-   * until its next renewal.
+   * Challenges an entry: asks its owner to confirm that it is still a member. Returns false if the challenge must be
+   * retried later, because a session's Lease can store only one challenge per renewal.
    */
   #challenge(entry: Entry): boolean {
     if (this.#challenged.has(entry.id)) return true;
@@ -118,7 +128,7 @@ export class NeighborMonitor {
     return true;
   }
 
-  /** Removes the dead members, until there are none. */
+  /** Removes dead members from the group's Lease, and repeats until none is left. */
   async #removeDead(): Promise<void> {
     if (this.#removing) return;
     this.#removing = true;
@@ -141,7 +151,7 @@ export class NeighborMonitor {
         return { write: () => settleNow(this.#target, record, settlement) };
       });
     } catch (error) {
-      // If the write is rejected, another member may remove the entries, or we retry after the next change.
+      // Ignore a rejected write. Another member may remove the dead members, or this one retries after the next change.
       if (!isLeaseholdError(error)) throw error;
     } finally {
       this.#removing = false;
@@ -162,8 +172,9 @@ export class NeighborMonitor {
 }
 
 /**
- * Removes dead members, for processes that only observe the group. Members do this themselves, but
- * not if all of them have died. It checks one member, and the others only if that one is dead.
+ * Removes dead members on behalf of a process that only observes the group. This is needed when all members have died,
+ * because normally the members remove each other. Checks one random member, and checks the others only if that member
+ * is dead.
  */
 export async function dropDead(target: LockTarget, signal: AbortSignal): Promise<void> {
   const { context, view, name } = target;

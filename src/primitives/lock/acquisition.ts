@@ -22,27 +22,32 @@ import {
 } from './writes.ts';
 
 /**
- * The longest interval at which a waiter reads the record in case the watch is stalled. A waiter that misses its grant
- * blocks all others.
+ * The longest interval at which a waiter reads the lock's Lease, in case the watch is stalled. A waiter that does not
+ * notice that it was granted the lock blocks all other waiters.
  */
 const POLL_MS = 60_000;
 const POLL_FIRST_WAITER_MS = 12_000;
 const POLL_PER_POSITION_MS = 1_000;
-/** After a CREATE conflicts, the waiter gives the watch this long to deliver the record, and then reads it. */
+/**
+ * After a CREATE conflicts, the waiter gives the watch this long to deliver the existing Lease. Then it sends a GET.
+ */
 const REREAD_MS = 1_000;
 /**
- * After this many conflicts while joining the holders directly, a process queues instead. One write can then grant the
- * lock to all queued processes.
+ * A reader or a semaphore user first tries to add itself to the holders directly. After this many conflicts it joins
+ * the queue instead, where one write can grant the lock to many waiters.
  */
 const MAX_ENTER_CONFLICTS = 2;
 
 type Step = <T>(task: () => T) => T;
 
-/** Callbacks of the code that waits for an acquisition. */
+/** Callbacks that the caller passes to `acquire()`. */
 interface AcquireHooks {
   /** Called with each attempt before its first request. */
   readonly onAttempt: (attempt: Attempt) => void;
-  /** Runs one step in the async context of the call that is currently waiting. That call may change between steps. */
+  /**
+   * Runs one step of the acquisition in the async context of the first waiting caller. A different caller may be first
+   * at the next step.
+   */
   readonly step?: Step;
 }
 
@@ -71,10 +76,11 @@ export async function acquire(
       created && !('failure' in created)
         ? created
         : await new Acquisition(target, attempt, signal, step, created).run();
-    // Check the session after reading the record: it may have expired while the process was paused.
+    // Check the session only after the grant, because the session may have expired while the process was paused.
     if (grant && session.valid) return grant;
     attempt.leave();
-    // Remove the entry of a deleted session, or other processes would wait a full TTL for it.
+    // If the session was deleted, remove its entry from the lock. Otherwise other processes would wait a full TTL for
+    // the entry to expire.
     if (session.isDeleted) await release(target, attempt);
   }
 }
@@ -105,7 +111,7 @@ class Acquisition {
   readonly #signal: AbortSignal;
   readonly #step: Step;
   readonly #createFailure: CreateFailure | undefined;
-  /** The uid of the record that has, or may have, an entry of this attempt. */
+  /** The uid of the Lease to which this attempt has added its entry, or may have added it. */
   #joinedUid: string | undefined;
   #firstSeenVersion: bigint | undefined;
   #enterConflicts = 0;
@@ -131,7 +137,10 @@ class Acquisition {
     this.#retryPolicy = new RetryPolicy(target.context, lease, { what: `lock ${lease}` });
   }
 
-  /** Resolves with undefined if the session was lost. A grant counts only if the session is still valid after it. */
+  /**
+   * Resolves with the grant, or with undefined if the session was lost. The caller must check that the session is still
+   * valid before it uses the grant.
+   */
   async run(): Promise<Grant | undefined> {
     const { view } = this.#target;
     const { session } = this.#attempt;
@@ -162,7 +171,7 @@ class Acquisition {
     }
   }
 
-  /** Removes the entry from the queue. If the lock was granted meanwhile, releases it. */
+  /** Removes this attempt from the queue. If the lock was granted to it meanwhile, releases the lock. */
   async #withdraw(): Promise<void> {
     const joinedUid = this.#joinedUid;
     this.#attempt.leave();
@@ -193,7 +202,7 @@ class Acquisition {
     }
   }
 
-  /** Waits for the watch. If the view stays stale, it reads the record. */
+  /** Waits for the watch to deliver the current Lease. If the cached Lease is still stale after that, sends a GET. */
   async #untilFresh(): Promise<undefined> {
     await this.#sleep(this.#freshness.isStale ? REREAD_MS : POLL_MS);
     const watchError = this.#retryPolicy.checkWatch(this.#target.view);
@@ -204,8 +213,8 @@ class Acquisition {
   }
 
   /**
-   * Locates the attempt in the record. The view may be stale, so an error is confirmed by a fresh read before it is
-   * thrown.
+   * Finds this attempt among the lock's holders and waiters. If the cached Lease causes an error, tries again after a
+   * GET, because the cache may be stale.
    */
   async #locate(): Promise<AttemptPosition | undefined> {
     const { view } = this.#target;
@@ -226,7 +235,8 @@ class Acquisition {
 
   async #afterFailedCreate({ failure, changes }: CreateFailure): Promise<undefined> {
     this.#markIfInDoubt('create', failure);
-    // A conflict means that the lock is held. The watch delivers the record, and often has already.
+    // A conflict means that the Lease exists, so the lock is held. Wait for the watch to deliver the Lease, unless it
+    // already has.
     if (isConflict(failure)) this.#freshness.refused(changes);
     else await this.#backOff(failure, 'create');
   }
@@ -248,12 +258,15 @@ class Acquisition {
     return this.#join(found.record.uid);
   }
 
-  /** Joins the current holders with a single write, if the mode allows it. Returns whether a write was sent. */
+  /**
+   * Adds this attempt to the holders of a shared lock or semaphore with a single write, if it need not wait. Returns
+   * whether a write was sent.
+   */
   async #enter(record: LockRecord): Promise<boolean> {
     if (this.#enterConflicts >= MAX_ENTER_CONFLICTS) return false;
     const settlement = directGrant(this.#target, this.#attempt, record);
     if (!settlement) return false;
-    // As after joining the queue, this ensures that the entry is removed if the caller gives up meanwhile.
+    // Set this before the write, so that `#withdraw()` removes the entry if the caller gives up meanwhile.
     this.#joinedUid = record.uid;
     const outcome = await writeSettlement(this.#target, record, settlement);
     if (outcome.kind === 'done') return true;
@@ -279,7 +292,7 @@ class Acquisition {
     const { id: attempt } = this.#attempt;
     const position = found.index;
     context.deps.observe({ type: 'waiting', lock: name.original, attempt, position });
-    // Check the queue length in the response, because it includes the processes that joined concurrently before us.
+    // Check the queue length again in the response, because other processes may have joined since the last read.
     const waiting = parseRecord(outcome.body).queue.length;
     if (waiting <= MAX_WAITERS) return;
     this.#longQueue.stayOut(waiting);
@@ -293,7 +306,7 @@ class Acquisition {
     const poll = Math.min(POLL_MS, POLL_FIRST_WAITER_MS + found.index * POLL_PER_POSITION_MS);
     const untilPoll = Math.max(0, this.#readAt + poll - clock.now());
     const until = clock.now() + this.#monitor.untilNextCheck(untilPoll);
-    // Keep sleeping through events that affect only other waiters, without parsing them.
+    // Keep sleeping through watch events that affect only other waiters. This avoids parsing the Lease for each event.
     do await this.#sleep(until - clock.now());
     while (clock.now() < until && found.index <= NEAR_FRONT_POSITION && !this.#needsCheck());
     if (clock.now() >= this.#readAt + poll) {
@@ -327,8 +340,8 @@ class Acquisition {
   }
 
   /**
-   * Marks the attempt as in doubt if a request that adds its entry has an unknown outcome. Such a request may take
-   * effect at any later time.
+   * Marks the attempt as `doubtful` if a request to add its entry got no response. The API server may still apply that
+   * request at any later time.
    */
   #markIfInDoubt(request: string, failure: Failure): void {
     if (failure.kind !== 'unknown' || !failure.sent) return;

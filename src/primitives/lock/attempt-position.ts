@@ -8,7 +8,10 @@ import {
 import type { LeaseView } from '../../kube/lease/lease-view.ts';
 import type { Attempt, LockTarget } from './context.ts';
 
-/** Where an attempt is in the record as it was last seen. */
+/**
+ * The position of an attempt in the cached Lease of a lock. `missing`: the Lease does not exist. `absent`: the Lease
+ * does not list the attempt.
+ */
 export type AttemptPosition =
   | { readonly kind: 'missing' }
   | { readonly kind: 'holding'; readonly version: bigint }
@@ -53,11 +56,12 @@ function checkReadable(record: LockRecord): void {
 }
 
 /**
- * Whether the last watch event may affect this waiter. Avoids parsing the event, because most events of a busy lock
- * affect only others.
+ * Whether the last watch event may affect this waiter. Searches the event's text instead of parsing it, because most
+ * events of a busy lock affect only other waiters.
  */
 export function mayAffectWaiter({ view, spec }: LockTarget, id: string): boolean {
-  // If the lock can have several holders, any change may admit this waiter, such as an earlier waiter leaving.
+  // For a shared lock or a semaphore, any change may let this waiter become a holder, for example if an earlier waiter
+  // leaves.
   if (!view.known || spec.mode !== 'exclusive') return true;
   if (view.mentions(`${HOLDER_PREFIX}${id}"`)) return true;
   return !view.mentions(`${QUEUE_PREFIX}${id}"`) || !view.mentions(`"${HOLDER_PREFIX}`);

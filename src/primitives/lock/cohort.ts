@@ -20,12 +20,15 @@ import {
   type CancelWait,
 } from './until-held.ts';
 
-/** The record is watched for this long after the last use, so that the next caller knows whether the lock is held. */
+/**
+ * How long the watch on a lock's Lease stays open after the last use, so that the next caller knows whether the lock is
+ * held.
+ */
 const WATCH_LINGERS_MS = 5_000;
 
 /**
- * The rules by which callers in one process share an existing entry instead of requesting a new one from the API
- * server.
+ * Decides when callers in one process may share a holder entry that the process already has in the lock's Lease.
+ * Sharing an entry needs no API request.
  */
 interface Sharing {
   /**
@@ -33,7 +36,7 @@ interface Sharing {
    * the entry was granted.
    */
   mayJoin(entry: HolderEntry, isNew: boolean): boolean;
-  /** Whether the process may request another entry while it has this one. */
+  /** Whether the process may request a second holder entry for this lock while it still has the first. */
   readonly mayAcquireMore: boolean;
 }
 
@@ -44,14 +47,14 @@ const SHARING: Readonly<Record<Mode, Sharing>> = {
     mayAcquireMore: false,
   },
   /**
-   * All waiting readers share the entry. Later readers join only while no other process waits, so that writers do not
-   * starve.
+   * All readers that were waiting share the new holder entry. Later readers share it only while no other process waits,
+   * so that writers do not starve.
    */
   shared: {
     mayJoin: (entry, isNew) => isNew || entry.othersWaitedLately === false,
     mayAcquireMore: true,
   },
-  /** Entries are never shared: each one holds the permits of a single caller. */
+  /** Semaphore callers never share a holder entry: each entry holds the permits of a single caller. */
   permit: { mayJoin: () => false, mayAcquireMore: true },
 };
 
@@ -61,7 +64,8 @@ interface PendingAcquisition {
   readonly cancellation: AbortController;
   attempt?: Attempt;
   /**
-   * Resolves when the acquisition has ended. If it was canceled, its entry has been removed from the record by then.
+   * Resolves when the acquisition has ended. A canceled acquisition ends only after its entry was removed from the
+   * Lease.
    */
   over?: Promise<void>;
 }
@@ -93,15 +97,15 @@ export class Cohort implements Granter {
   /** The entries that hold the lock or are being released. */
   readonly #entries = new Set<HolderEntry>();
   /**
-   * Cancels a running `tryAcquire` of an exclusive lock when a caller starts to wait, because the two cannot run
-   * concurrently.
+   * Cancels a running `tryAcquire()` of an exclusive lock when a local caller starts to wait. A process runs only one
+   * acquisition of an exclusive lock at a time.
    */
   #tryCancellation: AbortController | undefined;
-  /** Operations in flight that may acquire or release the lock. `close` waits for them. */
+  /** Operations in flight that may acquire or release the lock. `close()` waits for them. */
   readonly #pending = new Set<Promise<unknown>>();
   #cancelLinger: () => void = () => undefined;
   readonly #closing = new AbortController();
-  /** Set when `close` has finished. No request may be sent after that. */
+  /** Set when `close()` has finished. No request may be sent after that. */
   #isClosed = false;
 
   constructor(target: LockTarget, onIdle: () => void) {
@@ -176,19 +180,22 @@ export class Cohort implements Granter {
     }
   }
 
-  /** The id of the attempt of this process that must make progress before any local waiter can. */
+  /**
+   * The id of the attempt that local callers are waiting for: the running acquisition, or else the exclusive hold of
+   * this process.
+   */
   get blockingAttemptId(): string | undefined {
     return this.#acquiring?.attempt?.id ?? this.#blockingEntry?.id;
   }
 
   /**
-   * Hands the entry to the next local caller. If there is none, the entry is removed from the record when its last
-   * caller releases it.
+   * Releases one caller's hold, and hands the lock to the next caller in this process if that is allowed. Otherwise
+   * removes the holder entry from the Lease, once no caller uses it.
    */
   async release(hold: Hold<HolderEntry>): Promise<void> {
     const { entry } = hold;
-    // Read this first, because it may detect that the entry is lost. A caller that is notified of the loss may request
-    // the lock again immediately.
+    // Read `isOpen` before changing any state. The getter may detect that the lock is lost and notify a caller, which
+    // may request the lock again immediately.
     const { isOpen } = entry;
     if (!entry.holds.delete(hold)) {
       if (hold.isWorkOver && !this.#isClosed) await this.#track(entry.onLostWorkEnded(hold));
@@ -200,7 +207,9 @@ export class Cohort implements Granter {
     this.#dispatch();
   }
 
-  /** Converts an exclusive hold to a shared one. No other caller of this process may join that entry. */
+  /**
+   * Converts an exclusive hold to a shared one. Other callers in this process cannot share the downgraded holder entry.
+   */
   async downgrade(hold: Hold<HolderEntry>): Promise<Hold<HolderEntry> | undefined> {
     const { entry } = hold;
     const reader = currentCaller(this.target.context.deps, entry.holds.get(hold));
@@ -219,8 +228,8 @@ export class Cohort implements Granter {
     this.#cancelLinger();
     for (const waiter of this.#waiters.takeAll()) waiter.reject(closed());
     this.#acquiring?.cancellation.abort();
-    // Work may close the client in its first synchronous step. Yield once, so that the work is registered with its
-    // hold.
+    // The application's work may call `close()` before its first `await`, when it is not yet registered with its hold.
+    // Yield once to let that registration happen.
     await Promise.resolve();
     // Loop, because an operation in flight may still produce a hold.
     while (this.#entries.size + this.#pending.size > 0) {
@@ -239,7 +248,9 @@ export class Cohort implements Granter {
     return this.#closing.signal.aborted;
   }
 
-  /** The entry that must be released before this process requests another one. */
+  /**
+   * The holder entry that this process must release before it requests the lock again. Only exclusive locks have one.
+   */
   get #blockingEntry(): HolderEntry | undefined {
     if (this.#sharing.mayAcquireMore) return undefined;
     return [...this.#entries].find((entry) => entry.mode === this.target.spec.mode);
@@ -251,7 +262,10 @@ export class Cohort implements Granter {
     return !this.#isClosing && entry.mode === mode && this.#sharing.mayJoin(entry, isNew);
   }
 
-  /** Admits waiting callers to held entries where possible, and starts an acquisition for the rest. */
+  /**
+   * Lets waiting callers share the existing holder entries where the mode allows it. Starts an acquisition if any
+   * caller is still waiting.
+   */
   #dispatch(): void {
     for (const entry of this.#entries) this.#admitWaiters(entry);
     const { first } = this.#waiters;
@@ -295,7 +309,8 @@ export class Cohort implements Granter {
         },
       });
     } catch (error) {
-      // If the acquisition was canceled, callers that have arrived since then get a new attempt instead of this error.
+      // Do not pass on the error of a canceled acquisition. Callers that arrived after the cancellation get a new
+      // acquisition instead.
       if (!cancellation.signal.aborted) {
         for (const waiter of this.#waiters.takeAll()) waiter.reject(error);
       }
@@ -304,7 +319,8 @@ export class Cohort implements Granter {
     if (!grant) this.#scheduleCleanup(acquiring.attempt);
     if (grant) {
       const entry = this.#addEntry(target, grant);
-      // The first caller may have given up meanwhile, and the next one may want a different number of permits.
+      // Give the entry to the first caller only if it wants this number of permits. The original caller may have given
+      // up meanwhile.
       const first = this.#waiters.first?.weight === weight ? this.#waiters.take() : undefined;
       first?.resolve(entry.createHold(this, first, grant.how));
       if (first) this.#admitWaiters(entry, true);
@@ -323,7 +339,7 @@ export class Cohort implements Granter {
       target,
       grant,
       (reason) => this.#lost(entry, reason),
-      // All entries and the acquisition share one watch.
+      // The watch on the Lease is still needed while an acquisition or another entry of this process uses it.
       () => this.#acquiring !== undefined || this.#entries.size > 1,
     );
     this.#entries.add(entry);
@@ -352,7 +368,7 @@ export class Cohort implements Granter {
     this.#scheduleCleanup(entry.attempt);
   }
 
-  /** Schedules the removal of an entry that may remain in the record because its session was lost. */
+  /** Schedules the removal of an entry that may remain in the lock's Lease because its session was lost. */
   #scheduleCleanup(attempt: Attempt | undefined): void {
     if (!mayRemain(attempt)) return;
     const { signal } = this.#closing;

@@ -12,8 +12,8 @@ import type { LeaseView } from '../../kube/lease/lease-view.ts';
 export type { Attempt };
 
 /**
- * The maximum number of held locks that a process watches. A watch costs memory in the API server, but avoids a
- * conflict on release.
+ * The maximum number of held locks that a process watches. A watch costs memory in the API server. In return, the
+ * holder knows the current resourceVersion, so its release does not conflict.
  */
 export const MAX_HOLD_WATCHES = 100;
 
@@ -42,7 +42,7 @@ export interface HoldSpec {
   readonly more?: string;
 }
 
-/** One lock: its name, the mode in which this process wants it, and the cached view of its record. */
+/** One lock: its name, the mode in which this process wants it, and the cached view of its Lease. */
 export interface LockTarget {
   readonly context: LockContext;
   readonly name: LeaseName;
@@ -50,7 +50,7 @@ export interface LockTarget {
   readonly view: LeaseView;
 }
 
-/** The result of a successful attempt: the record lists the attempt as a holder. */
+/** The result of a successful attempt to acquire a lock: the lock's Lease lists the attempt as a holder. */
 export interface Grant {
   readonly attempt: Attempt;
   /** The resourceVersion from which the fencing token is derived. */

@@ -18,15 +18,15 @@ import type { Cohort } from './cohort.ts';
 import type { LockContext, LockTarget } from './context.ts';
 import type { KeptHolds } from './until-held.ts';
 
-/** If deadlocks are only reported, the interval between scans doubles up to this many TTLs. */
+/** Without `detectDeadlock`, the interval between deadlock scans doubles each time, up to this many TTLs. */
 const MAX_SCAN_INTERVAL_TTLS = 16;
 /** The set of reported deadlocks is cleared when it reaches this size. */
 const MAX_REPORTED_DEADLOCKS = 1_000;
 
 /**
- * Monitors a wait whose caller holds other locks. Publishes the wait to other processes, and scans for a deadlock for
- * as long as the wait lasts. Reports a deadlock once. Fails the wait if the caller has opted in and the deadlock is
- * proven.
+ * Detects deadlocks while a caller waits for one lock and holds others. Publishes the wait to other processes, and
+ * scans for a cycle periodically. Warns once about each deadlock. Fails the wait if the caller has set `detectDeadlock`
+ * and the deadlock is proven.
  */
 export function watchDeadlocks(
   cohort: Cohort,
@@ -42,15 +42,17 @@ export function watchDeadlocks(
   const ttl = Math.max(1, ...ttls) * 1_000;
   // Delay the first scan until other processes have published their waits.
   let interval = mayFail ? ttl / 3 : ttl;
-  /** Evidence of a possible deadlock, which is only reported. */
+  /** The scan results that suggest a deadlock. They only lead to a warning. */
   let evidence: Evidence | undefined;
-  /** Evidence of a deadlock that must be resolved by failing this wait. */
+  /**
+   * The scan results that suggest a deadlock that this wait must break. The wait fails once they prove the deadlock.
+   */
   let proof: Evidence | undefined;
   let isStopped = false;
   let cancelScan = (): void => undefined;
 
   const scan = async (): Promise<void> => {
-    // The caller has released all its holds, so this wait blocks no other process.
+    // Stop scanning if the caller has released all its other locks, because this wait then blocks no other process.
     if (!kept.some(({ holds }) => holds.some(({ attempt }) => attempt))) return;
     const seen = await scanWaits(context, name.lease);
     if (isStopped) return;
@@ -87,7 +89,10 @@ export function watchDeadlocks(
   };
 }
 
-/** Publishes the wait on the session of each hold, where processes that wait for that hold will read it. */
+/**
+ * Writes the wait into the session Lease of each lock that the caller holds. Processes that wait for those locks read
+ * it there.
+ */
 function publishWait(cohort: Cohort, { kind, holds }: KeptHolds) {
   const { context, name } = cohort.target;
   const sessions = new Set(holds.flatMap(({ attempt }) => attempt?.session ?? []));
@@ -133,11 +138,11 @@ function deadlockError(name: LeaseName, cycle: Cycle): LeaseholdError {
   );
 }
 
-/** Limits of one scan. Longer cycles are found only by `leasehold ls`. */
+/** The maximum numbers of locks and sessions that one deadlock scan reads. Only `leasehold ls` finds longer cycles. */
 const MAX_SCANNED_LOCKS = 16;
 const MAX_SCANNED_SESSIONS = 64;
 
-/** The result of one scan: the locks and waits that are reachable from one lock. */
+/** The result of one deadlock scan: the part of the wait-for graph that is reachable from one lock. */
 interface ScanResult {
   readonly locks: readonly ContendedLock[];
   /** The waits that other processes last published, and the current waits of this process. */
@@ -149,8 +154,8 @@ interface ScanResult {
 }
 
 /**
- * Reads the holders of a lock, the locks that they wait for, the holders of those, and so on. Sends one GET for each
- * Lease.
+ * Follows the wait-for graph from the lock `first`: reads its holders, then the locks that those holders wait for, and
+ * so on. Sends one GET for each Lease.
  */
 async function scanWaits(context: LockContext, first: string): Promise<ScanResult> {
   const { api, sessions, deaths } = context;
@@ -178,8 +183,8 @@ async function scanWaits(context: LockContext, first: string): Promise<ScanResul
     if (!record) continue;
     records.set(lease, record);
     const { holders, queue } = record;
-    // If the lock can have several holders, read the waiters' sessions too, because a dead waiter does not block others
-    // for long.
+    // For a shared lock or a semaphore, also read the sessions of the waiters. A waiter can block the waiters behind
+    // it, but it counts toward a deadlock only if it is alive.
     const isExclusive = holders.every(({ mode }) => mode === 'exclusive');
     for (const entry of isExclusive ? holders : [...holders, ...queue]) {
       const { session } = entry;
@@ -234,10 +239,12 @@ async function scanWaits(context: LockContext, first: string): Promise<ScanResul
 }
 
 /**
- * The number of new renewals needed to prove a wait. A session prepares a renewal only after the previous one is
- * stored. The first new renewal may have been stored during the first scan, so the second was stored after that scan,
- * and the third was prepared after it. A wait that is published both before the scan and in the third renewal therefore
- * existed at the end of the scan.
+ * How many new renewals of a session prove that its published wait still existed at the end of the first scan. A
+ * session prepares a renewal only after the previous renewal is stored. So:
+ *
+ * 1. The first new renewal may have been stored during the first scan.
+ * 2. The second renewal was stored after that scan.
+ * 3. The third renewal was prepared after that scan, so a wait that it still lists outlasted the scan.
  */
 const RENEWALS_FOR_PROOF = 3;
 
@@ -257,7 +264,7 @@ function intersectScans({ scans, lasting: before, renewed }: Evidence, seen: Sca
   });
   const locks = seen.locks.flatMap((lock) => {
     const had = before.locks.find((one) => one.lease === lock.lease);
-    // Drop a semaphore that was resized between scans, because a different set of entries may now hold it together.
+    // Ignore a semaphore that was resized between the scans, because the new limit changes which waiters are blocked.
     return had && isSameResizing(had.resized, lock.resized) ? intersectEntries(had, lock) : [];
   });
   const waits = seen.waits.flatMap((wait) => {
@@ -268,8 +275,8 @@ function intersectScans({ scans, lasting: before, renewed }: Evidence, seen: Sca
 }
 
 /**
- * The entries and waits that are proven, by later renewals, to have existed simultaneously at the end of the first
- * scan.
+ * Returns the entries and waits that certainly all existed at the end of the first scan. They belong to this process,
+ * or to sessions that have been renewed `RENEWALS_FOR_PROOF` times since.
  */
 function provenBy({ lasting: { locks, waits, own }, renewed }: Evidence): WaitSnapshot {
   const isProven = ({ session }: { readonly session: string }): boolean =>
@@ -284,7 +291,10 @@ function provenBy({ lasting: { locks, waits, own }, renewed }: Evidence): WaitSn
   };
 }
 
-/** Adds a scan to the evidence. If the combined evidence no longer contains a cycle, starts over from this scan. */
+/**
+ * Combines a new scan with the earlier scans, keeping only what all of them show. If the result contains no cycle,
+ * discards the earlier scans.
+ */
 function addEvidence(
   before: Evidence | undefined,
   seen: ScanResult,
@@ -309,9 +319,9 @@ function cycleOf(
 }
 
 /**
- * Finds a cycle that must be resolved by failing a wait of this process. Only waits that are certain to keep their
- * holds count. Among the waits of the cycle that may fail, ours must be the last in an order on which all processes
- * agree. So exactly one wait per cycle fails, if any has opted in.
+ * Finds a cycle that this process must break by failing its own wait. Ignores waits whose callers may release their
+ * locks meanwhile. All processes sort the waits with `detectDeadlock` in the same order, and only the last one in a
+ * cycle fails.
  */
 function cycleToBreak(
   { locks, waits }: WaitSnapshot,
@@ -350,7 +360,9 @@ function isSame(a: SessionWait, b: SessionWait): boolean {
   );
 }
 
-/** Positive if `a` should fail rather than `b`. Uses only data from the records, so that all processes agree. */
+/**
+ * Positive if the wait `a` should fail rather than `b`. Uses only data from the Leases, so that all processes agree.
+ */
 function compare(locks: readonly ContendedLock[], a: SessionWait, b: SessionWait): number {
   const [seenA, seenB] = [seenOf(locks, a), seenOf(locks, b)];
   if (seenA !== seenB) return seenA > seenB ? 1 : -1;

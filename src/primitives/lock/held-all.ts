@@ -8,15 +8,15 @@ export interface HeldAll<N extends string = string> extends AsyncDisposable {
    * of the lock that protects the data.
    */
   readonly fences: Readonly<Record<N, bigint>>;
-  /** Whether this process still holds all of them, by its own clock. */
+  /** Whether this process still holds all of the locks, by its own clock. */
   readonly valid: boolean;
-  /** Milliseconds until the first of them is lost if no further renewal succeeds. 0 when one is lost. */
+  /** Milliseconds until one of the locks is lost if no further renewal succeeds. 0 if one is already lost. */
   readonly validFor: number;
   /** Aborts when one of the locks is lost or the client closes: see {@link Held.signal}. */
   readonly signal: AbortSignal;
   /** Aborts when the release of one of the locks is requested: see {@link Held.releaseRequested}. */
   readonly releaseRequested: AbortSignal;
-  /** Releases all of them, the last one first, as {@link Held.release}. */
+  /** Releases all of the locks in reverse order: see {@link Held.release}. */
   release(): Promise<void>;
 }
 
@@ -66,8 +66,8 @@ export class HoldAll<N extends string> implements HeldAll<N> {
 }
 
 /**
- * Releases all holds concurrently, starting with the last. Otherwise a process that waits for several of them would get
- * the first and then block on the next.
+ * Releases all holds concurrently, and sends the requests in reverse order of acquisition. Otherwise a process that
+ * wants the same locks would get the first lock and then block on the second.
  */
 export async function releaseAll(holds: readonly Held[]): Promise<void> {
   await Promise.all([...holds].reverse().map((held) => held.release()));

@@ -13,7 +13,7 @@ const LONG_WAIT_MS = 5_000;
 const SEEMS_DEAD_TTL_FRACTION = 0.5;
 const THIS_PROCESS = 'another call of this process';
 
-/** Like {@link heldBy}, for a hold of this process. */
+/** Describes a hold of this process and its duration, for error messages. */
 export function describeLocalHold({ acquiredAt, entry }: Hold): string {
   return `held by ${THIS_PROCESS} for ${spanText(entry.clock.now() - acquiredAt)}`;
 }
@@ -25,8 +25,8 @@ export function heldBy(target: LockTarget): string | undefined {
 }
 
 /**
- * Describes a holder that seems dead, because that one blocks the waiters. If there is none, describes the oldest
- * holder.
+ * Describes one holder for a message. Prefers a holder that seems dead, because it explains why the waiters are
+ * blocked. Otherwise describes the oldest holder.
  */
 function describeHolders({ holders }: LockRecord, { context }: LockTarget): string | undefined {
   const { deaths, sessions, deps } = context;

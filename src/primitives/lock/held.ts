@@ -7,7 +7,7 @@ import type { ProcessHold } from './process-hold.ts';
 
 const NOT_A_WRITE = 'only a write hold can be downgraded: pass the result of write.acquire()';
 
-/** Placeholder for the work under a hold that was not acquired by `run`, and so cannot be tracked. */
+/** A placeholder for the work of a hold that comes from `acquire()`. Only `run()` knows when the work ends. */
 const UNKNOWN_WORK: Promise<unknown> = Promise.resolve();
 
 /** A lock that this process holds, until it is released or lost. */
@@ -50,23 +50,23 @@ export function heldAtMost<H extends Held | undefined>(held: H, atMost: number |
 export interface HoldOwner<S extends ProcessHold> {
   release(hold: Hold<S>): Promise<void>;
   /**
-   * Resolves with the shared hold, or with undefined if the lock was lost. Absent if the owner grants no exclusive
-   * holds.
+   * Converts an exclusive hold to a shared one. Resolves with the shared hold, or with undefined if the lock was lost.
+   * Owners that grant no exclusive holds omit this method.
    */
   downgrade?(hold: Hold<S>): Promise<Hold<S> | undefined>;
 }
 
 /**
- * One caller's hold on a lock, backed by an entry of its process. The signals are created lazily, because most callers
- * never read them.
+ * One caller's hold on a lock. Several holds may share one `ProcessHold`. The abort signals are created lazily, because
+ * most callers never read them.
  */
 export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   readonly name: string;
   readonly fence: bigint;
   readonly acquiredAt: number;
   /**
-   * Until when another program, such as a sidecar client, may rely on this hold without learning of a loss. On the
-   * clock of this process.
+   * The time until which an external program, such as a sidecar client, was told that it holds the lock. That program
+   * may not notice a loss before then. Measured on the clock of this process.
    */
   promisedUntil = -Infinity;
   readonly #entry: S;
@@ -132,7 +132,7 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     return this.#request?.signal.aborted ?? this.#entry.isReleaseRequested;
   }
 
-  /** The attempt under which the record lists this hold. Undefined after a release or a loss. */
+  /** The attempt that the lock's Lease lists as the holder for this hold. Undefined after a release or a loss. */
   get attempt(): Attempt | undefined {
     return this.#state === 'held' ? this.#entry.attempt : undefined;
   }
@@ -142,14 +142,14 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   }
 
   /**
-   * Whether this hold belongs to a `run` whose work has ended. Work under a hold from `acquire` may continue after the
-   * release.
+   * Whether this hold comes from `run()` and its work has ended. False for a hold from `acquire()`, whose work may
+   * continue after the release.
    */
   get isWorkOver(): boolean {
     return this.#workState === 'over';
   }
 
-  /** Whether it is the hold of a `run` whose work has not ended. */
+  /** Whether this hold comes from `run()` and its work is still running. */
   get isWorkRunning(): boolean {
     return this.#workState === 'running';
   }
@@ -183,7 +183,10 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     return this.release();
   }
 
-  /** See `ReadWriteLock.downgrade`. This hold ends with the call, and releasing it afterwards does nothing. */
+  /**
+   * Converts this exclusive hold to a shared one; see `ReadWriteLock.downgrade()`. This hold ends immediately, and a
+   * later `release()` of it does nothing.
+   */
   async downgrade(): Promise<Held> {
     const isWriting = this.valid;
     if (!this.#isExclusive || !this.#owner.downgrade) throw invalid(NOT_A_WRITE);
@@ -202,14 +205,15 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     return reading;
   }
 
-  /** Registers the work that runs under this hold. `close` does not release the lock before that work has ended. */
+  /** Registers the work that runs under this hold. `close()` does not release the lock before that work has ended. */
   attachWork(work: Promise<unknown>, leaveWork = registerHold()): void {
     if (work !== UNKNOWN_WORK) {
       const over = (): void => void (this.#workState = 'over');
       this.#workState = 'running';
       this.#work = work.then(over, over);
     }
-    // Abort listeners run in the async context of the work, because they may close the client.
+    // Capture the work's async context for the abort listeners. A listener may close the client, which uses that
+    // context to avoid waiting for its own caller.
     this.#workContext = new AsyncResource('leasehold');
     this.#leaveWork = leaveWork;
   }
@@ -226,7 +230,7 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     if (this.#state !== 'held') return;
     this.#controller ??= new AbortController();
     this.#abort(reason);
-    // Loop, because the work may be registered only now if the lock was granted a moment ago.
+    // Wait again if `#work` has changed meanwhile. Right after a grant, `run()` may not have registered its work yet.
     for (let ended; ended !== this.#work;) {
       ended = this.#work;
       await ended;

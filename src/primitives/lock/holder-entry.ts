@@ -9,14 +9,20 @@ import { downgrade, updateMetadata } from './own-entry.ts';
 import { ProcessHold, type LossReport } from './process-hold.ts';
 import { release } from './release.ts';
 
-/** After holding the lock for this long, the process watches the record, so that a release knows the current queue. */
+/**
+ * After holding a lock for this long, the process starts to watch its Lease. The release then knows the current waiters
+ * without a GET.
+ */
 const WATCH_AFTER_MS = 1_000;
 /**
- * The delay before the record is sent to the supervisor. It skips short holds, and limits the update rate for a busy
- * queue.
+ * The delay before a copy of the lock's Lease is sent to the supervisor. With the delay, short holds send nothing, and
+ * a busy lock sends at most one copy per interval.
  */
 const NOTIFY_SUPERVISOR_AFTER_MS = 100;
-/** After this many consecutive local handovers, the process checks whether other processes are waiting. */
+/**
+ * After this many consecutive handovers between its own callers, the process checks whether other processes are
+ * waiting.
+ */
 const MAX_CONSECUTIVE_TURNS = 16n;
 const VERIFY_RETRY_MS = 1_000;
 const MAX_TURNS = 65_535n;
@@ -24,8 +30,9 @@ const FENCE_SCALE = 65_536n;
 const REMOVED = 'the record no longer names it as a holder: somebody deleted or edited the Lease';
 
 /**
- * A holder entry of this process in the lock record. One or more callers hold the lock through it, see `Cohort`. It
- * ends with {@link release}, or is lost when the session is lost or the record no longer lists it.
+ * The annotation that makes this process a holder in a lock's Lease. One or more callers hold the lock through this
+ * entry; see `Cohort`. The entry ends with {@link release}. It is lost when the session is lost or the Lease no longer
+ * lists it.
  */
 export class HolderEntry extends ProcessHold {
   readonly #target: LockTarget;
@@ -41,13 +48,19 @@ export class HolderEntry extends ProcessHold {
   #ownsWatch = false;
   #mode: Mode;
   #turns = 0n;
-  /** The last version of the record that is known to contain this entry. */
+  /** The last resourceVersion of the Lease that is known to contain this entry. */
   #seenInVersion: bigint;
-  /** Set while a read verifies that the entry is gone; cancels the retry of that read. */
+  /**
+   * Set while `#verify()` checks whether this entry is still in the Lease. Calling it cancels the next retry of that
+   * check.
+   */
   #cancelVerify: (() => void) | undefined;
-  /** Holds that were lost with this entry, and whose work may still be running. */
+  /** After this entry was lost: the holds whose work may still be running. */
   #lostHolds: Set<Hold> | undefined;
-  /** Until this turn, the lock is handed over locally without checking the queue. */
+  /**
+   * Until `#turns` reaches this value, callers in this process pass the lock on without checking whether other
+   * processes wait.
+   */
   #queueCheckTurn = MAX_CONSECUTIVE_TURNS + 1n;
 
   /** @param isWatchNeeded - whether other code in this process needs the watch on the record */
@@ -101,21 +114,24 @@ export class HolderEntry extends ProcessHold {
   }
 
   /**
-   * Whether more callers may use this entry. False once a release has been requested or its fencing tokens are used up.
+   * Whether more callers may use this entry. False once the entry has ended, a release has been requested, or the entry
+   * has issued all of its fencing tokens.
    */
   get isOpen(): boolean {
     return this.valid && this.#turns < MAX_TURNS && !this.isReleaseRequested;
   }
 
   /**
-   * Whether the next local caller may take over: 16 times in a row, and after that only while no other process waits.
+   * Whether the next caller in this process may take over the lock. That is allowed `MAX_CONSECUTIVE_TURNS` times in a
+   * row, and after that only while no other process waits.
    */
   get mayBeHandedOver(): boolean {
     if (this.#turns < this.#queueCheckTurn) return true;
     const { othersWait } = this;
     if (othersWait === undefined) {
       this.#watch();
-      // The queue is unknown. Allow 16 more turns for the watch to sync, and then release the lock.
+      // It is unknown whether other processes wait. Allow one more series of handovers while the watch syncs, and then
+      // release the lock.
       return this.#turns < this.#queueCheckTurn + MAX_CONSECUTIVE_TURNS;
     }
     if (!othersWait) this.#queueCheckTurn = this.#turns + MAX_CONSECUTIVE_TURNS;
@@ -128,7 +144,7 @@ export class HolderEntry extends ProcessHold {
     return fence;
   }
 
-  /** Writes the metadata of the first hold to the record, if that hold lasts longer than a second. */
+  /** Writes the metadata of the oldest current hold into the Lease, if that hold lasts longer than a second. */
   publishMetadata(): void {
     if (this.holds.size === 0) return;
     const [data] = this.holds.values();
@@ -141,7 +157,9 @@ export class HolderEntry extends ProcessHold {
     void inBackground(this.clock, () => updateMetadata(this.#target, this.id, data, signal));
   }
 
-  /** Watches the record while the lock is held, within the limit on watches for held locks. */
+  /**
+   * Watches the lock's Lease while the lock is held, unless the process already has `MAX_HOLD_WATCHES` such watches.
+   */
   #watch(): void {
     this.#cancelWatch();
     if (this.#hasEnded() || this.#ownsWatch) return;
@@ -151,8 +169,8 @@ export class HolderEntry extends ProcessHold {
       this.#ownsWatch = true;
       this.#target.view.startWatch();
     } else if (!this.#isWatchNeeded()) {
-      // The limit is reached, so stop the watch that was started for waiting. Otherwise each wait would leave a watch
-      // open.
+      // The process has reached `MAX_HOLD_WATCHES`, so stop the watch that it started while waiting for this lock.
+      // Otherwise every wait would leave a watch open.
       this.#target.view.stopWatch();
       this.#grant.attempt.session.seen(this.id, undefined);
     }
@@ -179,21 +197,24 @@ export class HolderEntry extends ProcessHold {
   }
 
   override lost(reason: string, loss?: LossReport): void {
-    // Record the holds before notifying their callers, which may release them immediately.
+    // Save the holds before notifying their callers of the loss, because a caller may release its hold immediately.
     this.#lostHolds = new Set(this.holds.keys());
     super.lost(reason, loss);
   }
 
-  /** Called when the work under a lost hold has ended. After the last such hold, removes the entry from the record. */
+  /**
+   * Called when the work of a lost hold has ended. Once the work of all lost holds has ended, removes the entry from
+   * the Lease if its session was deleted.
+   */
   async onLostWorkEnded(hold: Hold): Promise<void> {
     if (this.#lostHolds?.delete(hold) && this.#lostHolds.size === 0)
       await this.removeIfSessionDeleted();
   }
 
   /**
-   * Removes the entry from the record if its session was deleted, because other processes would otherwise wait a full
-   * TTL. All work under the entry must have ended. An entry with a lock-delay is kept, because its holder did not end
-   * cleanly.
+   * Removes this entry from the Lease if its session was deleted. Otherwise other processes would wait a full TTL for
+   * the lock. Call it only after all work under the entry has ended. An entry with a lock-delay is kept, because the
+   * delay must apply after a loss.
    */
   async removeIfSessionDeleted(): Promise<void> {
     const { attempt } = this.#grant;
@@ -219,15 +240,16 @@ export class HolderEntry extends ProcessHold {
       this.#updateSupervisor();
       return;
     }
-    // An event that cannot be read does not prove a loss.
+    // If the watch event cannot be parsed, it does not prove that the entry was removed.
     if (!view.state()) return;
     if (view.version >= this.#seenInVersion) this.#lose(REMOVED);
     else if (!this.#cancelVerify) void inBackground(this.clock, () => this.#verify());
   };
 
   /**
-   * The record went back to an older version: either etcd was restored, or the watch is stale. A linearizable read decides,
-   * because giving up an entry that still exists would grant the lock to others while the work is stopping.
+   * Checks with a linearizable GET whether this entry still exists. Called when the watch shows an older version of the
+   * Lease, which means an etcd restore or a stale watch. Giving up an entry that still exists would let other processes
+   * take the lock while the work is still stopping.
    */
   async #verify(): Promise<void> {
     const { view } = this.#target;
@@ -242,7 +264,8 @@ export class HolderEntry extends ProcessHold {
     this.#cancelVerify = undefined;
     const annotations = read.kind === 'done' ? read.body.metadata.annotations : undefined;
     if (annotations?.[HOLDER_PREFIX + this.id] === undefined) this.#lose(REMOVED);
-    // The watch may have reported another old version during the read.
+    // The entry still exists. Check the cache again, because the watch may have delivered another old version during
+    // the GET.
     else this.#checkRecord();
   }
 
@@ -254,19 +277,23 @@ export class HolderEntry extends ProcessHold {
     );
   }
 
-  /** Sends the record to the supervisor, which uses this copy to release the lock if this process dies. */
+  /** Sends a copy of the lock's Lease to the supervisor, which uses it to release the lock if this process dies. */
   #updateSupervisor(): void {
     const { view } = this.#target;
     const { session } = this.#grant.attempt;
     if (!session.reportsRecords) return;
     this.#cancelSupervisorUpdate ??= this.clock.schedule(NOTIFY_SUPERVISOR_AFTER_MS, () => {
       this.#cancelSupervisorUpdate = undefined;
-      // Without a synced watch the copy may be stale, which would cost the supervisor an extra request.
+      // Send the Lease only if the watch is synced. With a stale copy, the supervisor's release would need an extra
+      // request.
       if (view.synced) session.seen(this.id, view.state()?.lease);
     });
   }
 
-  /** Reads the record. Without a watch, the process would not otherwise notice that its entry was removed. */
+  /**
+   * Reads the Lease when a waiter asks this holder to confirm its entry. Without a watch, only this read shows that the
+   * entry was removed.
+   */
   async #reread(): Promise<void> {
     if (this.#hasEnded()) return;
     await this.#target.view.read();
@@ -274,7 +301,10 @@ export class HolderEntry extends ProcessHold {
     this.#checkRecord();
   }
 
-  /** The entry stays in the record until others find the session dead, or until {@link removeIfSessionDeleted}. */
+  /**
+   * Ends the entry when its session is lost. The annotation stays in the Lease until other processes find the session
+   * dead, or until {@link removeIfSessionDeleted} removes it.
+   */
   readonly #sessionLost = (): void => {
     if (this.#hasEnded()) return;
     this.#end();
@@ -302,7 +332,10 @@ export class HolderEntry extends ProcessHold {
     this.#ownsWatch = false;
   }
 
-  /** A method, because TypeScript keeps a getter narrowed even after its value may have changed. */
+  /**
+   * This is a method and not a getter, because TypeScript keeps a getter's type narrowed even after its value may have
+   * changed.
+   */
   #hasEnded(): boolean {
     return this.#grant.attempt.state !== 'current';
   }

@@ -10,7 +10,7 @@ import type { AcquireOptions, Lock, TryOptions } from './lock.ts';
 import { runInside } from './run-inside.ts';
 import { waitForCleanup } from './until-held.ts';
 
-/** One of the locks, and the names that were given for it. */
+/** One lock of a `lockAll()` call, with all of the caller's names that map to its Lease. */
 export interface NamedLock<N extends string> {
   readonly lock: Lock;
   readonly names: readonly N[];
@@ -103,10 +103,10 @@ export class LockAll<N extends string = string> {
       assertValid(holds);
       isComplete = true;
     } finally {
-      // A caller that has given up does not wait for the releases.
+      // Release the locks that were already acquired. Stop waiting for the releases if the caller's signal aborts.
       if (!isComplete) await unlessAborted(releaseAll(holds), options.signal);
     }
-    // Start `atMost` only now, so that all holds expire together.
+    // Start the `atMost` timers only after all locks are held, so that they expire together.
     for (const held of holds) heldAtMost(held, limit);
     return this.#combine(holds);
   }
@@ -136,7 +136,7 @@ export class LockAll<N extends string = string> {
       for (const held of holds) heldAtMost(held, limit);
       return holds;
     } catch (error) {
-      // Release before throwing, because the process may exit after the error.
+      // Release the acquired locks before throwing, because the process may exit after the error.
       if (holds.length > 0) await waitForCleanup(clock, releaseAll(holds));
       const lock = this.#locks[holds.length]?.lock;
       if (!lock || !isLeaseholdError(error, 'TIMEOUT')) throw error;
@@ -182,7 +182,9 @@ async function acquireNext(
   }
 }
 
-/** A process that was paused may have lost the first lock before it was granted the last. */
+/**
+ * Throws if any of the locks was lost. A process that was paused may lose the first lock before it is granted the last.
+ */
 function assertValid(holds: readonly Held[]): void {
   for (const { valid, name, signal } of holds) {
     if (valid) continue;

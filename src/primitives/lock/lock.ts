@@ -10,8 +10,8 @@ import { tryHold, untilHeld, type DetectDeadlock, type LockBackend } from './unt
 
 export interface LockOptions {
   /**
-   * If the holder dies, the lock stays taken for this time, so that requests which the holder had sent can end. Whole
-   * seconds up to an hour, 0 by default. Use the same value in all programs; see `docs/locks.md`.
+   * If the holder dies, the lock stays taken for this long, so that requests which the holder had already sent can
+   * finish. Whole seconds up to an hour, 0 by default. Use the same value in all programs; see `docs/locks.md`.
    */
   readonly lockDelay?: Duration;
 }
@@ -22,8 +22,8 @@ export interface AcquireOptions {
   /** Stops the wait. */
   readonly signal?: AbortSignal;
   /**
-   * Inside `run` of the same lock: share the outer hold instead of failing with `REENTRANT`. False
-   * by default.
+   * If true, a call inside `run()` of the same lock shares the outer hold instead of failing with `REENTRANT`. False by
+   * default.
    */
   readonly reentrant?: boolean;
   /**
@@ -60,7 +60,7 @@ export class Lock {
   readonly name: string;
   /** @internal The key under which {@link enclosingHolds} stores a hold of this lock. */
   readonly holdKey: string;
-  /** The key of a hold of the same lock in the other mode. */
+  /** The `holdKey` of the same lock in the opposite mode: the read lock for a write lock, and the reverse. */
   readonly #otherModeKey: string;
   readonly #backend: LockBackend;
 
@@ -167,7 +167,10 @@ export class Lock {
     return { what: `lock ${this.name}`, outer: () => this.#outer(reentrant), acquired };
   }
 
-  /** The hold of the `run` call around this one, to be shared; undefined if there is none. */
+  /**
+   * Returns the hold of an enclosing `run()` call on this lock, for a reentrant call to share. Undefined if there is
+   * none.
+   */
   #outer(reentrant: boolean): Held | undefined {
     const enclosing = enclosingHolds.getStore();
     const outer = enclosing?.get(this.holdKey);

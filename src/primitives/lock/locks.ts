@@ -98,7 +98,10 @@ export class Locks {
     };
   }
 
-  /** Returns a function that finds or creates the lock's cohort on each use, because idle cohorts are dropped. */
+  /**
+   * Returns a function that finds or creates the lock's `Cohort`, which queues the callers of this process. The lookup
+   * runs on each use, because idle cohorts are deleted.
+   */
   #cohortOf(name: LeaseName, spec: HoldSpec): () => Cohort {
     const { mode, of = 1, lockDelay = 0 } = spec;
     // The key includes the lock-delay, because callers with different lock-delays cannot share an entry.

@@ -2,7 +2,9 @@ import type { LockTarget } from './context.ts';
 
 /** The longest time for which a waiter far back in the queue defers processing watch events. */
 export const MAX_EVENT_DELAY_MS = 200;
-/** The shortest time that a handoff is assumed to take. */
+/**
+ * The minimum time assumed for passing the lock from one holder to the next. It is used to estimate the remaining wait.
+ */
 const MIN_HANDOFF_MS = 2;
 /** Waiters up to this queue position process every watch event immediately. */
 export const NEAR_FRONT_POSITION = 2;
@@ -13,8 +15,8 @@ export const MAX_WAITERS = 64;
 const REJOIN_DELAY_MS = 15_000;
 
 /**
- * Limits the cost of a long queue, where every write sends all entries to all watchers. Waiters far back in the queue
- * process events less often, and new waiters stay out of a full queue.
+ * Limits the cost of a long queue. Every write to the Lease sends the whole queue to every waiter's watch. So waiters
+ * far back in the queue process watch events less often, and new waiters do not join a full queue.
  */
 export class LongQueue {
   readonly #target: LockTarget;

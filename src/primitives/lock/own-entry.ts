@@ -9,7 +9,8 @@ import type { Attempt, LockTarget } from './context.ts';
 import { writeSettlement } from './writes.ts';
 
 /**
- * When callers take turns on one entry, a caller's metadata is written only after it has held the lock for this long.
+ * When the lock passes between callers in one process, the new caller's metadata is written only after it has held the
+ * lock for this long.
  */
 const METADATA_DELAY_MS = 1_000;
 /** A short timeout, because the metadata is only informational. */
@@ -80,8 +81,8 @@ async function rewrite(
 }
 
 /**
- * Computes the write that changes a sole exclusive holder to shared mode and admits the waiting readers that may join
- * it. The holder's entry stays in the record, so no other process can take the lock in between.
+ * Computes the write that downgrades an exclusive holder to shared mode, and grants the lock to the readers at the head
+ * of the queue. The holder's entry stays in the Lease, so no writer can take the lock in between.
  */
 function downgraded(record: LockRecord, holder: Entry, isDead: (entry: Entry) => boolean): Write {
   const sharing = { ...holder, mode: 'shared', text: withField(holder.text, 'mode', 'shared') };

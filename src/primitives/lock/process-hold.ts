@@ -10,15 +10,15 @@ import type { Caller } from './until-held.ts';
 
 export type AcquiredHow = Extract<LeaseholdEvent, { type: 'acquired' }>['how'];
 
-/** How a loss is reported: to observers, and in the error of each caller. */
+/** The event and the error message that report the loss of a lock. */
 export interface LossReport {
   readonly event: LeaseholdEvent;
   readonly message: string;
 }
 
 /**
- * A lock as held by this process: an entry in its record, or a grant from a lock server. It backs the holds of one or
- * more callers, or a group membership, and notifies them of a release request or a loss.
+ * A lock that this process holds, either through an entry in the lock's Lease or through a lock server. One or more
+ * callers, or a group membership, share it. It notifies them when a release is requested or the lock is lost.
  */
 export abstract class ProcessHold {
   readonly name: string;
@@ -47,10 +47,13 @@ export abstract class ProcessHold {
   /** When the lock is lost unless it is renewed, on the clock of this process. */
   abstract get validUntil(): number;
   abstract nextFence(): bigint;
-  /** Publishes the metadata of the first of {@link holds}. Called whenever that may have changed. */
+  /**
+   * Publishes the metadata of the oldest hold in {@link holds}. Called whenever that hold or its metadata may have
+   * changed.
+   */
   abstract publishMetadata(): void;
 
-  /** The attempt under which the record lists this process. Undefined for a lock on a lock server. */
+  /** The attempt that the lock's Lease lists as the holder. Undefined for a lock on a lock server. */
   get attempt(): Attempt | undefined {
     return undefined;
   }

@@ -7,8 +7,8 @@ import type { Lock } from './lock.ts';
  * A lock that one process can hold for writing, or many at the same time for reading. Create it with
  * {@link Leasehold.readWriteLock}.
  *
- * Processes get it in the order of arrival, so writers do not starve. A reader cannot become a writer: inside `run` of
- * `read`, a call of `write` fails with `DEADLOCK`, and the other way round.
+ * Processes get it in the order of arrival, so writers do not starve. A reader cannot become a writer: acquiring
+ * `write` inside `read.run()` fails with `DEADLOCK`, and so does acquiring `read` inside `write.run()`.
  */
 export class ReadWriteLock {
   readonly name: string;

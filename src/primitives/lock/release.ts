@@ -11,9 +11,10 @@ import type { Attempt, LockTarget } from './context.ts';
 import { removeEntries, writeSettlement } from './writes.ts';
 
 /**
- * This many rejections suggest that the record is being edited in a loop, or that the guard denies the settlement. The
- * release then only patches out its own entry, which needs no resourceVersion and which the guard always allows. After
- * twice as many, the session lists the attempt as abandoned.
+ * After this many rejected writes, a release stops granting the lock to the next waiter, and only removes its own entry
+ * with a patch. Another client may be editing the Lease in a loop, or the guard (admission policy) may be denying the
+ * write. The patch needs no resourceVersion, and the guard always allows it. After twice as many rejections, the
+ * session marks the attempt as abandoned.
  */
 const MAX_REJECTIONS = 5;
 const FIRST_RETRY_MS = 20;
@@ -60,7 +61,7 @@ export async function release(
     }
     if (end === undefined) return false;
     attempt.gone();
-    // Our write may have removed the last entry, with its response lost. Delete the record if it is empty.
+    // An earlier write whose response was lost may have removed the last entry. Delete the Lease if it is now empty.
     if (end === 'absent') await settleEmpty(target);
     return true;
   } catch (error) {
@@ -70,7 +71,7 @@ export async function release(
   }
 }
 
-/** Whether the attempt has ended but its entry may still be in the record. */
+/** Whether the attempt has ended but its entry may still be in the lock's Lease. */
 export function mayRemain(attempt: Attempt | undefined): attempt is Attempt {
   return attempt?.state === 'leaving' || attempt?.state === 'void';
 }
@@ -88,14 +89,18 @@ export async function removeStaleEntry(
   const delay = 2 * attempt.session.ttl + (spec.lockDelay ?? 0);
   await pause(context.deps.clock, delay * 1_000, stop);
   if (!mayRemain(attempt) || stop.aborted) return;
-  // A session that is still alive has already published the attempt as abandoned.
+  // Nothing to remove if the session is alive and lists the attempt as abandoned: other processes already treat the
+  // entry as dead.
   if (attempt.state === 'void' && !attempt.session.signal.aborted) return;
-  // Use a new view, because the cached record may be from before the entry was written.
+  // Use a new `LeaseView`, because the cached Lease may be older than the entry.
   const view = new LeaseView(context.api, name.lease, context.deps);
   await release({ ...target, view }, attempt, stop);
 }
 
-/** The backoff of a release. Unlike that of other writes, it also retries after rejections. */
+/**
+ * The backoff for releasing a lock. Unlike the backoff of other writes, it also retries requests that the API server
+ * has rejected.
+ */
 class ReleaseBackoff implements Backoff {
   rejections = 0;
   #retry = FIRST_RETRY_MS;
@@ -106,8 +111,8 @@ class ReleaseBackoff implements Backoff {
   }
 
   onFailure(failure: Failure): number {
-    // The guard may not yet see that the other entries we remove are dead. Count its denial, so that we fall back to
-    // removing only our own entry.
+    // A release also removes dead entries, and the guard (admission policy) denies that if it does not yet see them as
+    // dead. Count the denial as a rejection, so that the release eventually removes only its own entry.
     const isGuard = failure.kind === 'refused' && isGuardDenial(failure.message);
     if (isGuard || !isTemporary(failure)) this.onConflict();
     const delay = Math.max(this.#retry, failure.retryAfter ?? 0);
@@ -136,11 +141,12 @@ async function writeRelease(
   const { deaths, deps } = target.context;
   const lock = target.name.original;
   const holds = record.holders.some((entry) => entry.id === attempt.id);
-  // While other readers remain, there is nothing to grant. Use a patch, so that concurrent releases do not conflict.
+  // While other readers hold the lock, no waiter can be granted it. So remove this entry with a patch, which cannot
+  // conflict with concurrent releases.
   const isShared = target.spec.mode === 'shared' && record.holders.length > 1;
   if (maySettle && holds && !isShared) {
     const settlement = settle(record, deaths.isDead, attempt.id);
-    // A holder that leaves always changes the record.
+    // This cannot happen: removing a holder always changes the Lease.
     if (settlement.action === 'none') throw new Error('a release that changes nothing');
     const outcome = await writeSettlement(target, record, settlement);
     if (outcome.kind === 'done' && settlement.action === 'write') {
@@ -166,8 +172,8 @@ async function settleEmpty(target: LockTarget): Promise<void> {
 }
 
 /**
- * Whether the record has an entry for this attempt. Includes an entry that an edit made unparsable, because it blocks
- * the lock until it is removed.
+ * Whether the Lease has an annotation for this attempt. An annotation that cannot be parsed counts too, because it
+ * blocks the lock until it is removed.
  */
 function hasEntry({ lease }: LockRecord, id: string): boolean {
   const { annotations = {} } = lease.metadata;

@@ -20,11 +20,11 @@ import { isKnownDead, readSession } from '../../session/session-state.ts';
 /** A snapshot of a semaphore, as shown to the user before a resize. */
 export interface SemaphoreSnapshot {
   readonly name: LeaseName;
-  /** Undefined if the Lease does not exist, because there are no holders or waiters. */
+  /** The semaphore's parsed Lease. Undefined if the Lease does not exist, because there are no holders or waiters. */
   readonly record: LockRecord | undefined;
-  /** The number of permits that the programs declare in their code. */
+  /** The number of permits that the applications pass to `semaphore()`. */
   readonly stated: number;
-  /** The effective number of permits for these programs, after any resize. */
+  /** The effective number of permits: the resized number if there is one, and otherwise `stated`. */
   readonly limit: number;
 }
 
@@ -34,23 +34,29 @@ export type ResizeResult =
       /** The Lease after the change. If it was deleted, the last state. */
       readonly lease: Lease;
       readonly created: boolean;
-      /** Whether the Lease was deleted, because the declared number applies again and the semaphore is unused. */
+      /**
+       * Whether the Lease was deleted. That happens when a resize is undone and the semaphore has no holders or
+       * waiters.
+       */
       readonly deleted: boolean;
-      /** False if the response was lost. The limit is correct, but another client may have set it. */
+      /** False if the response was lost. The semaphore has the requested limit, but another client may have set it. */
       readonly confirmed: boolean;
     }
   | { readonly kind: 'already' }
-  /** The limit was changed concurrently since the user saw it, so nothing was written. */
+  /** Another client resized the semaphore after the snapshot was read, so nothing was written. */
   | { readonly kind: 'changed'; readonly resized: Resizing | undefined };
 
-/** A field manager that the operator does not mistake for the end of a hold. */
+/**
+ * The field manager for resizes. It has its own name so that the operator does not mistake a resize for the end of a
+ * hold.
+ */
 const RESIZER = 'leasehold-resize';
 
 /**
- * Finds a semaphore and the number of permits that its programs declare. Sends one GET. If entries declare different
- * numbers, also reads their sessions to find out which numbers belong to live processes.
+ * Reads a semaphore, and finds the number of permits that its applications declare. Sends one GET. If entries declare
+ * different numbers, also reads their sessions, to ignore the entries of dead processes.
  *
- * @param stated - the declared number, needed if the record does not show it or its entries disagree
+ * @param stated - the declared number; needed if the Lease does not show it, or if its entries disagree
  */
 export async function findSemaphore(
   casContext: Pick<CasContext, 'api'>,
@@ -115,8 +121,8 @@ export function hasPermits(
   const text = record?.lease.metadata.annotations?.[PERMITS_ANNOTATION];
   if (text === undefined || !record) return permits === stated;
   if (permits !== stated) return isSameResizing(record.resized, { limit: permits, stated });
-  // An unparsable resize annotation has no effect and must be removed. One that applies to another declared number is
-  // kept.
+  // The caller wants to undo the resize. An annotation that resizes a different declared number does not apply here,
+  // and is kept. An unparsable annotation must still be removed.
   return record.resized !== undefined && record.resized.stated !== stated;
 }
 
@@ -142,7 +148,7 @@ function write(
   return api.replace(annotated(record.lease, permits), limits);
 }
 
-/** Whether the record is not needed any more. */
+/** Whether the semaphore's Lease can be deleted: it has no holders or waiters, and no resize to store. */
 function shouldDelete(record: LockRecord | undefined, wanted: Resizing | undefined): boolean {
   if (!record || wanted) return false;
   return record.holders.length + record.queue.length + record.unreadableHolders.length === 0;

@@ -41,7 +41,10 @@ export type TryPermitOptions = Pick<PermitOptions, 'permits' | 'signal' | 'atMos
  */
 export class Semaphore {
   readonly name: string;
-  /** The number of permits that this program declares. All programs must declare the same number. */
+  /**
+   * The total number of permits, as passed to `semaphore()`. All programs that use the semaphore must declare the same
+   * number.
+   */
   readonly permits: number;
   readonly #resize: (permits: number) => Promise<void>;
   readonly #backend: LockBackend;

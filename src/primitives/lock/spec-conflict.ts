@@ -4,15 +4,18 @@ import { contradicts } from '../../protocol/mode.ts';
 import { parseRecord, type LockRecord } from '../../protocol/record.ts';
 import type { LockTarget } from './context.ts';
 
-/** Whether an entry of a living process uses this name for something else, such as a semaphore of another size. */
+/**
+ * Whether a holder or waiter that is not known to be dead uses this Lease differently, for example as a semaphore with
+ * another number of permits.
+ */
 export function hasConflictingSpec({ spec, context }: LockTarget, record: LockRecord): boolean {
   return conflictingEntries(record, spec, context.deaths.isDead).length > 0;
 }
 
 /**
- * Throws `PERMITS_DISAGREE` if a conflicting entry belongs to a live session. The entry of a dead process, for example
- * from before a rolling update, is ignored, because the caller can wait until it expires. The record is read again
- * before throwing, because the entry may have been removed meanwhile.
+ * Throws `PERMITS_DISAGREE` if a live process uses this Lease with another number of permits, or as another kind of
+ * lock. Ignores the entries of dead processes, such as those from before a rolling update, because they will expire.
+ * Reads the Lease again before throwing, in case the entry was removed meanwhile.
  */
 export async function checkNoConflictingSpec(
   { spec, context, name, view }: LockTarget,

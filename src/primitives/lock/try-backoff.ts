@@ -8,11 +8,14 @@ import type { LockTarget } from './context.ts';
 const INITIAL_BACKOFF_MS = 20;
 const MAX_BACKOFF_MS = 1_000;
 
-/** The backoff of `tryAcquire`. Retries only while the record keeps changing, and fails immediately on other errors. */
+/**
+ * The backoff of `tryAcquire()`. Retries a write only if the Lease has changed meanwhile, and fails immediately on
+ * other errors.
+ */
 export class TryBackoff implements Backoff {
   /**
-   * Whether the guard denied a write because it does not yet see that the holders are dead. The lock then counts as
-   * taken.
+   * Whether the guard (admission policy) denied a write because it does not yet see that the holders are dead.
+   * `tryAcquire()` then reports the lock as taken.
    */
   isDeniedByGuard = false;
   readonly #target: LockTarget;
@@ -24,7 +27,7 @@ export class TryBackoff implements Backoff {
     this.#target = target;
   }
 
-  /** Call this before each decision. Throws if a write got no response and the record is unchanged. */
+  /** Throws if the last write got no response and the Lease has not changed since. Call it before each try. */
   checkProgress(): void {
     const { view, name } = this.#target;
     if (this.#unconfirmedWrite && view.version === this.#lastVersion) {
@@ -50,6 +53,6 @@ export class TryBackoff implements Backoff {
   }
 
   reset(): void {
-    // Nothing to reset: each instance is used for one `tryAcquire`.
+    // Nothing to reset: each instance is used for one `tryAcquire()` call.
   }
 }

@@ -18,8 +18,8 @@ import { TryBackoff } from './try-backoff.ts';
 import { create, directGrant, writeSettlement } from './writes.ts';
 
 /**
- * The round limit for an exclusive lock. Each round removes the entries that are proven dead, so needing more rounds
- * means that the lock is contended.
+ * How many times `tryAcquire()` tries to take an exclusive lock. Each try removes all entries that are proven dead, so
+ * if these tries fail, live processes are competing for the lock.
  */
 const MAX_ROUNDS = 4;
 
@@ -39,7 +39,8 @@ export async function tryOnce(
   if (!session) throw aborted();
   const attempt = session.newAttempt(target.name.lease, data);
   onAttempt(attempt);
-  // Shared locks and semaphores have no round limit, because conflicts do not mean that there is no capacity.
+  // For shared locks and semaphores, retry without a limit. A conflict with another process does not mean that the lock
+  // is unavailable.
   const maxRounds = target.spec.mode === 'exclusive' ? MAX_ROUNDS : Number.POSITIVE_INFINITY;
   try {
     for (let round = 0; round < maxRounds && !signal?.aborted; round += 1) {
@@ -47,8 +48,8 @@ export async function tryOnce(
       if (found === 'taken') break;
       if (found === 'again') continue;
       if (session.valid) return found;
-      // The lock was granted, but the session is lost. The entry stays until others detect that, unless the session was
-      // deleted.
+      // The lock was granted, but the session is lost. If the session was deleted, release the lock. Otherwise the
+      // entry stays until other processes find the session dead.
       attempt.leave();
       if (session.isDeleted) await release(target, attempt);
       return undefined;
@@ -85,10 +86,15 @@ async function createOnce(target: LockTarget, attempt: Attempt): Promise<Grant |
   return undefined;
 }
 
-/** `again` if the lock may be free now: it was released meanwhile, or its holders were dead. */
+/**
+ * The result of one try. `again` means that the lock may be free now, because it was released or its holders were dead.
+ */
 type RoundResult = Grant | 'again' | 'taken';
 
-/** Joins the current holders if the mode allows it, or removes dead entries. */
+/**
+ * Handles a lock whose Lease exists: adds this attempt to the holders if the mode allows it, and otherwise removes dead
+ * entries.
+ */
 async function contend(
   target: LockTarget,
   attempt: Attempt,
@@ -105,7 +111,7 @@ async function contend(
   const decide = async (lease: Lease | undefined): Promise<Decision<RoundResult>> => {
     backoff.checkProgress();
     const grant = granted();
-    // Try again instead of reporting `taken`: losing a race does not mean that there is no capacity.
+    // Return `again` and not `taken`: the lock may be available now, even if another process wrote first.
     if (grant || !lease || hasSettled || signal?.aborted) return { result: grant ?? 'again' };
     const record = parseRecord(lease);
     const joining = directGrant(target, attempt, record);
@@ -115,14 +121,15 @@ async function contend(
         if (outcome.kind === 'unknown' && outcome.sent) attempt.doubtful = true;
         return outcome;
       };
-      // Check the result, because the new entry may already have been removed.
+      // After the write, check that this attempt is a holder, because another process may already have removed the new
+      // entry.
       return { write, done: () => granted() ?? 'again' };
     }
     if (await isHeldByLiveHolders(target, record, signal)) return { result: 'taken' };
     const settlement = settle(record, context.deaths.isDead, attempt.id);
     if (settlement.action === 'none') return { result: 'taken' };
     hasSettled = true;
-    // If the settlement grants an exclusive lock to a live waiter, the lock is taken.
+    // Removing the dead holders may grant the lock to a waiter. For an exclusive lock, that means it is taken.
     const result = settlement.action === 'delete' || spec.mode !== 'exclusive' ? 'again' : 'taken';
     return { write: () => writeSettlement(target, record, settlement), done: () => result };
   };
@@ -138,7 +145,10 @@ async function contend(
   }
 }
 
-/** Whether live holders have the lock. If not, also checks which waiters are dead, for the next settlement. */
+/**
+ * Whether the holders of the lock are alive. If not, also finds the dead waiters, so that the next write can remove
+ * them too.
+ */
 async function isHeldByLiveHolders(
   target: LockTarget,
   record: LockRecord,
@@ -178,9 +188,9 @@ async function giveUp(target: LockTarget, attempt: Attempt): Promise<void> {
 const REMOVE_TIMEOUT_MS = 60_000;
 
 /**
- * Removes the entries of dead processes from a lock. Waiters normally do this, but a lock that is only held in shared
- * mode has no waiters. Sends one GET for the lock, one for the session of each other holder, and one write if any is
- * dead.
+ * Removes the entries of dead processes from a lock. Waiters normally do this, but a lock that is only used in shared
+ * mode has no waiters. Sends one GET for the lock, one GET for the session of each other holder, and one write if a
+ * holder is dead.
  */
 export async function removeDead(
   context: LockContext,

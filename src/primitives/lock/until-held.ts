@@ -18,9 +18,12 @@ import type { AcquireOptions } from './lock.ts';
 /** A caller that gives up waits at most this long for the API server to confirm that its entry is gone. */
 const LEAVE_MS = 250;
 
-/** The async context of a call. It is dropped once the lock is granted, because a hold may last for years. */
+/**
+ * The async context of a call that waits for a lock. It is dropped when the lock is granted, so that a long hold does
+ * not keep the context in memory.
+ */
 class CallContext {
-  // `AsyncLocalStorage.snapshot` would do the same, but is 50 times slower.
+  // `AsyncLocalStorage.snapshot()` would also capture the context, but is 50 times slower than an `AsyncResource`.
   #resource: AsyncResource | undefined = new AsyncResource('leasehold');
 
   run<T>(task: () => T): T {
@@ -32,7 +35,7 @@ class CallContext {
   }
 }
 
-/** A caller of this process that wants a lock. */
+/** A call in this process that wants a lock. */
 export interface Caller {
   /** The caller's metadata, encoded as in the record; see `protocol/metadata`. */
   readonly data: string | undefined;
@@ -56,20 +59,25 @@ export function currentCaller(
 }
 
 /**
- * Cancels a wait. If the process must leave the record's queue as a result, returns a promise that resolves when it has
+ * Cancels a wait. If the process has to leave the lock's queue as a result, returns a promise that resolves when it has
  * left.
  */
 export type CancelWait = () => Promise<unknown> | undefined;
 
-/** Whether a wait ends when it is found in a deadlock; see `docs/deadlocks.md`. */
+/** Whether a wait fails with `DEADLOCK` if it is part of a deadlock; see `docs/deadlocks.md`. */
 export type DetectDeadlock =
   | boolean
   | {
-      /** Holds that are kept until the wait ends, besides those of the `run` calls around it. */
+      /**
+       * Locks that the caller keeps until the wait ends. Locks of enclosing `run()` calls are included automatically.
+       */
       readonly holding: readonly (Held | HeldAll)[];
     };
 
-/** The holds that a caller has while it waits, and whether it keeps them until the wait ends. */
+/**
+ * The locks that a caller holds while it waits for another lock. `kind` says whether the caller keeps them until the
+ * wait ends.
+ */
 export interface KeptHolds {
   readonly kind: WaitKind;
   readonly holds: readonly Hold[];
@@ -79,7 +87,7 @@ export interface KeptHolds {
 export interface LockBackend {
   readonly deps: Deps;
   readonly tasks: TaskTracker;
-  /** Returns the granter of the lock, creating it if necessary. */
+  /** Returns the object that grants this lock to the callers in this process, and creates it if necessary. */
   granter(): Granter;
   requestRelease(reason: string | undefined): Promise<number>;
   status(options: StatusOptions): Promise<Status>;
@@ -91,13 +99,13 @@ export interface Granter {
   readonly grantedBy: string;
   /** Waits for the lock. Returns a function that cancels the wait. */
   wait(caller: Caller, resolve: (held: Held) => void, reject: (error: unknown) => void): CancelWait;
-  /** One try without waiting for other processes. */
+  /** Tries once to acquire the lock, without waiting for other processes. */
   tryAcquire(caller: Caller, signal: AbortSignal | undefined): Promise<Held | undefined>;
   /** The error that has prevented a grant since `moment`, if any. */
   errorSince(moment: number): LeaseholdError | undefined;
-  /** Describes the holder, for error messages. Undefined if this process does not know it. */
+  /** Describes the current holder, for error messages. Undefined if this process does not know the holder. */
   heldBy(): string | undefined;
-  /** Scans for deadlocks while a caller that has other holds waits. `refuse` is never called synchronously. */
+  /** Scans for deadlocks while a caller waits for this lock and holds others. `fail` is never called synchronously. */
   watchDeadlocks?(
     kept: readonly KeptHolds[],
     fail: (error: LeaseholdError) => void,
@@ -112,15 +120,16 @@ interface AcquireRequest {
   readonly what: string;
   /** The number of semaphore permits to take. */
   readonly weight?: number;
-  /** Returns the hold of an enclosing `run` call, if the caller shares it. */
+  /** Returns the hold of an enclosing `run()` call, if this call is reentrant and shares that hold. */
   readonly outer?: () => Held | undefined;
-  /** Holds that the same call has already acquired, and releases if it fails. */
+  /** The locks that the same `lockAll()` call has already acquired. It releases them if this acquisition fails. */
   readonly acquired?: readonly Held[];
 }
 
 /**
- * Waits until the caller holds the lock or gives up. The promise rejects only after the process has left the queue.
- * Otherwise the program could exit after the error and still be granted the lock, which would block it for a TTL.
+ * Waits until the caller holds the lock or gives up. The promise rejects only after the process has left the queue, or
+ * after `LEAVE_MS`. Otherwise the process could exit while it is still queued, be granted the lock, and block the lock
+ * for a TTL.
  *
  * @throws LeaseholdError synchronously, if the options are invalid or the call would wait for itself
  */
@@ -173,11 +182,12 @@ export function untilHeld(
     signal?.addEventListener('abort', onAbort, { once: true });
     if (limit !== undefined) cancelTimer = clock.schedule(limit, onTimeout);
     if (kept.length > 0) watch = granter.watchDeadlocks?.(kept, fail);
-    // This must be the last step, because a closed client rejects synchronously.
+    // Call `wait()` last. If the client is closed, it rejects synchronously, and the timer and listeners must already
+    // exist to be cleaned up.
     leave = granter.wait(
       caller,
       (hold) => {
-        // A listener of the event `acquired` may have aborted the wait.
+        // A listener for the `acquired` event may have aborted the wait. In that case, release the lock again.
         if (isSettled) {
           soon(() => void hold.release());
           return;
@@ -214,7 +224,10 @@ export async function tryHold(
   throw aborted(request.what, signal);
 }
 
-/** Validates the options and describes the current call. If `outer` is defined, the call shares that hold. */
+/**
+ * Validates the options and captures the current caller. For a reentrant call, also returns the enclosing hold as
+ * `outer`.
+ */
 function prepareCall(
   { deps }: LockBackend,
   options: WaitOptions,
@@ -260,6 +273,7 @@ function holdsOf(held: readonly (Held | HeldAll)[]): readonly Hold[] {
     one instanceof HoldAll ? one.holds : [one],
   );
   const holds = [...new Set(each)].filter((one) => one instanceof Hold);
-  // Skip released holds: code that a `run` call has started may outlive that call.
+  // Skip released holds. A background task that was started inside `run()` still sees its hold after `run()` has
+  // returned.
   return holds.filter(({ attempt }) => attempt !== undefined);
 }

@@ -11,27 +11,36 @@ import type { AttemptPosition } from './attempt-position.ts';
 /** The number of entries at the head of the queue whose sessions are watched, in addition to the holders. */
 const OBSERVED_WAITERS = 3;
 /**
- * Sessions are watched only after the holders have been unchanged for this long, because a lock that changes hands has
- * no dead holder. Each queue position adds the same delay.
+ * A waiter watches the holders' sessions only after the holders have been unchanged for this long. A lock that keeps
+ * changing hands has no dead holder. The delay is multiplied by the waiter's position in the queue.
  */
 const OBSERVE_AFTER_MS = 1_000;
-/** The first waiter settles immediately. The others are fallbacks, staggered by this delay per queue position. */
+/**
+ * When the lock can be granted, the first waiter writes the grant immediately. The other waiters are fallbacks, and
+ * wait this long per queue position.
+ */
 const SETTLE_STAGGER_MS = 20;
 const MAX_SETTLE_STAGGER_MS = 500;
-/** The interval between challenges doubles up to this many TTLs. */
+/**
+ * A waiter periodically asks a holder to confirm its entry (a challenge). The interval doubles each time, up to this
+ * many TTLs.
+ */
 const MAX_CHALLENGE_TTLS = 64;
 
 type WaitingPosition = AttemptPosition & { kind: 'absent' | 'waiting' };
 
 /**
- * The duties of a waiter: watches the sessions ahead of it, decides when the record must be settled, and challenges a
- * live holder that may not know that it holds the lock.
+ * Monitors a lock for one waiter. Watches the sessions of the holders and of the first waiters, and decides when to
+ * remove dead entries and grant the lock. Also asks live holders to confirm that they still hold the lock.
  */
 export class WaitMonitor {
   readonly #target: LockTarget;
   readonly #attempt: Attempt;
   readonly #followed: FollowedSessions;
-  /** For each holder: when it was first seen, when it was last challenged, and the delay until the next challenge. */
+  /**
+   * The schedule for asking each holder to confirm its entry: when the holder was first seen, when it was last asked,
+   * and the delay until the next request.
+   */
   readonly #challenges = new Map<string, { since: number; challenged?: number; wait: number }>();
   readonly #longWait: LongWaitReporter;
   #changed = false;
@@ -78,13 +87,17 @@ export class WaitMonitor {
     this.#follow(found.record, index);
     // Wait at least 1 ms, because a delay below the clock's precision would never elapse.
     this.#scheduleCheck(this.#now + Math.max(1, this.#longWait.check(found.record)));
-    // Waiters ahead of us challenge first. Count only live ones, because a restore may have brought back stale entries.
+    // Waiters earlier in the queue ask the holders for confirmation first. Count only live waiters, because an etcd
+    // restore may have brought back dead ones.
     const { isDead } = this.#target.context.deaths;
     const living = found.record.queue.slice(0, index).filter((entry) => !isDead(entry));
     this.#challenge(found.record, living.length);
   }
 
-  /** Returns the settlement to write now, if a holder is dead or abandoned, or capacity is free. */
+  /**
+   * Returns the write that removes dead entries and grants the lock, if this waiter should send it now. A write is
+   * needed if a holder is dead or abandoned, or if a waiter can be granted the lock.
+   */
   dueSettlement(found: WaitingPosition): RecordChange | undefined {
     const settlement = this.#settlement(found.record);
     if (!settlement) {
@@ -105,7 +118,7 @@ export class WaitMonitor {
     const settlement = settle(record, isDead);
     if (settlement.action === 'none') return undefined;
     const freed = record.holders.length === 0 || record.holders.some(isDead);
-    // Dead waiters alone do not justify a write: they are removed with the next grant.
+    // Do not write only to remove dead waiters. The next grant removes them.
     const grants = settlement.action === 'write' && settlement.granted.length > 0;
     return settlement.action === 'delete' || freed || grants ? settlement : undefined;
   }
@@ -119,7 +132,8 @@ export class WaitMonitor {
     const cappedDelay = Math.min(delay, ttl / 2);
     const from = history.update(record, this.#now) + cappedDelay;
     if (this.#now < from) this.#scheduleCheck(from);
-    // Track each holder separately, because the set of holders of a busy semaphore never stays the same for long.
+    // Apply the delay to each holder separately. The holders of a busy semaphore keep changing, so a dead one would
+    // otherwise never be watched.
     const holders = record.holders.filter(
       ({ id }) => this.#now >= history.sinceOf(id) + cappedDelay,
     );
@@ -138,8 +152,8 @@ export class WaitMonitor {
   }
 
   /**
-   * Challenges live holders, which may not know that they hold the lock if an etcd restore or a manual edit brought
-   * their entry back.
+   * Challenges live holders: asks them to confirm their entries. An etcd restore or a manual edit may have brought back
+   * an entry that its owner has already released.
    */
   #challenge(record: LockRecord, index: number): void {
     const { deaths, deps } = this.#target.context;
@@ -147,20 +161,21 @@ export class WaitMonitor {
     const challengedAt = ({ id }: Entry): number => this.#challenges.get(id)?.challenged ?? -1;
     for (const entry of [...record.holders].sort((a, b) => challengedAt(a) - challengedAt(b))) {
       if (deaths.isDead(entry) || entry.version > FORMAT_VERSION) continue;
-      // The holder is dead and in its lock-delay, so it cannot respond to a challenge.
+      // Skip a dead holder whose lock-delay is still running, because it cannot confirm its entry.
       if (deaths.delayLeft(entry) > 0) continue;
       if (entry.session === this.#attempt.session.name) continue;
       const ttl = entry.ttl * 1_000;
       const challenge = this.#challenges.get(entry.id) ?? { since: this.#now, wait: 2 * ttl };
       this.#challenges.set(entry.id, challenge);
-      // Recomputed on each check, because waiters ahead of us may have left.
+      // Compute the due time on each check, because it depends on the queue position, which may have changed.
       const dueSettlement =
         (challenge.challenged ?? challenge.since) + challenge.wait * (1 + index);
       if (this.#now < dueSettlement) {
         this.#scheduleCheck(dueSettlement);
         continue;
       }
-      // A session can hold only one challenge, so postpone the next one until the first has been processed.
+      // A session's Lease can store only one challenge (a request to confirm an entry). Postpone a second challenge
+      // until the session has processed the first.
       if (challenged.has(entry.session)) {
         this.#scheduleCheck(this.#now + ttl);
         continue;
@@ -210,8 +225,8 @@ class HolderHistory {
 const histories = new WeakMap<LeaseView, HolderHistory>();
 
 /**
- * Returns the holder history of the lock behind this view. It outlives attempts, so that many short waits add up to a
- * long one.
+ * Returns the `HolderHistory` of a lock. All attempts on the lock share it, so that a series of short waits can still
+ * detect a dead holder.
  */
 function holderHistoryOf(view: LeaseView): HolderHistory {
   let history = histories.get(view);

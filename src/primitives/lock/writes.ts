@@ -15,7 +15,7 @@ import type { Attempt, Grant, LockTarget } from './context.ts';
 /** A CREATE of the lock that was rejected, or whose outcome is unknown. */
 export interface CreateFailure {
   readonly failure: Failure;
-  /** The value of `view.changes` when the CREATE was sent. */
+  /** The change counter of the `LeaseView` when the CREATE was sent. It shows whether the cache was updated since. */
   readonly changes: number;
 }
 
@@ -49,7 +49,7 @@ export function directGrant(
   attempt: Attempt,
   record: LockRecord,
 ): RecordChange | undefined {
-  // The guard does not allow overtaking a queue entry, even one that cannot be parsed.
+  // Do not skip the queue if it has an unparsable entry, because the guard (admission policy) would deny the write.
   if (target.spec.mode === 'exclusive' || record.unreadableQueue.length > 0) return undefined;
   const { deaths, deps } = target.context;
   const since = microTime(deps.clock.wall());
@@ -76,7 +76,10 @@ export function join(
   });
 }
 
-/** Leaves the queue. Never touches the holders, as the attempt may be granted the lock meanwhile. */
+/**
+ * Removes the attempt from the queue. Never removes a holder entry, because the attempt may have been granted the lock
+ * meanwhile.
+ */
 export async function leaveQueue(
   { context, name, view }: LockTarget,
   attempt: Attempt,
@@ -126,7 +129,7 @@ export async function settleNow(
   return outcome;
 }
 
-/** Writes a settlement by compare-and-swap, and updates the view from the response. */
+/** Writes the result of `settle()` to the lock's Lease by compare-and-swap, and updates the cache from the response. */
 export async function writeSettlement(
   target: LockTarget,
   record: LockRecord,

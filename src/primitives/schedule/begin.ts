@@ -14,7 +14,10 @@ import { withRun, withoutRun } from '../../protocol/schedule-writes.ts';
 import { isConflict, isMissing, type LeaseOutcome } from '../../kube/outcome.ts';
 import type { Attempt, Session } from '../../session/session.ts';
 
-/** The same scale as for locks. It leaves room for a future version to issue several tokens per grant. */
+/**
+ * A fencing token is a resourceVersion times this factor, as for locks. The gaps let a future version issue several
+ * tokens per run.
+ */
 const FENCE_SCALE = 65_536n;
 
 /** The result of an attempt to begin a run. */
@@ -51,12 +54,12 @@ export async function tryStartRun(
   const record = await readSchedule(target, signal);
   if (!record) return AGAIN;
   if (record.isNewer) return { kind: 'taken' };
-  // Read the time only now, because the response may have corrected the clock.
+  // Read the time after `readSchedule()`, because the API server's response may have corrected the job's clock.
   const pendingRun = choose(record, clock.now());
   if (!pendingRun) return { kind: 'taken' };
   if (!isDue(target, pendingRun)) return AGAIN;
-  // Check the pause only for a first scheduled try. Retries have their own check, and a manual trigger runs even while
-  // the job is paused.
+  // Check whether the job is paused only for the first try of a scheduled tick. Retries check that elsewhere, and a
+  // manually triggered run starts even while the job is paused.
   const isScheduledTick = pendingRun.tryNumber === 1 && pendingRun.request === undefined;
   if (isScheduledTick && isSkipped(record, pendingRun.tick)) return { kind: 'paused' };
   if (record.run && !(await isOver(target, record.run, signal))) {
@@ -77,7 +80,7 @@ function isDue({ clock, ticks }: ScheduleTarget, { tick, until }: PendingRun): b
   return tick <= now && now <= until && (ticks.latest(now) ?? -Infinity) <= tick;
 }
 
-/** Whether the process of the run is dead or has stopped it, although the record still names the run. */
+/** Whether a run that the job's Lease still lists has in fact ended, because its process is dead or has stopped it. */
 async function isOver(
   target: ScheduleTarget,
   run: RunEntry,
@@ -92,12 +95,13 @@ async function isOver(
 }
 
 /**
- * Whether the run has been in the record for longer than it may last. If so, no process is executing it, even if its
- * session is alive: an edit or an etcd restore has brought it back.
+ * Whether the job's Lease has listed the run for longer than its time limit. If so, no process is executing the run,
+ * even if its session is alive. A manual edit or an etcd restore can bring back such a run.
  */
 function isOverdue({ observation, context }: ScheduleTarget, run: RunEntry): boolean {
   const now = context.deps.clock.now();
-  // The owner started its timer before we first saw the run, but its clock may be slower by up to the margin.
+  // The process that owns the run started its timer before this process first saw the run. But its clock may run slower
+  // by up to the fraction `MARGIN`, so wait that much longer.
   return now - observation.observe(run.id, now) > (run.atMost + GRACE_MS) / (1 - MARGIN);
 }
 
@@ -106,7 +110,10 @@ export interface StartedRun {
   readonly attempt: Attempt;
   readonly run: RunEntry;
   readonly record: ScheduleRecord;
-  /** The last time at which the record is known not to have listed the run, on the monotonic clock. */
+  /**
+   * The start of the run's time limit, on the monotonic clock. It is the last moment at which the job's Lease certainly
+   * did not list the run.
+   */
   readonly sentAt: number;
 }
 
@@ -169,9 +176,10 @@ async function writeRunStart(
           break;
         }
         entered = found;
-        // The record has not changed, so no write was stored before this read.
+        // The Lease is unchanged, so no write of this run was stored before the read. The time limit can start at that
+        // read.
         if (!entered && read.kind === 'done') sentAt = readAt;
-        // If a write conflicts although the record has not changed, its outcome is unknown, too.
+        // Back off before the next try, unless the write conflicted and the read succeeded.
         const isUnclear = read.kind !== 'done' || !isConflict(outcome);
         if (!entered && isUnclear) {
           await target.retryPolicy.wait(read.kind === 'done' ? outcome : read, 'write', signal);
@@ -183,7 +191,8 @@ async function writeRunStart(
       }
     }
     if (entered) target.retryPolicy.reset();
-    // The run must not start any more. Another process or session may begin it again.
+    // Do not start the run if its time limit has already passed, the caller has aborted, or the session is lost.
+    // Another process or session may start it instead.
     const isOver = deps.clock.now() - sentAt >= run.atMost;
     if (signal.aborted || !session.valid || isOver) entered = undefined;
   } finally {
@@ -215,8 +224,9 @@ function outcomeOfWrite(
 }
 
 /**
- * Rolls back the start of a run whose write has an unknown outcome. Writes the previous record again, so that the
- * earlier write either conflicts or is undone, and other processes can run the tick. Sends a GET and a PUT.
+ * Rolls back the start of a run that may have been stored, so that other processes can run the tick. Writes the
+ * previous state again. That undoes the start if it was stored, and makes it conflict if it is still in flight. Sends a
+ * GET and a PUT.
  *
  * @param before - the record before the run
  * @returns whether the run can no longer start; never rejects
@@ -242,7 +252,8 @@ async function rollBack(
     });
     return isRolledBack ?? false;
   } catch {
-    // The write was rejected or the record was edited. The caller then marks the attempt as abandoned instead.
+    // The rollback failed, because the write was rejected or the Lease was edited. The caller then marks the attempt as
+    // abandoned.
     return false;
   }
 }

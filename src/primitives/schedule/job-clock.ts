@@ -1,13 +1,16 @@
 import type { Clock } from '../../util/clock.ts';
 
-/** The server's time is in whole seconds, and the clocks of API servers differ a little. */
+/**
+ * The tolerated difference between the local clock and the API server's clock. The server reports only whole seconds,
+ * and the clocks of different API servers differ a little.
+ */
 const TOLERANCE_MS = 2_000;
 const WHOLE_SECOND_MS = 1_000;
 
 /**
- * The clock of schedules. It is the clock of this machine if that agrees with the API server's within two seconds, and
- * the API server's clock otherwise. So a machine whose clock is wrong or changes runs no job too early, and does not
- * keep others from running it.
+ * The clock for scheduled jobs. It uses the local clock if that is within two seconds of the API server's clock, and
+ * otherwise the API server's clock. So a machine with a wrong clock neither runs a job too early nor keeps other
+ * processes from running it.
  */
 export class JobClock {
   readonly #clock: Clock;
@@ -26,8 +29,9 @@ export class JobClock {
   }
 
   /**
-   * Whether the machine's wall clock has jumped since the last response from the API server. The new time is not used
-   * yet, but it may be correct: after a virtual machine was paused, only the jump shows how much time has passed.
+   * Whether the local wall clock has jumped since the last response from the API server. `now()` ignores a jump until
+   * the next response. But the jump may be correct, for example after a virtual machine was paused, so the caller
+   * should send a request.
    */
   get hasJumped(): boolean {
     return this.#jump(this.#clock.wall()) !== 0;
@@ -43,12 +47,14 @@ export class JobClock {
     const before = this.#clock.now();
     const wall = this.#clock.wall();
     const now = this.#clock.now();
-    // The process was paused between these clock readings, so they cannot be compared.
+    // Skip the update if the process was paused between these clock readings, because they no longer describe the same
+    // moment.
     if (now - before > TOLERANCE_MS) return;
     const ahead = serverTime - wall;
     const behind = serverTime + WHOLE_SECOND_MS - (wall - (now - sentAt));
-    // The response may have been slow, so it only bounds the offset to a range. Keep the previous offset if it is in
-    // that range. Otherwise each response would set the clock back to the start of the server's second.
+    // The server's time is truncated to seconds and the response may have been slow, so the true offset lies between
+    // `ahead` and `behind`. Keep the previous offset if it is in that range. Otherwise each response would set this
+    // clock back by up to a second.
     const isWrong = ahead > TOLERANCE_MS || behind < -TOLERANCE_MS;
     this.#offset = isWrong ? Math.min(behind, Math.max(ahead, this.now() - wall)) : 0;
     this.#wallOffset = wall - now;

@@ -18,7 +18,10 @@ import { readSchedule, type ScheduleTarget } from './target.ts';
 import type { ScheduledRun } from './live-run.ts';
 import { perform } from './perform.ts';
 
-/** The maximum jitter after a tick. With it, most processes find the tick already taken and need not write. */
+/**
+ * The maximum random delay before a process tries to start a due run. With this jitter, most processes see that the run
+ * has already started, and need not write.
+ */
 const JITTER_MS = 100;
 /** The minimum delay when the API server's clock shows that it is too early to run. */
 const CLOCK_PAUSE_MS = 500;
@@ -26,8 +29,8 @@ const CLOCK_PAUSE_MS = 500;
 const MAX_SLEEP_MS = 60_000;
 
 /**
- * Runs a job at each tick, unless another process does. Between ticks it starts the extra runs that the record calls
- * for: retries of a failed run, and manually triggered runs.
+ * Runs a job at each scheduled time (tick), unless another process does. Between ticks, it starts retries of failed
+ * runs and manually triggered runs.
  */
 export class JobLoop {
   readonly #target: ScheduleTarget;
@@ -63,23 +66,29 @@ export class JobLoop {
     }
   }
 
-  /** Returns the time up to which ticks count as already handled when this process starts. */
+  /** Returns the time after which this newly started process handles ticks. It ignores all earlier ticks. */
   async #initialTick(): Promise<number> {
     const record = await readSchedule(this.#target, this.#stop);
     const now = this.#target.clock.now();
     if (!record) return now;
-    // Nothing was missed before the schedule was created.
+    // If the job has never run, start from the creation of its Lease. Earlier ticks do not count as missed.
     const createdAt = Date.parse(record.lease.metadata.creationTimestamp ?? '');
     const handled = lastTick(record) ?? (Number.isNaN(createdAt) ? now : createdAt);
-    // Skip ticks that passed while no process was running, so that not every starting process reports them as missed.
+    // With `catchUp: 'skip'`, ignore ticks that are too old to run. Otherwise every process would report them as missed
+    // at startup.
     return this.#target.plan.catchUp === 'skip' ? Math.max(handled, now - LATE_MS) : handled;
   }
 
-  /** @returns the last tick that has been handled, or undefined if the caller should check again */
+  /**
+   * Runs or skips a tick that is due.
+   *
+   * @returns the last tick that has been handled, or undefined if the caller should check again
+   */
   async #handle(due: number): Promise<number | undefined> {
     const { plan } = this.#target;
     if (this.#isLate(due)) {
-      // Another process may have run it in time, or our clock was wrong.
+      // Read the Lease before reporting the tick as missed. Another process may have run the tick in time, or the local
+      // clock may be wrong.
       const record = await readSchedule(this.#target, this.#stop);
       if (!this.#isLate(due)) return undefined;
       if (record && due > (lastTick(record) ?? -Infinity)) this.#reportMissed(due, 'late');
@@ -110,7 +119,9 @@ export class JobLoop {
     }
   }
 
-  /** Like {@link #handle}, for a retry or a triggered run. */
+  /**
+   * Tries to start a retry or a manually triggered run. Returns the last tick that has been handled, if a run started.
+   */
   async #runExtra(): Promise<number | undefined> {
     const choose = (record: ScheduleRecord, now: number) => this.#extraIn(record, now);
     const result = await tryStartRun(this.#target, choose, this.#stop);
@@ -132,7 +143,7 @@ export class JobLoop {
       const isOver = extra && (now > extra.until || (ticks.latest(now) ?? -Infinity) > extra.tick);
       return isOver ? undefined : extra;
     } catch {
-      // The next read reports the error.
+      // Ignore a cached Lease that cannot be parsed. The next `readSchedule()` throws the error.
       return undefined;
     }
   }
@@ -143,7 +154,10 @@ export class JobLoop {
     return requestedRun(record, plan, now) ?? nextTry(record, plan);
   }
 
-  /** Runs the work. A tick that became due during the run counts as missed, as it does in the other processes. */
+  /**
+   * Runs the work, and returns the last tick that has been handled. A tick that became due during the run counts as
+   * missed, unless `catchUp` is `last`.
+   */
   async #perform(begun: StartedRun): Promise<number> {
     const { ticks, clock, plan } = this.#target;
     const { tick } = begun.run;
@@ -160,8 +174,8 @@ export class JobLoop {
   }
 
   /**
-   * Sleeps until the tick. Wakes early if the wall clock jumps, which may change the next tick, or if the record calls
-   * for an extra run.
+   * Sleeps until the tick. Wakes early if a retry or a triggered run becomes due, or if the wall clock jumps, which may
+   * change the next tick.
    */
   async #sleepUntil(tick: number | undefined): Promise<void> {
     const { clock } = this.#target;
@@ -179,8 +193,8 @@ export class JobLoop {
   }
 
   /**
-   * Waits until the run ends, but not past the next tick. Waits at most one TTL, after which the run's process may be
-   * proven dead.
+   * Waits for a run that is in progress to end, but not past the next tick. Waits at most one TTL, so that the caller
+   * can check again whether the run's process has died.
    */
   async #whileRunning({ id, ttl }: RunEntry): Promise<void> {
     const { view, ticks, clock } = this.#target;
@@ -206,15 +220,17 @@ export class JobLoop {
   }
 
   /**
-   * Sleeps for at least `CLOCK_PAUSE_MS`. Each response can set a fast clock back by up to a second, so shorter sleeps
-   * would keep repeating.
+   * Sleeps for `delay`, but at least for `CLOCK_PAUSE_MS`. If the local clock is fast, each API response can set the
+   * job's clock back by up to a second. With shorter sleeps, the loop would repeatedly wake up too early.
    */
   #pauseAtLeast(delay: number): Promise<void> {
     const { clock } = this.#target.context.deps;
     return pause(clock, Math.max(CLOCK_PAUSE_MS, delay), this.#stop);
   }
 
-  /** Reports a tick that is not run. No `reason` means that the job is paused. */
+  /**
+   * Emits an event for a tick that is skipped. `reason` is undefined if the tick is skipped because the job is paused.
+   */
   #reportMissed(due: number, reason?: 'late' | 'running'): void {
     const { name, context } = this.#target;
     const tick = { schedule: name.original, tick: new Date(due).toISOString() };

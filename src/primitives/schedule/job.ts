@@ -20,7 +20,10 @@ import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import { JobClock } from './job-clock.ts';
 import { planOf, type OnceOptions } from './options.ts';
 
-/** How long an update of the schedule is retried after the first read. `close()` waits for it. */
+/**
+ * How long `pause()`, `resume()` and `trigger()` retry their write after they have read the job's Lease. `close()`
+ * waits for these retries.
+ */
 const UPDATE_TIMEOUT_MS = 10_000;
 
 export interface RunOptions {
@@ -48,7 +51,8 @@ interface JobClient {
 }
 
 /**
- * A job with a schedule. At each tick one of all processes runs it. Create it with `Leasehold.job`.
+ * A job with a schedule. At each scheduled time (tick), only one of the processes runs it. Create it with
+ * `Leasehold.job`.
  */
 export class ScheduledJob {
   readonly name: string;
@@ -202,7 +206,8 @@ export class ScheduledJob {
     const choose = (record: ScheduleRecord, now: number): PendingRun | undefined => {
       const due = ticks.latest(now);
       const first = due === undefined ? undefined : firstTry(record, plan, due, now);
-      // The caller controls the timing, so neither the deadline for a late start nor the retry backoff applies.
+      // An external scheduler decides when `tryRun()` is called. So a tick is never too late to start, and a retry has
+      // no backoff.
       return first ? { ...first, until: Infinity } : nextTry(record, { ...plan, backoff: 0 });
     };
     for (;;) {

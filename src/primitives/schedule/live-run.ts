@@ -16,7 +16,7 @@ export interface ScheduledRun {
   readonly tick: Date;
   /** The fencing token. It grows with every run of this job. Use it like {@link Held.fence}. */
   readonly fence: bigint;
-  /** 1 for the first try of this tick, 2 for the first of its `retries`. */
+  /** The number of this try for the tick: 1 for the first try, 2 for the first retry, and so on. */
   readonly tryNumber: number;
   /** Whether this run is still exclusive: by this process's clock, no other run can have started. */
   readonly valid: boolean;
@@ -52,7 +52,8 @@ export class LiveRun implements ScheduledRun {
     this.tryNumber = begun.run.tryNumber;
     this.#begun = begun;
     this.#clock = clock;
-    // Measured from before the request by which other processes learn of the run.
+    // Count the time limit from before the start of the run was stored. So it ends here earlier than in other
+    // processes, which count from when they see the run.
     this.#until = begun.sentAt + begun.run.atMost;
   }
 
@@ -80,7 +81,8 @@ export class LiveRun implements ScheduledRun {
     stop: AbortSignal,
   ): Promise<RunEnd<T>> {
     const { session } = this.#begun.attempt;
-    // Bound to the async context of the work, because abort listeners may close the client.
+    // Bind the check to the work's async context. An abort listener may close the client, which uses that context to
+    // avoid waiting for its own caller.
     const check = AsyncResource.bind((): void => this.#abortIfNeeded(stop));
     const left = this.#until - this.#clock.now();
     const outOfTime: PromiseWithResolvers<void> = Promise.withResolvers();

@@ -6,9 +6,15 @@ import { ticksOf, type Ticks } from '../../protocol/ticks.ts';
 
 /** When a job runs, and for how long. Give either `every` or `cron`. */
 export interface OnceOptions {
-  /** The interval: at least 1 s. Ticks are at its multiples since 1970 in UTC, so `'1h'` means each full hour. */
+  /**
+   * The interval between runs: at least 1 s. Runs are due at multiples of the interval since the Unix epoch, so `'1h'`
+   * means every full hour in UTC.
+   */
   readonly every?: Duration;
-  /** Minute, hour, day of the month, month, day of the week, with `L`, `W` and `#`. A field for the second may come first. */
+  /**
+   * A cron expression: minute, hour, day of the month, month and day of the week, with an optional first field for the
+   * second. `L`, `W` and `#` are supported.
+   */
   readonly cron?: string;
   /** The IANA time zone of `cron`, such as `'Europe/Berlin'`. The default is UTC. */
   readonly timeZone?: string;
@@ -18,7 +24,10 @@ export interface OnceOptions {
   readonly atMost: Duration;
   /** The shortest time between the starts of two runs. It has to be shorter than the time between ticks. Default: 0. */
   readonly atLeast?: Duration;
-  /** `'last'` runs the latest tick at which no process could run, as soon as possible. The default is `'skip'`. */
+  /**
+   * What to do about ticks that no process could run. `'last'` runs the latest of them as soon as possible. The
+   * default, `'skip'`, runs none of them.
+   */
   readonly catchUp?: 'skip' | 'last';
   /**
    * How many times a tick is retried, in any process, if its run fails or is stopped, or if its process dies: up to
@@ -103,7 +112,9 @@ export function planOf(
   return { plan, ticks };
 }
 
-/** The shortest time between ticks. Undefined if there are none, infinite if there is one. */
+/**
+ * The shortest time between upcoming ticks. Undefined if there is no upcoming tick, and Infinity if there is only one.
+ */
 function shortestGap(ticks: Ticks, now: number): number | undefined {
   let last = ticks.next(now);
   let shortest = last === undefined ? undefined : Infinity;

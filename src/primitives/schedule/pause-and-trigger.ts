@@ -24,7 +24,10 @@ export interface JobSnapshot {
 export type JobChange = 'changed' | 'already' | 'missing';
 
 export type RequestOutcome =
-  /** `run` is undefined if its entry was replaced before this process saw it. */
+  /**
+   * A process has started the requested run. `run` is undefined if the job's Lease no longer listed the run when this
+   * process read it.
+   */
   | { readonly kind: 'began'; readonly run: Pick<RunEntry, 'process' | 'tick'> | undefined }
   /** No process started the run in time, and none will, because the request was withdrawn. */
   | { readonly kind: 'not-begun' };

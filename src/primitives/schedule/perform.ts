@@ -66,7 +66,7 @@ async function finish(
   const isOurs = (one: LastRun | undefined): boolean =>
     one?.tick === run.tick && one.session === run.session && one.outcome === end.outcome;
   attempt.leave();
-  /** Undefined while the record may still list the run. */
+  /** Whether the outcome was stored. Stays undefined if the job's Lease may still list the run as in progress. */
   let isWritten: boolean | undefined;
   try {
     isWritten = await writeOutcome(target, attempt.session, begun, stop, (lease) => {

@@ -65,13 +65,13 @@ export async function readSchedule(
     }
     const created = await create(target);
     if (created.kind === 'done') return parseSchedule(created.body);
-    // The next read shows whether the schedule exists now, created by another process or by this request after all.
+    // The CREATE failed or got no response. The next read shows whether the Lease exists now.
     if (!isConflict(created)) await target.retryPolicy.wait(created, 'create', signal);
   }
   return undefined;
 }
 
-/** Creates the schedule. It lists no run, so it does no harm if the CREATE takes effect late. */
+/** Creates the job's Lease. The new Lease lists no run, so a delayed CREATE cannot start one. */
 function create(target: ScheduleTarget): Promise<LeaseOutcome> {
   const { name, plan, context } = target;
   const { api, deps } = context;
@@ -91,8 +91,8 @@ async function withClockSync(
 }
 
 /**
- * A short timeout is enough without a valid session, because other processes then detect on their own that the run has
- * ended.
+ * How long to retry writing a run's outcome during shutdown if the session is lost. It can be short, because other
+ * processes treat the run of a dead session as ended anyway.
  */
 const TIMEOUT_WITHOUT_SESSION_MS = 1_000;
 

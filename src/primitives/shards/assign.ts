@@ -1,6 +1,9 @@
 import { builtins } from '../../util/builtins.ts';
 
-/** No member gets more than 1.2 times the mean, unless that is less than one shard. */
+/**
+ * Limits a member's shards to this factor times the average per member. The limit is never below the average, rounded
+ * up.
+ */
 const MAX_LOAD_FACTOR = 1.2;
 
 /**
@@ -27,7 +30,7 @@ export function assign(members: readonly string[], count: number): readonly stri
   const maxShards = maxPerMember(ids.length, count);
   const held = ids.map((): number[] => []);
   const rankOf = (member: number, shard: number): number => ranks[member]?.[shard] ?? 0;
-  // Shards without a member yet, each with the members that had no room for it.
+  // The shards that have no member yet. `refused` holds the members that were too full to keep the shard.
   const unassigned = Array.from({ length: count }, (_, shard) => ({
     shard,
     refused: new Set<number>(),
@@ -58,7 +61,10 @@ export function assign(members: readonly string[], count: number): readonly stri
   return owners;
 }
 
-/** The maximum number of shards per member: 1.2 times the mean, but at least enough to assign all shards. */
+/**
+ * The maximum number of shards per member: `MAX_LOAD_FACTOR` times the average, but at least enough to assign all
+ * shards.
+ */
 export function maxPerMember(members: number, count: number): number {
   return Math.max(Math.ceil(count / members), Math.floor((MAX_LOAD_FACTOR * count) / members));
 }

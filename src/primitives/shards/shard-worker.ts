@@ -13,7 +13,7 @@ import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 
 export interface OwnedShard {
-  /** From 0 to `count` - 1. */
+  /** The number of the shard, from 0 to `count` - 1. */
   readonly shard: number;
   /**
    * Aborts when the work has to stop. The reason is `LOST` if the shard was lost, and otherwise `ABORTED` or `CLOSED`.
@@ -34,14 +34,18 @@ export interface ShardWorkerContext {
   readonly deps: Deps;
   /** Limits how fast shards start, to spread the load on the API server. */
   readonly starts: RequestSemaphore;
-  /** Limits how many locks are watched at a time, to see whether the next owner waits. */
+  /**
+   * Limits how many shard locks are watched at a time during handovers. Such a watch shows when the next owner has
+   * queued.
+   */
   readonly handovers: RequestSemaphore;
   readonly work: ShardWork;
   readonly lockOf: (shard: number) => Lock;
 }
 
 /**
- * How long one lock is watched at a time, so that a shard whose next owner never queues does not delay other handovers.
+ * How long a handover watches one shard's lock before it gives up its slot. The number of slots is limited, so a shard
+ * whose next owner never queues must not keep one.
  */
 const WATCH_SLICE_MS = 5_000;
 /** The interval between shard starts, which limits a member to 100 starts per second. */
@@ -89,8 +93,8 @@ export class ShardWorker {
    * Hands the shard over, because it is now assigned to another member. The work continues until that member queues for
    * the lock.
    *
-   * @param isMember - if given, a pending wait for the lock continues while its holder is not a member. That holder may
-   *   be dead, and the next owner would need another TTL to detect it.
+   * @param isMember - if given, a worker that is still waiting for the lock keeps waiting while the holder is not a
+   *   group member. That holder may be dead, and a new waiter would need another full TTL to detect that.
    */
   move(reason: LeaseholdError, isMember?: (session: string) => boolean): void {
     if (!this.isOwner && !isMember) {
@@ -169,7 +173,7 @@ export class ShardWorker {
       // The work is done. Keep the lock, so that no other member starts it again.
       await firstAbort(signal);
     } catch (error) {
-      // An error is expected once the work has been told to stop.
+      // Ignore errors after the signal has aborted, because work often stops by throwing.
       if (signal.aborted) return;
       if (clock.now() - startedAt >= BACKOFF_RESET_MS) this.#retry = FIRST_RETRY_MS;
       await this.#backOff(error, signal);
@@ -227,8 +231,8 @@ async function untilFreeOrOwnedByMember(
 }
 
 /**
- * Resolves when the next owner of a shard has queued for its lock, or when `signal` aborts. Waiting for that keeps the
- * handover free of gaps.
+ * Resolves when the next owner of a shard has queued for its lock, or when `signal` aborts. Releasing the lock only
+ * then grants it directly to the next owner, so the shard is never without an owner.
  */
 async function untilNextOwnerQueues(
   { api, deps, handovers }: ShardWorkerContext,

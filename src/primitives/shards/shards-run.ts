@@ -7,26 +7,34 @@ import { assign } from './assign.ts';
 import type { MemberOptions } from './shards.ts';
 import { ShardWorker, type ShardWorkerContext } from './shard-worker.ts';
 
-/** The startup delay of a member, so that the first of several members that start together does not take all shards. */
+/**
+ * How long a new member waits before it takes shards. Otherwise the first of several members that start together would
+ * take all shards.
+ */
 const STARTUP_DELAY_MS = 1_000;
-/** The startup delay of a member that has clients. It is long enough for a thousand clients to connect. */
+/**
+ * How long a new lock server (`hasClients`) waits before it takes over shards. The delay lets a thousand clients
+ * connect to it first.
+ */
 const STARTUP_DELAY_WITH_CLIENTS_MS = 2_000;
 /**
- * The delay before rejoining after the session was deleted. If the Pod was force-deleted, the process is killed within
- * this time.
+ * How long a member waits before it rejoins the group after its session was deleted. If the cause was a force-deleted
+ * Pod, the kubelet kills the process within this time.
  */
 const AFTER_DELETION_MS = 2_000;
 /** How long a leaving member keeps a shard if the next owner does not queue for it. */
 const HANDOVER_TIMEOUT_MS = 10_000;
 /**
- * The same timeout for members with clients, where the next owner takes a free shard immediately. It is short because
- * the kubelet kills a force-deleted Pod after 2 s, and even a busy machine must have released all shards by then.
+ * How long a leaving lock server (`hasClients`) keeps a shard if the next owner does not queue for it. It can be short,
+ * because the next owner takes a free shard immediately. It must be short, because all shards must be released before
+ * the kubelet kills a force-deleted Pod after 2 s.
  */
 const HANDOVER_TIMEOUT_WITH_CLIENTS_MS = 500;
 
 /**
- * One running member. It joins the group, recomputes its shards whenever the members change, and runs a worker for
- * each. A late membership update only delays the start of a shard: exclusivity depends only on the locks.
+ * One running member of a sharded group. It joins the group, recomputes its shards whenever the members change, and
+ * runs a worker for each shard. Each shard has its own lock, so a stale member list can delay a shard but cannot give
+ * it two owners.
  */
 export class ShardsRun {
   readonly #context: ShardWorkerContext;
@@ -61,8 +69,8 @@ export class ShardsRun {
         this.#membership = await this.#join(stop);
         if (!this.#membership) break;
         await this.#reconcileWhileMember(this.#membership, stop);
-        // The session was deleted, so this process may be killed soon. Delay rejoining, or others would hand shards to
-        // it.
+        // If the session was deleted, this process may be killed soon. Delay rejoining, so that other members do not
+        // hand shards to it.
         if ((await this.#membership.withdraw()) && this.#hasOtherMembers) {
           await pause(this.#context.deps.clock, AFTER_DELETION_MS, stop);
         }
@@ -128,8 +136,8 @@ export class ShardsRun {
   }
 
   #reconcile(mine: ReadonlySet<number>): void {
-    // False if the group uses a different shard count. No next owner would ever queue then, so stop instead of handing
-    // over.
+    // False if the oldest member uses a different shard count. No other member would then queue for these shards, so
+    // stop them instead of handing them over.
     const isCountAgreed = this.#assigned?.members !== '';
     const isMember = this.#options.hasClients ? this.#isMember : undefined;
     for (const [shard, worker] of this.#workers) {
@@ -140,7 +148,8 @@ export class ShardsRun {
     }
     const isAlone = mine.size === this.#count;
     if (this.#options.hasClients && isAlone) this.#startupDelay.abort();
-    // During the startup delay, only members with clients start workers, which take only free shards.
+    // During the startup delay, only lock servers (`hasClients`) start workers. Until the delay ends, those workers
+    // take only shards that have no owner.
     if (!this.#options.hasClients && !this.#startupDelay.signal.aborted) return;
     for (const shard of mine) if (!this.#workers.has(shard)) this.#startWorker(shard);
   }
@@ -150,7 +159,8 @@ export class ShardsRun {
     this.#workers.set(shard, worker);
     void worker.done.then(() => {
       this.#workers.delete(shard);
-      // The shard may have been lost, or it may belong to this member again.
+      // Reconcile again, because the shard may need a new worker: it may have been lost, or assigned to this member
+      // again.
       this.#wakeup.wake();
     });
   }
@@ -174,7 +184,7 @@ export class ShardsRun {
     const cancel = clock.schedule(timeoutMs, this.#wakeup.wake);
     void Promise.all([this.#membership?.leave(), ...leaving]).then(() => done.abort());
     while (!done.signal.aborted) {
-      // If all members leave at once, there is no next owner.
+      // Stop waiting for the next owners if no other member is left, or if the handover has timed out.
       if (!this.#hasOtherMembers || clock.now() >= until) {
         for (const worker of this.#workers.values()) worker.end(reason);
       }
@@ -203,8 +213,8 @@ export class ShardsRun {
 }
 
 /**
- * The ids of the members that share the shards. Empty if the oldest member declares a different shard count, because
- * shard numbers then have a different meaning.
+ * The ids of the members that share the shards. Empty if the oldest member declares a different shard count: with
+ * another count, the same shard number stands for different work.
  */
 function idsOf(members: readonly Member[], count: number): string[] {
   // Ignore members that declare no shard count.

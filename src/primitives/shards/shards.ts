@@ -22,7 +22,7 @@ export interface ShardsOptions {
 }
 
 export interface ShardsRunOptions {
-  /** Ends the run. */
+  /** Stops this member. It hands its shards over, and then `run()` resolves. */
   readonly signal?: AbortSignal;
 }
 
@@ -31,8 +31,8 @@ export interface MemberOptions extends ShardsRunOptions {
   /** Metadata of this member, visible to other processes. */
   readonly metadata?: Metadata;
   /**
-   * Set this for a small number of shards that serve clients, which connect to a new member as soon as they see it. A
-   * sole member starts all shards immediately. A member that joins others gives the clients time to connect before it
+   * Set this if clients connect to the members, as they do to lock servers, and there are only a few shards. A sole
+   * member then starts all shards immediately. A member that joins others gives the clients time to connect before it
    * takes over shards.
    */
   readonly hasClients?: boolean;
@@ -48,7 +48,7 @@ interface ShardsContext {
 }
 
 const MAX_SHARDS = 10_000;
-/** How many shards `status` reads concurrently. */
+/** How many shards `status()` reads concurrently. */
 const STATUS_CONCURRENCY = 8;
 /** How many shard locks are watched concurrently to see whether the next owner has queued. */
 const MAX_HANDOVERS = 32;
@@ -123,7 +123,7 @@ export class Shards {
     }
   }
 
-  /** @internal Resolves when the run has ended. */
+  /** @internal Resolves when the current `run()` call has ended. */
   async stopped(): Promise<void> {
     await this.#running;
   }
@@ -166,8 +166,8 @@ export class AllShards {
   readonly #context: ShardsContext;
   readonly #shards = new Map<string, Shards>();
   /**
-   * Separate from the client's other locks, because on close those are released immediately, and these only after the
-   * handover.
+   * The locks of the shards. They are separate from the client's other locks, because `close()` must release them only
+   * after the shards are handed over.
    */
   readonly #locks: Locks;
   readonly #groups: Groups;

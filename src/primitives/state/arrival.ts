@@ -29,15 +29,15 @@ export interface BarrierContext {
 }
 
 /**
- * One party that arrives at a barrier and waits for the others. Watch events only wake it up: the record decides
- * whether the generation has passed or is broken, and is read again before this party gives up.
+ * One call (a party) that arrives at a barrier and waits for the other parties. The barrier's Lease shows whether all
+ * have arrived or the barrier is broken. The watch may be stale, so this party reads the Lease again before it fails.
  */
 export class Arrival {
   readonly #context: BarrierContext;
   readonly #name: string;
   readonly #cell: BarrierCell;
   readonly #deadline: Deadline;
-  /** Whether the record may contain this party. Then it has to be removed if this party gives up. */
+  /** Whether the barrier's Lease may list this party. If so, the party must be removed when it gives up. */
   #mayBeRecorded = false;
 
   constructor(context: BarrierContext, name: string, cell: BarrierCell, deadline: Deadline) {
@@ -48,7 +48,8 @@ export class Arrival {
   }
 
   /**
-   * Resolves when all parties have arrived. If this party gives up, it first breaks the generation.
+   * Resolves when all parties have arrived. If this party gives up, it first marks the barrier as broken, so that the
+   * other parties fail too.
    *
    * @throws LeaseholdError `BROKEN`, `STATE_DISAGREES`, `LOST`, `UNKNOWN_OUTCOME`, or the reason why the wait ended
    */
@@ -97,8 +98,8 @@ export class Arrival {
   }
 
   /**
-   * Records the arrival. The last party first checks that all others are alive, and breaks the generation if one is
-   * not.
+   * Adds this party to the barrier's Lease. The last party first checks that all other parties are alive, and marks the
+   * barrier as broken if one is dead.
    *
    * @returns undefined if the session was lost before the arrival
    */
@@ -146,7 +147,8 @@ export class Arrival {
 
   async #awaitOutcome(session: Session, id: string, joined: GenerationId): Promise<PartyOutcome> {
     const monitor = new PeerMonitor(this.#context, this.#name, { id, session }, (dead) => {
-      // Ignore a failed write here: the waiting party detects the cause on its own.
+      // Another party has died, so mark the barrier as broken. Ignore a failed write: the wait below detects the cause
+      // of the failure on its own.
       this.#break(dead, joined).catch(() => undefined);
     });
     try {
@@ -161,7 +163,7 @@ export class Arrival {
         (outcome) => outcome === 'broken',
       );
     } catch (error) {
-      // This party gives up, so break the generation. That has no effect if all parties have already arrived.
+      // This party gives up, so mark the barrier as broken. That has no effect if all parties have already arrived.
       await this.#break(id, joined).catch((cause: unknown) => {
         throw unknownOutcome(this.#name, 'the arrival could not be withdrawn', cause);
       });

@@ -3,20 +3,23 @@ import { count as whole, PARTY_PREFIX } from '../../protocol/state.ts';
 import type { StateKind } from './state-lease.ts';
 
 const NONE = '-';
-/** The fields in the record, in the order in which `note` serializes them. */
+/** The fields of a barrier's state, in the order in which `note()` serializes them. */
 const FIELDS = ['parties', 'era', 'generation', 'broken', 'previous', 'abandoned'] as const;
 
 export interface BarrierState {
   readonly parties: number;
-  /** A unique id that changes with each reset. */
+  /** Identifies the period between two resets of the barrier. Each reset sets a new unique value. */
   readonly era: string;
   readonly generation: number;
-  /** Whether a party of this generation gave up or died. Only a reset clears this. */
+  /** Whether a party gave up or died before all parties had arrived. Only `reset()` clears this. */
   readonly isBroken: boolean;
-  /** The era before the last reset, and the generation that this reset broke. */
+  /**
+   * `previous` is the value of `era` before the last reset. `abandoned` is the number of the round (`generation`) that
+   * the reset interrupted.
+   */
   readonly previous: string;
   readonly abandoned: number;
-  /** The parties that have arrived in this generation: entry text by attempt id. */
+  /** The parties that are waiting at the barrier. Maps each party's attempt id to the value of its annotation. */
   readonly arrived: ReadonlyMap<string, string>;
 }
 
@@ -26,7 +29,10 @@ export interface GenerationId {
 }
 
 export interface BarrierResult extends GenerationId {
-  /** The parties whose liveness the last party must check before it can arrive. If set, the state was not changed. */
+  /**
+   * Set if the last party cannot arrive yet, because it must first check that these other parties are alive. The state
+   * is then unchanged.
+   */
   readonly unseen?: ReadonlyMap<string, string>;
 }
 
@@ -40,12 +46,12 @@ export type BarrierOperation =
       /** The attempt ids of the parties that are confirmed to be alive. */
       readonly living: ReadonlySet<string>;
     }
-  /** Breaks the generation if it is still the current one. */
+  /** Marks the barrier as broken, if the party `id` is still waiting in the given round (`generation`). */
   | ({ readonly do: 'break'; readonly id: string } & GenerationId)
-  /** @param era - a new id */
+  /** Resets the barrier. `era` is a new unique id for the period until the next reset. */
   | { readonly do: 'reset'; readonly era: string };
 
-/** The state kind of a barrier with the declared number of parties. */
+/** Defines how a barrier with this number of parties is stored, and how operations change it. */
 export function barrierKind(
   name: string,
   parties: number,
@@ -90,7 +96,8 @@ export function barrierKind(
     },
     recall: (note) => {
       const texts = note.split(':');
-      // Only the number of earlier arrivals affects the result, so placeholders are enough.
+      // The note stores only how many parties had arrived. That number determines the result of an operation, so
+      // placeholder entries are enough.
       const size = whole(texts[6]) ?? 0;
       const placeholders = Array.from(
         { length: size },
@@ -134,13 +141,15 @@ function arrive(
     );
   }
   if (state.isBroken) throw brokenBarrier(name);
-  // The first party's attempt id becomes the era, so that a recreated barrier cannot be mistaken for a deleted one.
+  // A new barrier takes the first party's attempt id as its unique `era`. So parties can tell a recreated barrier from
+  // a deleted one with the same name.
   const era = state.era === NONE ? id : state.era;
   const { generation } = state;
   const arrived = new Map(state.arrived).set(id, text);
   const result = { era, generation };
   if (arrived.size < parties) return { state: { ...state, era, arrived }, result };
-  // Placeholder entries from `recall` have no text, and need no liveness check.
+  // Find the parties that are not yet confirmed to be alive. Skip the empty placeholder entries that `recall()`
+  // creates.
   const unseen = [...state.arrived].filter(([other, entry]) => entry !== '' && !living.has(other));
   if (unseen.length > 0) return { state, result: { ...result, unseen: new Map(unseen) } };
   return { state: { ...state, era, generation: generation + 1, arrived: new Map() }, result };

@@ -10,16 +10,18 @@ export interface BarrierOptions {
   readonly parties: number;
 }
 
-/** How long a party that gives up tries to notify the others. */
+/**
+ * How long a party that gives up keeps trying to mark the barrier as broken, so that the other parties stop waiting.
+ */
 const GRACE_MS = 5_000;
 
 /**
- * A point that no party passes before all have arrived. Then it is ready for the next generation.
- * Create it with `Leasehold.barrier`.
+ * Blocks each caller (party) until all parties have arrived. The barrier can then be used for the next round. Create it
+ * with `Leasehold.barrier`.
  */
 export class Barrier {
   readonly name: string;
-  /** The number of parties that this program declares. */
+  /** The number of parties, as passed to `barrier()`. */
   readonly parties: number;
   readonly #context: BarrierContext;
   readonly #cell: () => BarrierCell;

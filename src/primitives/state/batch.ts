@@ -19,7 +19,10 @@ export interface PendingOperation<Operation, Result> {
   reject(error: unknown): void;
 }
 
-/** The next state, and the callbacks that resolve or reject the callers once it is stored. */
+/**
+ * The state after a batch of operations, and the callbacks that deliver the results to the callers once that state is
+ * stored.
+ */
 interface Applied<State> {
   readonly state: State;
   readonly settle: readonly (() => void)[];
@@ -27,15 +30,15 @@ interface Applied<State> {
 
 interface UnconfirmedWrite<Operation, Result> {
   readonly sequence: number;
-  /** The record that the write replaces. The write can only be stored on top of this version. */
+  /** The version of the Lease that the write replaces. The write conflicts with any other version. */
   readonly on: StateRecord;
   readonly members: readonly PendingOperation<Operation, Result>[];
 }
 
 /**
- * The operations of one write, and the earlier attempts to write them whose outcome is unknown. At most one of these
- * attempts can be stored. While any of them may still be stored, the next write targets the same resourceVersion. That
- * write omits the operations whose callers have given up, and may be empty.
+ * The operations that are written together, and the earlier writes of them whose responses were lost. While such a
+ * write may still be stored, each retry uses the same resourceVersion, so at most one of the writes succeeds. A retry
+ * omits the operations whose callers have given up, and may be empty.
  */
 export class Batch<State, Operation, Result> {
   readonly #kind: StateKind<State, Operation, Result>;
@@ -87,8 +90,8 @@ export class Batch<State, Operation, Result> {
   }
 
   /**
-   * Records that a write of the wanted operations is being sent. Call {@link written} or {@link notWritten} once its
-   * outcome is known.
+   * Records that a write of the batch's pending operations is being sent. Call {@link written} or {@link notWritten}
+   * once its outcome is known.
    */
   sending(sequence: number, on: StateRecord): void {
     const members = this.wanted;
@@ -96,7 +99,10 @@ export class Batch<State, Operation, Result> {
     this.#unconfirmed.push({ sequence, on, members });
   }
 
-  /** Records that the last write was stored, which means that no earlier one can be. */
+  /**
+   * Records that a write was stored. The batch's other unconfirmed writes used the same resourceVersion, so they can no
+   * longer succeed.
+   */
   written(): void {
     this.#unconfirmed = [];
     this.#rejectCanceled();
@@ -129,7 +135,8 @@ export class Batch<State, Operation, Result> {
       if (why === undefined) continue;
       for (const member of write.members) member.reject(unknownOutcome(name, why));
     }
-    // Keep the write in doubt if the version is older too, because an API server with a stale cache may return one.
+    // A write can still be stored unless the Lease has a newer version. An older version proves nothing, because it may
+    // come from an API server with a stale cache.
     this.#unconfirmed = this.#unconfirmed.filter(
       ({ on }) => record?.uid === on.uid && versionOf(record.lease) <= versionOf(on.lease),
     );
@@ -144,7 +151,7 @@ export class Batch<State, Operation, Result> {
     }
   }
 
-  /** Rejects callers that have given up, once no write with their operation can still be stored. */
+  /** Rejects the callers that have given up, as soon as it is certain that their operations will not be stored. */
   #rejectCanceled(): void {
     for (const member of this.#members) {
       member.isSent = this.#unconfirmed.some(({ members }) => members.includes(member));
@@ -163,8 +170,8 @@ export function unknownOutcome(name: string, why: string, cause?: unknown): Leas
 }
 
 /**
- * The reason why it is impossible to tell whether a write on top of `on` was stored. Undefined if the record shows the
- * outcome.
+ * Explains why the current `record` cannot show whether a write based on the version `on` was stored. Returns undefined
+ * if the record does show that.
  */
 function whyUnknown(on: StateRecord, record: StateRecord | undefined): string | undefined {
   if (record?.uid !== on.uid) return 'it was deleted while a write was in flight';

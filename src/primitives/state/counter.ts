@@ -8,10 +8,13 @@ export type CounterOperation =
   | { readonly do: 'add'; readonly n: number }
   | { readonly do: 'set'; readonly expected: number; readonly value: number };
 
-/** The sum for `add`. For `set`, whether the value was as expected and has been set. */
+/**
+ * The result of `add` is the new value. The result of `set` is whether the counter had the expected value and was
+ * changed.
+ */
 type CounterResult = number | boolean;
 
-/** A whole number within JavaScript's exact range. */
+/** Defines how a counter is stored and changed. Its value is a safe JavaScript integer. */
 export const COUNTER: StateKind<number, CounterOperation, CounterResult> = {
   name: 'counter',
   initial: 0,
@@ -77,7 +80,8 @@ export class Counter {
   }
 
   /**
-   * Sets the value to `value` if it is `expected`. Resolves with whether it was.
+   * Sets the counter to `value` if its current value is `expected`. Resolves with true if the counter had the expected
+   * value.
    *
    * @throws LeaseholdError as {@link Counter.add}
    */

@@ -18,7 +18,10 @@ export interface WaitSubject {
   readonly errorSince: (moment: number) => LeaseholdError | undefined;
 }
 
-/** Applies `timeout` and `signal` to one call. When either ends the wait, `signal` aborts with the error to throw. */
+/**
+ * Combines the `timeout` and `signal` options of one call. When either ends the wait, this object's `signal` aborts,
+ * and its reason is the error to throw.
+ */
 export class Deadline {
   readonly #controller = new AbortController();
   readonly #end: () => void;

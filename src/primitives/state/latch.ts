@@ -11,7 +11,7 @@ interface LatchState {
   readonly left: number;
   /** Starts at 1 and grows with each reset. */
   readonly round: number;
-  /** The last round that was counted down to zero; 0 if there is none. */
+  /** The latest value of `round` in which the count reached zero; 0 if the latch has never opened. */
   readonly opened: number;
 }
 
@@ -25,12 +25,12 @@ export interface LatchOptions {
 }
 
 /**
- * Processes can wait for a latch until others have counted it down to zero. Then it stays open
- * until it is reset. It outlives all of them. Create it with `Leasehold.latch`.
+ * A countdown latch: processes wait until other processes have counted it down to zero. It then stays open until it is
+ * reset. Its state persists after the processes exit. Create it with `Leasehold.latch`.
  */
 export class Latch {
   readonly name: string;
-  /** The initial count that this program declares. */
+  /** The initial count, as passed to `latch()`. */
   readonly size: number;
   readonly #cell: () => Cell;
 
@@ -91,7 +91,9 @@ export class Latch {
     await this.#cell().change({ do: 'reset' }, options);
   }
 
-  /** Returns in `state` whether the latch is open, or the remaining count: see {@link Lock.status}. */
+  /**
+   * Returns a status whose `state` says that the latch is open, or gives the remaining count: see {@link Lock.status}.
+   */
   async status(options: StatusOptions = {}): Promise<Status> {
     return this.#cell().status(options);
   }
@@ -103,12 +105,14 @@ export class Latch {
     await cell.follow(
       ({ state, uid }) => {
         checkAgreed(this.name, this.size, state);
-        // If the latch was created after the wait began, any opened round counts.
+        // The wait ends if the latch has opened since the wait began, even if it was reset afterwards. For a Lease that
+        // was created during the wait, any opening counts.
         const isOpen = state.opened >= (uid === first.uid ? first.state.round : 1);
         return isOpen ? { uid } : undefined;
       },
       signal,
-      // Confirm a different uid with a read, because the watch may still show an earlier latch that was deleted.
+      // If the Lease's uid has changed, confirm the result with a GET. A stale watch may show an earlier latch that was
+      // deleted.
       ({ uid }) => uid !== first.uid,
     );
   }
@@ -118,7 +122,7 @@ export function isLatchCount(count: unknown): count is number {
   return Number.isInteger(count) && (count as number) >= 1 && (count as number) <= 1_000_000_000;
 }
 
-/** The state kind of a latch with the declared count. Its operations return the remaining count. */
+/** Defines how a latch with this initial count is stored and changed. Its operations return the remaining count. */
 export function latchKind(
   name: string,
   count: number,

@@ -4,11 +4,14 @@ import { FollowedSessions } from '../../session/followed-sessions.ts';
 import type { Session } from '../../session/session.ts';
 import type { BarrierContext } from './arrival.ts';
 
-/** Sessions are watched only after this delay, because most barriers pass sooner. */
+/**
+ * A party starts to watch the sessions of other parties only after this delay, because most waits at a barrier end
+ * sooner.
+ */
 const OBSERVE_AFTER_MS = 1_000;
 /**
- * Each party watches the next two in a ring. So every dead party has a living one that watches it,
- * and the cost does not grow with the number of parties.
+ * The waiting parties form a ring, and each one watches the sessions of this many successors. So a live party notices
+ * when others die, and its cost does not grow with the number of parties.
  */
 const WATCHED_PEERS = 2;
 
@@ -46,7 +49,7 @@ export class PeerMonitor {
 
   update(arrived: ReadonlyMap<string, string>): void {
     const others = [...arrived].flatMap(([id, text]) => parseEntry(id, text) ?? []);
-    // Skip the parties of this process, which cannot die without it.
+    // Skip parties in this process: if they die, this monitor dies with them.
     this.#others = others.filter(({ session }) => session !== this.#session.name);
     this.#reportDeaths();
     if (this.#isWatching) this.#followed.follow(this.#next());
@@ -65,7 +68,7 @@ export class PeerMonitor {
     }
   }
 
-  /** The next parties in the ring, one for each process. */
+  /** Returns the parties to watch: this party's successors in a ring ordered by id, at most one per session. */
   #next(): Entry[] {
     const sorted = [...this.#others].sort((a, b) => (a.id < b.id ? -1 : 1));
     const at = sorted.findIndex(({ id }) => id > this.#id);
@@ -79,10 +82,10 @@ export class PeerMonitor {
 }
 
 /**
- * Finds a party that has arrived and died. Sends one GET for each party of another process. If a
- * session was not renewed within its TTL, it waits for a renewal or for the proof of its death.
+ * Finds a waiting party whose process has died. Sends one GET for each party in another process. If a session was not
+ * renewed within its TTL, waits until the session is renewed or proven dead.
  *
- * @param arrived - entry text by attempt id
+ * @param arrived - the annotation value of each party, by attempt id
  * @returns the attempt id of a dead party, if any; meaningless after `signal` has aborted
  */
 export async function findDead(
@@ -94,7 +97,7 @@ export async function findDead(
   const found = await Promise.all(
     [...arrived].map(async ([id, text]) => {
       const entry = parseEntry(id, text);
-      // An entry that was edited and cannot be parsed cannot be checked.
+      // Skip an entry that cannot be parsed, for example after a manual edit, because its session is unknown.
       if (!entry) return undefined;
       const lives = sessions.ownerOf(entry)
         ? sessions.isCurrentEntry(entry)

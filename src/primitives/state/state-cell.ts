@@ -63,14 +63,14 @@ export class StateCell<State, Operation, Result> {
   #followers = 0;
   readonly #waiting: PendingOperation<Operation, Result>[] = [];
   #sequence = 0;
-  /** Whether other processes write this state, too, as far as the last write has shown. */
+  /** Whether the last write showed that other processes also write this state. */
   #isShared = false;
   /** Whether the last operation ended with a read, so that the next write can skip its own read. */
   #hasJustRead = false;
   #writing: Promise<void> | undefined;
-  /** Whether a caller got `UNKNOWN_OUTCOME`, and the outcome is still unknown. */
+  /** Whether a caller has failed with `UNKNOWN_OUTCOME` and its write may still take effect. */
   #hasUnknown = false;
-  /** Readers that wait until no outcome is unknown. */
+  /** The `read()` calls that are waiting until the outcome of an unconfirmed write is known. */
   readonly #pendingReaders: (() => void)[] = [];
 
   constructor(context: StateContext, name: LeaseName, kind: StateKind<State, Operation, Result>) {
@@ -255,8 +255,8 @@ export class StateCell<State, Operation, Result> {
   }
 
   /**
-   * Checks the cached state. On an error, retries after a fresh read, because the cache may hold an earlier object with
-   * the same name.
+   * Runs `check` on the cached state. If that throws, tries again after a GET, because the cache may hold a deleted
+   * Lease with the same name.
    */
   async #checkCached<T>(check: StateCheck<State, T>): Promise<T | undefined> {
     try {
@@ -288,7 +288,7 @@ export class StateCell<State, Operation, Result> {
   }
 
   async #write(): Promise<void> {
-    // Operations that are submitted in the same tick share a write.
+    // Yield once, so that operations that are submitted synchronously after this one share the same write.
     await Promise.resolve();
     for (let first; (first = this.#waiting[0]);) {
       const batch = new Batch(this.#kind);
@@ -318,7 +318,8 @@ export class StateCell<State, Operation, Result> {
     let isReadFirst = this.#isShared && !this.#hasJustRead && !view.synced;
     const { version } = view;
     this.#hasJustRead = false;
-    // Take the operations even if the cell is closing, so that they are rejected.
+    // Add the waiting operations to the batch even if the client is closing. They are then rejected with the batch,
+    // instead of waiting forever.
     batch.take(this.#waiting);
     const isSettled = await change<boolean>(options, (lease, look) => {
       const isMore = batch.take(this.#waiting);
@@ -339,8 +340,8 @@ export class StateCell<State, Operation, Result> {
         for (const one of settle) one();
         return true;
       };
-      // Skip the write if nothing changes, unless an earlier write is in doubt: only a new write ensures that it cannot
-      // take effect later.
+      // Skip the write if the state does not change. But do write if an earlier write has an unknown outcome: only a
+      // new resourceVersion stops that write from taking effect later.
       if (state === before && !batch.isInDoubt) {
         this.#hasJustRead = isFresh;
         return isFresh ? { result: notify() } : 'read';
@@ -357,8 +358,8 @@ export class StateCell<State, Operation, Result> {
   }
 
   /**
-   * Parses the Lease. Throws only if the Lease was just read, because a cached one may be an earlier object with the
-   * same name.
+   * Parses the Lease. If that fails, throws for a freshly read Lease, and returns `doubtful` for a cached one. The
+   * cache may hold a deleted Lease with the same name.
    */
   #reading(
     lease: Lease | undefined,

@@ -19,18 +19,29 @@ export interface StateKind<State, Operation, Result> {
   /** The kind's name, stored in the record as `kind=<name>`. */
   readonly name: string;
   readonly initial: State;
-  /** Whether each operation needs its own write, because the summary from `note` is not enough to replay several. */
+  /**
+   * Whether each operation needs its own write. Set it if the summary from `note()` is not enough to recompute the
+   * results of several operations.
+   */
   readonly needsOwnWrite?: boolean;
   /** Returns undefined if the record cannot be parsed. */
   read(record: StateRecord): State | undefined;
   fields(state: State): Record<string, string>;
-  /** Additional annotations: a common key prefix, and the values by key without that prefix. */
+  /**
+   * Returns additional annotations to store for the state. `texts` maps each key, without the common `prefix`, to its
+   * value.
+   */
   entries?(state: State): { readonly prefix: string; readonly texts: ReadonlyMap<string, string> };
   /** @throws LeaseholdError if the operation is rejected; the state is then unchanged */
   apply(state: State, operation: Operation): { readonly state: State; readonly result: Result };
-  /** Serializes everything that the results of operations depend on, as a short text without spaces. */
+  /**
+   * Summarizes the state as a short text without spaces. The summary is stored with each write, so that the results of
+   * its operations can be recomputed if the response is lost.
+   */
   note(state: State): string;
-  /** The inverse of `note`: returns a state that gives the same results as the original. */
+  /**
+   * Parses a summary from `note()`. Operations on the returned state give the same results as on the original state.
+   */
   recall(note: string): State | undefined;
 }
 
@@ -58,8 +69,8 @@ export function parseStateLease<State>(
 }
 
 /**
- * A new Lease with the initial state. Operations are written afterwards, so that a CREATE that takes effect late does
- * not repeat any.
+ * Returns a new Lease with the initial state. It contains no operations, so a delayed CREATE cannot apply an operation
+ * twice.
  */
 export function newStateLease<State>(
   kind: Pick<StateKind<State, never, unknown>, 'name' | 'fields' | 'initial'>,

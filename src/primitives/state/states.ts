@@ -2,7 +2,7 @@ import { leaseName } from '../../protocol/lease-name.ts';
 import { StateCell, type StateContext } from './state-cell.ts';
 import type { StateKind } from './state-lease.ts';
 
-/** The size of the LRU cache of states. An evicted state costs a read when it is used again. */
+/** How many counters, latches and barriers the LRU cache keeps. Using an evicted one again costs a GET. */
 const MAX_CACHED_STATES = 1_000;
 
 export class States {
@@ -30,7 +30,7 @@ export class States {
       const known = this.#cells.get(id) as StateCell<State, Operation, Result> | undefined;
       const cell = known ?? new StateCell(this.#context, name, kind);
       if (this.#closing.signal.aborted) void cell.close();
-      // The map is ordered by last use.
+      // Delete and insert the key again, so that the map stays in LRU order.
       this.#cells.delete(id);
       this.#cells.set(id, cell as unknown as StateCell<never, never, never>);
       this.#evict();
