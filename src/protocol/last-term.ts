@@ -2,14 +2,23 @@ import { timestamp, objectOf, optional, text, nonNegativeInteger } from '../util
 import { LAST_TERM_ANNOTATION, type Lease } from './lease.ts';
 
 /**
- * Why a term ended. `asked`: the leader was asked to resign. `stopped`: its process shut down gracefully. `ended`: a
- * supervisor or the operator saw that its process had exited. `forced`: an administrator released the Lease. `silent`:
- * it did not renew, and another candidate took over. Later versions may add values.
+ * Why a leader's term ended. Later versions may add values.
+ *
+ * - `resigned`: the leader resigned.
+ * - `asked`: the leader was asked to resign.
+ * - `unhealthy`: the leader's health check failed.
+ * - `stopped`: the leader's process shut down gracefully.
+ * - `ended`: a supervisor or the operator saw that the process had exited.
+ * - `forced`: an administrator released the Lease.
+ * - `silent`: the leader stopped renewing, and another candidate took over.
  */
 export type TermEnding =
   'resigned' | 'asked' | 'unhealthy' | 'stopped' | 'ended' | 'forced' | 'silent';
 
-/** The previous term, or the last one if there is no leader. Times are Unix time in ms, by the writers' clocks. */
+/**
+ * The most recently finished term of an election. Times are Unix time in ms, by the clock of the process that wrote
+ * them.
+ */
 export interface LastTerm {
   readonly leader: string;
   readonly since: number | undefined;
@@ -27,7 +36,10 @@ export function lastTermAnnotation(
   return { [LAST_TERM_ANNOTATION]: JSON.stringify(note) };
 }
 
-/** Returns undefined if the annotation is missing or describes an older term, as other libraries do not update it. */
+/**
+ * Reads the most recent finished term from the Lease's annotation. Returns undefined if the annotation is missing or
+ * outdated. It can be outdated because other leader election libraries do not update it.
+ */
 export function lastTerm({ metadata, spec }: Lease): LastTerm | undefined {
   const changes = spec?.leaseTransitions ?? 0;
   const term = spec?.holderIdentity ? changes - 1 : changes;

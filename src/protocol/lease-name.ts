@@ -10,14 +10,16 @@ const MAX_LABEL_LENGTH = 63;
 export interface LeaseName {
   /** `metadata.name` of the Lease: a DNS subdomain. */
   readonly lease: string;
-  /** The name that applications use. `leasehold.dev/name` records it if it differs. */
+  /**
+   * The name that applications use. If it differs from the Lease name, the annotation `leasehold.dev/name` stores it.
+   */
   readonly original: string;
 }
 
 /**
- * Maps the name of a lock or election to a Lease name. A DNS subdomain is used unchanged. Any other string becomes a
- * readable slug and 16 hex digits of its SHA-256, so two names collide with a probability of 2^-64. A resulting Lease
- * name maps to itself.
+ * Maps the name of a lock or election to a Lease name. A valid DNS subdomain is used unchanged, so mapping a result
+ * again does not change it. Any other string becomes a readable slug plus 16 hex digits of its SHA-256. Two such names
+ * collide with a probability of 2^-64.
  */
 export function leaseName(original: string): LeaseName {
   if (typeof original !== 'string' || original === '' || original.length > MAX_NAME_LENGTH) {
@@ -42,7 +44,10 @@ export function newMetadata(
   return { name, namespace, labels, annotations: { ...annotations, ...named } };
 }
 
-/** The value of the label `leasehold.dev/leader`: the name of the election's Lease, or a slug of it and a hash. */
+/**
+ * Returns the value of the Pod label `leasehold.dev/leader`, which is the name of the election's Lease. A name that is
+ * too long for a label is truncated and gets a hash suffix.
+ */
 export function leaderLabelValue(lease: string): string {
   if (lease.length <= MAX_LABEL_LENGTH) return lease;
   const hash = hashOf(lease);
@@ -57,7 +62,7 @@ export function sessionPrefix(host: string): string {
 }
 
 function hashOf(name: string): string {
-  // A lone surrogate, which truncating a string can leave behind, cannot be encoded in UTF-8.
+  // UTF-8 cannot encode half of a surrogate pair, which a truncated string may contain. Hash such a name as UTF-16.
   const bytes = Buffer.from(name, name.isWellFormed() ? 'utf8' : 'utf16le');
   return builtins.crypto.createHash('sha256').update(bytes).digest('hex').slice(0, 16);
 }

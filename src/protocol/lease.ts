@@ -35,8 +35,8 @@ export const ROLE_LABEL = 'leasehold.dev/role';
 export const POD_UID_LABEL = 'leasehold.dev/pod-uid';
 export const CONTAINER_ANNOTATION = 'leasehold.dev/container';
 /**
- * A value of the container annotation: programs in any container may rely on this process. No container has this name,
- * so a container's termination never proves the session dead.
+ * A value of `CONTAINER_ANNOTATION`. It means that programs in other containers may rely on this session. No container
+ * has this name, so the operator never treats a terminated container as proof that the session is dead.
  */
 export const ANY_CONTAINER = '*';
 export const NAME_ANNOTATION = 'leasehold.dev/name';
@@ -48,21 +48,27 @@ export const SECRET_ANNOTATION = 'leasehold.dev/secret';
 /** On a session: the locks that its process waits for while it holds others, for deadlock detection. */
 export const WAITS_ANNOTATION = 'leasehold.dev/waits';
 export const TRANSFER_ANNOTATION = 'leasehold.dev/transfer-to';
-/** On a Lease released by a leader that is shutting down: how many seconds that leader was a candidate. */
+/**
+ * On an election's Lease: for how many seconds the last leader had been a candidate. A leader writes it when it
+ * releases the Lease during shutdown.
+ */
 export const CANDIDACY_AGE_ANNOTATION = 'leasehold.dev/stood';
 export const RESIGN_ANNOTATION = 'leasehold.dev/resign';
 export const RESIGN_TO_ANNOTATION = 'leasehold.dev/resign-to';
 /** On an election's Lease: the previous leader, for display only. */
 export const LAST_TERM_ANNOTATION = 'leasehold.dev/last-term';
-/** The term that `leasehold.dev/value` and `leasehold.dev/priority` belong to. */
+/**
+ * On an election's Lease: the term in which `leasehold.dev/value` and `leasehold.dev/priority` were written. They are
+ * ignored in any other term.
+ */
 export const TERM_ANNOTATION = 'leasehold.dev/term';
 export const VALUE_ANNOTATION = 'leasehold.dev/value';
 export const PRIORITY_ANNOTATION = 'leasehold.dev/priority';
 /** On an election's Lease: whether the operator labels its leader's Pod. */
 export const LEADER_LABEL_LABEL = 'leasehold.dev/leader-label';
-/** The label value that opts in. */
+/** The label value that turns on an optional feature of the operator. */
 export const ENABLED = 'enabled';
-/** The principal that holds a session or an election; see {@link Principal}. */
+/** The Pod or user that holds a session or an election. The admission policies check it; see {@link Principal}. */
 export const HOLDER_PRINCIPAL_ANNOTATION = 'leasehold.dev/holder-principal';
 
 /**

@@ -3,15 +3,15 @@ import { MAX_LOCK_DELAY, type Entry } from './entry.ts';
 import { invalid } from '../util/errors.ts';
 
 /**
- * How long a holder's entry stays after the death of its owner, in ms. Each process counts from when it first saw the
- * death. Waiters have no lock-delay, and neither do entries that a live owner has abandoned.
+ * Returns how many ms a holder's entry stays in the lock after the holder has died. Each process counts this time from
+ * when it first saw the death. The delay does not apply to waiters, or to entries that a live process has abandoned.
  */
 export function lockDelayOf({ lockDelay, seen }: Pick<Entry, 'lockDelay' | 'seen'>): number {
-  // Only waiters have `seen`.
+  // An entry with the field `seen` is a waiter, and waiters have no lock-delay.
   return seen === undefined ? lockDelay * 1_000 : 0;
 }
 
-/** Converts the option to its stored form: whole seconds, or undefined if there is no delay. */
+/** Converts the `lockDelay` option to whole seconds, as entries store it. Returns undefined if there is no delay. */
 export function lockDelaySeconds(
   duration: Duration | undefined,
   what = 'lockDelay',

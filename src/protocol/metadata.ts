@@ -5,12 +5,14 @@ import { isObject } from '../util/json-fields.ts';
 /** Application data attached to a hold, a wait or a group member, such as a reason or an address. */
 export type Metadata = Readonly<Record<string, string | number | boolean>>;
 
-/** Each change of a record is sent to all processes that watch it, so entries have to be small. */
+/**
+ * Maximum length of metadata. It is small because the API server sends the whole Lease to every watcher on each change.
+ */
 const MAX_LENGTH = 256;
 
 /**
- * Formats metadata as a field of an entry: JSON without spaces, because spaces separate the fields. Undefined if there
- * is none.
+ * Serializes metadata for a lock entry. Spaces in the JSON are escaped, because spaces separate the fields of an entry.
+ * Returns undefined if there is no metadata.
  */
 export function formatMetadata(metadata: Metadata): string;
 export function formatMetadata(metadata: Metadata | undefined): string | undefined;
@@ -29,8 +31,8 @@ export function formatMetadata(metadata: Metadata | undefined): string | undefin
 }
 
 /**
- * Adds the end of the hold as `until` to metadata from {@link formatMetadata}, unless the caller has set that key or
- * the result would be too long.
+ * Adds the key `until`, the time at which the hold ends, to metadata from {@link formatMetadata}. Leaves the metadata
+ * as it is if it already has that key or would become too long.
  *
  * @param until - Unix time in ms
  */
@@ -64,7 +66,10 @@ export function checkReason(reason: string): void {
   );
 }
 
-/** Distinguishes a member of a group from a reader. */
+/**
+ * Marks an entry as a group member. Members and readers both use the mode `shared`, so the mode cannot distinguish
+ * them.
+ */
 export const MEMBER_FIELD = 'member=1';
 
 export function isMember({ text }: Entry): boolean {

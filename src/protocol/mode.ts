@@ -18,7 +18,10 @@ export function mayHoldBeside(
   return holders.every(isAlike) && weightOf([...holders, entry]) <= limitOf(entry, resized);
 }
 
-/** Whether two programs disagree on whether a lock is a semaphore, or on its number of permits. */
+/**
+ * Whether the requested mode and an existing entry disagree on whether the lock is a semaphore, or on its number of
+ * permits.
+ */
 export function contradicts(
   wanted: { readonly mode: Mode; readonly of?: number },
   entry: Entry,

@@ -9,7 +9,10 @@ import {
 
 /** How long after a tick or a manual trigger the run may still start, unless the job catches up on missed ticks. */
 export const LATE_MS = 60_000;
-/** A retry does not start if less than this time is left. This is also the minimum of `atMost`. */
+/**
+ * The minimum time that a retry needs. No retry starts if less time is left before the run's deadline. This is also the
+ * smallest allowed `atMost`.
+ */
 const MIN_TRY_MS = 1_000;
 
 /** The fields of a schedule that determine whether a tick is retried. */
@@ -22,11 +25,11 @@ export interface PendingRun extends Try {
   readonly notBefore: number;
   /** The latest start time. */
   readonly until: number;
-  /** A deadline for the run, in addition to `atMost`. */
+  /** The time by which the run must end, even if its `atMost` has not passed yet. */
   readonly ends: number;
 }
 
-/** The first try of a tick. Undefined if a run of it or of a later tick has begun. */
+/** Returns the first try for a tick. Returns undefined if a run for this tick or a later tick has already started. */
 export function firstTry(
   record: ScheduleRecord,
   plan: Plan,
@@ -41,7 +44,8 @@ export function firstTry(
     retries: plan.retries,
     firstBegan: undefined,
     request: undefined,
-    // Cap the previous start at `now`: the clock of the process that started that run may be ahead.
+    // The previous run's start time may be in the future if another process's clock is ahead. Use `now` in that
+    // case.
     notBefore:
       plan.atLeast === 0 || began === undefined ? -Infinity : Math.min(began, now) + plan.atLeast,
     until: plan.catchUp === 'skip' ? tick + LATE_MS : Infinity,
@@ -50,10 +54,10 @@ export function firstTry(
 }
 
 /**
- * The next retry of the latest started tick. If that tick's run has not ended, the caller must know that its process is
- * dead.
+ * Returns the next retry of the most recently started tick. If the record shows that run as unfinished, the caller must
+ * first have proven that its process is dead.
  *
- * Runs of jobs without retries, and runs of version 0.1.0, store no `retries`, so they are never repeated.
+ * A run is retried only if it has stored a `retries` field. Jobs without retries and version 0.1.0 do not store it.
  *
  * @returns undefined if the run succeeded, or if no retry or no time is left
  */
@@ -69,8 +73,8 @@ export function nextTry(record: RetryFields, plan: Plan): PendingRun | undefined
   const firstBegan = before.firstBegan ?? began;
   const ends = firstBegan + plan.atMost;
   const until = ends - MIN_TRY_MS;
-  // A crashed run is retried no sooner than one TTL after its start. A run that its process stopped is retried
-  // immediately.
+  // A failed run is retried after the backoff. A crashed run is retried at least one TTL after its start. A run that
+  // its own process stopped is retried immediately.
   const afterFailure = last?.outcome === 'failed' ? plan.backoff * 2 ** (tryNumber - 1) : 0;
   const pause = run ? run.ttl * 1_000 : afterFailure;
   const endedAt = run ? began : (last?.ended ?? began);

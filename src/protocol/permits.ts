@@ -1,7 +1,10 @@
 /** An override of a semaphore's number of permits, stored in its record. */
 export interface Resizing {
   readonly limit: number;
-  /** The number of permits that the programs state. The override applies only to programs that state this number. */
+  /**
+   * The number of permits that the programs are configured with. The override applies only to programs that use this
+   * number.
+   */
   readonly stated: number;
 }
 
@@ -24,7 +27,7 @@ export function isPermits(value: number | undefined): value is number {
   return Number.isSafeInteger(value) && Number(value) >= 1 && Number(value) <= MAX_PERMITS;
 }
 
-/** Whether `leasehold resize` can set this number. It may be 0. */
+/** Whether `leasehold resize` accepts this number of permits. Unlike programs, that command may set 0. */
 export function isLimit(value: number): boolean {
   return value === 0 || isPermits(value);
 }

@@ -1,4 +1,4 @@
-/** A queue never counts as stalled before this time, however short the TTL is. */
+/** A queue must make no progress for at least this long to count as stalled, even with a short TTL. */
 const MIN_STALL_MS = 60_000;
 const STUCK_AFTER_TTLS = 20;
 

@@ -6,10 +6,13 @@ import { parseResizing, type Resizing } from './permits.ts';
 
 export const HOLDER_PREFIX = 'holder.leasehold.dev/';
 export const QUEUE_PREFIX = 'queue.leasehold.dev/';
-/** Asks the holder with this attempt id to release the lock. The value is the reason. */
+/**
+ * Prefix of the annotation that asks a holder to release the lock. The key ends with the holder's attempt id, and the
+ * value is the reason.
+ */
 export const RELEASE_PREFIX = 'release.leasehold.dev/';
 
-/** The longest possible duration. A lock's Lease does not expire, only the sessions of its holders do. */
+/** The largest possible `leaseDurationSeconds`. A lock's Lease never expires; only the sessions of its holders do. */
 export const NEVER_EXPIRES = 2_147_483_647;
 
 /** The parsed Lease of a lock. */

@@ -20,13 +20,16 @@ import {
 } from './schedule.ts';
 
 /**
- * Number of runs kept besides the last one. It is small because every process that runs the job receives each change.
+ * How many older runs the history keeps in addition to the last run. The number is small because every process that
+ * runs the job receives the whole Lease on each change.
  */
 const MAX_EARLIER_RUNS = 4;
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** A schedule without a run. It names no process, so it does no harm if the CREATE arrives late. */
+/**
+ * Returns the Lease of a new job, with no run. The Lease refers to no process, so a delayed CREATE request is harmless.
+ */
 export function newSchedule(name: LeaseName, namespace: string, plan: Plan, wall: number): Lease {
   return {
     metadata: newMetadata('state', name, namespace, { [PLAN_ANNOTATION]: planText(plan) }),
@@ -35,8 +38,9 @@ export function newSchedule(name: LeaseName, namespace: string, plan: Plan, wall
 }
 
 /**
- * The Lease with this run as the current one. An unfinished previous run becomes the last run, with outcome `lost`. The
- * same write removes the run's trigger request, so that each request starts only one run.
+ * Returns the Lease with `run` as the current run. An unfinished previous run is recorded as the last run, with the
+ * outcome `lost`. If a manual trigger started `run`, the same write removes the trigger, so that it starts only one
+ * run.
  */
 export function withRun(record: ScheduleRecord, plan: Plan, run: RunEntry, wall: number): Lease {
   const { run: before, request } = record;
@@ -62,7 +66,10 @@ export function withEnd(record: ScheduleRecord, last: LastRun, wall: number): Le
   );
 }
 
-/** Restores the record to its state before a run that did not start. Keeps a pause or trigger that was added since. */
+/**
+ * Undoes the write that registered a run whose work then did not start. Keeps any pause or manual trigger that was
+ * added after that write.
+ */
 export function withoutRun(record: ScheduleRecord, before: ScheduleRecord, wall: number): Lease {
   const { metadata, spec } = before.lease;
   const old = metadata.annotations ?? {};
@@ -155,7 +162,7 @@ function lastFields(last: LastRun): Fields {
   };
 }
 
-/** Omits default values, so a job without retries stores none of these fields. */
+/** Returns the retry fields of a run for storage. Default values are omitted. */
 function tryFields({ tryNumber, retries, firstBegan, request }: Try): Fields {
   return {
     tryNumber: tryNumber === 1 ? undefined : tryNumber,

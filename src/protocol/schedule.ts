@@ -5,21 +5,27 @@ import { ROLE_LABEL, versionOf, type Lease } from './lease.ts';
 import { objectOf, timestamp, optional, text, nonNegativeInteger } from '../util/json-fields.ts';
 import type { Timing } from './ticks.ts';
 
-/** The annotations of a schedule, which is a Lease with the role `state`. Each one is a JSON object. */
+/** The annotations on the Lease of a scheduled job. Each value is a JSON object. */
 export const PLAN_ANNOTATION = 'schedule.leasehold.dev/plan';
 export const RUN_ANNOTATION = 'schedule.leasehold.dev/run';
 export const LAST_ANNOTATION = 'schedule.leasehold.dev/last';
-/** Version 0.1.0 preserves the following annotations. In the ones above, it preserves only the fields that it knows. */
+/**
+ * The following data has separate annotations for compatibility with leasehold 0.1.0. That version preserves unknown
+ * annotations, but drops unknown fields from the plan, run and last annotations.
+ */
 export const EARLIER_ANNOTATION = 'schedule.leasehold.dev/earlier';
 export const PAUSED_ANNOTATION = 'schedule.leasehold.dev/paused';
 export const REQUEST_ANNOTATION = 'schedule.leasehold.dev/request';
 
 export const FORMAT = 1;
 
-/** What happens to ticks at which no process could run: they are skipped, or the last one is run late. */
+/**
+ * What happens to ticks that were missed because no process could run them. `skip` drops them all. `last` runs the most
+ * recent one late.
+ */
 type CatchUp = 'skip' | 'last';
 
-/** When and how to run a job, as the program states it. Times are milliseconds. */
+/** When and how to run a job, as the application has configured it. Durations are in milliseconds. */
 export interface Plan extends Timing {
   readonly atMost: number;
   /** The minimum time between the starts of two runs. */
@@ -33,7 +39,7 @@ export interface Plan extends Timing {
 
 /** The retry state of a run. */
 export interface Try {
-  /** Starts at 1. */
+  /** Counts the tries for one tick. The first try is 1. */
   readonly tryNumber: number;
   /** Maximum number of retries after the first try. */
   readonly retries: number;
@@ -43,7 +49,7 @@ export interface Try {
   readonly request: string | undefined;
 }
 
-/** A run that has begun and whose end is unknown. Times are milliseconds since the epoch. */
+/** A run that has started and has no recorded end. Timestamps are Unix time in ms. */
 export interface RunEntry extends Try {
   readonly id: string;
   readonly session: string;
@@ -88,7 +94,7 @@ export interface RunRequest {
 export interface LastRun extends Try {
   readonly tick: number;
   readonly began: number;
-  /** Undefined if its process did not report the end. */
+  /** When the run ended. Undefined if its process did not report the end. */
   readonly ended: number | undefined;
   readonly process: string;
   readonly session: string;
@@ -101,7 +107,7 @@ export interface ScheduleRecord {
   readonly version: bigint;
   /** Milliseconds since the epoch. */
   readonly createdAt: number | undefined;
-  /** Whether a newer version of leasehold wrote the record. This version then never modifies it. */
+  /** Whether a newer version of leasehold wrote the record. If so, this process never modifies the record. */
   readonly isNewer: boolean;
   readonly plan: Plan | undefined;
   readonly run: RunEntry | undefined;
@@ -148,8 +154,8 @@ export function parseSchedule(lease: Lease): ScheduleRecord {
 }
 
 /**
- * Parses the annotations that no guarantee depends on. Malformed ones are ignored, because the job can run without
- * them.
+ * Parses the run history, the pause and the manual trigger. No safety guarantee depends on these annotations, so a
+ * malformed one does not cause an error.
  */
 function extrasOf(
   annotations: Readonly<Record<string, string>>,
@@ -185,7 +191,8 @@ function planOf(fields: Fields): Plan {
 }
 
 function pausingOf(fields: Fields): Pausing {
-  // Parse `by` and `reason` leniently, so that malformed values do not hide the end of the pause.
+  // Ignore a malformed `by` or `reason`. Throwing here would also discard `until`, and a resumed job would stay
+  // paused.
   const [by, reason] = [fields.by, fields.reason].map((value) => {
     return typeof value === 'string' && value !== '' ? value : undefined;
   });

@@ -54,8 +54,8 @@ export function isSessionRevoked(lease: Lease): boolean {
 }
 
 /**
- * A value that changes with each renewal. The resourceVersion is not suitable: it also changes when a dead session is
- * labeled.
+ * Returns a string that changes with each renewal of the session. The resourceVersion is not suitable for this, because
+ * it also changes when someone adds a label to a dead session.
  */
 export function heartbeat(lease: Lease | undefined, uid: string): string {
   // A Lease that was deleted and recreated has another uid, and also counts as missing.
@@ -77,7 +77,10 @@ export function abandonedAttempts(lease: Lease): ReadonlySet<string> {
   return new Set(text.split(' ').filter((id) => id !== ''));
 }
 
-/** When the server last stored a renewal, by its own clock: milliseconds since the epoch, to the second. */
+/**
+ * When the API server last stored a renewal, by the server's clock. The result is Unix time in ms, with a precision of
+ * one second.
+ */
 export function renewedAtServer(lease: Lease): number | undefined {
   return lastWrite(lease, 'f:renewTime')?.at;
 }

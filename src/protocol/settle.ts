@@ -12,14 +12,14 @@ import {
 /** The change to apply to a lock record, provided that the record is unchanged since it was read. */
 export type Settlement = { readonly action: 'none' } | RecordChange;
 
-/** A settlement that has to be written. */
+/** A result of `settle()` that requires a write to the API server. */
 export type RecordChange =
   | { readonly action: 'delete' }
   | {
       readonly action: 'write';
       /**
-       * Annotations to set, or to remove if `null`. The entries in `granted` lack `since`, because `settle` has no
-       * clock.
+       * Annotations to set, or to remove if `null`. New holders have no `since` timestamp yet, because `settle()` has
+       * no clock. `settledLease()` adds it.
        */
       readonly annotations: Readonly<Record<string, string | null>>;
       readonly holderIdentity: string;
@@ -28,10 +28,11 @@ export type RecordChange =
     };
 
 /**
- * Computes the next state of a lock. It removes entries that are dead or leaving, grants the lock to the first waiters
- * as far as their modes allow, and deletes the record if no entry is left. As it is a pure function, the releasing
- * holder, waiters and the operator compute the same state. The compare-and-swap on `record.version` lets exactly one of
- * them write it.
+ * Computes the next state of a lock. It removes entries that are dead or leaving. It then grants the lock to as many
+ * waiters from the front of the queue as their modes allow. If no entry is left, the record is to be deleted.
+ *
+ * The function is pure, so the releasing holder, the waiters and the operator all compute the same state. The
+ * compare-and-swap on `record.version` lets exactly one of them write it.
  *
  * @param isDead - whether the entry's session is proven dead, or its attempt is abandoned
  */
@@ -77,7 +78,8 @@ export function settle(
   }
   if (Object.keys(annotations).length === 0) return { action: 'none' };
   for (const entry of granted) {
-    // The version after this write will be greater than the one it is based on.
+    // Derive the fence from the version that was read. This write gets at least that version + 1, so any later grant
+    // gets a higher fence.
     const fence = String(record.version + 1n);
     const withoutWaitFields = withField(
       withField(entry.text, 'seen', undefined),
@@ -89,7 +91,8 @@ export function settle(
   for (const entry of holders) {
     if (granted.includes(entry) || entry.fence !== undefined) continue;
     if (entry.version > FORMAT_VERSION) continue;
-    // The lock's creator cannot know its fence when it writes its entry. Add the fence here, for display only.
+    // The process that created the Lease could not store its own fence, which depends on the resourceVersion. Add a
+    // fence to its entry now, for display only.
     annotations[HOLDER_PREFIX + entry.id] = withField(entry.text, 'fence', String(record.version));
   }
   return {
@@ -101,7 +104,7 @@ export function settle(
   };
 }
 
-/** The Lease after the settlement. All other fields are kept. */
+/** Returns the Lease with the result of `settle()` applied. Unrelated fields are kept. */
 export function settledLease(
   record: LockRecord,
   settlement: Extract<Settlement, { action: 'write' }>,
@@ -147,7 +150,10 @@ function holderKeyOf(requestKey: string): string {
   return HOLDER_PREFIX + requestKey.slice(RELEASE_PREFIX.length);
 }
 
-/** The holder in `kubectl get lease`: the session of the first one, and the number of others. */
+/**
+ * Returns the `holderIdentity` that `kubectl get lease` shows: the first holder's session, and the number of other
+ * holders.
+ */
 export function holderIdentityOf(holders: readonly Entry[]): string {
   const first = holders[0];
   if (!first) return '';

@@ -3,11 +3,11 @@ import { foreignLease } from './foreign-lease.ts';
 import { ROLE_LABEL, type Lease } from './lease.ts';
 import { formatPairs, parsePairs } from '../util/pairs.ts';
 
-/** The content of a Lease with the role `state`: `key=value` pairs separated by single spaces. */
+/** The annotation that stores a counter, latch or barrier, as `key=value` pairs separated by single spaces. */
 export const STATE_ANNOTATION = 'leasehold.dev/state';
-/** The last write of each writer: `applied.leasehold.dev/<writer>`. */
+/** Prefix of the annotations that record the last write of each client. The key ends with the writer's id. */
 const APPLIED_PREFIX = 'applied.leasehold.dev/';
-/** The parties that have arrived at a barrier: `party.leasehold.dev/<attempt id>`. */
+/** Prefix of the annotations that list the parties that have arrived at a barrier. The key ends with the attempt id. */
 export const PARTY_PREFIX = 'party.leasehold.dev/';
 export const STATE_ROLE = 'state';
 /** Maximum number of writers whose last write is kept in the record. */
@@ -32,11 +32,14 @@ export interface StateRecord {
   readonly lease: Lease;
   readonly uid: string;
   readonly kind: string;
-  /** All pairs, including unknown ones. */
+  /** All `key=value` pairs of the state annotation, including unknown keys. */
   readonly fields: ReadonlyMap<string, string>;
   /** Number of writes since the record was created. */
   readonly writes: number;
-  /** Writers whose last write has this number or a lower one may have been removed from the record. */
+  /**
+   * The highest write number that was dropped from `applied`. A write up to this number may have succeeded although
+   * `applied` does not list it.
+   */
   readonly forgotten: number;
   readonly applied: ReadonlyMap<string, Applied>;
 }
@@ -65,11 +68,12 @@ export function parseState(lease: Lease): StateRecord {
     if (entry) applied.set(key.slice(APPLIED_PREFIX.length), entry);
     else isGarbled = true;
   }
-  // An unreadable entry may belong to any writer, so a missing entry proves nothing.
+  // A malformed `applied` annotation may belong to any writer. So treat all writes as forgotten: a writer that is
+  // not listed cannot conclude that its write failed.
   return { lease, uid, kind, fields, writes, forgotten: isGarbled ? writes : forgotten, applied };
 }
 
-/** Whether the Lease is a state, even if it cannot be read. */
+/** Whether the Lease stores a counter, latch or barrier, even if its content is malformed. */
 export function isState({ metadata }: Lease): boolean {
   const hasState = metadata.annotations?.[STATE_ANNOTATION] !== undefined;
   return hasState && metadata.labels?.[ROLE_LABEL] === STATE_ROLE;

@@ -13,11 +13,11 @@ export interface StatusOptions {
 export interface Status {
   /** The name that applications use. */
   readonly name: string;
-  /** Whether it has a holder. Always false for a counter, a latch and a barrier. */
+  /** Whether the lock or other primitive has a holder. Always false for a counter, a latch and a barrier. */
   readonly held: boolean;
   /**
-   * As in `leasehold ls`, such as `held` or `free`; `led` for an election, `running` or `idle` for a job, `1 of 3 left` for
-   * a latch. See `docs/cli.md`.
+   * The state as `leasehold ls` shows it. Examples are `held` or `free` for a lock, `led` for an election, `running` or
+   * `idle` for a job, and `1 of 3 left` for a latch. See `docs/cli.md`.
    */
   readonly state: string;
   /**
@@ -50,8 +50,8 @@ export interface StatusEntry {
   /** When the hold or wait started, by the process's own clock, in RFC 3339 format. */
   readonly since: string | null;
   /**
-   * Seconds until the process counts as dead unless it renews. Negative if the renewal is overdue, `null` if it has
-   * ended.
+   * Seconds until the process counts as dead unless it renews. Negative if the renewal is overdue, and `null` if the
+   * process has ended.
    */
   readonly remainingSeconds: number | null;
   /** `exclusive`, `shared` (a reader or a member) or `permit`. */
@@ -60,8 +60,8 @@ export interface StatusEntry {
   /** The fencing token, as text. */
   readonly fence: string | null;
   /**
-   * The metadata that the process has attached. With `atMost`, `until` is the end of the hold. For a leader, `value` is
-   * its published value.
+   * The metadata that the process has attached. If the hold is limited by `atMost`, the key `until` has its end time.
+   * For a leader, the key `value` has the value that it published.
    */
   readonly metadata: Metadata | null;
 }
@@ -69,8 +69,10 @@ export interface StatusEntry {
 /** Reads the status of locks and other primitives. It needs no session. */
 export interface StatusReader {
   /**
-   * @param free - the Lease in its unused state
-   * @throws LeaseholdError `FOREIGN_LEASE` if the Lease is of another kind than `free`
+   * Reads the status of a primitive that is stored in a Lease.
+   *
+   * @param free - the Lease as it would look if the primitive were unused
+   * @throws LeaseholdError `FOREIGN_LEASE` if the stored Lease is another kind of primitive than `free`
    */
   ofLease(free: Lease, options?: StatusOptions): Promise<Status>;
   /**

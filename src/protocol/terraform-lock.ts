@@ -6,13 +6,13 @@ export interface TerraformLock {
   /** The lock id that `force-unlock` requires. */
   readonly id: string;
   readonly program: 'terraform' | 'tofu';
-  /** `user@host` of the run. */
+  /** Who started the Terraform run, as `user@host`. */
   readonly who: string | undefined;
-  /** Such as `apply`. */
+  /** The Terraform operation that holds the lock, such as `apply`. */
   readonly operation: string | undefined;
   readonly version: string | undefined;
   readonly workspace: string | undefined;
-  /** When the lock was taken, as Unix time in ms by the clock of the run. */
+  /** When the lock was taken, as Unix time in ms by the clock of the machine that runs Terraform. */
   readonly since: number | undefined;
 }
 
@@ -46,7 +46,7 @@ export function terraformLock(lease: Lease): TerraformLock | undefined {
   };
 }
 
-/** The name of the state, which is also that of its Secret. */
+/** Returns the name of the Terraform state that a Lease locks. The Secret that stores the state has the same name. */
 export function stateNameOf(lease: string): string {
   return lease.startsWith(LEASE_PREFIX) ? lease.slice(LEASE_PREFIX.length) : lease;
 }

@@ -21,7 +21,10 @@ export function ticksOf({ every, cron = '', timeZone = 'UTC' }: Timing): Ticks {
   return every === undefined ? cronTicks(cron, timeZone) : intervalTicks(every);
 }
 
-/** Multiples of the interval since the epoch, so that they do not depend on a start time. */
+/**
+ * Returns ticks at multiples of the interval since the Unix epoch. All processes therefore get the same ticks, whenever
+ * they started.
+ */
 function intervalTicks(every: number): Ticks {
   return {
     next: (after) => (Math.floor(after / every) + 1) * every,
@@ -34,7 +37,8 @@ function cronTicks(expression: string, timeZone: string): Ticks {
   const ticks = {
     next: (after: number) => cron.nextRun(new Date(after))?.getTime(),
     latest: (at: number) => {
-      // `previousRuns` returns only earlier seconds, so start from the next second.
+      // `previousRuns()` excludes the reference second. Pass the next second, so that a tick at exactly `at` is
+      // found.
       const reference = (Math.floor(at / 1_000) + 1) * 1_000;
       return cron.previousRuns(1, new Date(reference))[0]?.getTime();
     },

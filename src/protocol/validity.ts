@@ -1,5 +1,6 @@
 /**
- * The last fraction of the TTL, in which the owner no longer relies on the Lease, so that its work has time to stop.
+ * The safety margin at the end of a TTL, as a fraction of the TTL. During it the owner no longer relies on the Lease,
+ * so its work has time to stop before others take over.
  */
 export const MARGIN = 0.2;
 

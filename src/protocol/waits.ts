@@ -1,9 +1,11 @@
 import { WAITS_ANNOTATION, type Lease } from './lease.ts';
 
 /**
- * What is known about the holds that a caller keeps while it waits. `inside`: the wait was called
- * inside their `run`, which may end before the wait. `awaited`: they are kept until the wait ends.
- * `yields`: the same, and the wait ends if it is part of a deadlock.
+ * Describes a caller that waits for one lock while it holds other locks.
+ *
+ * - `inside`: the wait started in the `run()` callback of the held locks. They may be released before the wait ends.
+ * - `awaited`: the caller keeps the held locks until the wait ends.
+ * - `yields`: like `awaited`, but the wait may be aborted to resolve a deadlock.
  */
 export type WaitKind = 'inside' | 'awaited' | 'yields';
 
@@ -14,17 +16,20 @@ export interface Wait {
   readonly kind: WaitKind;
   readonly namespace: string;
   readonly lock: string;
-  /** The attempt of the same process that has to finish first: in the queue, or holding for another caller. */
+  /**
+   * The id of the attempt that this wait depends on. That attempt belongs to the same process, and is either queued for
+   * the lock or holds it for another caller.
+   */
   readonly behind: string;
   readonly keeps: readonly string[];
 }
 
 const KINDS: readonly WaitKind[] = ['inside', 'awaited', 'yields'];
 const WAIT = /^([1-9][0-9]{0,14}):([a-z]+):([^/:]+)\/([^/:]+):([^:,]+):([^:,]+(?:,[^:,]+)*)$/;
-/** The annotation is part of every renewal, so it has to be small. */
+/** Maximum length of the waits annotation. Every session renewal sends the annotation, so it has to be small. */
 const MAX_LENGTH = 8_192;
 
-/** The value of the annotation, with as many waits as fit. Empty if there are none. */
+/** Serializes waits for the session's annotation. Waits that exceed the length limit are omitted. */
 export function formatWaits(waits: Iterable<Wait>): string {
   let text = '';
   for (const { number, kind, namespace, lock, behind, keeps } of waits) {

@@ -9,15 +9,16 @@ import { WatchedSession } from './watched-session.ts';
 /** Maximum number of cached sessions. The least recently used one is evicted first. */
 const MAX_CACHED_SESSIONS = 2_000;
 /**
- * How long a death is remembered after the lock-delay. It is limited because an etcd restore may revive the session.
+ * How long a session stays cached as dead after its lock-delay has passed. The time is limited because an etcd restore
+ * may revive the session.
  */
 const FORGOTTEN_AFTER_MS = 3_600_000;
 /** Poll interval for a session whose liveness is not known yet. */
 const POLL_MS = 500;
 
 /**
- * Detects and remembers which sessions of other processes are dead. Observations outlive the attempts that made them,
- * so that many short waits can add up to a full TTL.
+ * Detects and remembers which sessions of other processes are dead. Proving a death takes a full TTL without a renewal.
+ * Observations are kept between acquisitions, so several short waits can add up to that TTL.
  */
 export class DeathDetector {
   readonly #api: LeaseApi;
@@ -42,7 +43,8 @@ export class DeathDetector {
   delayLeft(entry: Entry): number {
     const session = this.#known(entry);
     if (session?.deadFor === undefined || session.isAbandoned(entry.id)) return 0;
-    // Round up, because a timer for a tiny remainder would fire without advancing a virtual clock.
+    // Round up. A timer for a tiny fraction of a millisecond would not advance the virtual clock in tests, so the
+    // delay would never end.
     return Math.max(0, Math.ceil(lockDelayOf(entry) - session.deadFor));
   }
 
@@ -54,7 +56,10 @@ export class DeathDetector {
     return this.#sessionOf(entry, lock).follow(entry, turn);
   }
 
-  /** See {@link WatchedSession.proveDead}; also waits for the entry's lock-delay. */
+  /**
+   * Tries to prove the entry's session dead with {@link WatchedSession.proveDead}, then waits for the lock-delay.
+   * Returns whether the entry may be removed.
+   */
   async provenDeadNow(entry: Entry, lock: string, signal?: AbortSignal): Promise<boolean> {
     await this.#sessionOf(entry, lock).proveDead(entry, signal);
     const left = this.delayLeft(entry);
@@ -93,7 +98,10 @@ export class DeathDetector {
     }
   }
 
-  /** Asks the entry's owner whether the attempt is still current. The owner responds with its next renewal. */
+  /**
+   * Asks the entry's owner whether it still uses the entry, by annotating its session. If not, the owner marks the
+   * attempt as abandoned in its next renewal.
+   */
   async challenge({ id, session, sessionUid: uid }: Entry): Promise<void> {
     const annotations = { [CHALLENGE_ANNOTATION]: id };
     await this.#api.patch(
@@ -115,7 +123,8 @@ export class DeathDetector {
   }
 
   /**
-   * Returns the cached state of the entry's session. An old death is dropped, so that the session is observed again.
+   * Returns the cached state of the entry's session. A session that has been dead for `FORGOTTEN_AFTER_MS` is evicted,
+   * so that it is checked again.
    */
   #known(entry: Entry): WatchedSession | undefined {
     const key = keyOf(entry);

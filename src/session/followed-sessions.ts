@@ -29,7 +29,7 @@ export class FollowedSessions {
     }
   }
 
-  /** Stops watching the entries that are not in this list. Starts no new watches. */
+  /** Stops watching the sessions of entries that are not in `entries`. Starts no new watches. */
   keep(entries: readonly Entry[]): void {
     const ids = new Set(entries.map(({ id }) => id));
     for (const [id, unfollow] of this.#unfollow) {

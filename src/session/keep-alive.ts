@@ -31,7 +31,7 @@ export interface KeepAliveOwner {
   renewal(lease: Lease, renewTime: string): Lease;
   /** Called after each successful renewal, with the stored Lease. */
   onRenewed?(lease: Lease): void;
-  /** A renewal is overdue. Validity ends at `until` unless one succeeds before. */
+  /** Called when a renewal is overdue. The owner loses the Lease at `until` unless a renewal succeeds before then. */
   onWarning(until: number): void;
   onLost(loss: Loss): void;
 }
@@ -59,7 +59,8 @@ export class KeepAlive {
   #cancelExpiry: () => void = () => undefined;
   #renewing: Promise<void> | undefined;
   /**
-   * Counts calls of `renewNow` while a renewal is in flight. Such a call needs another renewal that is built after it.
+   * Counts the calls of `renewNow()` that arrive while a renewal is in flight. That renewal may lack the caller's
+   * change, so another one is sent after it.
    */
   #requested = 0;
   readonly #abort = new AbortController();
@@ -80,7 +81,7 @@ export class KeepAlive {
     this.#validUntil = validUntil(sentAt, deps.times.ttl, deps.times.margin);
   }
 
-  /** Starts to renew. The constructor does not, as `onLost` may be called at once. */
+  /** Starts the renewal timers. This is separate from the constructor because `onLost` may be called immediately. */
   start(): void {
     this.#arm(this.#validUntil + this.#times.margin - this.#times.ttl);
   }
@@ -94,7 +95,10 @@ export class KeepAlive {
     return this.#validUntil;
   }
 
-  /** Computed on each call, as the timers of a stalled process do not fire. */
+  /**
+   * Whether the owner may still rely on the Lease. Checks the clock on each call, because the expiry timer does not
+   * fire while the process is stalled.
+   */
   get valid(): boolean {
     this.#checkExpiry();
     return this.#state === 'kept';
@@ -114,8 +118,8 @@ export class KeepAlive {
   }
 
   /**
-   * Options for the next request. Its timeout is half of the remaining validity, because it may hang on a dead
-   * connection.
+   * Returns the options for the next request. A request may hang on a dead connection, so its timeout is half of the
+   * remaining validity. That leaves time for a retry.
    */
   limits(): { deadline: number; signal: AbortSignal; lane: 'heartbeats' } {
     const left = this.#validUntil - this.#clock.now();
@@ -165,7 +169,7 @@ export class KeepAlive {
     this.#cancelExpiry();
   }
 
-  /** Sets the timers after a success whose request was sent at `sentAt`. */
+  /** Schedules the next renewal, the warning and the expiry, counted from when the last successful write was sent. */
   #arm(sentAt: number): void {
     this.#disarm();
     const now = this.#clock.now();
@@ -200,9 +204,11 @@ export class KeepAlive {
         this.#owner.renewal(this.#lease, renewTime),
         this.limits(),
       );
-      // Keep the new version even if `end()` was called meanwhile: its caller writes the Lease next.
+      // Store the new resourceVersion even if `end()` was called meanwhile. The caller of `end()` needs it for its
+      // own write.
       if (outcome.kind === 'done') this.#lease = outcome.body;
-      // Validity may have ended while waiting for the response. Even a successful renewal does not restore it.
+      // The Lease may have expired while the request was in flight. It then stays lost, even if this renewal
+      // succeeded.
       if (!this.#isValid()) return;
       if (outcome.kind === 'done') {
         this.#succeeded(outcome.body, sentAt);
@@ -246,7 +252,7 @@ export class KeepAlive {
     return false;
   }
 
-  /** Returns the loss if this read shows that the Lease no longer belongs to the owner. */
+  /** Returns why the Lease is lost, if the result of a GET shows that it was deleted, revoked or taken. */
   #lossIn(read: LeaseOutcome): Loss | undefined {
     if (isMissing(read)) return { reason: 'deleted', detail: 'the Lease was deleted' };
     if (read.kind !== 'done') return undefined;
@@ -283,8 +289,8 @@ export class KeepAlive {
   }
 
   /**
-   * Returns a new value for each renewal. The API server does not store an unchanged Lease, so observers would miss the
-   * renewal.
+   * Returns a `renewTime` that differs from that of earlier renewals. The API server does not store an unchanged Lease,
+   * so other processes would not see the renewal.
    */
   #nextRenewTime(): string {
     let wall = this.#clock.wall();

@@ -15,7 +15,7 @@ export type SessionState =
   | { readonly state: 'missing' }
   | { readonly state: 'foreign' }
   | {
-      /** `blank`: it was revoked, so it is dead. */
+      /** `blank` means that the session was revoked and is dead. `present` means that it exists and is not revoked. */
       readonly state: 'blank' | 'present';
       readonly lease: Lease;
       /** The name of the session's Pod or host. Empty if the session is revoked. */
@@ -74,7 +74,10 @@ export function isAbandoned(session: SessionState, attempt: string): boolean {
   return 'void' in session && session.void.has(attempt);
 }
 
-/** How long it takes to see the next renewal of a living session: a third of the TTL, and a margin. */
+/**
+ * How long to observe a live session to see a renewal: the renewal interval, a third of the TTL, plus a tenth of the
+ * TTL for delays.
+ */
 export function observationTime(session: PresentSession): number {
   return session.ttl / 3 + session.ttl / 10;
 }

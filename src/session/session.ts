@@ -15,16 +15,22 @@ import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import { KeepAlive, type Loss, type KeepAliveTimes } from './keep-alive.ts';
 import type { Announcer } from '../kube/lease/announcer.ts';
 
-/** A session with this many abandoned attempts accepts no new attempts, because every renewal must list them. */
+/**
+ * A session with this many abandoned attempts accepts no new attempts. Every renewal lists the abandoned attempts, so
+ * this limits the size of the Lease.
+ */
 const MAX_ABANDONED = 256;
 
-/** Maximum number of renewals that `publish` waits for. */
+/** Maximum number of renewals that `publish()` waits for. */
 const MAX_PUBLISH_RENEWALS = 3;
 
 /** Caps the retry interval of sessions with a long TTL, because callers may be waiting for the renewal. */
 const MAX_RETRY_MS = 5_000;
 
-/** A session is renewed every third of its ttl, and relied on for 80 % of it. */
+/**
+ * Returns the timing of a session. The owner renews it three times per TTL, and relies on it for 80 % of the TTL after
+ * each renewal.
+ */
 export function sessionTimes(ttlSeconds: number): KeepAliveTimes {
   const ttl = ttlSeconds * 1_000;
   const retryEvery = Math.min(ttl / 15, MAX_RETRY_MS);
@@ -35,27 +41,30 @@ export function sessionTimes(ttlSeconds: number): KeepAliveTimes {
 type AttemptState = 'current' | 'leaving' | 'gone' | 'void';
 
 /**
- * One attempt of this process to hold a lock, to run a job or to pass a barrier. The entry in the record names
- * it by its id, which is used once.
+ * One attempt of this process to hold a lock, to run a job or to pass a barrier. Its unique id is the key of its entry
+ * in the record.
  *
  *     current --leave()--> leaving
  *     current, leaving --gone()--> gone
- *     current, leaving --disown(), or gone() while a request is in doubt--> void
+ *     current, leaving --abandon(), or gone() while a request has an unknown outcome--> void
  *
  * - current: the entry counts, or will count when it is written.
- * - leaving: the process no longer relies on the entry, and takes it out of the record.
- * - gone: the record does not contain it, and no request can bring it back.
+ * - leaving: the process no longer relies on the entry, and is removing it from the record.
+ * - gone: the record does not contain the entry, and no request can bring it back.
  * - void (abandoned): the entry may be in the record or appear there. The session lists it, so others ignore it.
  *
- * If the session is lost, its attempts keep their state, because other processes detect the dead session. If it was deleted,
- * the attempts still leave their records, because detecting that takes other processes a TTL.
+ * If the session is lost, its attempts keep their state, because other processes detect the dead session. If the
+ * session was deleted, the attempts still remove their entries, because other processes need a TTL to detect that.
  */
 export class Attempt {
   readonly session: Session;
   readonly id: string;
   /** The metadata of the attempt's entry, in its stored form; see `protocol/metadata.ts`. */
   readonly data: string | undefined;
-  /** Set when a request that adds the entry had an unknown outcome: it may take effect at any later time. */
+  /**
+   * Set when a request that adds the entry got no definite response. The API server may still apply that request at any
+   * time.
+   */
   doubtful = false;
   /** Called when another process asks whether the attempt still holds. */
   onChallenge: (() => void) | undefined;
@@ -82,7 +91,10 @@ export class Attempt {
     else this.#setState('gone', '');
   }
 
-  /** Abandons the attempt, so that all processes ignore its entry. An immediate session renewal publishes this. */
+  /**
+   * Abandons the attempt, so that all processes ignore its entry. The session is renewed immediately to list the
+   * attempt as abandoned.
+   */
   abandon(why: string): void {
     this.#setState('void', why);
   }
@@ -95,15 +107,18 @@ export class Attempt {
 }
 
 /**
- * The session Lease that proves that this process is alive. No record refers to a session before its creation is
- * confirmed.
+ * The Lease that this process renews to prove that it is alive. No lock refers to a session until the API server has
+ * confirmed the session's creation.
  */
 export class Session {
   readonly name: string;
   readonly suffix: string;
   readonly uid: string;
   readonly ttl: number;
-  /** The owner's identity for the guard (admission policy), if known. Entries in lock records repeat it. */
+  /**
+   * The Pod or user that owns the session, if known. Lock entries include it, so that the admission policies can check
+   * it.
+   */
   readonly principal: string | undefined;
   readonly #keepAlive: KeepAlive;
   readonly #observe: Observer;
@@ -181,8 +196,8 @@ export class Session {
   }
 
   /**
-   * Whether the session is lost because its Lease was deleted. Other processes treat it as dead only one TTL after they
-   * see that.
+   * Whether the session is lost because its Lease was deleted. Other processes keep respecting its locks for one TTL
+   * after they notice the deletion.
    */
   get isDeleted(): boolean {
     return (this.#lost.signal.reason as Loss | undefined)?.reason === 'deleted';
@@ -243,12 +258,18 @@ export class Session {
     return this.#announcer.seen !== undefined;
   }
 
-  /** Sends the supervisor the record that contains this attempt; undefined if the record is no longer watched. */
+  /**
+   * Sends the supervisor a copy of the lock's Lease, which saves it a GET if this process dies. Pass undefined when the
+   * Lease is no longer watched.
+   */
   seen(id: string, record: Lease | undefined): void {
     this.#announcer.seen?.(id, record);
   }
 
-  /** Publishes a wait with each renewal, for the detection of deadlocks. `wait` may return undefined for a while. */
+  /**
+   * Lists a lock wait in every renewal, so that other processes can detect deadlocks. The wait is omitted while the
+   * callback returns undefined.
+   */
   publishWait(wait: () => Omit<Wait, 'number'> | undefined): {
     readonly number: number;
     readonly stop: () => void;
@@ -269,8 +290,8 @@ export class Session {
   /** Adds an annotation to the session's Lease. Resolves when it is stored, or when the session is lost. */
   async publish(key: string, value: string): Promise<void> {
     this.#published.set(key, value);
-    // A renewal in flight may lack the annotation, so allow several. Limit them, in case another writer keeps removing
-    // it.
+    // A renewal that is already in flight lacks the annotation, so one try may not be enough. The tries are limited
+    // in case another writer keeps removing the annotation.
     for (let tries = 0; tries < MAX_PUBLISH_RENEWALS && this.valid; tries += 1) {
       if (this.lease.metadata.annotations?.[key] === value) return;
       const renewed = new Promise<void>((resolve) => this.#whenRenewed.push(resolve));

@@ -33,18 +33,18 @@ export interface SessionOptions {
 }
 
 const LIMITS = { lane: 'heartbeats', deadline: 3_000 } as const;
-/** Maximum number of attempts to delete a session, one per TTL. After that, the operator cleans it up. */
+/** How often to try to delete an ended session, once per TTL. If all tries fail, the operator cleans it up. */
 const MAX_DELETE_ATTEMPTS = 10;
 const MAX_TRIES = 5;
 /**
- * Renewals cost more than a new session within seconds, but a longer idle timeout saves occasional callers the wait for
- * a new session.
+ * How long an idle session is kept by default. Renewing it soon costs more requests than creating a new one would. But
+ * keeping it lets occasional callers take a lock without waiting for a new session.
  */
 const IDLE_TIMEOUT_MS = 60_000;
 
 /**
  * The sessions of this process in one namespace. Usually there is one, which starts with the first lock and ends after
- * an idle timeout. A new one replaces it if it is lost or has too many abandoned attempts.
+ * an idle timeout. A session that is lost or has too many abandoned attempts is replaced by a new one.
  */
 export class Sessions {
   readonly #api: LeaseApi;
@@ -59,11 +59,14 @@ export class Sessions {
   readonly #failFastCallers = new Set<(error: LeaseholdError) => void>();
   readonly #closing = new AbortController();
   /**
-   * Aborts a pending CREATE some time after `#closing`. Aborting immediately could leave behind a session that was
-   * stored but not confirmed.
+   * Aborts the request that creates a session, a few seconds after `close()`. An immediate abort could leak a Lease
+   * that the API server has already stored.
    */
   readonly #abortCreate = new AbortController();
-  /** Aborts after `#closing`, once no work runs under the locks of an expired session. */
+  /**
+   * Aborts after `close()`, when all work under locks has stopped. An expired session can then be ended before its TTL
+   * is over.
+   */
   readonly #drained = new AbortController();
   #keepers = 0;
   #isWatched: boolean;
@@ -102,8 +105,8 @@ export class Sessions {
   }
 
   /**
-   * Suspends the idle timeout until the returned function is called, for callers that will soon need a session without
-   * delay.
+   * Suspends the idle timeout until the returned function is called. Use it when a session will soon be needed and
+   * creating one would take too long.
    */
   keep(): () => void {
     this.#keepers += 1;
@@ -176,8 +179,8 @@ export class Sessions {
       const confirmed = await this.#createOnce(lease);
       if (confirmed.kind === 'done') {
         if (isSessionRevoked(confirmed.body)) {
-          // The response was lost, and the session has been revoked since. No record refers to it, so delete it and
-          // start over.
+          // The response to the CREATE was lost, and someone has revoked the session since. No lock refers to it
+          // yet, so delete it and create another.
           void this.#api.remove(confirmed.body);
           return this.#start();
         }
@@ -201,7 +204,10 @@ export class Sessions {
     }
   }
 
-  /** The name is unique to this process, so the CREATE can safely be repeated after an unknown outcome. */
+  /**
+   * Sends one CREATE for the session, and reads the Lease if the outcome is unclear. The name is unique to this
+   * process, so the CREATE is safe to repeat.
+   */
   async #createOnce(lease: Lease): Promise<Outcome<Lease>> {
     const limits = { lane: 'heartbeats', signal: this.#abortCreate.signal } as const;
     const created = await this.#api.create(lease, limits);
@@ -249,8 +255,8 @@ export class Sessions {
     do {
       before = session.attempts;
       await pause(this.#deps.clock, idleTimeoutMs, this.#closing.signal);
-      // Do not await between these checks and retiring the session: a caller that gets the session starts an attempt
-      // immediately.
+      // Do not await between these checks and `#retire()`. Otherwise a caller could start an attempt on the session
+      // after it was found idle.
       if (isAborted(this.#closing.signal) || this.#current !== session) return;
     } while (!session.idle || session.attempts !== before || this.#keepers > 0);
     this.#current = undefined;
@@ -273,7 +279,10 @@ export class Sessions {
     this.#ending.set(session, ending);
   }
 
-  /** Waits until all locks are released. If the session is lost, waits until work under its locks had time to stop. */
+  /**
+   * Waits until all locks of the session are released. If the session is lost, waits until its TTL is over instead, so
+   * that work under its locks has time to stop.
+   */
   async #untilUnused(session: Session): Promise<void> {
     const { clock } = this.#deps;
     await unlessAborted(unlessAborted(session.untilIdle(), session.signal), this.#closing.signal);
@@ -284,17 +293,18 @@ export class Sessions {
     }
   }
 
-  /** Deletes the session. If it can only be revoked now, it is deleted one TTL later. */
+  /** Deletes the session. If deleting it is not safe yet, revokes it now and deletes it one TTL later. */
   async #remove(session: Session): Promise<void> {
-    // Limit the wait for a renewal in flight. The following writes are safe without its response.
+    // Wait only briefly for a renewal in flight. The delete or revocation below is a compare-and-swap, so it is safe
+    // without that response.
     const late = new AbortController();
     const cancel = this.#deps.clock.schedule(LIMITS.deadline, () => late.abort());
     await unlessAborted(session.end(), late.signal);
     cancel();
     const left = await this.#removeOrRevoke(session, session.lease);
     const deleted = left === undefined;
-    // If the session was deleted externally, locks may still refer to it. Keep it known to the supervisor, which can
-    // free them without waiting a TTL.
+    // If someone else deleted the session, locks may still refer to it. Do not report its end to the supervisor yet:
+    // if this process dies, the supervisor can then free those locks without waiting a TTL.
     const isReferenced = session.isDeleted && !session.idle;
     if (!isReferenced) this.#announceEnd(session, left);
     this.#deps.observe({ type: 'session-ended', session: session.name, deleted });
@@ -320,9 +330,9 @@ export class Sessions {
   /**
    * Deletes the session. Revokes it instead if a delayed request may still add one of its attempts to a record.
    *
-   * @param lease - the last known state
-   * @param isOld - whether it has been revoked for a TTL, so that no observer needs it
-   * @returns the remaining Lease: revoked, or as last known if the write failed
+   * @param lease - the last known state of the session's Lease
+   * @param isOld - whether the session has been revoked for a TTL, so that all observers have seen the revocation
+   * @returns the revoked Lease, the last known Lease if the write failed, or undefined if the Lease is gone
    */
   async #removeOrRevoke(session: Session, lease: Lease, isOld = false): Promise<Lease | undefined> {
     const { clock } = this.#deps;
@@ -331,7 +341,8 @@ export class Sessions {
     const retryPolicy = RetryPolicy.silent({ api, clock }, session.name);
     const backoff: Backoff = {
       onFailure: (failure, action) => {
-        // The outage that caused the session's loss often continues. A closing client does not wait for it to end.
+        // Do not retry reads during shutdown. If an API server outage caused the session's loss, retries would block
+        // `close()` until the outage ends.
         if (shutdownSignal.aborted && action === 'read')
           throw errorOf(failure, `read ${session.name}`);
         return retryPolicy.onFailure(failure, action);

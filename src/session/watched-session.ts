@@ -16,7 +16,10 @@ import { REVOKER, type LeaseApi } from '../kube/lease/lease-api.ts';
 import { LeaseView } from '../kube/lease/lease-view.ts';
 import { isMissing } from '../kube/outcome.ts';
 
-/** Extra delay per observer rank before an expired session is revoked, so that observers do not all write at once. */
+/**
+ * Observers of an expired session try to revoke it one after another, this far apart, so that they do not all write at
+ * once.
+ */
 const STAGGER_MS = 150;
 /** Initial backoff after a failed revocation; doubled each time. */
 const FIRST_RETRY_MS = 100;
@@ -48,7 +51,7 @@ export class WatchedSession {
   #followers = 0;
   #cancelCheck: () => void = () => undefined;
   #checking = false;
-  /** The pending `proveDead` calls, by their abort signal. */
+  /** The pending `proveDead()` calls, by their abort signal. */
   readonly #proofs = new Map<AbortSignal | undefined, Promise<void>>();
   #retry = 0;
   #turn = 0;
@@ -73,13 +76,14 @@ export class WatchedSession {
     this.#revoked = revoked;
     this.#view = new LeaseView(api, session, deps);
     this.#view.subscribe(() => {
-      // An unreadable event must not be mistaken for a missing session.
+      // There is no state if the watch event was unreadable. Skip it, because it does not mean that the session is
+      // missing.
       const state = this.#view.state();
       if (state) this.#update(state.lease);
     });
   }
 
-  /** Milliseconds since this process first saw its death; undefined while it may be alive. */
+  /** Milliseconds since this process first saw that the session is dead; undefined while the session may be alive. */
   get deadFor(): number | undefined {
     return this.#diedAt === undefined ? undefined : this.#deps.clock.now() - this.#diedAt;
   }
@@ -136,9 +140,9 @@ export class WatchedSession {
   }
 
   /**
-   * Proves the session dead if that is possible within a TTL, and revokes it. For callers that try only once. Waits
-   * only if the last renewal was over two TTLs ago by the API server's clock. Calls with the same signal share their
-   * requests.
+   * Tries to prove within one TTL that the session is dead, and revokes it if so. Callers that do not queue, such as
+   * `tryAcquire()`, use this. It waits only if the session is missing, or was last renewed over two TTLs ago by the API
+   * server's clock. Concurrent calls with the same signal share their requests.
    */
   async proveDead(entry: Entry, signal?: AbortSignal): Promise<void> {
     if (this.#isDead()) return;
@@ -193,7 +197,8 @@ export class WatchedSession {
     if (this.#observation.seen === 'missing' || seenFor >= this.#ttl) return this.#ttl - seenFor;
     const renewedAt = lease && renewedAtServer(lease);
     if (renewedAt === undefined || serverTime === undefined) return undefined;
-    // This only decides whether waiting is worthwhile. It is not a proof, because the clocks of API servers may differ.
+    // The server's clock only decides whether to wait for a proof. It cannot prove the death, because the clocks of
+    // API servers may differ.
     if (serverTime - renewedAt <= 2 * this.#ttl) return undefined;
     return this.#ttl - seenFor;
   }
@@ -244,7 +249,8 @@ export class WatchedSession {
         this.#retry = 0;
         return;
       }
-      // Only a successful read can prove that the session is missing, because no compare-and-swap follows to verify it.
+      // Declare a missing session dead only if the GET above succeeded. A revocation is verified by its
+      // compare-and-swap, but nothing else verifies that a session is missing.
       if (read || this.#observation.seen !== 'missing') await this.#declareDead();
       this.#retry = Math.min(MAX_RETRY_MS, Math.max(FIRST_RETRY_MS, this.#retry * 2));
     } finally {
@@ -253,7 +259,9 @@ export class WatchedSession {
     }
   }
 
-  /** Reads the session. Returns undefined if the request fails, so that its existence is unknown. */
+  /**
+   * Reads the session. Returns undefined if the request fails, because it is then unknown whether the session exists.
+   */
   async #read(
     signal?: AbortSignal,
   ): Promise<{ lease: Lease | undefined; serverTime: number | undefined } | undefined> {
@@ -270,8 +278,8 @@ export class WatchedSession {
   }
 
   /**
-   * Revokes the session by compare-and-swap on the version with the old heartbeat, so the write fails if the owner has
-   * renewed.
+   * Revokes the session by compare-and-swap on the last observed resourceVersion. The write fails if the owner has
+   * renewed since.
    */
   async #revoke(): Promise<void> {
     const lease = this.#view.state()?.lease;
@@ -293,7 +301,8 @@ export class WatchedSession {
     const lock = this.#lock;
     const proof = 'unseen for a ttl';
     this.#deps.observe({ type: 'session-revoked', session: this.name, lock, unseenMs, proof });
-    // Keep the revoked Lease for later observers, which count the lock-delay from when they see it.
+    // Do not delete the revoked Lease yet. Other observers may see the revocation later, and each counts the
+    // lock-delay from that moment.
     this.#revoked(outcome.body, this.#ttl + this.#maxLockDelay);
     this.#update(outcome.body);
   }

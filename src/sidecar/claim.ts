@@ -5,30 +5,30 @@ import { MARGIN } from '../protocol/validity.ts';
 import type { Held, Leasehold } from '../index.ts';
 import { Hold } from '../primitives/lock/held.ts';
 
-/** How long a waiting program has to reconnect before it loses its place in the queue. */
+/** How long a client program keeps its place in the queue after its HTTP connection breaks. */
 const RECONNECT_GRACE_MS = 5_000;
 
 const UNDELIVERED = new Error('the program had left before the sidecar could respond');
 
 /** A lock, an election term or a job run that the library has granted. */
 export interface Grant extends Pick<Held, 'fence' | 'validFor' | 'signal' | 'releaseRequested'> {
-  /** Only for a run of a job. */
+  /** Set only if the grant is a run of a scheduled job. */
   readonly run?: { readonly tick: string; readonly tryNumber: number };
   /**
-   * Never rejects.
+   * Releases the lock, term or run. Never rejects.
    *
    * @param failure - why the work did not finish; a job stores it as the outcome
    */
   release(failure?: Error): Promise<void>;
 }
 
-/** Describes the lock, election or job that a program wants to acquire. */
+/** Describes the lock, election or job that an HTTP client of the sidecar wants to acquire. */
 export interface ClaimSpec {
   /** Uniquely identifies the lock, election or job. */
   readonly lock: string;
-  /** How the lock is to be held. All requests with one id must use the same mode. */
+  /** The lock mode, such as `read` or `write`. All HTTP requests with the same id must use the same mode. */
   readonly mode: string;
-  /** How much longer the lock stays taken if the program stops renewing it. */
+  /** How much longer the lock stays taken after the HTTP client has failed to renew it. */
   readonly lockDelayMs?: number;
   /** @param signal - cancels the wait */
   readonly acquire: (signal: AbortSignal) => Promise<Grant>;
@@ -37,7 +37,7 @@ export interface ClaimSpec {
 /** The clock of the sidecar, and the TTL of its session. */
 export type Timing = Pick<Leasehold, 'clock' | 'ttlMs'>;
 
-/** The guarantee that a response gives to the program. */
+/** What an HTTP response promises to the client program that holds a lock. */
 export interface Guarantee {
   readonly fence: bigint;
   readonly run: Grant['run'];
@@ -47,19 +47,25 @@ export interface Guarantee {
   readonly releaseRequested: string | null;
 }
 
-/** The state of one request id: the program first waits for the lock, then holds it and has to renew it. */
+/**
+ * One acquisition that the sidecar manages for a client program, under the id in the program's HTTP requests. The
+ * program first waits for the lock, then holds it and has to renew it.
+ */
 export class Claim {
   readonly lock: string;
   readonly mode: string;
   readonly #clock: Clock;
   readonly #ttlMs: number;
-  /** Aborts when the program no longer waits for or holds the lock. */
+  /** Aborts when the client program no longer waits for or holds the lock. */
   readonly #over = new AbortController();
   /** Aborts when the sidecar starts to shut down. */
   readonly #closing: AbortSignal;
-  /** Rejects if the wait ends without the lock. */
+  /** Resolves when the lock is granted. Rejects if the wait ends without the lock. */
   readonly #granted = Promise.withResolvers<undefined>();
-  /** Aborts when the grant is released, which may be after the claim has ended. */
+  /**
+   * Aborts when the sidecar releases the lock. This can be later than `#over`, to give the client program time to stop
+   * its work.
+   */
   readonly #released = new AbortController();
   readonly #lockDelayMs: number;
   #held: Grant | undefined;
@@ -68,14 +74,17 @@ export class Claim {
   #waitingRequests = 0;
   /** How long the lock is held without a renewal. */
   #holdMs = 0;
-  /** When the claim expires unless it is renewed. Never before `#promisedUntil`. */
+  /** When the wait or hold expires unless the client program renews it. Never before `#promisedUntil`. */
   #expiresAt = Infinity;
   #cancelEnd: () => void = () => undefined;
-  /** Until when earlier responses guarantee the lock to the program. */
+  /** Until when the responses sent so far guarantee that the client program holds the lock. */
   #promisedUntil = 0;
-  /** The end of the last guarantee plus a safety margin. By then the program's work must have stopped. */
+  /**
+   * When the client program's work must have stopped: the end of the time that responses have guaranteed, plus a safety
+   * margin.
+   */
   #stoppedBy = 0;
-  /** The release requests that have already been reported to the program. */
+  /** The requests to release the lock that a response has already reported to the client program. */
   readonly #reportedRequests = new Set<AbortSignal>();
 
   /** @param closing - aborts when the sidecar starts to shut down */
@@ -94,30 +103,30 @@ export class Claim {
     this.#granted.promise.catch(() => undefined);
     acquire(this.over)
       .then((held) => this.#onGranted(held))
-      // Also handles a lock that is lost right after it was granted.
+      // This also catches the error from `#onGranted()` if the lock is lost right after it was granted.
       .catch((error: unknown) => this.#end(asError(error)));
   }
 
-  /** Aborts when the claim ends. Its reason is the error to return to the program. */
+  /** Aborts when the wait or hold ends. The abort reason is the error to return to the client program. */
   get over(): AbortSignal {
     return this.#over.signal;
   }
 
-  /** Aborts when the claim no longer blocks other processes. */
+  /** Aborts when the sidecar releases the lock or leaves its queue. */
   get released(): AbortSignal {
     return this.#released.signal;
   }
 
-  /** Whether any response has confirmed to the program that it holds the lock. */
+  /** Whether any response has confirmed to the client program that it holds the lock. */
   get wasPromised(): boolean {
     return this.#promisedUntil > 0;
   }
 
   /**
-   * Resolves when the program holds the lock, which it then keeps for `holdMs`.
+   * Resolves when the client program holds the lock, which it then keeps for `holdMs`.
    *
-   * @param disconnected - aborts when the connection is lost. The wait ends unless the program reconnects.
-   * @throws the reason of `over` or `disconnected`
+   * @param disconnected - aborts when the HTTP connection is lost. The wait ends unless the program reconnects.
+   * @throws the abort reason of `over` or `disconnected`
    */
   async granted(holdMs: number, disconnected: AbortSignal): Promise<void> {
     if (this.#held) {
@@ -140,7 +149,7 @@ export class Claim {
   /**
    * Extends the hold to `holdMs` from now, unless the sidecar is shutting down.
    *
-   * @throws LeaseholdError as {@link promise}
+   * @throws LeaseholdError in the same cases as {@link promise}
    */
   renew(holdMs = this.#holdMs): void {
     this.#current();
@@ -149,9 +158,10 @@ export class Claim {
   }
 
   /**
-   * Returns the guarantee for a response. The lock is not released before that guarantee expires.
+   * Returns how long an HTTP response may promise the lock to the client program. The sidecar does not release the lock
+   * on its own before that time.
    *
-   * @throws LeaseholdError `LOST`, `EXPIRED`, or `TIMEOUT` if the claim is still waiting
+   * @throws LeaseholdError `LOST`, `EXPIRED`, or `TIMEOUT` if the program is still waiting for the lock
    */
   promise(): Guarantee {
     const now = this.#clock.now();
@@ -159,7 +169,8 @@ export class Claim {
     const { fence, run } = held;
     const heldFor = Math.min(this.#expiresAt - now, held.validFor);
     this.#promisedUntil = Math.max(this.#promisedUntil, now + heldFor);
-    // For a short `hold`, use the margin of a TTL whose validity is as long as that hold.
+    // The safety margin is the time that the program gets to stop its work, normally 20 % of the TTL. For a short
+    // `hold` it shrinks: the hold counts as the other 80 % of a shorter TTL.
     const margin = MARGIN * Math.min(this.#ttlMs, this.#holdMs / (1 - MARGIN));
     this.#stoppedBy = Math.max(this.#stoppedBy, now + heldFor + margin);
     if (held instanceof Hold) held.promisedUntil = this.#promisedUntil;
@@ -175,7 +186,7 @@ export class Claim {
   /**
    * Long poll: resolves when the lock is lost or its release is requested, or after `waitMs`.
    *
-   * @throws LeaseholdError as {@link promise}; the reason of `disconnected`
+   * @throws LeaseholdError in the same cases as {@link promise}, or the abort reason of `disconnected`
    */
   async waitForChange(waitMs: number, disconnected: AbortSignal): Promise<void> {
     const requests = [this.#current().releaseRequested, this.#closing];
@@ -186,7 +197,7 @@ export class Claim {
     if (disconnected.aborted) throw reasonOf(disconnected);
   }
 
-  /** Called on shutdown. Ends the claim as soon as the guarantees of earlier responses have expired. */
+  /** Called on shutdown. Cancels a wait immediately. Ends a hold when the time that responses have promised is over. */
   close(): void {
     if (this.over.aborted) return;
     if (this.#held) this.#expireAt(this.#promisedUntil);
@@ -194,7 +205,7 @@ export class Claim {
   }
 
   /**
-   * Ends the claim and releases the grant immediately, because the program reports that its work has stopped.
+   * Ends the wait or hold and releases the lock immediately. The client program has reported that its work has stopped.
    *
    * @param reason - the error for later requests with this id
    * @param failure - see {@link Grant.release}
@@ -205,8 +216,8 @@ export class Claim {
   }
 
   /**
-   * Ends the claim without the program's consent. Its work may still be stopping, so the grant is released only after
-   * the same margin that the library leaves at the end of a TTL.
+   * Ends the wait or hold although the client program has not asked for that. The program may still be working, so the
+   * lock is released only after the promised time and a safety margin have passed.
    */
   #end(reason: Error, lockDelayMs = 0): void {
     if (this.over.aborted) return;
@@ -240,14 +251,15 @@ export class Claim {
     this.#held = held;
     held.signal.addEventListener('abort', () => this.#end(reasonOf(held.signal)));
     this.#granted.resolve(undefined);
-    // If no request is waiting, keep the reconnect deadline: the program has to return before it.
+    // Start the hold time only if an HTTP request is waiting. Otherwise the client program is disconnected, and its
+    // deadline to reconnect still applies.
     if (this.#waitingRequests > 0) this.renew();
   }
 
-  /** Returns the grant, or throws if the claim has ended or is still waiting. */
+  /** Returns the granted lock. Throws if the hold has ended or the client program is still waiting. */
   #current(): Grant {
     const held = this.#held;
-    // The timer may be late.
+    // Check the clock too, because the expiry timer may fire late.
     if (this.#clock.now() >= this.#expiresAt) this.#expire();
     if (held && held.validFor <= 0) this.#end(lost(this.lock));
     if (this.over.aborted) throw reasonOf(this.over);
@@ -274,7 +286,10 @@ export class Claim {
   }
 }
 
-/** Avoids reading `releaseRequested` of a `Hold`: the signal is created lazily, and most locks never need it. */
+/**
+ * Whether someone has asked for the release of the lock. For a `Hold` this avoids the `releaseRequested` getter, which
+ * would create an AbortSignal that most locks never need.
+ */
 function isReleaseRequested(held: Grant): boolean {
   return held instanceof Hold ? held.isReleaseRequested : held.releaseRequested.aborted;
 }

@@ -4,20 +4,32 @@ import { onceEach } from '../util/once-each.ts';
 import { Claim, type Timing, type ClaimSpec } from './claim.ts';
 import { HttpError } from './http-error.ts';
 
-/** The maximum number of concurrent claims, waiting or holding. */
+/** The maximum number of acquisitions, waiting or holding, that the sidecar manages at a time. */
 const MAX_CLAIMS = 1_000;
-/** How many finished ids are remembered, so that a late request cannot affect another hold. */
+/**
+ * How many ids of finished holds are remembered. A delayed HTTP request with such an id is rejected instead of starting
+ * a new hold.
+ */
 const MAX_FINISHED_IDS = 10_000;
-/** For how long a `DELETE` cancels a `POST` that arrives after it. */
+/**
+ * A `DELETE` can overtake the `POST` that it is meant to cancel. So a `POST` with the same id is rejected for this long
+ * after the `DELETE`.
+ */
 const CANCELLATION_MS = 30_000;
 
-/** A shared instance: creating an error is slow, and keeping a message for each id costs memory. */
+/**
+ * The error for requests whose id was already released. All ids share this instance, because creating an error is slow
+ * and a message for each id costs memory.
+ */
 const RELEASED = new LeaseholdError(
   'EXPIRED',
   'the lock was released by this id: use a new id for each lock',
 );
 
-/** Why a hold ended. Not an `Error`, whose stack and cause would take more than a kilobyte. */
+/**
+ * Why a hold ended. This is not an `Error`, because a stack trace and cause would take over a kilobyte for each
+ * remembered id.
+ */
 interface EndReason {
   readonly code: LeaseholdErrorCode;
   readonly message: string;
@@ -25,21 +37,24 @@ interface EndReason {
   readonly until: number;
 }
 
-/** The claims of all programs, by their ids. */
+/** Tracks the waits and holds of all client programs of the sidecar, by the id in their HTTP requests. */
 export class Claims {
   readonly #timing: Timing;
   readonly #warn: (message: string) => void;
   readonly #claims = new Map<string, Claim>();
   /** Why the hold of each finished id ended, oldest first. */
   readonly #finished = new Map<string, EndReason>();
-  /** Yields the next id to evict. A new iterator would have to skip thousands of deleted slots each time. */
+  /**
+   * Yields the oldest id in `#finished`, for eviction. The iterator is reused, because a new one would have to skip
+   * thousands of deleted Map slots each time.
+   */
   readonly #oldest = this.#finished.keys();
   /**
-   * Ids whose last `POST` was rejected. A `DELETE` for such an id cannot have overtaken a `POST`, so it cancels
-   * nothing.
+   * Ids whose last `POST` was answered with an error. That `POST` is no longer in flight, so a `DELETE` does not need
+   * to block the id.
    */
   readonly #rejected = new Set<string>();
-  /** Aborts on shutdown. Its reason is the error for new claims. */
+  /** Aborts on shutdown. New requests to acquire a lock then fail with its reason. */
   readonly #closing = new AbortController();
 
   constructor(timing: Timing, log: (message: string) => void) {
@@ -48,10 +63,11 @@ export class Claims {
   }
 
   /**
-   * Resolves when the program holds the lock. Reuses the existing claim if the id has one.
+   * Resolves when the client program holds the lock. A repeated request with the same id continues the existing wait or
+   * hold.
    *
    * @param disconnected - aborts when the connection is lost
-   * @throws LeaseholdError as `acquire` of the library; `EXPIRED` or `LOST` if the id was used for an earlier hold
+   * @throws LeaseholdError from the library's `acquire()`; `EXPIRED` or `LOST` if the id was used for an earlier hold
    */
   async acquire(
     id: string,
@@ -65,7 +81,11 @@ export class Claims {
     return claim;
   }
 
-  /** @throws LeaseholdError `LOST`, `EXPIRED` if the id has no claim */
+  /**
+   * Returns the wait or hold with this id.
+   *
+   * @throws LeaseholdError `LOST` or `EXPIRED` if there is none
+   */
   get(id: string, lock: string): Claim {
     const claim = this.#claims.get(id);
     if (!claim) {
@@ -77,21 +97,24 @@ export class Claims {
   }
 
   /**
-   * Cancels the wait or releases the lock, if the id has a claim.
+   * Cancels the wait or releases the lock with this id, if there is one.
    *
    * @param failure - why the work did not finish
    */
   async release(id: string, lock: string, failure?: Error): Promise<void> {
     const releasing = this.#claims.has(id) && this.get(id, lock).release(RELEASED, failure);
-    // Block the id, because the POST or a retry may still be in flight. Fixed ids are exempt: a script may send a
-    // DELETE to clean up before its POST.
+    // Block the id for a while, because its POST or a retry may still be in flight. Do this only for random ids: a
+    // script with a constant id may send a DELETE to clean up, and then a POST.
     if (!this.#rejected.has(id) && !this.#endReasonOf(id) && looksRandom(id)) {
       this.#remember(id, RELEASED, this.#timing.clock.now() + CANCELLATION_MS);
     }
     await releasing;
   }
 
-  /** Rejects new claims. Resolves when all claims have ended and the guarantees of all responses have expired. */
+  /**
+   * Rejects new acquisitions. Resolves when all locks are released, which happens after the time that responses have
+   * promised.
+   */
   async close(): Promise<void> {
     const reason = new LeaseholdError('CLOSED', 'the sidecar ends');
     this.#closing.abort(reason);

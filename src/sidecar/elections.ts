@@ -5,12 +5,15 @@ import { isLeaseholdError, LeaseholdError } from '../util/errors.ts';
 import type { Election, Leadership, Leasehold } from '../index.ts';
 import type { Grant, ClaimSpec } from './claim.ts';
 
-/** Enough to take over from a dead leader, which takes the lease duration of 15 s. */
+/**
+ * How long to wait for the result of a campaign. A takeover from a dead leader takes the lease duration of 15 s, so
+ * this is longer.
+ */
 const OUTCOME_TIMEOUT_MS = 20_000;
 const MIN_POLL_MS = 100;
 const MAX_POLL_MS = 2_000;
 
-/** Parameters of `campaign`. */
+/** Parameters of the HTTP operation `campaign`. */
 export interface CampaignRequest {
   readonly name: string;
   readonly wait: Duration;
@@ -21,10 +24,10 @@ export function electionOf(name: string): string {
 }
 
 /**
- * Resolves when a campaign should not expect to win soon: another process leads and seems alive, or the time for a
- * takeover has passed. Abort `signal` when the campaign has won.
+ * Resolves when this candidate is unlikely to win soon: either another process leads and seems alive, or
+ * `OUTCOME_TIMEOUT_MS` has passed. The caller aborts `signal` when the candidate wins.
  *
- * @throws LeaseholdError as `status` of an election
+ * @throws LeaseholdError from the election's `status()`
  */
 export async function untilOtherLeads(
   election: Election,
@@ -41,11 +44,15 @@ export async function untilOtherLeads(
 }
 
 /**
- * Runs election campaigns for programs. The library has one candidate per election, so programs take turns using it.
+ * Runs election campaigns for the sidecar's client programs. The sidecar has only one candidate per election, so the
+ * programs queue to use it one at a time.
  */
 export class Elections {
   readonly #leasehold: Leasehold;
-  /** For each election whose candidate is in use, the callbacks that start the next turns, in order. */
+  /**
+   * The client programs that wait to use each election's candidate, as callbacks in queue order. An election is in the
+   * map while its candidate is in use.
+   */
   readonly #queues = new Map<string, Set<() => void>>();
 
   constructor(leasehold: Leasehold) {
@@ -104,6 +111,8 @@ export class Elections {
   }
 
   /**
+   * Resolves when the campaign should give up.
+   *
    * @throws LeaseholdError if the API server is unreachable, because it is then unknown whether another process leads
    */
   async #untilTimeout(election: Election, timeout: number, signal: AbortSignal): Promise<void> {
@@ -118,7 +127,11 @@ export class Elections {
     await rejectOnAbort(election.status({ signal }), limit.signal).finally(cancel);
   }
 
-  /** @throws the reason of `signal`; the caller then has not reserved the candidate */
+  /**
+   * Waits until the election's candidate is free, and reserves it.
+   *
+   * @throws the abort reason of `signal`; the candidate is then not reserved
+   */
   #waitForTurn(name: string, signal: AbortSignal): Promise<void> {
     const queue = this.#queues.get(name);
     return new Promise((resolve, reject) => {
@@ -135,7 +148,8 @@ function notElected(name: string): LeaseholdError {
 }
 
 /**
- * Splits the term's signal in two: it aborts both on loss and on a request to resign, which programs must distinguish.
+ * Wraps a term as a `Grant`. The term's signal aborts both when leadership is lost and when resignation is requested.
+ * Client programs must distinguish these cases, so the grant has a signal for each.
  */
 function grantOf(term: Leadership, onResigned: () => void): Grant {
   const lost = new AbortController();

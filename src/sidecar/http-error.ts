@@ -5,7 +5,7 @@ import {
   type LeaseholdErrorCode,
 } from '../util/errors.ts';
 
-/** `503` means that the same request can succeed later. */
+/** The HTTP status for each error code. `503` means that the same request can succeed later. */
 const STATUS_OF_ERROR: Readonly<Record<LeaseholdErrorCode, number>> = {
   INVALID_ARGUMENT: 400,
   UNSAFE_CONFIGURATION: 400,
@@ -61,8 +61,8 @@ export interface ErrorResponse {
 
 /** Converts an error to an HTTP response. */
 export function toErrorResponse(error: unknown): ErrorResponse {
-  // Report the cause of a timeout: if the API server was unreachable, it is unknown whether another process holds the
-  // lock.
+  // If another error caused the timeout, report that error. `TIMEOUT` tells the client that another process holds
+  // the lock, which is unknown if the API server was unreachable.
   const cause = isLeaseholdError(error, 'TIMEOUT') ? error.cause : undefined;
   const reported = isLeaseholdError(cause) ? cause : error;
   if (!isLeaseholdError(reported)) {
@@ -70,7 +70,7 @@ export function toErrorResponse(error: unknown): ErrorResponse {
     return { status: 500, headers: {}, code: 'API_ERROR', message };
   }
   const { code } = reported;
-  // In the library's messages, "this process" means the sidecar, not the program that sent the request.
+  // The library's messages say "this process". Replace that, because an HTTP client would think that it is meant.
   const message = reported.message
     .replace(/\s*\n\s*/g, ' ')
     .replaceAll('this process', 'this sidecar');

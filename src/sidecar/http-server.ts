@@ -8,11 +8,14 @@ import type { PodGate } from './pod-gate.ts';
 import { readRequest, type ParsedRequest } from './request.ts';
 import { HttpError, toErrorResponse } from './http-error.ts';
 
-/** The connection pools of HTTP clients reuse idle connections for about a minute. */
+/** How long idle connections stay open. This exceeds the minute or so for which HTTP clients reuse them. */
 const KEEP_ALIVE_MS = 75_000;
 /** How long in-flight responses get to finish on shutdown. */
 const SHUTDOWN_GRACE_MS = 1_000;
-/** The limit on concurrent requests. Each claim may have one that acquires or renews, and one long poll. */
+/**
+ * The limit on concurrent requests. Each of up to 1,000 acquisitions may need two: one that acquires or renews, and one
+ * long poll.
+ */
 const MAX_REQUESTS = 2_500;
 
 export interface HttpResponse {
@@ -25,7 +28,7 @@ export interface HttpResponse {
 
 /** Information about a request other than its parameters. */
 export interface RequestContext {
-  /** By the clock of the sidecar. */
+  /** When the request arrived, by the sidecar's monotonic clock. */
   readonly arrivedAt: number;
   /** Aborts when the connection is lost. */
   readonly gone: AbortSignal;
@@ -42,7 +45,6 @@ export class HttpServer {
   readonly #gate: PodGate;
   readonly #clock: Clock;
   readonly #servers: Server[] = [];
-  /** The number of requests in flight. */
   #inFlight = 0;
 
   constructor(handle: Handler, gate: PodGate, clock: Clock) {
@@ -116,7 +118,7 @@ export class HttpServer {
     response.end(body);
   }
 
-  /** Never rejects. */
+  /** Handles a request. Never rejects: errors become error responses. */
   async #dispatch(request: IncomingMessage, context: RequestContext): Promise<HttpResponse> {
     const { method = '', headers } = request;
     try {
@@ -133,7 +135,10 @@ export class HttpServer {
   }
 }
 
-/** Rejects browser requests. Otherwise any web page could use the locks of its visitors, also through DNS rebinding. */
+/**
+ * Rejects requests from browsers. Otherwise a web page could call a sidecar on its visitor's machine, directly or
+ * through DNS rebinding.
+ */
 function rejectBrowsers({
   host = '',
   origin,

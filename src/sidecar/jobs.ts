@@ -4,11 +4,11 @@ import type { Leasehold, OnceOptions, ScheduledJob, Status } from '../index.ts';
 import { LiveRun } from '../primitives/schedule/live-run.ts';
 import type { Grant, ClaimSpec } from './claim.ts';
 
-/** Limits the start of a run, because the library retries forever while the API server is unreachable. */
+/** Timeout for starting a run. Without it, the library would retry forever while the API server is unreachable. */
 const START_TIMEOUT_MS = 20_000;
 const MAX_CACHED_JOBS = 100;
 
-/** Parameters of `startRun`. */
+/** Parameters of the HTTP operation `startRun`. */
 export interface RunRequest extends Pick<
   OnceOptions,
   'every' | 'cron' | 'timeZone' | 'atMost' | 'atLeast' | 'retries'
@@ -20,11 +20,14 @@ export function jobOf(name: string): string {
   return `job ${name}`;
 }
 
-/** Lets programs run the ticks of scheduled jobs. */
+/** Lets the sidecar's client programs run scheduled jobs. */
 export class Jobs {
   readonly #leasehold: Leasehold;
   readonly #log: (message: string) => void;
-  /** Jobs are cached because each tracks the API server's clock, and how long it has observed an unfinished run. */
+  /**
+   * Job objects are reused between requests because they keep state: the offset of the API server's clock, and how long
+   * an unfinished run has been observed.
+   */
   readonly #cache = new Map<string, ScheduledJob>();
 
   constructor(leasehold: Leasehold, log: (message: string) => void) {
@@ -33,7 +36,7 @@ export class Jobs {
   }
 
   status(name: string): Promise<Status> {
-    // These options are placeholders: `status` neither uses nor stores them.
+    // These options are placeholders: `status()` neither uses nor stores them.
     return this.#leasehold.job(name, { every: '1h', atMost: '1h' }).status();
   }
 
@@ -48,7 +51,7 @@ export class Jobs {
   }
 
   #job({ name, every, cron, timeZone, atMost, atLeast, retries }: RunRequest): ScheduledJob {
-    // `tryRun` does not use the backoff, but the default would be invalid for a short job.
+    // Set `backoff` to 0. `tryRun()` ignores it, but the default value would fail validation for a short job.
     const options = { every, cron, timeZone, atMost, atLeast, retries, backoff: 0 } as OnceOptions;
     const key = JSON.stringify([name, options]);
     const job = this.#cache.get(key) ?? this.#leasehold.job(name, options);
@@ -59,7 +62,7 @@ export class Jobs {
     return job;
   }
 
-  /** Calls `tryRun` with work that lasts until the grant is released. */
+  /** Starts a run with `tryRun()`. The run stays open until the returned grant is released. */
   async #start(job: ScheduledJob, signal: AbortSignal): Promise<Grant> {
     const timeout = new AbortController();
     const cancelTimeout = this.#leasehold.clock.schedule(START_TIMEOUT_MS, () => {
@@ -75,9 +78,9 @@ export class Jobs {
     const work = Promise.withResolvers<undefined>();
     const running = job.tryRun(
       (run) => {
-        // The public interface has no `validFor`.
+        // The sidecar needs `validFor`, which only `LiveRun` has and the public interface does not.
         if (!(run instanceof LiveRun)) throw new TypeError('tryRun has passed an unknown run');
-        // From here on, only the release ends the run.
+        // The run has started, so the start timeout and the caller's signal must no longer abort it.
         stopWaiting();
         started.resolve(run);
         return work.promise;
@@ -103,7 +106,8 @@ function grantOf(run: LiveRun, release: Grant['release']): Grant {
   const stop = new AbortController();
   run.signal.addEventListener('abort', () => {
     const reason = reasonOf(run.signal);
-    // Report `EXPIRED` instead: in the HTTP API, `TIMEOUT` means that another process holds the lock.
+    // A run that exceeds `atMost` aborts with `TIMEOUT`. Report it as `EXPIRED`, because in the HTTP API `TIMEOUT`
+    // means that another process holds the lock.
     const isTooLong = isLeaseholdError(reason, 'TIMEOUT');
     stop.abort(isTooLong ? new LeaseholdError('EXPIRED', reason.message) : reason);
   });

@@ -17,7 +17,7 @@ const OBSERVE_RETRY_MS = 5_000;
 
 export interface HttpAddress {
   readonly port: number;
-  /** All addresses of the machine if undefined. */
+  /** The address to listen on. Undefined means all interfaces. */
   readonly host: string | undefined;
 }
 
@@ -38,9 +38,11 @@ export function httpAddress(text: string): HttpAddress {
 }
 
 /**
- * Returns the leader name to report to programs. They compare it with their own host name, so it equals this process's
- * name only while this process leads. Another leader in the same Pod or on the same host, such as this container before
- * a restart, is therefore reported by its full identity.
+ * Returns the leader name to report to HTTP clients. Clients compare it with their own host name to find out whether
+ * they lead. So it must equal this process's name only while this process leads.
+ *
+ * Another leader can have the same host name, for example this container before a restart. Such a leader is reported by
+ * its full identity.
  *
  * @param own - the identity of this candidate
  * @param observed - the identity in the Lease
@@ -60,9 +62,11 @@ export type ElectionTimes = Pick<
 >;
 
 /**
- * How many milliseconds before the renew deadline a leader stops reporting that it leads. A response sent at the
- * deadline would be valid until the very moment when others take over, with no allowance for clock drift. The margin is
- * the same as for locks, unless that would leave a healthy leader too little time to renew.
+ * Returns how many milliseconds before the renew deadline a leader stops reporting that it leads. This allows for clock
+ * drift: a response sent at the deadline would stay valid until the exact moment when another candidate may take over.
+ *
+ * The result is 20 % of the lease duration, as for locks. It is smaller if a healthy leader would otherwise have too
+ * little time to renew.
  */
 export function clockMargin({ leaseDuration, renewDeadline, retryPeriod }: ElectionTimes): number {
   return Math.min(leaseDuration * MARGIN, (renewDeadline - retryPeriod) / 2);
@@ -76,13 +80,13 @@ interface LeaderResponse {
 
 /** Reports the leader of an election to other programs over HTTP. See `leasehold elect --help`. */
 export class LeaderServer {
-  /** How long a program may rely on a response that this process leads. */
+  /** How long an HTTP client may rely on a response that says that this process leads. */
   readonly #responseValidityMs: number;
   readonly #clockMargin: number;
   readonly #clock: Clock;
   readonly #log: (message: string) => void;
   #election: Election | undefined;
-  /** The identity in the Lease. */
+  /** The identity of the current leader, as last seen in the Lease. */
   #observed: string | undefined;
   /** When a response last reported that this process leads. */
   #reportedAt = Number.NEGATIVE_INFINITY;
@@ -97,10 +101,10 @@ export class LeaderServer {
   }
 
   /**
-   * Serves until the process ends.
+   * Starts the HTTP server, which runs until the process ends.
    *
    * @returns the port
-   * @throws the error of `listen`
+   * @throws Error if the port cannot be opened
    */
   async listen({ port, host }: HttpAddress, gate: PodGate): Promise<number> {
     const server = builtins.http.createServer((request, response) => {
@@ -119,8 +123,8 @@ export class LeaderServer {
   }
 
   /**
-   * Tracks the leader until the client closes or `signal` aborts. Errors are only retried here: a permanent error also
-   * fails the election itself.
+   * Tracks the current leader until the client closes or `signal` aborts. Retries after every error without reporting
+   * it, because the election itself reports permanent errors.
    */
   async follow(election: Election, signal?: AbortSignal): Promise<void> {
     this.#election = election;
@@ -139,15 +143,18 @@ export class LeaderServer {
   }
 
   /**
-   * The callback for a term in which other programs do the work. It keeps the term alive until all responses that
-   * reported the leadership have expired.
+   * The leader callback for the election. HTTP clients do the actual work, so it only waits for the term to end. It
+   * then delays the resignation until no client may still rely on an earlier response.
    */
   readonly lead = async (term: Leadership): Promise<void> => {
     await firstAbort(term.signal);
     await this.drain(term);
   };
 
-  /** Stops reporting this term as the leader. Resolves when all earlier responses have expired. */
+  /**
+   * Stops reporting that this process leads. Resolves when clients may no longer rely on earlier responses that said
+   * so.
+   */
   async drain(term: Leadership): Promise<void> {
     this.#draining = term;
     const left = this.#reportedAt + this.#responseValidityMs - this.#clock.now();
@@ -194,7 +201,8 @@ export class LeaderServer {
   }
 
   /**
-   * Whether this process leads by its own clock and has no request to stop. If so, records the time of the response.
+   * Whether a response may say that this process leads: its term is valid and it was not asked to stop. If so, records
+   * the current time for `drain()`.
    */
   #leads(): boolean {
     const term = this.#election?.leadership;

@@ -7,30 +7,33 @@ import { untilOtherLeads, type Elections } from './elections.ts';
 import type { HttpResponse } from './http-server.ts';
 import { HttpError } from './http-error.ts';
 
-/** The defaults of the library. */
+/** The library's default election timing, in milliseconds. */
 const ELECTION_TIMES = { leaseDuration: 15_000, renewDeadline: 10_000, retryPeriod: 2_000 };
-/** The Pod leaves the election after this long without a poll, because its program may have died. */
+/**
+ * The Pod leaves the election if no client program asks for the leader for this long, because the program may have
+ * died.
+ */
 const IDLE_TIMEOUT_MS = 30_000;
 /**
- * A shorter idle timeout for a term that no program has learned of, while no program has polled a second time. Without
- * it, Pods that poll rarely would pass the leadership around between their requests, and none would ever see itself
- * lead.
+ * A shorter idle timeout. It applies when this Pod has won, no response has reported that yet, and no client program
+ * polls regularly. Without it, Pods that poll rarely would each lead only between their own requests, and none would
+ * ever see itself as the leader.
  */
 const UNREPORTED_TERM_MS = 2_000;
 const MAX_ELECTIONS = 100;
 
-/** The candidacy of this Pod in one election. It ends when programs stop polling. */
+/** The candidacy of this Pod in one election. It ends when client programs stop polling for the leader. */
 class Candidacy {
   /** Resolves when this Pod has left the election. */
   readonly ended: Promise<void>;
-  /** The error with which the election's `run` failed. */
+  /** The error with which `election.run()` failed, if any. */
   failure: Error | undefined;
   readonly #server: LeaderServer;
   readonly #clock: Clock;
   readonly #leaving = new AbortController();
   /** Aborts when the first campaign has been won, or the candidacy ends. */
   readonly #decided = new AbortController();
-  /** Undefined once the outcome of the first campaign is known. */
+  /** Resolves when the first campaign is won or another leader is found. Reset to undefined afterwards. */
   #outcome: Promise<unknown> | undefined;
   #pendingRequests = 0;
   #firstRequestAt: number | undefined;
@@ -52,7 +55,7 @@ class Candidacy {
     const decided = linked([this.#decided.signal, signal]).signal;
     const otherLeads = untilOtherLeads(election, clock, decided);
     this.#outcome = unlessAborted(otherLeads, decided).finally(() => (this.#outcome = undefined));
-    // Avoid an unhandled rejection if all requests have been cancelled by then.
+    // Avoid an unhandled rejection if no HTTP request is waiting when the promise rejects.
     this.#outcome.catch(() => undefined);
   }
 
@@ -60,7 +63,11 @@ class Candidacy {
     return this.#leaving.signal.aborted;
   }
 
-  /** @throws LeaseholdError if the outcome cannot be read; the reason of `disconnected` */
+  /**
+   * Responds whether this Pod leads.
+   *
+   * @throws LeaseholdError if the election's status cannot be read, or the abort reason of `disconnected`
+   */
   async respond(disconnected: AbortSignal): Promise<HttpResponse> {
     this.#pendingRequests += 1;
     this.#cancelLeave();
@@ -92,7 +99,8 @@ class Candidacy {
   #scheduleLeave(): void {
     this.#cancelLeave();
     if (this.#pendingRequests > 0 || this.isLeaving) return;
-    // Requests in one burst do not show that the program polls often enough to learn of the term.
+    // A client counts as polling regularly only if its requests span some time. A single burst does not show that it
+    // will ask again.
     const isPolled = this.#lastRequestAt - (this.#firstRequestAt ?? Infinity) > UNREPORTED_TERM_MS;
     const idleMs = this.#isTermUnreported && !isPolled ? UNREPORTED_TERM_MS : IDLE_TIMEOUT_MS;
     const delay = Math.max(0, this.#lastRequestAt + idleMs - this.#clock.now());
@@ -100,7 +108,7 @@ class Candidacy {
   }
 }
 
-/** Keeps this Pod a candidate in each election for as long as programs poll for its leader. */
+/** Keeps this Pod a candidate in an election for as long as client programs poll for that election's leader. */
 export class Leaders {
   readonly #leasehold: Leasehold;
   readonly #elections: Elections;
@@ -115,10 +123,10 @@ export class Leaders {
   }
 
   /**
-   * Responds whether this Pod leads. A new candidacy first waits for the outcome of its campaign.
+   * Responds whether this Pod leads. The first request joins the election and waits for the result.
    *
    * @param disconnected - aborts when the connection is lost
-   * @throws LeaseholdError if the election's `run` has failed; only the first request after the failure gets it
+   * @throws LeaseholdError if `election.run()` has failed; only the first request after the failure gets the error
    */
   async respond(name: string, disconnected: AbortSignal): Promise<HttpResponse> {
     const previous = this.#candidacies.get(name);
@@ -130,7 +138,7 @@ export class Leaders {
     throw candidacy.failure;
   }
 
-  /** Leaves all elections. Resolves when all earlier responses have expired. */
+  /** Leaves all elections. Resolves when clients may no longer rely on any response that said that this Pod leads. */
   async close(): Promise<void> {
     this.#isClosing = true;
     const all = [...this.#candidacies.values()];

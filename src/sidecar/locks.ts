@@ -6,16 +6,16 @@ import { heldAtMost } from '../primitives/lock/held.ts';
 import { JobClock } from '../primitives/schedule/job-clock.ts';
 import type { ClaimSpec } from './claim.ts';
 
-/** How long the write of `atLeast` is retried. */
+/** Timeout for storing the time until which the `atLeast` option blocks the lock. */
 const STORE_TIMEOUT_MS = 10_000;
 
 export interface LockAddress {
   readonly name: string;
-  /** Undefined for locks in Leases. */
+  /** The service name of the lock servers. Undefined if the lock is stored in a Lease. */
   readonly service?: string;
 }
 
-/** Parameters of `acquire`. */
+/** Parameters of the HTTP operation `acquire`. */
 export interface LockRequest extends LockAddress {
   readonly wait: Duration;
   readonly metadata?: Metadata;
@@ -26,12 +26,15 @@ export interface LockRequest extends LockAddress {
   readonly lockDelay?: Duration;
 }
 
-/** Returns a label that is readable and unique: a lock name can be any text, but a service name has no spaces. */
+/**
+ * Returns a readable key for the lock. The key is unambiguous although a lock name can be any text, because the service
+ * name at its end has no spaces.
+ */
 export function lockOf({ name, service }: LockAddress): string {
   return service === undefined ? `lock ${name}` : `served lock ${name} of ${service}`;
 }
 
-/** Acquires locks, read-write locks and permits for programs. */
+/** Acquires locks, read-write locks and semaphore permits for the sidecar's client programs. */
 export class Locks {
   readonly #leasehold: Leasehold;
   readonly #wallClock: JobClock;
@@ -70,7 +73,8 @@ export class Locks {
         await held.release();
         throw error;
       }
-      // Start the `atMost` timer only now, so that the requests for `atLeast` do not use up the program's time.
+      // Start the `atMost` timer only now, so that the API requests in `#reserve()` do not shorten the client's
+      // hold.
       return heldAtMost(held, atMost);
     };
     const requestedMode = permits === undefined ? (mode ?? 'write') : `${String(permits)} permits`;
@@ -78,11 +82,13 @@ export class Locks {
   }
 
   /**
-   * Checks that the previous holder's `atLeast` has passed, and stores the end time of the new one. The caller holds
-   * the lock. The end time is stored in a counter, in milliseconds since the epoch, because a lock would not outlive
-   * its Pod.
+   * Implements `atLeast`, the minimum time between two acquisitions. Checks that the previous holder's interval has
+   * passed, and stores when the new interval ends. The caller must hold the lock.
    *
-   * @throws LeaseholdError `TIMEOUT` if the previous `atLeast` has not passed
+   * The end is stored in a counter, as Unix time in ms. The lock itself cannot store it, because a hold ends with its
+   * Pod.
+   *
+   * @throws LeaseholdError `TIMEOUT` if the previous holder's `atLeast` has not passed
    */
   async #reserve(address: LockAddress, atLeast: number, signal: AbortSignal): Promise<void> {
     const { name, service } = address;
@@ -92,7 +98,8 @@ export class Locks {
     const status = await counter.status({ signal });
     const reservedUntil = Number(status.state);
     if (reservedUntil === 0 && atLeast === 0) return;
-    // A status includes the API server's time only if its Lease exists.
+    // A status has the API server's time only if its Lease exists. If the counter does not exist yet, read the
+    // lock's status instead.
     const { serverTime } =
       reservedUntil === 0 ? await this.lock(address).status({ signal }) : status;
     this.#wallClock.sync(Date.parse(serverTime), sentAt);

@@ -9,8 +9,8 @@ import { printMessage } from '../cli-runtime/stderr.ts';
 const POD_PREFIX = /^\/pods\/([^/?]*)\/?(.*)$/s;
 const CONFLICT_PATH = '/port-conflicts';
 /**
- * How long a port conflict is remembered. The other sidecar reports it at each start, and the kubelet restarts it
- * within 5 minutes.
+ * How long to remember that another sidecar wanted this port. That sidecar reports the conflict at each start, and the
+ * kubelet's restart backoff is at most 5 minutes.
  */
 const CONFLICT_MS = 6 * 60_000;
 const REPORT_TIMEOUT_MS = 5_000;
@@ -18,11 +18,12 @@ const ADVICE = 'set LEASEHOLD_URL to http://127.0.0.1:PORT/pods/UID, with the UI
 const PORT_ADVICE = 'with hostNetwork, give each Pod of a node its own port';
 
 /**
- * Keeps the programs of other Pods away from a sidecar. Pods with `hostNetwork` share localhost, so such a program could
- * otherwise lock in the wrong namespace, or be told that its Pod leads.
+ * Rejects requests that come from other Pods. Pods with `hostNetwork` share localhost, so a program can reach the wrong
+ * sidecar. It could then take locks in the wrong namespace, or be told wrongly that its Pod leads.
  *
- * A program names its Pod by the prefix `/pods/UID`. Requests without it are rejected if the sidecar knows that it shares
- * localhost: from its Pod's IP address, or because another sidecar has reported that it wanted the same port.
+ * A program identifies its Pod by the path prefix `/pods/UID`. Requests without the prefix are rejected if the sidecar
+ * knows that localhost is shared. It knows that if the Pod has the node's IP address, or if another sidecar has
+ * reported that it wanted the same port.
  */
 export class PodGate {
   /** Headers to add to every response. */
@@ -88,11 +89,13 @@ export class PodGate {
     }
     const now = this.#now();
     if (now >= this.#otherPodUntil) return url;
-    // Locks in the same namespace work through any sidecar, but leadership is specific to a Pod. Renewals and releases
-    // are safe, because they carry an id that this sidecar has granted.
+    // Another Pod's programs may be using this port. Reject leader queries, because their answer is specific to a
+    // Pod. Reject acquisitions only if the other sidecar serves another namespace. Renewals and releases are safe,
+    // because they carry an id that this sidecar has granted.
     const isForThisPod = /^\/($|healthz$|leader($|\/))/.test(path);
     if (!isForThisPod && !(method === 'POST' && now < this.#otherScopeUntil)) return url;
-    // Close the connection, because a probe that only calls `fetch` would pass with any status code.
+    // Make the health probe fail by closing the connection. A probe that only calls `fetch()` ignores the status
+    // code.
     if (path === '/healthz') request.socket.destroy();
     throw new HttpError(
       421,
@@ -101,8 +104,8 @@ export class PodGate {
   }
 
   /**
-   * Returns the result of `listen`. If the port is in use, first reports the conflict to its owner, which may be a
-   * sidecar.
+   * Awaits `listening`. If the port is in use, reports the conflict to the process on that port before it throws,
+   * because that process may be another sidecar.
    */
   async reportingConflict<T>(
     { host = '127.0.0.1', port }: { readonly host?: string | undefined; readonly port: number },
@@ -115,7 +118,7 @@ export class PodGate {
         const query = new URLSearchParams({ pod: this.#pod(), scope: this.#scope });
         const path = `${CONFLICT_PATH}?${query.toString()}`;
         const report = requestLocally({ host, port, method: 'POST', path }, REPORT_TIMEOUT_MS);
-        // Ignore errors: the port may belong to any other program.
+        // Ignore errors, because the process on that port may not be a sidecar.
         await report.catch(() => undefined);
       }
       throw error;
@@ -128,7 +131,8 @@ export class PodGate {
    * @throws HttpError always: 409 after a valid report, because the port stays in use
    */
   #noteConflict({ url = '', headers, socket }: IncomingMessage): never {
-    // Check the peer address, because `elect --http` may listen on all interfaces.
+    // Accept reports only from this machine. The check is needed because `leasehold elect --http` may listen on all
+    // interfaces.
     const { remoteAddress = '', localAddress } = socket;
     const isLocal = remoteAddress === localAddress || /^(::ffff:)?127\./.test(remoteAddress);
     if (!isLocal || headers.origin !== undefined) {
@@ -146,7 +150,10 @@ export class PodGate {
     throw new HttpError(409, `this port serves ${this.#scope}`);
   }
 
-  /** The UID of this Pod, also without the downward API; empty outside of a Pod. */
+  /**
+   * Returns the UID of this Pod, even if the downward API does not provide it. Returns an empty string outside of a
+   * Pod.
+   */
   #pod(): string {
     if (this.#uid !== undefined) return this.#uid;
     if (this.#env.KUBERNETES_SERVICE_HOST === undefined) return '';

@@ -13,22 +13,22 @@ import { Leaders } from './leaders.ts';
 import { lockOf, Locks, type LockAddress, type LockRequest } from './locks.ts';
 import type { ParsedRequest } from './request.ts';
 
-/** With a shorter hold, a program could not renew it in time. */
+/** The smallest allowed `hold` parameter. A client could not renew a shorter hold in time. */
 const MIN_HOLD_MS = 1_000;
 
-/** Parameters of all operations that start a claim. */
+/** Parameters of the HTTP operations that acquire a lock, campaign in an election or start a job run. */
 interface AcquireParams {
   readonly name: string;
   readonly id?: string;
   readonly hold: Duration;
 }
 
-/** Parameters of all operations on a claim. */
+/** Parameters of the HTTP operations that refer to an existing wait or hold by its id. */
 interface ClaimParams extends LockAddress {
   readonly id: string;
 }
 
-/** Parameters of `finishRun`. */
+/** Parameters of the HTTP operation `finishRun`. */
 interface FinishParams extends ClaimParams {
   readonly outcome?: 'done' | 'failed';
   readonly error?: string;
@@ -106,7 +106,7 @@ export class Sidecar {
     }
   }
 
-  /** Stops acquiring locks. Resolves when the guarantees of all responses have expired. */
+  /** Stops acquiring locks. Resolves when the hold times that responses have promised to clients are over. */
   async close(): Promise<void> {
     await Promise.all([this.#claims.close(), this.#leaders.close()]);
   }
@@ -166,7 +166,8 @@ export class Sidecar {
     { id, name }: ClaimParams,
     { arrivedAt }: RequestContext,
   ): HttpResponse {
-    // Read the clock before computing the guarantee, because the sidecar may be paused between the two steps.
+    // Compute `waited` before `heldFor`. If the sidecar is paused between the two steps, their sum is then too small
+    // instead of too large, which is safe for the client.
     const waited = seconds(this.#leasehold.clock.now() - arrivedAt);
     const guarantee = claim.promise();
     const { releaseRequested, run } = guarantee;
@@ -201,7 +202,9 @@ function holdOf(hold: Duration): number {
   throw invalid(`hold is ${String(hold)}: ${advice}`);
 }
 
-/** Rounds down, so that a response never guarantees more time than there is. */
+/**
+ * Converts milliseconds to seconds. Rounds down, so that a response never promises a longer hold than the client has.
+ */
 function seconds(ms: number): number {
   return Math.floor(ms) / 1_000;
 }

@@ -18,7 +18,7 @@ import type { Lease } from '../protocol/lease.ts';
 export interface AnnouncedAttempt {
   readonly id: string;
   readonly lock: string;
-  /** The lock's record as the process last saw it, if it held the lock for a while. */
+  /** The lock's Lease as the supervised process last saw it. Set only if the process held the lock for a while. */
   readonly seen?: Lease | undefined;
 }
 
@@ -28,7 +28,10 @@ export interface LastTerm extends AnnouncedTerm {
   readonly seen?: Lease | undefined;
 }
 
-/** The sessions and terms that one client has announced. The supervisor ends them if the client's process dies. */
+/**
+ * The sessions and election terms that one client has reported to the supervisor. The supervisor ends them if the
+ * client's process dies.
+ */
 export interface Announced {
   readonly process: AnnouncedProcess;
   readonly sessions: readonly (AnnouncedSession & {
@@ -37,11 +40,17 @@ export interface Announced {
   readonly terms: readonly LastTerm[];
 }
 
-/** `/dev/shm` comes first: it is in memory, and writable even with a read-only root file system. */
+/**
+ * Where to create the supervisor's directory. `/dev/shm` is preferred: it is in memory, and writable even with a
+ * read-only root file system.
+ */
 const DIRECTORIES = ['/dev/shm', tmpdir()];
 const OWN_PID_NAMESPACE = pidNamespace();
 
-/** The directory in which supervised processes announce their sessions and terms, with one file for each client. */
+/**
+ * The directory through which supervised processes report their sessions and election terms to the supervisor. Each
+ * client writes one file.
+ */
 export class Announcements {
   readonly #directory: string;
   #watcher: FSWatcher | undefined;
@@ -62,19 +71,19 @@ export class Announcements {
     return undefined;
   }
 
-  /** Environment variables for the command. */
+  /** The environment variable that tells the supervised command where this directory is. */
   get variables(): Record<string, string> {
     return { [SUPERVISOR_VARIABLE]: `${String(process.pid)}:${this.#directory}` };
   }
 
   /**
-   * Calls `listener` with the first process that announces itself. Later announcements do not wake the supervisor. Does
-   * nothing if the node has run out of file watches.
+   * Calls `listener` for the first process that writes a file into the directory, and then stops watching. Does nothing
+   * if the node has run out of file watches.
    */
   onFirst(listener: (first: AnnouncedProcess) => void): void {
     try {
       this.#watcher = watch(this.#directory, { persistent: false }, () => {
-        // An uncaught error would terminate the supervisor and its command.
+        // Ignore read errors, because an uncaught error would terminate the supervisor and its command.
         const [first] = unlessThrown(() => this.read()) ?? [];
         if (!first) return;
         this.#stopWatching();
@@ -98,7 +107,7 @@ export class Announcements {
     rmSync(this.#directory, { recursive: true, force: true });
   }
 
-  /** Undefined if the file was just deleted or cannot be read. */
+  /** Reads the file of one client. Returns undefined if the file was just deleted or cannot be read. */
   #readOne(name: string): Announced | undefined {
     const path = join(this.#directory, name);
     // If a copy of a Lease is unreadable, the supervisor gets the Lease from the API server instead.
@@ -113,7 +122,7 @@ export class Announcements {
   }
 }
 
-/** Whether the announcing process is the supervisor's direct child with the PID `child`. */
+/** Whether the process that wrote the file is the supervisor's direct child with the PID `child`. */
 export function isChild(announced: AnnouncedProcess, child: number): boolean {
   return (
     announced.pid === child &&
@@ -122,7 +131,7 @@ export function isChild(announced: AnnouncedProcess, child: number): boolean {
   );
 }
 
-/** Returns undefined while the header is still being written. */
+/** Parses the file of one client. Returns undefined if the client has not finished writing the header. */
 function parse(file: Buffer, leaseOf: (slot: number) => Lease | undefined): Announced | undefined {
   const header = lineAt(file, 0) as AnnouncedProcess | undefined;
   if (!header) return undefined;
@@ -144,7 +153,7 @@ function parse(file: Buffer, leaseOf: (slot: number) => Lease | undefined): Anno
 
 function lineAt(file: Buffer, position: number): unknown {
   const end = file.indexOf('\n', position);
-  // A slot that was never written contains zeros.
+  // The file consists of fixed-size slots. A slot that was never written contains zeros.
   if (end <= position || file[position] === 0) return undefined;
   return unlessThrown((): unknown => JSON.parse(file.toString('utf8', position, end)));
 }

@@ -63,7 +63,8 @@ function exitCodeOf(child: ChildProcess, command: string): Promise<number> {
       if (child.pid !== undefined) return;
       resolve(notStarted(command, error));
     });
-    // Not `close`: processes that the command has started may keep its output open.
+    // Wait for `exit` instead of `close`. Child processes of the command may keep its output open, which would delay
+    // `close`.
     child.once('exit', (code, signal) =>
       resolve(signal === null ? (code ?? 0) : exitCodeOfSignal(signal)),
     );
@@ -92,7 +93,10 @@ function forwardSignals(child: () => ChildProcess | undefined): AbortSignal {
   return shutdown.signal;
 }
 
-/** The terminal sends its signals to the whole process group, so the command has received them already. */
+/**
+ * Whether the signal probably came from the terminal. The terminal signals the whole process group, so the command has
+ * already received such a signal.
+ */
 function isFromTerminal(signal: NodeJS.Signals): boolean {
   const isSent = signal !== 'SIGUSR1' && signal !== 'SIGUSR2';
   return isSent && isatty(0) && isForeground();

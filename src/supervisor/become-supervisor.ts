@@ -1,13 +1,15 @@
 import { SUPERVISE } from '../cli-runtime/programs.ts';
 
-/** Keeps the `NODE_OPTIONS` of the command while the supervisor runs without them. */
+/**
+ * The environment variable that saves `NODE_OPTIONS` for the command. The supervisor itself runs without those options.
+ */
 export const NODE_OPTIONS_OF_COMMAND = 'LEASEHOLD_RUN_NODE_OPTIONS';
-/** Set for the supervisor of a lock server, and for the server itself. */
+/** This environment variable is set for a supervised lock server and for its supervisor. */
 export const SUPERVISED_SERVER = 'LEASEHOLD_SUPERVISED_SERVER';
 /**
- * The supervisor is idle for the whole life of the command and then runs once, so V8's optimizing compilers would only
- * use memory; `docs/decisions.md` has the measurement. `--jitless` is not possible: it disables WebAssembly, which
- * `fetch` needs for the credentials of some kubeconfigs.
+ * Node flags that reduce the supervisor's memory use; `docs/decisions.md` has the measurement. The supervisor is idle
+ * until the command exits, so it does not need V8's optimizing compilers. `--jitless` is not used because it disables
+ * WebAssembly. `fetch` needs WebAssembly, and some kubeconfigs get their credentials with `fetch`.
  */
 const NODE_ARGUMENTS = [
   '--no-warnings',

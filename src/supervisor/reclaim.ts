@@ -25,20 +25,26 @@ export interface Reclaimed {
   readonly passedOn: number;
 }
 
-/** After this delay, a request that the process sent just before it died has been stored or rejected. */
+/**
+ * How long to wait before reading a Lease again. By then, the API server has processed any request that the process
+ * sent just before it died.
+ */
 const REREAD_DELAY_MS = 100;
 /** The maximum retry backoff. It is short because other processes are waiting. */
 const MAX_BACKOFF_MS = 500;
-/** The session is revoked after this time, even if its locks are not settled yet. */
+/**
+ * The dead process's locks are released before its session is revoked. The revocation waits at most this long for them.
+ */
 const MAX_HEAD_START_MS = 50;
 
 /**
- * Settles the locks of a dead process's session, and revokes the session. The locks come first, because other processes
- * are waiting for them. Each lock takes one write, preceded by a GET unless the process left a copy of the record. The
- * revocation is a merge patch without a `resourceVersion`, which makes a late renewal conflict.
+ * Releases the locks of a dead process, and revokes its session. The locks come first, because other processes are
+ * waiting for them. Each lock takes one write, preceded by a GET unless the process left a copy of the Lease. The
+ * revocation is a merge patch without a `resourceVersion`. A delayed renewal then fails with a conflict.
  *
- * If an attempt is not in its lock, its request may still be in flight, so the lock is read again a little later. The
- * session is deleted if every attempt was found and none has a lock-delay. Otherwise it remains, revoked.
+ * If a lock does not contain the expected entry, the request that adds it may still be in flight. That lock is read
+ * again a little later. The session is deleted if every entry was found and none has a lock-delay. Otherwise it stays
+ * revoked.
  *
  * @param signal - stops retries
  * @throws LeaseholdError if any step failed; the independent steps have still run
@@ -59,7 +65,7 @@ export async function reclaim(
       ? atOnce
       : settleAfterRead(lock, (name) => api.getCached(name));
   };
-  // Settle the locks before sending anything else, because other processes are waiting for them.
+  // Release the locks before sending any other request, because other processes are waiting for them.
   const settled = new AbortController();
   const named = session.attempts.filter(({ lock }) => lock !== NO_LEASE);
   const settling = Promise.allSettled(locksOf(named).map(settleFirst));
@@ -82,7 +88,7 @@ export async function reclaim(
   const isNeeded =
     results.some(({ isDelayed }) => isDelayed) ||
     attemptsNotFound(missed, results).length > 0 ||
-    // If the session used lock servers, keep it, so that they can see that it is revoked.
+    // Keep the session's Lease if the process used lock servers. They need to see that it is revoked.
     named.length < session.attempts.length;
   if (revokedLease && !isNeeded) await deleteRevokedSession(casContext, revokedLease);
   const found = results.filter(({ attempts }) => attempts.length > 0);
@@ -103,7 +109,8 @@ async function revoke(
         metadata: { uid, annotations: { [CHALLENGE_ANNOTATION]: null } },
         spec: { holderIdentity: '', renewTime: microTime(clock.wall()) },
       },
-      // Use the heartbeat lane, so that this request does not queue behind the reads of many locks.
+      // Use the connections that are reserved for heartbeats, so that this request does not queue behind the reads of
+      // many locks.
       { lane: 'heartbeats', fieldManager: REVOKER.supervisor },
     );
   const retryPolicy = RetryPolicy.silent(casContext, name, MAX_BACKOFF_MS);
@@ -178,9 +185,9 @@ function valueOf<T>(result: PromiseSettledResult<T>): T {
 }
 
 /**
- * Releases the election Lease of a leader whose process has died. Sends one GET, unless the process left a copy of the
- * Lease, and one PUT if the Lease is still in that term. Otherwise the request that starts the term may still be in
- * flight, so it sends another GET a little later.
+ * Releases the election Lease of a leader whose process has died. Reads the Lease, unless the process left a copy of
+ * it, and sends one PUT if the Lease still shows the leader's term. If it does not, the request that starts the term
+ * may still be in flight, so the Lease is read again a little later.
  *
  * @param signal - stops retries
  * @returns whether this call released the Lease

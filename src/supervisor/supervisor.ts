@@ -7,14 +7,14 @@ import { Announcements, isChild, type Announced, type LastTerm } from './announc
 import { giveUpTerm, reclaim, type DeadSession } from './reclaim.ts';
 
 /**
- * Upper limit for releasing locks, so that a long TTL does not delay the container's restart. Waiters get the locks
- * after the TTL anyway.
+ * The maximum time to spend on releasing a dead command's locks, so that a long TTL does not delay the container's
+ * restart. Waiters get the locks after the TTL anyway.
  */
 const MAX_RECLAIM_MS = 60_000;
 /** The default lease duration of an election. */
 const TERM_MS = 15_000;
 const SHUTDOWN_TIMEOUT_MS = 5_000;
-/** Short enough to retry on a new connection if the current one is dead. */
+/** The request timeout. It is short, to leave time for a retry on a new connection if the current one is dead. */
 const REQUEST_DEADLINE_MS = 2_000;
 
 const REMEDY =
@@ -31,8 +31,8 @@ interface ReclaimCounts {
 const NOTHING: ReclaimCounts = { sessions: 0, locks: 0, passedOn: 0, terms: 0 };
 
 /**
- * The part of `leasehold run` that releases the command's locks if the command dies. Until then it has no timers, and
- * sends only two requests, when the command first connects.
+ * The part of `leasehold run` that releases the command's locks if the command dies. While the command runs, it has no
+ * timers and sends only two requests, which open its connections to the API server.
  */
 export class Supervisor {
   readonly #announcements: Announcements | undefined;
@@ -54,7 +54,7 @@ export class Supervisor {
     }
   }
 
-  /** Environment variables for the command. */
+  /** The environment variables that the supervised command needs to report its locks. */
   get variables(): Readonly<Record<string, string>> {
     return this.#announcements?.variables ?? {};
   }
@@ -165,7 +165,7 @@ export class Supervisor {
 
   async #casContextOf(process: AnnouncedProcess): Promise<CasContext> {
     const { access, transport, clock } = await this.#clusterOf(process);
-    // Ignore a trailing slash, which a `KubeConfig` object strips from the address.
+    // Compare the API server URLs without a trailing slash, because a `KubeConfig` object strips it.
     if (access.server.replace(/\/$/, '') !== process.server.replace(/\/$/, '')) {
       throw new LeaseholdError(
         'CONFIGURATION',
@@ -186,7 +186,7 @@ export class Supervisor {
         transport.request({ ...version, lane: 'heartbeats' }),
       ]);
     } catch {
-      // If the error persists, it is reported when the command dies.
+      // Ignore the error. If it persists, it is reported when the supervisor tries to release locks.
     }
   }
 
@@ -198,7 +198,7 @@ export class Supervisor {
     if (!opened) {
       opened = openCluster(choice);
       this.#clusters.set(key, opened);
-      // Read the kubeconfig again next time, as it may have been corrected.
+      // Do not cache a failure. The kubeconfig may have been fixed by the next call.
       opened.catch(() => this.#clusters.delete(key));
     }
     return opened;
@@ -213,7 +213,10 @@ export class Supervisor {
   }
 }
 
-/** How long it is useful to retry, in milliseconds: the longest TTL, up to a limit. */
+/**
+ * How many milliseconds to keep trying to release locks: the longest TTL, at most `MAX_RECLAIM_MS`. After the TTL the
+ * locks expire anyway.
+ */
 function reclaimTimeoutOf(own: readonly Announced[]): number {
   const times = own.flatMap(({ sessions, terms }) => [
     ...sessions.map(({ ttl }) => ttl * 1_000),

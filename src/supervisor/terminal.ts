@@ -6,12 +6,12 @@ import type { CommandLine } from './watchdog/watchdog-messages.ts';
 /** How long to wait for the shell to move a command to the foreground. */
 const FOREGROUND_TIMEOUT_MS = 1_000;
 
-/** Needed to run a command in the terminal. Minimal container images have no shell. */
+/** The shell that runs a command in the terminal. It may not exist, as in minimal container images. */
 export const SHELL = '/bin/sh';
 
 /**
- * Chooses the command's stdin. The command gets the terminal only if both stdin and stdout are terminals: in
- * `leasehold exec ... | less`, `less` needs it.
+ * Chooses the command's stdin. The command takes over the terminal only if both stdin and stdout are terminals. In a
+ * pipeline such as `leasehold exec ... | less`, the last program needs the terminal.
  */
 export function inputOfCommand(): CommandLine['input'] {
   if (!isatty(0)) return 'inherit';
@@ -26,15 +26,18 @@ export function isForeground(id = 'self'): boolean {
 }
 
 /**
- * Waits until the shell has moved the command to the foreground, because the command may check that as soon as it
- * starts.
+ * Waits until the shell has moved the process to the foreground. A command may check at startup that it is in the
+ * foreground, so it must not start earlier.
  */
 export async function untilForeground(id: string): Promise<void> {
   const until = performance.now() + FOREGROUND_TIMEOUT_MS;
   while (!isForeground(id) && performance.now() < until) await delay(1);
 }
 
-/** Whether a shell can resume this process after it is stopped. A session leader has no such shell. */
+/**
+ * Whether a job control shell can resume this process after SIGSTOP. That is not the case if this process is the leader
+ * of its Unix session.
+ */
 export function canBeResumed(): boolean {
   const [, , , session] = statusOf('self');
   return session !== String(process.pid);
@@ -42,7 +45,7 @@ export function canBeResumed(): boolean {
 
 /**
  * Whether this process is a shell job with its own process group. Only then does the shell notice when the process is
- * stopped. A script would wait forever.
+ * suspended. A script that started this process would wait forever instead.
  */
 export function isJob(): boolean {
   const [, , group, session] = statusOf('self');
@@ -51,7 +54,10 @@ export function isJob(): boolean {
   return groupOfParent !== group && sessionOfParent === session;
 }
 
-/** The fields of `/proc/<id>/stat` from the third one on; none without `/proc` or without such a process. */
+/**
+ * Returns the fields of `/proc/<id>/stat`, starting with the third. Returns an empty array if `/proc` or the process
+ * does not exist.
+ */
 export function statusOf(id: string): string[] {
   try {
     const stat = readFileSync(`/proc/${id}/stat`, 'latin1');
@@ -63,16 +69,17 @@ export function statusOf(id: string): string[] {
 }
 
 /**
- * Runs a command in its own process group in the foreground of the terminal. Only a process in the terminal's session
- * can do that. Node cannot, but a POSIX shell with job control can.
+ * A shell script that runs a command in its own process group in the foreground of the terminal. Node cannot do that,
+ * but a POSIX shell with job control can, if it runs in the terminal's session.
  *
- * The job writes its PID, which is also its process group, to file descriptor 3, and starts after it has read a line
- * from descriptor 4. Descriptor 5 is the command's stderr, because bash expects the terminal on its own stderr. The job
- * starts in the background and is then moved to the foreground: unlike dash, bash gives the terminal to a script's job
- * only that way.
+ * The job writes its PID, which is also its process group, to file descriptor 3. It starts the command after it has
+ * read a line from descriptor 4. Descriptor 5 is the command's stderr, because bash expects the terminal on its own
+ * stderr. The job starts in the background and is then moved to the foreground. Unlike dash, bash gives the terminal to
+ * a script's job only that way.
  *
- * If the job is stopped (status 128 plus a signal from 17 to 22), the shell reports that and reads how to resume it.
- * The script uses recursion, because bash leaves a loop when a job stops.
+ * A status from 145 to 150 (128 plus the signal) means that the job was suspended. The script then reports that on
+ * descriptor 3, and reads `fg` or `bg` from descriptor 4. It uses recursion, because bash leaves a loop when a job is
+ * suspended.
  */
 export const TERMINAL_SCRIPT = `
 set -m

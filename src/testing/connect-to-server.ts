@@ -8,10 +8,10 @@ import { Transport } from '../kube/transport/transport.ts';
 import type { ApiServer } from './api-server/api-server.ts';
 
 /**
- * Connects to an embedded API server as its admin, over HTTPS and in real time. If your code calls
- * `connect` itself, write {@link ApiServer.kubeconfig} to a file and set `KUBECONFIG`.
+ * Connects to an embedded API server as its admin, over HTTPS and in real time. If your code calls `connect` itself,
+ * write {@link ApiServer.kubeconfig} to a file and set `KUBECONFIG`.
  *
- * @throws LeaseholdError as `connect`
+ * @throws LeaseholdError in the same cases as `connect`
  */
 export async function connectToServer(
   server: ApiServer,

@@ -13,8 +13,8 @@ interface RunningServer {
 }
 
 /**
- * The lock servers inside an embedded API server. One is started when the first client watches for the servers of a
- * service. It stops while an external lock server of that service runs, and starts again afterwards.
+ * Runs lock servers inside an embedded API server. A lock server starts when the first client looks for its service. It
+ * stops while an external lock server runs for that service, and starts again afterwards.
  */
 export class LockServers {
   readonly #server: ApiServer;
@@ -31,7 +31,8 @@ export class LockServers {
       const key = `${namespace}/${lease}`;
       if (service === undefined || this.#loops.has(key) || this.#closing.signal.aborted) return;
       const loop = this.#reconcile(namespace, service).catch((error: unknown) => {
-        // For example, the namespace was deleted. The next client's watch starts a new lock server.
+        // The lock server has failed, for example because its namespace was deleted. Forget it, so that the next
+        // client starts a new one.
         this.#loops.delete(key);
         warn(service, error);
       });
@@ -40,8 +41,8 @@ export class LockServers {
   }
 
   /**
-   * Stops the lock servers and hands over their clients' locks, so that a server restored from this state can take
-   * over.
+   * Stops the lock servers gracefully. They hand over their clients' locks, so that the locks survive if the API server
+   * is restarted from its saved state.
    */
   async close(): Promise<void> {
     this.#closing.abort();

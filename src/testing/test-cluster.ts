@@ -24,7 +24,7 @@ export interface TestClusterOptions {
 
 /** The location of a lock or an election. */
 export interface Place {
-  /** The default is `default`. */
+  /** The namespace of the lock or election. If omitted, the namespace `default` is used. */
   readonly namespace?: string;
 }
 
@@ -36,7 +36,7 @@ export interface LockPlace extends Place {
 
 /** The options of a lock server process. Its `ttl` is 5 s by default. */
 export interface TestServerOptions extends TestProcessOptions {
-  /** The default is `<service>-server-<number>`. */
+  /** The name of the lock server's process. The default is `<service>-server-<number>`. */
   readonly name?: string;
 }
 
@@ -44,8 +44,8 @@ const SESSION_SUFFIX = /-[0-9a-f]{8}$/;
 const CANDIDATE_SUFFIX = /_[0-9a-f]{8}$/;
 
 /**
- * A cluster in memory for the tests of an application. Time moves only by {@link TestCluster.advance}. Requests are
- * handled immediately, so a free lock is acquired without any advance. See `docs/testing.md`.
+ * An in-memory cluster for the tests of an application. Time is virtual and moves only by {@link TestCluster.advance}.
+ * Requests are handled immediately, so acquiring a free lock does not need time to advance. See `docs/testing.md`.
  *
  * @example
  * ```ts
@@ -80,7 +80,7 @@ export class TestCluster implements AsyncDisposable {
     });
   }
 
-  /** Creates a process with its own client, and its namespace if that is missing. */
+  /** Creates a simulated process with its own client. Also creates the process's namespace if it does not exist. */
   process(name: string, options: TestProcessOptions = {}): TestProcess {
     this.#makeNamespace(options.namespace ?? 'default');
     const { handler } = this;
@@ -133,7 +133,7 @@ export class TestCluster implements AsyncDisposable {
       return this.#owners(served.sort((a, b) => a.epoch - b.epoch || a.counter - b.counter));
     }
     const holders = [...(this.#record(lock, place)?.holders ?? [])];
-    // The first holder has no fence in the record yet.
+    // Sort by fencing token. The holder that created the Lease has no token stored yet, so it sorts first.
     holders.sort((a, b) => Number((a.fence ?? 0n) - (b.fence ?? 0n)));
     return this.#owners(holders);
   }
@@ -183,8 +183,8 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
-   * Uses the highest epoch, because a crashed or paused server still has a stale copy of partitions that others took
-   * over.
+   * Returns the lock's state from the lock server that has its partition at the highest epoch. A crashed or paused
+   * server may still have a stale copy of a partition that another server took over.
    */
   #servedLock(lock: string, { server, namespace = 'default' }: LockPlace) {
     const number = partitionOf(lock);

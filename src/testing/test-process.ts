@@ -10,9 +10,9 @@ import { VirtualHost } from './virtual/host.ts';
 import type { VirtualTime } from './virtual/time.ts';
 
 export interface TestProcessOptions {
-  /** See `connect`. The default is 15 s. */
+  /** The TTL of the process's session, as in `connect`. The default is 15 s. */
   readonly ttl?: Duration;
-  /** The default is `default`. */
+  /** The namespace of the process. If omitted, the namespace `default` is used. */
   readonly namespace?: string;
   /** Called with every event, see `connect`. */
   readonly onEvent?: Observer;
@@ -27,7 +27,7 @@ export class TestProcess {
   readonly name: string;
   /** The client of the process, as returned by `connect`. */
   readonly leasehold: Leasehold;
-  /** All events so far. */
+  /** All events that the process's client has emitted so far. */
   readonly events: readonly LeaseholdEvent[];
   readonly #host: VirtualHost;
   readonly #requests: DirectRequests;

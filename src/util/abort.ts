@@ -30,9 +30,11 @@ export function reasonOf({ reason }: { readonly reason: unknown }): Error {
 }
 
 /**
- * Returns a signal that aborts as soon as one of the given signals does, until `unlink` is called. Its listeners run in
- * the caller's async context; see `TaskTracker`. `AbortSignal.any` would leak memory: if one of the signals is itself a
- * combination that includes a timeout, Node 24 retains the new signal forever.
+ * Returns a signal that aborts as soon as one of the given signals does, until `unlink()` is called. Its listeners run
+ * in the caller's async context; see `TaskTracker`.
+ *
+ * This replaces `AbortSignal.any()`, which can leak memory. Node 24 never frees its result if one of the inputs is
+ * itself a combined signal that includes a timeout.
  */
 export function linked(given: readonly (AbortSignal | undefined)[]): {
   readonly signal: AbortSignal;

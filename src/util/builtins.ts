@@ -6,7 +6,10 @@ import type stream from 'node:stream';
 import type tls from 'node:tls';
 import type zlib from 'node:zlib';
 
-/** Modules of Node that take milliseconds and megabytes to load. These getters load them on first use. */
+/**
+ * Getters that load built-in Node modules on first use. Importing them eagerly would cost startup time and megabytes of
+ * memory.
+ */
 export const builtins = {
   get crypto(): typeof crypto {
     return process.getBuiltinModule('node:crypto');

@@ -9,7 +9,7 @@ export interface ServingCertificate {
 }
 
 const LIFETIME_MS = 365 * 24 * 3_600 * 1_000;
-/** The certificate is also valid for clients whose clock is a little behind. */
+/** Certificates are backdated by this much, so that clients whose clock is behind accept them too. */
 const BACKDATE_MS = 3_600 * 1_000;
 
 /**
@@ -63,7 +63,7 @@ interface Contents {
   readonly extensions: readonly Buffer[];
 }
 
-/** RFC 5280, version 3, signed with ECDSA and SHA-256. */
+/** Encodes an X.509 version 3 certificate (RFC 5280), signed with ECDSA and SHA-256. */
 function certificate(contents: Contents): Buffer {
   const { subject, issuer, publicKey, signingKey, wall, extensions } = contents;
   const algorithm = sequence(ECDSA_WITH_SHA256);
@@ -81,7 +81,7 @@ function certificate(contents: Contents): Buffer {
   return sequence(toBeSigned, algorithm, der(0x03, Buffer.from([0]), signature));
 }
 
-/** One ASN.1 value: tag, length, contents. */
+/** Encodes one ASN.1 value in DER: tag, length, contents. */
 function der(tag: number, ...parts: readonly Buffer[]): Buffer {
   const contents = Buffer.concat(parts);
   const { length } = contents;
@@ -95,7 +95,7 @@ function sequence(...parts: readonly Buffer[]): Buffer {
   return der(0x30, ...parts);
 }
 
-/** An object identifier, from its encoded form. */
+/** Encodes an ASN.1 object identifier whose content bytes are given in hex. */
 function identifier(hex: string): Buffer {
   return der(0x06, Buffer.from(hex, 'hex'));
 }
@@ -123,14 +123,14 @@ function extension(id: Buffer, value: Buffer, critical = false): Buffer {
   return sequence(id, ...(critical ? [BOOLEAN_TRUE] : []), der(0x04, value));
 }
 
-/** A positive number without leading zeros. */
+/** Returns a random serial number. DER requires that it has no leading zero byte, and X.509 that it is positive. */
 function serialNumber(): Buffer {
   const bytes = builtins.crypto.randomBytes(16);
   bytes.writeUInt8((bytes.readUInt8(0) & 0x7f) | 0x40, 0);
   return bytes;
 }
 
-/** UTCTime is for years up to 2049, GeneralizedTime for later ones. */
+/** Encodes a certificate time: as UTCTime for years up to 2049, and as GeneralizedTime for later years. */
 function time(wall: number): Buffer {
   const text = new Date(wall).toISOString().replace(/[-:T]|\.\d+/g, '');
   return Number(text.slice(0, 4)) < 2_050

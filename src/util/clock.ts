@@ -1,4 +1,4 @@
-/** Clocks and timers are passed in, so that the same code runs in virtual time. */
+/** The source of time and timers. It is injected, so that tests can run the same code in virtual time. */
 export interface Clock {
   /** Milliseconds on a clock that never goes back and that includes the time while the machine was suspended. */
   now(): number;
@@ -7,7 +7,8 @@ export interface Clock {
   /** Calls `task` after `delay` milliseconds. The returned function cancels it. */
   schedule(delay: number, task: () => void): () => void;
   /**
-   * Runs `task` synchronously in the async context of scheduled tasks. If absent, tasks run in their caller's context.
+   * Runs `task` synchronously, in the same async context as the callbacks of `schedule()`. If this is not set,
+   * background tasks run in their caller's context.
    *
    * @internal
    */
@@ -15,9 +16,9 @@ export interface Clock {
 }
 
 /**
- * Starts work that may outlive the call that triggers it. It runs in the async context of `connect`, like all scheduled
- * tasks. Otherwise all renewals would belong to the trace of the request that took the first lock, and would keep that
- * request's data in memory.
+ * Starts background work, such as renewals, in the async context of `connect()` instead of the caller's. Otherwise all
+ * renewals would belong to the trace of the application request that took the first lock, and would keep that request's
+ * data in memory.
  */
 export function inBackground<T>({ background }: Clock, task: () => T): T {
   return background ? background(task) : task();

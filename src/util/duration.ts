@@ -28,7 +28,7 @@ export function milliseconds(duration: Duration, what: string): number {
   return value;
 }
 
-/** Converts a timeout to milliseconds. Undefined if there is no limit: by default and with `Infinity`. */
+/** Converts a timeout to milliseconds. Returns undefined, meaning no limit, if the timeout is omitted or `Infinity`. */
 export function limitOf(duration: Duration | undefined, what = 'timeout'): number | undefined {
   return duration === undefined || duration === Infinity ? undefined : milliseconds(duration, what);
 }
@@ -61,7 +61,10 @@ export function ttlSeconds(duration: Duration, what: string): number {
   return seconds;
 }
 
-/** The duration as it was given, for a message. JSON cannot represent `Infinity`. */
+/**
+ * Formats a duration option for an error message. Numbers avoid `JSON.stringify()`, which would print `Infinity` as
+ * `null`.
+ */
 export function textOfDuration(duration: unknown): string {
   return typeof duration === 'number' ? String(duration) : JSON.stringify(duration);
 }

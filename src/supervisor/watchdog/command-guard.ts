@@ -20,25 +20,32 @@ interface Protection {
   readonly signal: AbortSignal;
 }
 
-/** `unwatched`: the command was terminated because the watchdog died. */
+/** How the command ended. `unwatched` means that it was terminated because the watchdog process died. */
 type CommandOutcome =
   | Extract<FromWatchdog, { type: 'failed' | 'ended' | 'terminated' }>
   | { readonly type: 'unwatched' };
 
 /**
- * The command gets half of the margin to exit after SIGTERM. The other half is reserved for SIGKILL and late timers.
+ * After a lock is lost, a safety margin passes before another process can take it. The command gets this fraction of
+ * that time to exit after SIGTERM. The rest is reserved for SIGKILL and late timers.
  */
 const SHARE_OF_SIGTERM = 0.5;
-/** If the command still runs this fraction of the margin after SIGKILL was due, the watchdog is considered stuck. */
+/**
+ * How long the watchdog may be late with SIGKILL before it counts as stuck. The value is a fraction of the safety
+ * margin between losing the lock and another process taking it.
+ */
 const SHARE_OF_SIGKILL = 0.1;
 const MIN_POLL_MS = 10;
-/** How long after the watchdog's death to search for a command that it started but could not report. */
+/**
+ * The watchdog may die after starting the command but before reporting its PID. This is how long to search for such a
+ * command.
+ */
 const UNREPORTED_START_MS = 500;
 const MAX_POLL_MS = 1_000;
 
 /**
- * Runs one command under a watchdog process (`watchdog.ts`), and sends the watchdog the deadline until which the
- * command may run. It is created while waiting for the lock, so that the command starts without delay.
+ * Runs one command under a watchdog process (`watchdog.ts`), and keeps the watchdog informed of how long the lock is
+ * valid. Create it while waiting for the lock, so that the watchdog is ready when the lock is granted.
  */
 export class CommandGuard implements SignalReceiver {
   readonly #margin: number;
@@ -48,7 +55,7 @@ export class CommandGuard implements SignalReceiver {
   readonly #watchdog: ChildProcess;
   readonly #ended = Promise.withResolvers<CommandOutcome>();
   #group: number | undefined;
-  /** Whether the watchdog has received `start` and has not responded yet. */
+  /** Whether the `start` message was sent to the watchdog and is still unanswered. */
   #starting = false;
   /** The time by which the command must be dead. Set when its lock or term is lost. */
   #killAt: number | undefined;
@@ -57,23 +64,27 @@ export class CommandGuard implements SignalReceiver {
   #timer: NodeJS.Timeout | undefined;
   #stopped = false;
 
-  /** @param margin - milliseconds from the end of our validity until another process may hold the lock or term */
+  /**
+   * @param margin - milliseconds between this process losing the lock or term and another process being able to take it
+   */
   constructor(margin: number) {
     this.#margin = margin;
     this.#ownsTerminal = inputOfCommand() === 'terminal';
     const { NODE_OPTIONS: _, ...env } = process.env;
     this.#watchdog = fork(WATCHDOG, {
       env: { ...env, ...watchdogVariables() },
-      // Without our own Node options, such as --inspect. NODE_OPTIONS are meant for the command.
+      // Do not pass Node options such as --inspect to the watchdog. NODE_OPTIONS is removed too, as it is meant for
+      // the command.
       execArgv: ['--no-warnings'],
       stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
-      // A separate session shields the watchdog from signals to our process group. But to control a command in the
-      // terminal, the watchdog must stay in the terminal's session.
+      // A separate Unix session shields the watchdog from signals to our process group. But if the command uses the
+      // terminal, the watchdog must stay in the terminal's session to control it.
       detached: !this.#ownsTerminal,
     });
     this.#watchdog.on('message', (message: FromWatchdog) => this.#receive(message));
     this.#watchdog.on('error', () => void this.#onWatchdogExit());
-    // Unlike `exit`, `disconnect` is emitted after all messages.
+    // Use `disconnect` instead of `exit`, because it is emitted only after all of the watchdog's messages have
+    // arrived.
     this.#watchdog.on('disconnect', () => void this.#onWatchdogExit());
   }
 
@@ -155,7 +166,7 @@ export class CommandGuard implements SignalReceiver {
     }
   }
 
-  /** Polls the validity, and sends the watchdog the new deadline after each renewal. */
+  /** Polls how long the lock or term is still valid, and sends the watchdog the new deadline after each renewal. */
   #extend(): void {
     const protection = this.#protection;
     if (!protection) return;
@@ -169,14 +180,14 @@ export class CommandGuard implements SignalReceiver {
       this.#sent = deadline;
       this.#send({ type: 'extend', deadline });
     }
-    // Poll more often towards the end, so that the watchdog learns of a late renewal in time.
+    // Poll more often as the deadline approaches, so that the watchdog learns of a late renewal in time.
     const pollMs = Math.min(MAX_POLL_MS, Math.max(MIN_POLL_MS, validFor / 8));
     this.#timer = setTimeout(() => this.#extend(), pollMs);
   }
 
   /**
-   * Computes the current deadline. A process pause between the two clock readings can only make it earlier, never
-   * later.
+   * Computes when the watchdog must send SIGTERM and SIGKILL. The clock is read before `validFor`, so a process pause
+   * between the two reads can only make the deadline earlier.
    */
   #deadline(): Deadline {
     const now = machineNow();
@@ -185,12 +196,13 @@ export class CommandGuard implements SignalReceiver {
   }
 
   /**
-   * Requests that the command exits. After a request to resign, the term stays valid and is renewed until the command
-   * has exited, so the command may take as long as it needs.
+   * Asks the watchdog to terminate the command. If the leader was only asked to resign, its term is renewed until the
+   * command exits, so the command may take as long as it needs.
    */
   #stop(isTerminating: boolean): void {
     if (!this.#protection?.validFor) this.#end();
-    // Many programs exit immediately on a second SIGTERM, so send only one.
+    // Skip this if SIGTERM was already forwarded to the command. Many programs exit without cleanup on a second
+    // SIGTERM.
     else if (!isTerminating) this.#send({ type: 'end', killAt: this.#sent.killAt });
   }
 
@@ -208,7 +220,8 @@ export class CommandGuard implements SignalReceiver {
     const end = (group: number): Promise<void> =>
       new CommandProcesses(group, this.#mark).end(() => machineNow() >= killAt);
     if (this.#group !== undefined) await end(this.#group);
-    // The watchdog may have started the command and died before it could report that.
+    // The watchdog may have started the command and died before reporting its PID. Find the command by its marker
+    // environment variable.
     for (
       const until = machineNow() + UNREPORTED_START_MS;
       this.#starting && machineNow() < until;

@@ -7,7 +7,10 @@ const POLL_MS = 10;
  * Prefix of the environment variable that marks the processes of a command. The suffix is the PID of `leasehold exec`.
  */
 const MARK_PREFIX = 'LEASEHOLD_UNDER_';
-/** Environment variable of the watchdog, but not of its command: the Unix session ID of its `leasehold exec`. */
+/**
+ * The environment variable that identifies a watchdog process. Its value is the Unix session ID of the `leasehold exec`
+ * that started the watchdog. The command does not inherit it.
+ */
 const WATCHES_IN = 'LEASEHOLD_WATCHES_IN';
 
 interface LiveProcess {
@@ -16,9 +19,11 @@ interface LiveProcess {
 }
 
 /**
- * The processes of a command: its process group, and the groups that a shell in it has created for jobs. A process that
- * has left the Unix session, as with `setsid`, is excluded. The watchdog of a nested `leasehold exec` is included,
- * because it represents a command that runs in a separate session.
+ * Finds and signals the processes of a command. They are the command's process group, and any job groups that a shell
+ * in the command has created.
+ *
+ * A process that has left the Unix session, as with `setsid`, is excluded. The watchdog of a nested `leasehold exec` is
+ * included, because it runs for as long as the nested command does.
  */
 export class CommandProcesses {
   readonly #group: number;
@@ -44,7 +49,8 @@ export class CommandProcesses {
   }
 
   get running(): boolean {
-    // Scan twice: one scan can miss a process that forks and exits during it, but the second finds the child.
+    // Scan `/proc` twice. If a process forks and exits during the first scan, that scan can miss both it and its
+    // child.
     return this.#groups().length > 0 || this.#groups().length > 0;
   }
 
@@ -63,13 +69,13 @@ export class CommandProcesses {
   async end(isLate: () => boolean): Promise<void> {
     const groups = this.#groups();
     for (const group of groups) signalGroup(group, 'SIGTERM');
-    // A stopped process handles SIGTERM only after it continues.
+    // Send SIGCONT too, because a suspended process cannot handle SIGTERM.
     for (const group of groups) signalGroup(group, 'SIGCONT');
     if (await this.untilGone(isLate)) return;
     while (this.running) {
       for (const group of this.#groups()) {
-        // Do not kill a nested watchdog: once its `leasehold exec` is dead, it kills its own command and exits. Resume
-        // it in case it is stopped.
+        // Do not kill the watchdog of a nested `leasehold exec`, because it still has to kill its own command. It
+        // exits after that. Send it SIGCONT in case it is suspended.
         signalGroup(group, watchesIn(group) === undefined ? 'SIGKILL' : 'SIGCONT');
       }
       await delay(POLL_MS);
@@ -84,10 +90,12 @@ export class CommandProcesses {
     const own = liveProcess(process.pid);
     const belongsToCommand = (id: number, { group, session }: LiveProcess): boolean => {
       if (group === this.#group || session === this.#group) return true;
-      // In a terminal, the session belongs to the user's shell, which may have other jobs.
+      // In a terminal, the Unix session also contains the other jobs of the user's shell. Only processes with our
+      // marker variable count.
       if (session === own?.session) return group !== own.group && isMarked(id, this.#mark);
       if (session !== id || !isMarked(id, this.#mark)) return false;
-      // A nested watchdog counts only if its `leasehold exec` has not left the session.
+      // Include the watchdog of a nested `leasehold exec` only if that `leasehold exec` is still in the command's
+      // Unix session.
       const watched = watchesIn(id);
       return watched !== undefined && (watched === this.#group || watched === own?.session);
     };
@@ -95,7 +103,7 @@ export class CommandProcesses {
       const process = liveProcess(id);
       return process && belongsToCommand(id, process) ? process.group : [];
     });
-    // The group may now belong to another user, and be hidden in `/proc`.
+    // The command's group may now belong to another user. `/proc` may then hide it although it is still running.
     if (state === 'foreign') found.push(this.#group);
     return [...new Set(found)];
   }
@@ -107,7 +115,8 @@ export function ownMark(): string {
 }
 
 /**
- * Whether this watchdog and its `leasehold exec` run inside another `leasehold exec`, whose mark they have inherited.
+ * Whether this watchdog belongs to a nested `leasehold exec`. It then inherits the marker environment variable of the
+ * outer one.
  */
 export function isNested(): boolean {
   return Object.keys(process.env).some((name) => name.startsWith(MARK_PREFIX));
@@ -117,7 +126,9 @@ export function watchdogVariables(): Record<string, string> {
   return { [WATCHES_IN]: String(liveProcess(process.pid)?.session) };
 }
 
-/** The groups whose first process has this mark; none without `/proc`. */
+/**
+ * Returns the process groups whose leader has the environment variable `mark`. Returns an empty array without `/proc`.
+ */
 export function groupsMarked(mark: string): number[] {
   return processIds().filter((id) => liveProcess(id)?.group === id && isMarked(id, mark));
 }
@@ -165,14 +176,17 @@ function isMarked(id: number, mark: string): boolean {
   return environmentOf(id).includes(`${mark}=1`);
 }
 
-/** The session that the `leasehold exec` of this watchdog runs in. Undefined if the process is not a watchdog. */
+/**
+ * If the process is a watchdog, returns the Unix session ID of the `leasehold exec` that started it. Otherwise returns
+ * undefined.
+ */
 function watchesIn(id: number): number | undefined {
   const start = `${WATCHES_IN}=`;
   const variable = environmentOf(id).find((one) => one.startsWith(start));
   return variable === undefined ? undefined : Number(variable.slice(start.length));
 }
 
-/** Empty if the process is gone or belongs to another user. */
+/** Returns the environment of a process. The result is empty if the process is gone or belongs to another user. */
 function environmentOf(id: number): string[] {
   try {
     return readFileSync(`/proc/${String(id)}/environ`, 'utf8').split('\0');

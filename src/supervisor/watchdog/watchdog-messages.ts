@@ -1,4 +1,6 @@
-/** The messages between `leasehold exec` and its watchdog. Times are milliseconds of {@link machineNow}. */
+/**
+ * When the watchdog terminates the command unless the lock is renewed. Times are milliseconds of {@link machineNow}.
+ */
 
 export interface Deadline {
   /** When the lock's validity ends and the watchdog sends SIGTERM. */
@@ -13,8 +15,8 @@ export interface CommandLine {
   /** Name of an environment variable that only this command and its children have. */
   readonly mark: string;
   /**
-   * `terminal`: the command takes over the terminal. `none`: it reads nothing, as leasehold runs in
-   * the background of a terminal. `inherit`: it reads the stdin of leasehold.
+   * The command's stdin. `terminal`: the command takes over the terminal. `none`: it has no input, because leasehold
+   * runs as a background job. `inherit`: it reads the stdin of leasehold.
    */
   readonly input: 'terminal' | 'inherit' | 'none';
 }
@@ -22,10 +24,10 @@ export interface CommandLine {
 export type ToWatchdog =
   | { readonly type: 'start'; readonly line: CommandLine; readonly deadline: Deadline }
   | { readonly type: 'extend'; readonly deadline: Deadline }
-  /** Terminate the command. While the lock is valid, `extend` may still follow. */
+  /** Terminate the command. While the lock is valid, later `extend` messages can still postpone the SIGKILL. */
   | { readonly type: 'end'; readonly killAt: number }
   | { readonly type: 'signal'; readonly signal: NodeJS.Signals }
-  /** After `stopped`: continue the command, in the foreground or in the background of the terminal. */
+  /** The reply to a `stopped` message: continue the command, in the foreground or in the background of the terminal. */
   | { readonly type: 'resume'; readonly foreground: boolean };
 
 export type FromWatchdog =

@@ -24,7 +24,10 @@ import { SHELL, TERMINAL_SCRIPT, untilForeground } from '../terminal.ts';
  * It imports as little as possible, because every command has its own watchdog process.
  */
 
-/** After the machine resumes from suspend, the watchdog notices within this time that a deadline has passed. */
+/**
+ * How often the deadline is checked. After the machine resumes from suspend, the watchdog notices a missed deadline
+ * within this time.
+ */
 const TICK_MS = 250;
 /**
  * Grace period for processes that outlive the command in its process group. The last process of a pipeline may still
@@ -78,7 +81,8 @@ function reportFailure({ code = '', message }: NodeJS.ErrnoException): void {
 }
 
 /**
- * Whether SIGKILL is due for a terminating command. Leftover processes get the same time as if the lock were lost now.
+ * Whether the deadline for SIGKILL has passed. The same deadline applies to the command and to processes that it left
+ * behind.
  */
 function isLate(): boolean {
   return clock.now() >= deadline.killAt;
@@ -92,8 +96,8 @@ function watch(): void {
 }
 
 /**
- * Whether the deadline may be extended. A command that is terminating on request gets more time while its term is
- * renewed. Its leftover processes do not.
+ * Whether a renewal may still postpone the deadline. That includes a command that was asked to exit, as long as its
+ * main process runs. Child processes that it leaves behind get no extra time.
  */
 function mayTakeLonger(): boolean {
   return !command?.ending || (isEndRequested && command.isMainProcessAlive);
@@ -111,8 +115,8 @@ function terminateWithoutRequest(killAt = deadline.killAt): void {
 }
 
 /**
- * Converts a deadline to this process's clock, which includes time during which the machine is suspended. A process
- * pause between the two clock readings can only make the deadline earlier, never later.
+ * Converts a deadline to this process's clock, which keeps counting while the machine is suspended. This clock is read
+ * first, so a process pause between the two reads can only make the deadline earlier.
  */
 function toOwnClock({ validUntil, killAt }: Deadline): Deadline {
   const own = clock.now();
@@ -123,8 +127,8 @@ function toOwnClock({ validUntil, killAt }: Deadline): Deadline {
 function send(message: FromWatchdog): void {
   const last = ['failed', 'ended', 'terminated'].includes(message.type);
   if (!process.connected) {
-    // `exit()` would block until the last message is read, while an outer `leasehold exec` may be waiting for this
-    // process.
+    // Exit by SIGKILL, because `process.exit()` would block until the last IPC message is read. An outer
+    // `leasehold exec` may be waiting for this process to end.
     if (last) process.kill(process.pid, 'SIGKILL');
     return;
   }
@@ -145,7 +149,10 @@ class Command {
   #pendingSignals: NodeJS.Signals[] = [];
   #ending = false;
 
-  /** @throws Error for the failures that `spawn` throws synchronously: not an executable, or too many arguments */
+  /**
+   * @throws Error if `spawn()` fails synchronously, as when the file is not an executable or there are too many
+   *   arguments
+   */
   constructor(line: CommandLine) {
     this.#mark = line.mark;
     if (line.input === 'terminal') {
@@ -185,8 +192,8 @@ class Command {
   }
 
   /**
-   * Kills the wrapper shell so that it cannot restore the terminal. The user's shell may have taken the terminal back,
-   * and the wrapper would reassign it to our process group.
+   * Kills the helper shell that runs the command in the terminal. When that shell exits normally, it gives the terminal
+   * to our process group, even if the user's shell has taken the terminal back.
    */
   abandonTerminal(): void {
     if (this.#shellInput) this.#child.kill('SIGKILL');
@@ -202,7 +209,7 @@ class Command {
 
   async #endAll(): Promise<void> {
     await this.#processes?.end(isLate);
-    // Wait for the shell, or it would remain as a zombie.
+    // Wait until the direct child process is reaped, or it would remain as a zombie.
     await this.#reaped;
     send({ type: 'terminated' });
   }
@@ -254,7 +261,7 @@ class Command {
   }
 }
 
-/** A new session also has a new process group. */
+/** Starts the command in a new Unix session, which also gives it its own process group. */
 function startInOwnSession(line: CommandLine): ChildProcess {
   return spawn(line.command, line.arguments, {
     env: line.environment,
@@ -275,8 +282,8 @@ process.on('disconnect', () => {
   if (!command) process.exit();
   if (!command.ending)
     printMessage('leasehold itself is gone: ending the command that the lock protects');
-  // An outer `leasehold exec` may have killed the inner one because the outer lock is lost. So a nested command gets no
-  // grace period.
+  // A nested command gets no grace period. The outer `leasehold exec` may have killed the inner one because the
+  // outer lock is lost.
   terminateWithoutRequest(isNested() ? clock.now() : undefined);
 });
 // `leasehold exec` forwards these signals to the command. They may also be sent to a whole process

@@ -6,28 +6,30 @@ export interface ApiRequest {
   readonly method: string;
   /** Path and query. */
   readonly url: string;
-  /** Names are in lower case. */
+  /** Header names are in lower case. */
   readonly headers: Readonly<Record<string, string | undefined>>;
-  /** A buffer if it may not be text. */
+  /** The request body. It is a Buffer if it may be binary, such as protobuf. */
   readonly body?: string | Buffer;
 }
 
 /** Receives the lines of a watch. */
 export interface WatchSink {
-  /** One event and its newline. */
+  /** Receives one watch event as a line of JSON, including the newline. */
   write(line: string): void;
   /** Ends the watch gracefully. */
   end(): void;
 }
 
-/** A complete response. */
+/** A response with a complete body, as opposed to a watch stream. */
 export interface WholeAnswer {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | readonly string[]>>;
   readonly body: string;
 }
 
-/** The response to a watch request. The stream starts with `open` and continues until either side ends it. */
+/**
+ * The response to a watch request. The stream starts when `open()` is called, and continues until either side ends it.
+ */
 export interface WatchAnswer {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | readonly string[]>>;
@@ -59,9 +61,9 @@ export interface Result {
 /** The target of a path under `/api` or `/apis`. */
 export interface Route {
   readonly resource: Resource;
-  /** Undefined for all namespaces, and for resources without a namespace. */
+  /** Undefined if the request covers all namespaces, or if the resource is cluster-scoped. */
   readonly namespace: string | undefined;
-  /** Undefined for the whole collection. */
+  /** The object's name. Undefined if the request is for the whole collection. */
   readonly name: string | undefined;
   readonly subresource: string | undefined;
   /** Whether the path has the legacy watch form: `/api/v1/watch/pods`. */

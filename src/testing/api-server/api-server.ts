@@ -44,9 +44,9 @@ export interface ApiServerOptions {
   /** The minimum number of changes to keep; the default is 10,000. A watch or list from an older version gets a 410. */
   readonly history?: number | undefined;
   /**
-   * Whether `leasehold.server(name)` works with any name, as if `leasehold server` ran for each. An embedded lock
-   * server starts on localhost when its first client appears, and hands its locks over to any lock server that you run
-   * yourself. The default is `false`.
+   * Whether to start embedded lock servers on demand, so that `leasehold.server(name)` works with any name. Each one
+   * starts on localhost when its first client appears. If you run your own `leasehold server` with that name, the
+   * embedded one hands its locks over. The default is `false`.
    */
   readonly lockServers?: boolean | undefined;
   /** Called after each request, and after the end of each watch. */
@@ -79,7 +79,7 @@ const POD_TOKEN_SECONDS = 3_607;
  * ```
  */
 export class ApiServer implements AsyncDisposable {
-  /** Such as `https://127.0.0.1:40123`. */
+  /** The server's URL, such as `https://127.0.0.1:40123`. */
   readonly url: string;
   readonly port: number;
   /** The CA certificate, as PEM. */
@@ -188,10 +188,11 @@ export class ApiServer implements AsyncDisposable {
     return { format: 1, store: this.handler.store.state(), ...this.#secrets };
   }
 
-  /** Closes all connections. `state` still works. */
+  /** Stops the server and closes all connections. `state()` can still be called afterwards. */
   async stop(): Promise<void> {
     if (this.#lockServers) {
-      // The lock servers need to reach the API server to hand over their clients' locks.
+      // End all simulated network failures first. The embedded lock servers need the API server to hand over their
+      // clients' locks.
       this.#listener.interruptions.endAll();
       await this.#lockServers.close();
     }

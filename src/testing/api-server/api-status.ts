@@ -74,7 +74,7 @@ export class StatusError extends Error {
   }
 }
 
-/** The names of a resource in messages and details. */
+/** The names by which error messages and `Status.details` refer to a resource. */
 interface ResourceNames {
   readonly group: string;
   readonly plural: string;
@@ -98,7 +98,7 @@ export function notFound(names: ResourceNames, name: string): StatusError {
   return new StatusError(404, 'NotFound', message, details(names, name));
 }
 
-/** The precondition of a write was not met. */
+/** Returns the 409 error for a write whose precondition was not met. */
 export function conflict(
   names: ResourceNames,
   name: string,
@@ -154,7 +154,7 @@ export function methodNotAllowed(): StatusError {
   return new StatusError(405, 'MethodNotAllowed', message, {});
 }
 
-/** A watch or list starts at a version that is not available any more. */
+/** Returns the 410 error for a watch or list whose resourceVersion is too old. */
 export function expired(message: string): StatusError {
   return new StatusError(410, 'Expired', message);
 }

@@ -20,7 +20,7 @@ import { badRequest, conflict, StatusError } from './api-status.ts';
 import type { Context } from './object-store.ts';
 import { checkName, routeKey, update, type Updated } from './update.ts';
 
-/** The media type is YAML, but kubectl and client-go send JSON. */
+/** The content type of server-side apply. It says YAML, but kubectl and client-go send JSON. */
 export const APPLY_PATCH = 'application/apply-patch+yaml';
 
 /** Server-side apply: merges the fields of one manager into an object, or creates it. */
@@ -85,7 +85,8 @@ function readConfig(body: string, resource: Resource): Json {
     const { namespace, name } = isJsonObject(metadata) ? metadata : {};
     const type = `${groupVersion(resource)}, Kind=${resource.kind}`;
     const id = `${printed(namespace ?? '')}/${printed(name ?? '')}; ${type}`;
-    // Times are parsed after the types have been checked.
+    // kube-apiserver checks types first and parses timestamps in a later step, so the two errors have different
+    // messages.
     return what.startsWith('parsing time')
       ? new StatusError(
           500,
@@ -105,7 +106,10 @@ function readConfig(body: string, resource: Resource): Json {
   return declared(value, decoded.value);
 }
 
-/** Removes fields that the decoder has added, as the manager owns only those that it sent. */
+/**
+ * Returns only those decoded fields that the client sent. The field manager must not own the defaults that the decoder
+ * added.
+ */
 function declared(sent: Json, decoded: Json): Json {
   const entries = Object.entries(decoded).filter(([key]) => sent[key] !== undefined);
   return Object.fromEntries(
@@ -160,7 +164,10 @@ function listKeys(schema: Schema): readonly string[] {
   return schema['list-map-keys'] ?? [];
 }
 
-/** Merges fields, and items of lists by their keys. Atomic values are replaced. */
+/**
+ * Merges an applied configuration into the live value. Objects are merged by field and lists by their keys. Atomic
+ * values are replaced.
+ */
 function mergeApplied(live: unknown, config: unknown, schema: Schema): unknown {
   if (Array.isArray(config)) {
     const list: unknown[] = Array.isArray(live) ? live : [];
@@ -187,7 +194,7 @@ function mergeApplied(live: unknown, config: unknown, schema: Schema): unknown {
   return result;
 }
 
-/** The value without the field at this path. */
+/** Returns a copy of `value` without the field at the path `keys`. */
 function without(value: unknown, keys: readonly string[], schema: Schema): unknown {
   const [key = '', ...rest] = keys;
   const text = key.slice(2);

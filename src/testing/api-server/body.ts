@@ -8,7 +8,7 @@ import { badRequest, StatusError } from './api-status.ts';
 const MAX_BODY_BYTES = 3 * 1024 * 1024;
 const SUMMARY_LENGTH = 30;
 
-/** The object in a request, in the stored form. */
+/** The object from a request body, converted to its storage version. */
 export interface DecodedBody {
   readonly object: KubeObject;
   readonly warnings: readonly string[];
@@ -57,7 +57,7 @@ export function readBody(
   };
 }
 
-/** Converts a decoded object to the stored form. */
+/** Sets the kind and apiVersion of a decoded object, and converts it to its storage version. */
 export function typed(value: Json, resource: Resource): KubeObject {
   const { kind: _, apiVersion: _version, metadata, ...rest } = value;
   const names = { kind: resource.kind, apiVersion: groupVersion(resource) };
@@ -116,7 +116,7 @@ interface Frame {
   readonly path: string;
   readonly keys: Set<string>;
   key: string;
-  /** Index of the current item; undefined in an object. */
+  /** The index of the current array item; undefined while scanning an object. */
   index: number | undefined;
 }
 
@@ -167,7 +167,7 @@ function isTooDeep(text: string): boolean {
   return false;
 }
 
-/** Quotes a character like Go. */
+/** Escapes a control character as Go's error messages do. */
 function printable(character: string): string {
   const code = character.charCodeAt(0);
   const isControl = code < 0x20 || (code >= 0x7f && code <= 0xa0);

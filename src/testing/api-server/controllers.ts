@@ -5,7 +5,7 @@ import { RESOURCES, storageResource } from './resources.ts';
 import { keyOf, type Context, type StoreEvent } from './object-store.ts';
 import { COLLECTOR, remove, withoutCollector } from './update.ts';
 
-/** Controllers of a real cluster react with a similar delay. */
+/** How long the emulated controllers take to react. The controllers of a real cluster have a similar delay. */
 const DELAY_MS = 50;
 
 /** The namespaces that exist in every cluster. */
@@ -102,7 +102,10 @@ export class Controllers {
     for (const location of owned) this.#collectOrphan(location);
   }
 
-  /** Deletes or releases the dependents of an object that is being deleted, and then removes its finalizer. */
+  /**
+   * Handles foreground and orphan deletion. Deletes or orphans the owner's dependents, and then removes the garbage
+   * collector's finalizer from the owner.
+   */
   #releaseOwner({ storage, key }: ObjectLocation, uid: string): void {
     const { store } = this.#context;
     const owner = store.get(storage, key);
@@ -138,7 +141,7 @@ export class Controllers {
   #exists(owner: string, owned: KubeObject): boolean {
     const reference = owned.metadata.ownerReferences?.find(({ uid }) => uid === owner);
     const resource = RESOURCES.find(({ kind }) => kind === reference?.kind);
-    // The owner's kind is not served here, so assume that it exists.
+    // This server does not store objects of the owner's kind, so assume that the owner exists.
     if (!resource || !reference) return true;
     const { namespace = '' } = owned.metadata;
     const key = resource.namespaced ? `${namespace}/${reference.name}` : reference.name;

@@ -83,7 +83,7 @@ const METADATA_ORDER = [
   'managedFields',
 ] as const;
 
-/** Sorts the fields as the API server does: those that users can write come after the resourceVersion. */
+/** Puts the metadata fields in the same order as kube-apiserver, and drops empty ones. */
 export function ordered(object: KubeObject): KubeObject {
   const { kind, apiVersion, metadata, ...rest } = object;
   const inOrder: Record<string, unknown> = {};
@@ -119,7 +119,7 @@ export function withNamespace(
 
 const SUFFIX_CHARACTERS = 'bcdfghjklmnpqrstvwxz2456789';
 
-/** A name from `generateName` ends in five random characters. */
+/** If the object has only `generateName`, names it with that prefix and five random characters. */
 function withName(object: KubeObject, random: Random): KubeObject {
   const { name, generateName } = object.metadata;
   if (name !== undefined || generateName === undefined) return object;
@@ -202,7 +202,7 @@ function pullPolicy(image: string): string {
   return image.includes('@') || (tag !== undefined && tag !== 'latest') ? 'IfNotPresent' : 'Always';
 }
 
-/** Sets the fields that the API server itself adds to a new object. They have no manager. */
+/** Sets the fields that the API server itself adds to a new object. No field manager owns them. */
 function withInitialState(object: KubeObject, storage: string, random: Random): KubeObject {
   const spec = objectAt(object, 'spec');
   switch (storage) {
@@ -265,7 +265,7 @@ function qosClass(spec: Json): string {
   return isGuaranteed ? 'Guaranteed' : 'Burstable';
 }
 
-/** Fields of a spec that an update may omit. */
+/** The spec fields, by resource, that keep their stored value if an update omits them. */
 const KEPT: Readonly<Record<string, readonly string[]>> = {
   services: ['clusterIP', 'clusterIPs', 'ipFamilies', 'ipFamilyPolicy'],
   pods: [
@@ -278,7 +278,7 @@ const KEPT: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** Restores fields that an update may omit. */
+/** Copies the `KEPT_SPEC_FIELDS` that an update has omitted from the stored object. */
 export function withKeptFields(
   next: KubeObject,
   previous: KubeObject,

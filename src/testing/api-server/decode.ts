@@ -4,19 +4,22 @@ import { MICRO_TIME, QUANTITY, resolved, structName, TIME, type Schema } from '.
 /** A decoded object, and the problems that were found. */
 export interface Decoded {
   readonly value: Json;
-  /** `unknown field "spec.x"`, `duplicate field "spec.y"`, in the order of the text. */
+  /**
+   * Messages such as `unknown field "spec.x"` or `duplicate field "spec.y"`, in the order in which the fields occur in
+   * the request.
+   */
   readonly problems: readonly string[];
 }
 
 /**
- * The source of error messages: Go's encoding/json, or the converter that reads the result of a
- * strategic merge patch and allows numbers to overflow.
+ * Which Go decoder to imitate in error messages. `json` is encoding/json. `converter` is the one that reads the result
+ * of a strategic merge patch; it also lets integers overflow.
  */
 export type ErrorStyle = 'json' | 'converter';
 
 /**
- * In Go, these structs have pointers to strings, so an empty string is a value. Elsewhere it means
- * that the field is missing.
+ * The structs in which an empty string is kept, because their Go fields are pointers. In other structs, an empty string
+ * means that the field is not set.
  */
 const KEEPS_EMPTY = new Set(['LeaseSpec']);
 
@@ -56,7 +59,7 @@ class Decoder {
   struct(value: Json, schema: Schema, fieldPath: FieldPath): Json {
     const { properties = {} } = resolved(schema);
     const type = structName(schema.ref ?? '');
-    // Fields are read in the order of the text and written in the order of the schema.
+    // Read the fields in request order, which determines the order of errors. Write them in schema order.
     const read: Record<string, unknown> = {};
     for (const [key, given] of Object.entries(value)) {
       const at = { name: joined(fieldPath.name, key), go: joined(fieldPath.go, key) };
@@ -129,7 +132,7 @@ class Decoder {
   }
 }
 
-/** The path of a field, as in messages. */
+/** Appends a key to a field path such as `spec.renewTime`. */
 export function joined(path: string, key: string): string {
   return path === '' ? key : `${path}.${key}`;
 }
@@ -150,7 +153,7 @@ function isOfType(value: unknown, type: string | undefined): boolean {
   }
 }
 
-/** The value of a missing field: an empty struct of Go, or the default. */
+/** Returns the value that Go gives a missing field: an empty struct, or the schema's default. */
 function initialValue(schema: Schema): unknown {
   const initial = schema.default;
   if (!isJsonObject(initial)) return initial === '' || initial === 0 ? undefined : initial;
@@ -202,7 +205,10 @@ function goType(schema: Schema): string {
 
 type TimePart = readonly [pattern: RegExp, name: string];
 
-/** The parts of a timestamp in order, with their names in Go's messages. */
+/**
+ * The parts of a timestamp in order. Each is named by its part of Go's reference time layout, which Go's error messages
+ * quote.
+ */
 const DATE: readonly TimePart[] = [
   '2006',
   '-',
@@ -219,7 +225,7 @@ const DATE: readonly TimePart[] = [
 const ZONE: TimePart = [/^(Z|[+-]\d{2}:\d{2})/, 'Z07:00'];
 
 /**
- * Normalizes RFC 3339: a `Time` to whole seconds and UTC, a `MicroTime` to exactly six fraction digits.
+ * Normalizes an RFC 3339 timestamp to UTC. A `Time` gets whole seconds, and a `MicroTime` exactly six fraction digits.
  *
  * @throws Error with the message of Go's time package
  */

@@ -100,7 +100,7 @@ function groupList(): object {
 function resourceList(of: GroupVersion): object {
   return {
     kind: 'APIResourceList',
-    // The core group has no `apiVersion` here.
+    // kube-apiserver omits `apiVersion` from the resource list of the core group.
     ...(of.group === '' ? {} : { apiVersion: 'v1' }),
     groupVersion: groupVersion(of),
     resources: discovered(of),
@@ -143,7 +143,7 @@ function subresource({ plural, namespaced, kind }: Resource, name: string): Disc
 
 const AGGREGATED_TYPE = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList';
 
-/** Discovery in a single response, for newer clients. */
+/** Returns aggregated discovery, which lists all groups and their resources in one response. */
 function aggregated(of: readonly GroupVersion[]): Result {
   const body = {
     kind: 'APIGroupDiscoveryList',

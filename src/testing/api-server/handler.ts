@@ -42,9 +42,9 @@ export interface ApiHandlerOptions {
   readonly random: Random;
   /** The secret key that signs tokens. */
   readonly tokenKey: string;
-  /** The state of another handler. */
+  /** A snapshot of another handler's store, to start from. */
   readonly state?: StoreState | undefined;
-  /** The minimum number of changes to keep; the default is 10,000. Older versions get a 410. */
+  /** The minimum number of changes to keep; the default is 10,000. A watch or list from an older version gets a 410. */
   readonly history?: number | undefined;
   /** The resourceVersion to start at, unless `state` has a higher one. The default is 1. */
   readonly initialResourceVersion?: bigint | string | undefined;

@@ -1,4 +1,4 @@
-/** A revision of etcd is an int64. This limit leaves room for the writes that follow. */
+/** An etcd revision is an int64. This limit is below the int64 maximum, to leave room for later writes. */
 const MAX_INITIAL_VERSION = 9_000_000_000_000_000_000n;
 
 /**

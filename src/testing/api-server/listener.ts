@@ -32,8 +32,8 @@ export class Listener {
     this.#onServed = onServed;
     const secrets = { cert: certificate.certificate, key: certificate.key };
     this.#server = createServer(secrets, (request, response) => this.#receive(request, response));
-    // Only clients close idle connections. Otherwise the server could close one just when a client
-    // uses it, an error that a real API server does not cause.
+    // Never close idle connections. Otherwise the server could close one just as a client reuses it, and tests would
+    // see an error that a real API server does not cause.
     this.#server.keepAliveTimeout = 0;
     this.#server.on('tlsClientError', () => undefined);
   }
@@ -99,7 +99,7 @@ export class Listener {
       return;
     }
     response.on('close', served);
-    // An interruption may delay the response, although the request has already been processed.
+    // A simulated network failure may delay the response, although the request has already been processed.
     this.interruptions.pass(exchange, () => {
       if (response.destroyed) return;
       response.writeHead(
@@ -145,12 +145,12 @@ export class Listener {
 export type InterruptionKind = 'stall' | 'reset';
 
 export interface InterruptionOptions {
-  /** The token of the client. All clients if omitted. */
+  /** The bearer token of the client to interrupt. If omitted, all clients are interrupted. */
   readonly token?: string | undefined;
   readonly kind: InterruptionKind;
 }
 
-/** A request in flight, which an interruption can stall or reset. */
+/** A request in flight, which a simulated network failure can stall or reset. */
 interface Interruptible {
   readonly token: string;
   reset(): void;
@@ -160,12 +160,12 @@ interface Interruption extends InterruptionOptions {
   readonly held: (() => void)[];
 }
 
-/** The active interruptions and the traffic that they delay. */
+/** Tracks the active simulated network failures and the traffic that they delay. */
 class Interruptions {
   readonly #current = new Set<Interruption>();
   readonly #open = new Set<Interruptible>();
 
-  /** Starts an interruption. The returned function ends it. */
+  /** Starts a simulated network failure. The returned function ends it. */
   begin(options: InterruptionOptions): () => void {
     const interruption: Interruption = { ...options, held: [] };
     this.#current.add(interruption);
@@ -179,13 +179,18 @@ class Interruptions {
     for (const interruption of [...this.#current]) this.#end(interruption);
   }
 
-  /** Registers an exchange that can be reset. The returned function removes it. */
+  /**
+   * Registers a request in flight, so that a later `reset` can break its connection. The returned function unregisters
+   * it.
+   */
   track(exchange: Interruptible): () => void {
     this.#open.add(exchange);
     return () => this.#open.delete(exchange);
   }
 
-  /** Runs `task` at once, or after the end of a stall, or never if the exchange is reset. */
+  /**
+   * Runs `task` when the request's network allows it: immediately, after a `stall` has ended, or never after a `reset`.
+   */
   pass(exchange: Interruptible, task: () => void): void {
     const applicable = [...this.#current].filter((one) => appliesTo(one, exchange));
     const stall = applicable.find(({ kind }) => kind === 'stall');
@@ -196,7 +201,7 @@ class Interruptions {
 
   #end(interruption: Interruption): void {
     if (!this.#current.delete(interruption)) return;
-    // Another active interruption may delay the task again.
+    // Run the delayed tasks. Another active `stall` may delay them again.
     for (const task of interruption.held) task();
   }
 }

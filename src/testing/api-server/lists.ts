@@ -10,9 +10,9 @@ import { keyOf, type Context, type Store } from './object-store.ts';
 /** The objects that a list or a watch selects. */
 export interface Selection {
   readonly resource: Resource;
-  /** The common prefix of all selected keys. */
+  /** The common prefix of the selected store keys: `namespace/`, or empty for all namespaces. */
   readonly prefix: string;
-  /** The only key that can match, if there is one. */
+  /** The store key of the object, if the request selects a single object by name. */
   readonly key: string | undefined;
   /** Whether a name, label selector or field selector restricts the selection. */
   readonly narrowed: boolean;
@@ -46,7 +46,7 @@ export function select(
   };
 }
 
-/** The objects that match a selection at the current revision, or at an earlier one. */
+/** Returns the objects in the selection's key range at `revision`. The caller still has to apply the selectors. */
 export function selected(store: Store, selection: Selection, revision: bigint): KubeObject[] {
   const { key, prefix, resource } = selection;
   const { storage } = resource;
@@ -66,7 +66,7 @@ interface Continuation {
   readonly after: string;
 }
 
-/** The selected objects, or the next page of them. */
+/** Handles a list request. Returns the selected objects, or one page of them if the request has a limit. */
 export function list({ store }: Context, selection: Selection, options: ListOptions): ListPage {
   const from = options.continueFrom === '' ? undefined : readToken(options.continueFrom);
   if (from && options.resourceVersion !== '' && options.resourceVersion !== '0') {
@@ -89,7 +89,8 @@ export function list({ store }: Context, selection: Selection, options: ListOpti
   const objects = limit > 0 ? found.slice(0, limit) : found;
   const resourceVersion = String(revision);
   const last = objects.at(-1);
-  // The remaining objects are not checked against the selection, so the last page may be empty.
+  // A continue token is returned if any object follows, even one that does not match the selectors. So the last page
+  // may be empty.
   if (limit === 0 || objects.length < limit || last === undefined || last === rest.at(-1)) {
     return { objects, resourceVersion };
   }

@@ -99,7 +99,7 @@ export interface FieldConflict {
 }
 
 interface Applied {
-  /** The new `managedFields`. If the apply changes nothing, the manager keeps its old time. */
+  /** Returns the new `managedFields`. If the apply changes nothing, the manager's entry keeps its old timestamp. */
   readonly entries: (isChanged: boolean) => readonly ManagedFieldsEntry[];
   readonly conflicts: readonly FieldConflict[];
   /** Fields that this manager applied before and omits now, and that no other manager owns. */
@@ -107,8 +107,8 @@ interface Applied {
 }
 
 /**
- * The owners of `live` after a server-side apply of `config`. The manager owns exactly the fields
- * that it applies. It shares those that others own with the same value.
+ * Computes the field ownership and conflicts for a server-side apply of `config` to `live`. The manager owns exactly
+ * the fields that it applies. If another manager owns a field with the same value, both share it.
  */
 export function managedAfterApply(
   live: KubeObject,
@@ -122,7 +122,7 @@ export function managedAfterApply(
   const values = leaves(config, resource);
   const applied: FieldSet = new Set();
   for (const [path, value] of values) if (value !== NODE || isItem(path)) applied.add(path);
-  // An empty struct is owned as a whole.
+  // If the client applies an empty struct, such as `spec: {}`, the manager owns the struct itself.
   for (const [key, value] of Object.entries(config)) {
     if (key !== 'metadata' && isJsonObject(value) && Object.keys(value).length === 0) {
       applied.add(`f:${key}`);
@@ -157,7 +157,10 @@ export function managedAfterApply(
   return { entries, conflicts, abandoned };
 }
 
-/** Whether the path is a list item. An item is owned separately from its fields. */
+/**
+ * Whether the path refers to a list item. `managedFields` tracks the owner of an item separately from the owners of its
+ * fields.
+ */
 function isItem(path: string): boolean {
   return /^[kv]:/.test(path.slice(path.lastIndexOf(SEPARATOR) + 1));
 }
@@ -181,12 +184,15 @@ const SYSTEM_METADATA = new Set([
   'managedFields',
 ]);
 
-/** Owned fields by path: the keys of `fieldsV1`, separated by newlines. */
+/** A set of field paths. Each path is a sequence of `fieldsV1` keys, joined by newlines. */
 type FieldSet = Set<string>;
 
 export const SEPARATOR = '\n';
 
-/** Marks fields that contain others: maps, lists whose items have keys, and such items. */
+/**
+ * The placeholder value of a field that contains other fields: a map, a list with keyed items, or an item of such a
+ * list.
+ */
 const NODE = Symbol('node');
 
 /** All fields of an object that can have an owner, with their values. */
@@ -225,7 +231,8 @@ function collect(value: unknown, schema: Schema, path: string, into: Map<string,
     return;
   }
   const entries = Object.entries(value);
-  // Spec and status always exist, even if they are empty.
+  // An empty nested struct counts as a field. An empty top-level `spec` or `status` does not, because those always
+  // exist.
   if (properties && entries.length === 0 && path.includes(SEPARATOR)) into.set(path, value);
   if (!properties && entries.length > 0) into.set(path, NODE);
   for (const [key, inner] of entries) {
@@ -256,7 +263,7 @@ function writeSet(fields: FieldSet): Record<string, unknown> {
     let node = root;
     const above: string[] = [];
     for (const key of path.split(SEPARATOR)) {
-      // A dot marks a field that is owned and contains owned fields.
+      // In `fieldsV1`, the key `.` means that the manager owns the parent field itself, in addition to its children.
       if (fields.has(above.join(SEPARATOR))) node['.'] ??= {};
       node = node[key] ??= {};
       above.push(key);

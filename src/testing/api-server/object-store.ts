@@ -13,9 +13,9 @@ export interface StoreEvent {
   readonly type: 'ADDED' | 'MODIFIED' | 'DELETED';
   /** The resource under which the object is stored. */
   readonly storage: string;
-  /** `namespace/name`, or only the name. */
+  /** `namespace/name`, or only the name for a cluster-scoped object. */
   readonly key: string;
-  /** The revision of the change, rounded above 2^53. */
+  /** The revision of the change. Values above 2^53 lose precision. */
   readonly revision: number;
   /** @internal The exact revision. */
   readonly version: bigint;
@@ -28,7 +28,7 @@ export interface StoreEvent {
 /** A JSON snapshot of a store, from which another store can be restored. */
 export interface StoreState {
   readonly revision: number;
-  /** The revision as a decimal string. Present only if `revision` is rounded, which happens above 2^53. */
+  /** The revision as a decimal string. Present only above 2^53, where `revision` loses precision. */
   readonly exactRevision?: string;
   readonly objects: Readonly<Record<string, readonly KubeObject[]>>;
 }
@@ -47,7 +47,7 @@ interface Collection {
   readonly objects: Map<string, KubeObject>;
   /** Cache of the sorted keys, cleared when an object is created or deleted. */
   keys: string[] | undefined;
-  /** The revision of the latest change. 0 if this store has seen none. */
+  /** The revision of the latest change to this resource; 0 if there was none. */
   latest: bigint;
 }
 
@@ -76,7 +76,7 @@ export class Store {
     this.#historyLimit = historyLimit;
     const restored = state ? revisionFromJson(state) : 1n;
     this.#revision = restored > initialRevision ? restored : initialRevision;
-    // The history before the first revision is unknown.
+    // A store that starts at a later revision has no history, so treat all earlier revisions as compacted.
     this.#compacted = this.#revision > 1n ? this.#revision : 0n;
     for (const [storage, objects] of Object.entries(state?.objects ?? {})) {
       const collection = this.#collection(storage);
@@ -84,7 +84,7 @@ export class Store {
     }
   }
 
-  /** The revision of the latest write, rounded above 2^53. */
+  /** The revision of the latest write. Values above 2^53 lose precision. */
   get revision(): number {
     return Number(this.#revision);
   }
@@ -94,7 +94,7 @@ export class Store {
     return this.#revision;
   }
 
-  /** The history up to this revision has been dropped. Rounded above 2^53. */
+  /** The revision up to which the history has been dropped. Values above 2^53 lose precision. */
   get compacted(): number {
     return Number(this.#compacted);
   }
@@ -104,7 +104,7 @@ export class Store {
     return this.#compacted;
   }
 
-  /** @internal The revision of the latest change of this kind; 0 if there was none. */
+  /** @internal The revision of the latest change to the resource `storage`; 0 if there was none. */
   latest(storage: string): bigint {
     return this.#collections.get(storage)?.latest ?? 0n;
   }

@@ -71,12 +71,12 @@ export function listAt(value: unknown, ...path: readonly string[]): readonly Jso
   return Array.isArray(found) ? (found as Json[]) : [];
 }
 
-/** A string as it is, anything else as JSON. */
+/** Formats a value for an error message. Strings are returned unchanged, and other values as JSON. */
 export function printed(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value ?? null);
 }
 
-/** A `Time` of the API: whole seconds and UTC. */
+/** Formats Unix time in ms as a Kubernetes `Time`: RFC 3339 in UTC, with whole seconds. */
 export function formatTime(wall: number): string {
   return `${new Date(wall).toISOString().slice(0, 19)}Z`;
 }
@@ -95,7 +95,7 @@ export function isSameJson(a: unknown, b: unknown): boolean {
   return keys.length === others.length && keys.every((key) => isSameJson(a[key], b[key]));
 }
 
-/** A copy with these metadata fields. Undefined fields are removed. */
+/** Returns a copy of the object with these metadata fields changed. An undefined value removes the field. */
 export function withMetadata(
   object: KubeObject,
   changes: Partial<Record<keyof ObjectMeta, unknown>>,

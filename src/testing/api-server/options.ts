@@ -77,7 +77,7 @@ export function writeOptions(
   };
 }
 
-/** @param isApply - whether it is a server-side apply, which needs a manager and may force */
+/** @param isApply - whether the patch is a server-side apply, which requires `fieldManager` and allows `force` */
 export function patchOptions(
   query: URLSearchParams,
   agent: string,
@@ -157,7 +157,7 @@ export interface ListOptions {
   readonly timeoutSeconds: number | undefined;
 }
 
-/** @param isWatch - whether the path has the legacy watch form */
+/** @param isWatch - whether the request is already known to be a watch, as with the path `/api/v1/watch/pods` */
 export function listOptions(query: URLSearchParams, isWatch = false): ListOptions {
   const timeout = query.get('timeoutSeconds');
   const sendInitialEvents = query.get('sendInitialEvents');

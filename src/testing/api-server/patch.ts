@@ -22,7 +22,7 @@ const JSON_PATCH = 'application/json-patch+json';
 const MERGE_PATCH = 'application/merge-patch+json';
 const STRATEGIC_PATCH = 'application/strategic-merge-patch+json';
 
-/** PATCH of an object that exists. */
+/** Handles a JSON patch, merge patch or strategic merge patch of an existing object. */
 export function patch(
   context: Context,
   route: Route,
@@ -165,7 +165,8 @@ function applyOperation(document: Json, { op, path, from = '', value }: Operatio
 }
 
 /**
- * Splits a JSON pointer into keys. The first key is `whole`, the field of the wrapper that holds the patched object.
+ * Splits a JSON pointer into keys, and prepends the key `whole`. The patched object is wrapped as `{ whole: object }`,
+ * so that a patch can also replace the root.
  */
 function keysOf(path: string): string[] {
   const [start, ...keys] = path.split('/');
@@ -190,7 +191,10 @@ function indexIn(list: readonly unknown[], key: string, maxIndex: number): numbe
   return counted;
 }
 
-/** In objects, `replace` also adds a missing field, like the API server's library. */
+/**
+ * Applies one JSON patch operation in place. As in kube-apiserver, `replace` adds a missing field of an object instead
+ * of failing.
+ */
 function change(
   document: Json,
   path: string,
@@ -298,10 +302,10 @@ function mergedList(
 }
 
 /**
- * Sorts the items of the patch in its order, and puts the server's own items between them. New
- * items come before existing ones.
+ * Orders a merged list like kube-apiserver. Patched items keep their order from the patch, and the other stored items
+ * are inserted between them. New items come before existing ones.
  *
- * @param indexOf - index of the item on the server; -1 if it is new
+ * @param indexOf - index of the item in the stored list; -1 if it is new
  */
 function interleaved<Item>(
   others: readonly Item[],
@@ -316,7 +320,7 @@ function interleaved<Item>(
   return result;
 }
 
-/** Sorts the items by the order in the patch. Items that only the server has come last. */
+/** Sorts a list by the patch's `$setElementOrder` directive. Items that the directive does not mention come last. */
 function inOrder(
   list: readonly unknown[],
   order: readonly unknown[],

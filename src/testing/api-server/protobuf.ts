@@ -16,7 +16,7 @@ export const PROTOBUF = 'application/vnd.kubernetes.protobuf';
 
 const MAGIC = Buffer.from('k8s\0');
 
-/** The schema names of kinds that are not stored. */
+/** The schema names of kinds that occur in requests but are never stored. */
 const UNSTORED_KINDS: Readonly<Record<string, string>> = {
   SelfSubjectReview: 'io.k8s.api.authentication.v1.SelfSubjectReview',
   TokenRequest: 'io.k8s.api.authentication.v1.TokenRequest',
@@ -25,7 +25,7 @@ const UNSTORED_KINDS: Readonly<Record<string, string>> = {
   DeleteOptions: `${META}.DeleteOptions`,
 };
 
-/** These fields are not pointers in Go, so a missing value is sent as zero. */
+/** For these fields, zero means not set. They are not pointers in Go, so clients encode a missing value as zero. */
 const ZERO_MEANS_UNSET = new Set([
   'generation',
   'nodePort',
@@ -82,7 +82,7 @@ function numberAt(fields: Fields, number: number): number {
   return Number(fields.get(number)?.at(-1) ?? 0n);
 }
 
-/** The fields of a message by number. */
+/** Parses a protobuf message into its values by field number. */
 function readFields(bytes: Buffer): Fields {
   const fields: Fields = new Map();
   let position = 0;
@@ -156,7 +156,7 @@ function single(value: Value, schema: Schema): unknown {
     case undefined:
       break;
     default:
-      // Only fieldsV1 has no known fields. It contains JSON.
+      // The only type without properties in its schema is `FieldsV1`, which wraps raw JSON.
       return properties ? message(bytes, schema) : JSON.parse(textAt(readFields(bytes), 1) || '{}');
   }
   if (type === 'boolean') return value === 1n;
@@ -164,7 +164,7 @@ function single(value: Value, schema: Schema): unknown {
   return bytes.toString(format === 'byte' ? 'base64' : 'utf8');
 }
 
-/** An empty message is Go's zero time, which becomes null. */
+/** Decodes a protobuf timestamp. An empty message is Go's zero time, which becomes null. */
 function time(bytes: Buffer, isMicro: boolean): string | null {
   if (bytes.length === 0) return null;
   const parts = readFields(bytes);

@@ -22,7 +22,7 @@ const JSON_TYPES = new Set(['application/json', '*/*', '']);
 const TYPES = 'application/json, application/yaml, application/vnd.kubernetes.protobuf';
 
 /**
- * The first supported form in an `Accept` header.
+ * Returns the first response format in an `Accept` header that this server supports.
  *
  * @throws StatusError 406 if none is supported
  */
@@ -57,7 +57,11 @@ function goType({ group, kind }: Resource, suffix = ''): string {
   return `*${group === '' ? 'core' : (group.split('.', 1)[0] ?? '')}.${kind}${suffix}`;
 }
 
-/** @throws StatusError 400 if the value is invalid */
+/**
+ * Parses the query parameter `includeObject`.
+ *
+ * @throws StatusError 400 if the value is invalid
+ */
 export function rowObject(query: URLSearchParams, form: Form): RowObject {
   const include = query.get('includeObject') ?? '';
   if (include === 'Object' || include === 'None') return include;

@@ -10,9 +10,9 @@ export interface Resource {
   readonly shortNames: readonly string[];
   readonly categories: readonly string[];
   readonly namespaced: boolean;
-  /** Name of its schema. */
+  /** The name of the resource's OpenAPI schema. */
   readonly definition: string;
-  /** The resource under which it is stored. Events have two versions, but are stored as one. */
+  /** The name of the store collection that holds the objects. The two API versions of Events share one collection. */
   readonly storage: string;
   /** Whether PUT creates a missing object. */
   readonly createsOnUpdate: boolean;
@@ -66,7 +66,11 @@ function resource(kind: string, more: Partial<Resource>): Resource {
 
 const INVOLVED = ['kind', 'namespace', 'name', 'uid', 'apiVersion', 'resourceVersion', 'fieldPath'];
 
-/** @param involved - name of the field with the object that the event is about */
+/**
+ * Returns the fields that field selectors can use for Events.
+ *
+ * @param involved - the name of the field that refers to the object that the Event is about
+ */
 function eventFields(involved: 'involvedObject' | 'regarding'): Resource['fields'] {
   const fields = INVOLVED.map((key) => [`${involved}.${key}`, field('involvedObject', key)]);
   const reporting = field('reportingComponent');
@@ -179,13 +183,16 @@ const ALWAYS_PRESENT = {
 };
 const ALWAYS_IN_CORE = { ...ALWAYS_PRESENT, reportingComponent: '', reportingInstance: '' };
 
-/** Converts an object to the stored form. */
+/** Converts an object to its storage version. This changes only Events. */
 export function toStored(object: KubeObject, { group }: Resource): KubeObject {
   if (group !== 'events.k8s.io') return object;
   return { ...renamed(object, TO_CORE), kind: 'Event', apiVersion: 'v1' };
 }
 
-/** Renames the fields for this resource's version, without adding any. */
+/**
+ * Renames the fields of a stored Event for the requested API version. Unlike {@link toVersion}, it adds no empty
+ * fields.
+ */
 export function inVersion(object: KubeObject, { group }: Resource): KubeObject {
   return group === 'events.k8s.io' ? renamed(object, TO_EVENTS) : object;
 }

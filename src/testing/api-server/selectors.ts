@@ -5,7 +5,7 @@ import { labelValueProblems, qualifiedNameProblems } from './validation.ts';
 type LabelSelector = (labels: Readonly<Record<string, string>>) => boolean;
 
 /**
- * Parses `app=web,tier in (a, b),!legacy`.
+ * Parses a label selector such as `app=web,tier in (a, b),!legacy`.
  *
  * @throws StatusError 400 with the API server's message
  */
@@ -148,7 +148,7 @@ interface FieldRequirement {
 }
 
 /**
- * Parses `metadata.name=invoices,spec.nodeName!=a`.
+ * Parses a field selector such as `metadata.name=invoices,spec.nodeName!=a`.
  *
  * @throws StatusError 400 if the text or a field is invalid
  */
@@ -167,7 +167,10 @@ export function parseFieldSelector(text: string, resource: Resource): FieldRequi
   return requirements;
 }
 
-/** kube-apiserver uses a different message for kinds that have their own selectable fields. */
+/**
+ * Returns the error message for an unsupported field selector. kube-apiserver words it differently for kinds that
+ * support more than name and namespace.
+ */
 function unknownField(field: string, { fields }: Resource): string {
   const names = Object.keys(fields);
   if (names.length > 2) return `field label not supported: ${field}`;

@@ -4,8 +4,8 @@ import type { ApiServerState } from './api-server.ts';
 import { revisionFromJson, revisionToJson } from './object-store.ts';
 
 /**
- * A killed server may not have saved its last resourceVersions. Clients may have seen them, so the next server skips
- * this many to avoid reusing one.
+ * How many resourceVersions a restored server skips. A killed server may have issued versions that it did not save, and
+ * those must not be reused.
  */
 const SKIPPED_VERSIONS = 1_000n;
 
@@ -34,7 +34,7 @@ export async function loadState(file: string): Promise<ApiServerState | undefine
 /** Replaces the file atomically. Only the owner can read it, because it contains the token signing key. */
 async function saveState(file: string, state: ApiServerState): Promise<void> {
   const unfinished = `${file}.${randomUUID()}`;
-  // Older releases would round the revision. Format 2 makes them reject the file instead.
+  // Older leasehold versions would round a revision above 2^53. Write such a state as format 2, which they reject.
   const format = state.store.exactRevision === undefined ? 1 : 2;
   try {
     await writeFile(unfinished, `${JSON.stringify({ ...state, format })}\n`, { mode: 0o600 });

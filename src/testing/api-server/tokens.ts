@@ -40,8 +40,8 @@ interface Claims {
 }
 
 /**
- * Creates and checks bearer tokens. They are signed JWTs, so nothing has to be stored. Real
- * clusters sign with RSA, but clients only read the claims.
+ * Creates and checks bearer tokens. They are JWTs signed with HMAC, so nothing has to be stored. Real clusters sign
+ * with RSA, but clients do not check the signature.
  */
 export class Tokens {
   readonly #key: string;
@@ -50,7 +50,7 @@ export class Tokens {
     this.#key = key;
   }
 
-  /** A token for a user in these groups and `system:authenticated`. */
+  /** Creates a token for a user. The user belongs to `groups` and to `system:authenticated`. */
   ofUser(username: string, groups: readonly string[] = []): string {
     return this.#sign({ iss: ISSUER, sub: username, groups });
   }

@@ -64,7 +64,7 @@ export function replace(
     throw conflict(resource, name, problem);
   }
   if (!existing) {
-    // This also works with subresources: a PUT of the status creates a missing Service.
+    // As in kube-apiserver, even a PUT to a subresource such as `status` creates a missing Service.
     if (!resource.createsOnUpdate) throw notFound(resource, name);
     const fresh = withMetadata(object, { resourceVersion: undefined });
     return { object: create(context, resource, namespace, fresh, options), created: true };
@@ -111,7 +111,8 @@ export function update(
   const managed = ordered(withMetadata(next, { managedFields }));
   if (options.dryRun) return managed;
   if (isRemovable(managed, resource)) {
-    // Watchers receive the old object, while the response has the object without its last finalizer.
+    // Removing the last finalizer deletes the object. Watchers receive the old object, while the response has the
+    // updated one.
     context.store.delete(resource.storage, existing);
     return managed;
   }
@@ -139,7 +140,10 @@ function checkVersion(
   throw conflict(resource, name, why);
 }
 
-/** The object to store. It keeps the fields that the sender cannot change or has omitted. */
+/**
+ * Builds the object to store for an update. Fields that the client cannot change keep their stored values, and so do
+ * some that it has omitted.
+ */
 function nextObject(
   { resource, subresource }: Route,
   existing: KubeObject,
@@ -188,7 +192,7 @@ function basedOn(
   return given.length > 0 ? given : old;
 }
 
-/** A single empty entry resets `managedFields`. */
+/** Whether the client asks to clear `managedFields`, which it does by sending `[{}]`. */
 function isReset(entries: readonly unknown[] | undefined): boolean {
   return entries?.length === 1 && Object.keys(entries[0] as object).length === 0;
 }

@@ -11,7 +11,7 @@ import { forbiddenValue, invalidValue, required, tooLong, type Cause } from './a
 
 const MAX_ANNOTATION_BYTES = 262_144;
 
-/** One cause for each problem with a value. */
+/** Converts the validation messages for one field to `Status` causes. */
 function causesOf(field: string, value: unknown, problems: readonly string[]): Cause[] {
   return problems.map((why) => invalidValue(field, value, why));
 }
@@ -21,7 +21,7 @@ export function validate(object: KubeObject, resource: Resource): Cause[] {
   return [...validateMetadata(object.metadata, resource), ...validateContent(object, resource)];
 }
 
-/** Checks a change, in addition to {@link validate}. */
+/** Checks the rules that apply only to updates, such as immutable fields. Call {@link validate} too. */
 export function validateUpdate({ metadata }: KubeObject, previous: KubeObject): Cause[] {
   const old = previous.metadata;
   const causes: Cause[] = [];

@@ -10,12 +10,11 @@ import type { Context, Store, StoreEvent } from './object-store.ts';
 /**
  * The watch behaviour to emulate:
  *
- * - `full`: as by Kubernetes 1.34 and later.
- * - `no-watch-list`: as by Kubernetes 1.29 to 1.31 and 1.33, which reject `sendInitialEvents`. The watch cache
- *   holds the last 100 changes.
- * - `no-watch-progress`: as by Kubernetes 1.32, 1.34 and later whose storage does not report its progress: an
- *   etcd before 3.5.13, or k3s on another database. A watch with bookmarks that begins with the initial state
- *   ends with an error.
+ * - `full`: Kubernetes 1.34 and later.
+ * - `no-watch-list`: Kubernetes 1.29 to 1.31 and 1.33, which reject `sendInitialEvents`. The watch cache holds the last
+ *   100 changes.
+ * - `no-watch-progress`: Kubernetes 1.32, or 1.34 and later, on storage without progress notifications. Examples are
+ *   etcd before 3.5.13 and k3s on another database. A watch fails if it requests both bookmarks and the initial state.
  * - `held-back`: a buffering proxy forwards only the response headers.
  * - `begun`: a buffering proxy forwards the initial events, but no later ones.
  */
@@ -151,7 +150,8 @@ class Watch {
     for (const object of selected(store, selection, store.version)) {
       if (selection.matches(object)) this.#write('ADDED', object);
     }
-    // This bookmark is also sent if the client gave no resourceVersion and did not set `sendInitialEvents`.
+    // Mark the end of the initial events. This bookmark is sent even if the client requested them implicitly, by
+    // giving no resourceVersion.
     if (options.allowWatchBookmarks && dialect !== 'no-watch-list') {
       this.#bookmark({ annotations: { 'k8s.io/initial-events-end': 'true' } });
     }
@@ -191,7 +191,7 @@ class Watch {
     return lineOf(type, representChange(object, this.#request.as, this.#isFirst, now));
   }
 
-  /** Sends the current version, so that the client can continue from there. */
+  /** Sends a BOOKMARK event with the current resourceVersion, from which the client can resume the watch. */
   #bookmark(extra: object = {}): void {
     const empty = emptyObject(this.#request.selection.resource);
     const resourceVersion = String(this.#context.store.version);
@@ -203,7 +203,7 @@ class Watch {
     const left = endsAt - LAST_BOOKMARK_MS - clock.now();
     if (left <= 0) return;
     this.#cancelBookmark = clock.schedule(Math.min(left, BOOKMARK_INTERVAL_MS), () => {
-      // Without a change of this resource there is no newer version to send.
+      // Send a bookmark only if an object of this resource has changed since the watch started.
       const { storage } = this.#request.selection.resource;
       if (this.#context.store.latest(storage) > this.#startVersion) this.#bookmark();
       this.#scheduleBookmark(endsAt);
@@ -262,7 +262,8 @@ export class WatchHub {
 }
 
 /**
- * Converts a store event for a selection: an object that starts to match is ADDED, one that stops matching is DELETED.
+ * Converts a store event to the watch event for a selector. An object that starts to match is ADDED, and one that stops
+ * matching is DELETED.
  */
 function changeFor(
   event: StoreEvent,

@@ -71,7 +71,8 @@ export class DirectNetwork {
         });
       },
       backlog: 0,
-      // No flow control is needed: receivers already handle messages that were in flight when they paused.
+      // `pause()` and `resume()` do nothing. A receiver has to handle messages after `pause()` anyway, because some
+      // may be in flight.
       pause: () => undefined,
       resume: () => undefined,
       end: () => soon(() => soon(() => this.#end(pipe, 'the other side has ended it'))),

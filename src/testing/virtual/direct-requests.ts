@@ -85,7 +85,8 @@ export class DirectRequests implements Requests {
       this.#watches.delete(stream);
       end();
     });
-    // Deliver events after the request that causes them, as over a network.
+    // Deliver watch events asynchronously, as a network would. They then arrive after the request that caused them
+    // has returned.
     const deliver = (task: () => void): void => {
       soon(() => {
         if (!this.#host.cut) this.#host.run(task);

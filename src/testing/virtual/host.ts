@@ -1,7 +1,7 @@
 import type { Clock } from '../../util/clock.ts';
 import type { VirtualTime } from './time.ts';
 
-/** When virtual time starts: milliseconds since the epoch. */
+/** The wall-clock time at which virtual time is zero, as Unix time in ms. */
 const EPOCH = Date.UTC(2026, 0, 1);
 
 const ROUNDING_MS = 1e-6;
@@ -15,17 +15,17 @@ export class VirtualHost implements Clock {
   #deferred: (() => void)[] = [];
   /** The virtual time until which the process is stalled. */
   #busyUntil = 0;
-  /** True during `peek`, while a test inspects the process. */
+  /** True during `peek()`, while a test inspects the process. */
   #peeking = false;
   /** The offset of the wall clock, in milliseconds. */
   skew = 0;
-  /** The speed of the clocks: at 1.1 they gain six seconds a minute. */
+  /** The speed of this machine's clocks relative to virtual time. For example, 1.1 makes them run 10 % fast. */
   rate = 1;
   /** Whether the process is disconnected from the network. */
   cut = false;
   /**
-   * Called whenever the process reads its clock or sends something. Returns how many milliseconds it stalls at that
-   * point.
+   * Called whenever the process reads its clock or sends something. Returns for how many milliseconds the process
+   * freezes at that point.
    */
   stallHook: (() => number) | undefined;
 
@@ -64,7 +64,10 @@ export class VirtualHost implements Clock {
     return moment * this.rate;
   }
 
-  /** The global virtual time as seen by the running code. After a stall, it is ahead of the simulation's time. */
+  /**
+   * The virtual time that the running code has reached. After `stall()`, it is ahead of the simulation's time until the
+   * simulation catches up.
+   */
   get reached(): number {
     return this.#peeking ? this.#time.now : Math.max(this.#time.now, this.#busyUntil);
   }
@@ -74,7 +77,10 @@ export class VirtualHost implements Clock {
     return this.#state === 'running' && this.#busyUntil <= this.#time.now;
   }
 
-  /** Inspects the process at the current virtual time, ignoring stalls and causing none. */
+  /**
+   * Lets a test read the process's state without side effects. `read` sees the simulation's current time, and does not
+   * trigger `stallHook`.
+   */
   peek<T>(read: () => T): T {
     this.#peeking = true;
     try {
@@ -85,14 +91,14 @@ export class VirtualHost implements Clock {
   }
 
   /**
-   * Simulates a pause in the middle of synchronous code. The code continues with a later clock, and the process's other
-   * tasks are delayed until then.
+   * Simulates a pause, such as garbage collection, in the middle of synchronous code. The running code sees its clock
+   * jump by `duration`, and the process's other tasks are delayed by as much.
    */
   stall(duration: number): void {
     this.#busyUntil = this.reached + duration;
   }
 
-  /** A point at which the process may stall, see `hesitation`. */
+  /** Stalls the process if `stallHook` returns a duration. */
   maybeStall(): void {
     if (this.#peeking || !this.stallHook) return;
     const duration = this.stallHook();

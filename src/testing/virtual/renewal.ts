@@ -15,8 +15,8 @@ const MICRO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z$/;
 
 /**
  * Fast path for a renewal that changes only `renewTime`: stores it as the API server would, and returns the new Lease.
- * An idle process sends 720 renewals an hour, so they skip serialization and validation. Returns undefined for any
- * other request.
+ * It skips serialization and validation, because a session with the default TTL is renewed 720 times per simulated
+ * hour. Returns undefined for any other request.
  *
  * @param wall - current time: milliseconds since the epoch
  */

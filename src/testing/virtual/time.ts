@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers';
 
-/** A condition was not met in time. */
+/** Thrown if a condition is not met before its timeout in virtual time. */
 export class NotInTime extends Error {
   override readonly name = 'NotInTime';
   /** A description of the condition. */
@@ -15,8 +15,8 @@ export class NotInTime extends Error {
 /** Virtual time. It advances only on request, and only after all work at the current time has finished. */
 export class VirtualTime {
   /**
-   * Sorted so that the next timer to fire is last. Timers that are due at the same time fire in the order of their
-   * creation.
+   * The pending timers, sorted so that the next one to fire is last. Timers that are due at the same time fire in the
+   * order of their creation.
    */
   readonly #timers: Timer[] = [];
   readonly #afterStep: (() => void)[] = [];
@@ -24,7 +24,9 @@ export class VirtualTime {
   #now = 1_000_000;
   #stepsWithoutProgress = 0;
 
-  /** @param drain - waits until all pending work is done; by default including that of the event loop */
+  /**
+   * @param drain - waits until all pending asynchronous work is done; the default waits for one turn of the event loop
+   */
   constructor(drain = byEventLoop) {
     this.#drain = drain;
   }
@@ -55,7 +57,7 @@ export class VirtualTime {
     return low;
   }
 
-  /** Calls `check` after every step. If it throws, the run ends. */
+  /** Calls `check` after each timer has fired. If it throws, the call that advances time fails with that error. */
   afterStep(check: () => void): void {
     this.#afterStep.push(check);
   }
@@ -105,7 +107,7 @@ export class VirtualTime {
 /** Saves the real `setImmediate`, because a test may replace the global with a fake. */
 const immediate = setImmediate;
 
-/** Waits for all pending microtasks, which always run before an immediate. */
+/** Waits until all pending microtasks have run. Node always runs them before a `setImmediate()` callback. */
 function byEventLoop(): Promise<void> {
   return new Promise((resolve) => immediate(resolve));
 }
