@@ -99,7 +99,8 @@ export default defineConfig(
   },
   {
     files: ['src/**/*.ts'],
-    // These are programs of their own; the other code also runs in tests with jsdom.
+    // The excluded folders hold standalone programs. The rest is library code, which users also run in tests under
+    // jsdom.
     ignores: [
       'src/{admin,cli,cli-runtime,dashboard,operator,sidecar,supervisor}/**',
       'src/util/errors.ts',

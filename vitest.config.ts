@@ -35,15 +35,19 @@ const timeouts = {
   expect: { poll: { timeout: 240_000 } },
 };
 
-/** Node loads the sources a third faster than Vite does, but supports neither decorators nor module mocks. */
+/**
+ * Lets Node.js load the sources instead of Vite. That is a third faster, but supports neither decorators nor module
+ * mocks.
+ */
 const native = { experimental: { viteModuleRunner: false, nodeLoader: false } };
 
-/** One worker per core. Vitest's default on two cores is a single one. */
+/** Runs one worker per core. By default, Vitest would use only one worker on two cores. */
 const cpuBound = { maxWorkers: '100%' };
 
 /**
- * For files that mostly wait for servers and programs. Each test has its own namespace; one that measures, restarts or
- * configures a whole server starts its own. The files of a worker share their modules, which take a second to load.
+ * Settings for test files that mostly wait for servers and programs. They can run in parallel, because each test has
+ * its own namespace. A test that measures, restarts or configures a whole server starts its own server. Isolation is
+ * off, because loading the modules takes a second per file.
  */
 const ioBound = {
   isolate: false,
@@ -69,7 +73,7 @@ process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, 'node_modules/.cach
 export default defineConfig({
   test: {
     projects: [
-      // npm test
+      // The projects of `npm test`.
       {
         name: 'unit',
         include: ['test/standalone/{unit,virtual,tools}/**/*.test.ts'],
@@ -98,11 +102,11 @@ export default defineConfig({
         ...onEmbeddedServer,
         ...ioBound,
       },
-      // npm run test:cluster
+      // The projects of `npm run test:cluster`.
       {
         name: 'external',
         include: [EXTERNAL, ...SLOW],
-        // The project `cluster` has these.
+        // These files run in the project `cluster` instead.
         exclude: ['test/integration/any-server/**', 'test/integration/examples/plays*'],
         ...onEmbeddedServer,
         ...ioBound,
@@ -135,7 +139,7 @@ export default defineConfig({
       })),
       { name: 'cluster-timing', include: [TIMING], ...onRealServer, ...serial },
       { name: 'chaos', include: [CHAOS], ...serial },
-      // npm run e2e
+      // The project of `npm run e2e`.
       { name: 'e2e', include: ['test/e2e/**/*.test.ts'], fileParallelism: false, ...timeouts },
     ].map((test) => ({ test })),
   },

@@ -92,7 +92,7 @@ export function queued(number: number): Record<string, string> {
   return { [`${QUEUE_PREFIX}c01dbe77-${String(number)}`]: formatEntry({ ...entry, seen }) };
 }
 
-/** The body of the PUT by which the holder of this lock passes it to the first waiter. */
+/** Returns the body of the PUT with which the holder hands this lock over to the first waiter. */
 export function handover({ metadata: { managedFields: _, ...metadata }, ...rest }: Lease): string {
   const record = parseRecord({ ...rest, metadata });
   const settlement = settle(record, () => false, record.holders[0]?.id);

@@ -8,13 +8,16 @@ import { serve } from '../harness/process/worker.ts';
 const bare = new BareClient();
 const minimal = new BareClient();
 
-/** Sends the minimum API traffic for a contended lock: no conflicts, no sessions, and no parsing of watch events. */
+/**
+ * A baseline that sends only the API requests that a contended lock cannot avoid. It has no conflicts or sessions, and
+ * does not parse watch events.
+ */
 serve({
   async watch([name, processes]: [string, number]) {
     for (let count = 0; count < processes; count += 1) await bare.watch(name, '', () => undefined);
   },
 
-  /** Returns the number of turns completed between `from` and `until`. */
+  /** Hands the lock over repeatedly, and returns the number of handovers between `from` and `until`. */
   async contend([name, processes, from, until]: [string, number, number, number]) {
     const path = `${bare.collection}/${name}?timeout=5s`;
     const first = JSON.stringify(lockLease(name, processes - 1));

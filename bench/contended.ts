@@ -18,12 +18,13 @@ export async function measure(): Promise<Figure[]> {
   // Warm-up run, not counted: at first all 32 processes are busy with JIT compilation.
   await contend(workers);
   const runs: { count: number; turns: number[]; conflicts: number; least: number }[] = [];
-  // Run in ascending and then descending order, so that changes in the machine's load affect all sizes equally.
+  // Run in ascending and then descending order, so that changes in the machine's load affect all process counts
+  // equally.
   for (const count of [2, 8, maxProcesses, maxProcesses, 8, 2]) {
     const before = await site.cluster.countRequests();
     const turns = await contend(workers.slice(0, count));
     const sent = (await site.cluster.countRequests()).since(before);
-    // Each turn joins the queue with one PATCH.
+    // Each acquisition joins the queue with one PATCH, so this ratio is the number of conflicts per acquisition.
     const conflicts =
       sent.total({ resource: 'leases', verb: 'PUT', code: '409' }) /
       sent.total({ resource: 'leases', verb: 'PATCH', code: '200' });
@@ -72,7 +73,7 @@ function window(): [from: number, until: number] {
   return [from, from + windowMilliseconds];
 }
 
-/** Returns the number of turns that each worker got within the measurement window. */
+/** Lets the workers compete for one lock, and returns how often each acquired it during the measurement. */
 async function contend(workers: readonly Worker[]): Promise<number[]> {
   const contest = ['mutex', ...window()];
   return Promise.all(workers.map((worker) => worker.call<number>('contend', contest)));

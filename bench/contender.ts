@@ -6,10 +6,10 @@ import type { Line } from '../harness/pods/pod-logs.ts';
 import type { World } from '../harness/pods/world.ts';
 
 const root = join(import.meta.dirname, '..');
-/** The TTL of all contenders that rely on expiry. It is client-go's default. */
+/** The TTL for every compared system that detects a dead holder by expiry. It is client-go's default. */
 export const ttlMilliseconds = 15_000;
 
-/** A kind of Pod that acquires a lock and keeps it. */
+/** One of the lock implementations that the benchmark compares. It runs in a Pod that acquires a lock and keeps it. */
 export interface Contender {
   readonly name: string;
   /** Returns the spec of a Pod that requests the lock with this name. */
@@ -18,7 +18,7 @@ export interface Contender {
   parseLine(line: Line): Line;
 }
 
-/** The address at which Pods reach a peer's server. */
+/** The address at which Pods reach the server of a third-party system, such as Redis. */
 export interface Server {
   readonly host: string;
   readonly port: number;
@@ -36,7 +36,7 @@ export function supervised(world: World): Contender {
   return { name: 'supervised', podSpec: () => world.podOf('hold'), parseLine: asWritten };
 }
 
-/** The test application without a supervisor, so its container exits when the process dies. */
+/** The test application without `leasehold run`. Its container exits when the process dies. */
 export function alone(world: World): Contender {
   const command = ['node', 'example/app.ts', 'hold'];
   const app = { at: '/app/example', source: { configMap: { name: 'app' } } };
@@ -88,7 +88,7 @@ export function peer(world: World, name: 'postgres' | 'redlock', server: Server)
   };
 }
 
-/** The node runs on this machine, so files can be mounted instead of built into an image. */
+/** Returns a hostPath volume. The node runs on this machine, so files can be mounted instead of built into an image. */
 function onHost(path: string, type: 'File' | 'Directory'): object {
   return { hostPath: { path, type } };
 }
@@ -114,7 +114,7 @@ function podSpec(
         imagePullPolicy: 'IfNotPresent',
         command,
         env: Object.entries(environment).map(([name, value]) => ({ name, value })),
-        // The same requests as the test application, so that all contenders get the same CPU share.
+        // Request the same resources as the test application, so that all compared Pods get the same CPU share.
         resources: { requests: { cpu: '100m', memory: '128Mi' } },
         volumeMounts: volumes.map(({ name, at }) => ({ name, mountPath: at, readOnly: true })),
       },

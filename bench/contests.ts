@@ -6,21 +6,27 @@ import { inTurn, type Contestant, type Rival, type Teams } from './teams.ts';
 
 type Players = readonly [Player, Player, Player];
 
-/** Runs one turn with the processes of one contestant, and returns the measured durations in milliseconds. */
+/**
+ * A benchmark scenario. It runs one round with three processes of one system, and returns the measured durations in
+ * milliseconds.
+ */
 type Contest = (players: Players) => Promise<number[]>;
 
-/** The contests by name, each with the peers that offer an equivalent primitive. */
+/** The scenarios by name, each with the third-party systems that offer an equivalent primitive. */
 export type Contests = Readonly<
   Record<string, readonly [about: string, contest: Contest, ...peers: Rival[]]>
 >;
 
 const turns = 60;
-/** These turns are not counted, because the JIT is still compiling. */
+/** The first rounds are not counted, because the JIT is still compiling. */
 const warmUpTurns = 10;
 const cyclesInATurn = 10;
 const addsInATurn = 20;
 
-/** Long enough for the waiters to send their requests. It is random, so that a polling peer has no constant delay. */
+/**
+ * The pause in which the waiters send their requests. It is random, so that the release does not always fall on the
+ * same point in a waiter's polling interval.
+ */
 const waitMilliseconds = (): number => 80 + Math.random() * 40;
 
 /** Measures an uncontended acquire and release. */
@@ -39,7 +45,7 @@ export function cycle(primitive: string): Contest {
 interface Handover {
   /** The number of processes that hold the primitive. One of them releases it. Default: 1. */
   readonly holders?: number;
-  /** Default: 1. */
+  /** The number of processes that wait. Default: 1. */
   readonly waiters?: number;
   /** The primitive that the waiters request. Default: the one that is held. */
   readonly wanted?: string;
@@ -72,7 +78,7 @@ export async function meeting([last, ...others]: Players): Promise<number[]> {
   return [took];
 }
 
-/** Measures one counter increment while this number of processes increment continuously. */
+/** Measures the mean time per increment while `processes` processes increment one counter concurrently. */
 export function adding(processes: number): Contest {
   return async (players) => {
     const adders = players.slice(0, processes);
@@ -84,7 +90,10 @@ export function adding(processes: number): Contest {
   };
 }
 
-/** Runs the contests with three processes per contestant, and compares each peer's median time with leasehold's. */
+/**
+ * Runs the scenarios with three processes per system, and compares leasehold's median time with that of each other
+ * system.
+ */
 export async function compare(contests: Contests, teams: Teams): Promise<Figure[]> {
   const samples: { name: string; contestant: Contestant; times: number[] }[] = [];
   for (let turn = 0; turn < turns; turn += 1) {

@@ -10,7 +10,7 @@ const bare = new BareClient();
 const minimal = new BareClient();
 const body = JSON.stringify(lockLease('bare'));
 
-/** Each variant acquires and releases a lock once. */
+/** The implementations to compare. Each function acquires and releases a lock once. */
 const variants = {
   async ours(): Promise<void> {
     const held = await lock.acquire();
@@ -20,7 +20,10 @@ const variants = {
     await bare.send('POST', bare.collection, body);
     await bare.send('DELETE', `${bare.collection}/bare`);
   },
-  /** The minimum for a safe lock: a delayed DELETE must neither hang nor remove another holder's lock. */
+  /**
+   * A baseline with only the requests that a safe lock needs. The timeout keeps a delayed request from hanging, and the
+   * preconditions keep a delayed DELETE from removing another holder's lock.
+   */
   async least(): Promise<void> {
     const created = await minimal.send('POST', `${bare.collection}?timeout=5s`, body);
     const { uid, resourceVersion } = (JSON.parse(created) as Lease).metadata;
@@ -34,11 +37,11 @@ export type Variant = keyof typeof variants;
 const names = Object.keys(variants) as Variant[];
 
 serve({
-  /** Returns the duration of each cycle, in milliseconds. */
+  /** Runs each implementation `count` times, and returns the duration of each run in milliseconds. */
   async cycles(count: number) {
     const times: Record<Variant, number[]> = { ours: [], bare: [], least: [] };
     for (let turn = -50; turn < count; turn += 1) {
-      // Alternate the order, so that each variant follows each other variant equally often.
+      // Alternate the order, so that no implementation always runs after the same other one.
       for (const name of turn % 2 === 0
         ? names
         : [...names.slice(0, 1), ...names.slice(1).reverse()]) {
@@ -49,7 +52,7 @@ serve({
     }
     return times;
   },
-  /** Returns the mean CPU time of one cycle, in milliseconds. */
+  /** Returns, for each implementation, the mean CPU time of one acquire and release in milliseconds. */
   async costs(count: number) {
     const costs: Record<Variant, number[]> = { ours: [], bare: [], least: [] };
     for (const name of names) {

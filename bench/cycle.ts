@@ -3,11 +3,13 @@ import type { Figure } from './report.ts';
 import { Site } from './site.ts';
 import { median } from '../harness/util/statistics.ts';
 
-/** The number of rounds, and the number of cycles in each round. */
+/** The benchmark runs `rounds` rounds, and acquires and releases the lock `cycles` times in each. */
 const rounds = 5;
 const cycles = 400;
 
-/** Compares an uncontended acquire and release with a bare CREATE and DELETE, alternating in one process. */
+/**
+ * Compares an uncontended acquire and release with a plain CREATE and DELETE of a Lease. One process runs both in turn.
+ */
 export async function measure(): Promise<Figure[]> {
   await using site = await Site.open();
   const worker = await site.worker('cycle-worker.ts');

@@ -61,7 +61,7 @@ export async function measure(): Promise<Figure[]> {
   }
 }
 
-/** Returns one sample lock Lease for each holder. */
+/** Lets each client acquire a lock once, and returns copies of those Leases as templates for generating more locks. */
 async function sampleLeases(holders: readonly Leasehold[], store: Store): Promise<Lease[]> {
   const samples: Lease[] = [];
   for (const holder of holders) {

@@ -8,7 +8,7 @@ const loading = performance.now();
 const { ApiServer } = (await import(process.env.LEASEHOLD_BUILD ?? '')) as typeof testing;
 const importMs = performance.now() - loading;
 
-/** Returns the milliseconds from the call until a client receives its first response. */
+/** Starts an API server, and returns the milliseconds until a client has received its first response. */
 async function start(): Promise<number> {
   const from = performance.now();
   await using server = await ApiServer.start();

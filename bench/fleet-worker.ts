@@ -1,7 +1,7 @@
 import { connect, type Held, type Leasehold } from '../src/index.ts';
 import { serve } from '../harness/process/worker.ts';
 
-/** With higher concurrency, clients would compete for this process's CPU, which real Pods do not share. */
+/** How many clients work at the same time. More would compete for this process's CPU, which real Pods do not share. */
 const concurrency = 8;
 const service = process.env.LEASEHOLD_BENCH_SERVER;
 const clients: Leasehold[] = [];

@@ -11,15 +11,23 @@ import type { Worker } from '../harness/process/worker.ts';
 
 const [count = '1000', ...wanted] = process.argv.slice(3);
 const clients = Number(count);
-/** Each client has up to four connections, and a process has a limit on open files. */
+/**
+ * The maximum number of clients per API server. Each client has up to four connections, and the server process has a
+ * limit on open files.
+ */
 const clientsOfApiServer = 4_000;
-/** An idle session ends after one to two minutes. */
+/** Long enough for an idle session to be deleted, which happens after one to two minutes. */
 const idleSeconds = 125;
-/** A watch begins when a lock has been held for a second. */
+/** Long enough for the holders to open their watches, which they do after holding a lock for one second. */
 const settleSeconds = 3;
-/** In this time, clients of lock servers renew their sessions four times and each of their watches once. */
+/**
+ * The duration of the lock server measurement. In this time, each client renews its session four times and reopens each
+ * of its watches once.
+ */
 const servedSeconds = 1_200;
-/** Every five minutes, the API server compacts the history that is older than five minutes. */
+/**
+ * etcd keeps up to ten minutes of history: every five minutes, the API server compacts what is older than five minutes.
+ */
 const keptSeconds = 600;
 
 const scenarios: Record<string, (fleet: Fleet) => Promise<Figure[]>> = {
@@ -90,7 +98,7 @@ export async function measure(): Promise<Figure[]> {
 async function holding(fleet: Fleet, ttl: number): Promise<Figure[]> {
   const name = `hold${String(ttl)}`;
   const start = await fleet.hold(name, `${String(ttl)}s`);
-  // Measure over whole renewal periods.
+  // Measure for at least one renewal interval, which is a third of the TTL.
   const seconds = Math.max(40, ttl / 3);
   const costs = await fleet.costs(name, `that hold a lock, TTL ${String(ttl)} s`, seconds);
   return [start, ...costs, await fleet.lost(name)];
@@ -120,7 +128,7 @@ class Fleet {
     );
   }
 
-  /** All clients start at the same time, and take a lock each. */
+  /** Starts all clients at once, and measures the time until each holds a lock. */
   async hold(name: string, ttl: string, environment?: Record<string, string>): Promise<Figure> {
     const start = performance.now();
     await this.open(ttl, environment);
@@ -192,7 +200,7 @@ class Fleet {
       apiServer: total(({ apiServer }) => apiServer),
       memory: total(({ memory }) => memory),
       watches: total(({ watches }) => watches),
-      // All API servers report the same etcd, so use the average.
+      // Every API server's figures include the same etcd, so take the average instead of the sum.
       etcd: total(({ etcd }) => etcd) / uses.length,
       file: total(({ file }) => file) / uses.length,
     };

@@ -7,10 +7,13 @@ import setup, { sharedCluster } from '../harness/cluster/shared.ts';
 import type { Figure } from './report.ts';
 import { median } from '../harness/util/statistics.ts';
 
-/** The numbers of extra sessions in the guarded namespace, as in `npm run bench -- guard 100 1000`. */
+/**
+ * The command-line arguments, as in `npm run bench -- guard 100 1000`. Each is a number of extra sessions to create in
+ * the guarded namespace.
+ */
 const given = process.argv.slice(3).filter((word) => word !== '--before-1.36');
 const crowds = given.length > 0 ? given.map(Number) : [0, 5_000];
-/** Whether to use the policies for Kubernetes before 1.36, with which writes to locks are slow. */
+/** Whether to install the admission policies for Kubernetes versions before 1.36, which make writes to locks slow. */
 const isOld = process.argv.includes('--before-1.36');
 const turns = isOld ? 30 : 400;
 const warmUp = isOld ? 5 : 50;

@@ -37,7 +37,7 @@ serve({
     return start;
   },
 
-  /** Returns the resourceVersions. */
+  /** Creates the lock Leases for the baselines without the library, and returns their resourceVersions. */
   async createBare(names: string[]) {
     const versions: string[] = [];
     for (const name of names) {
@@ -67,7 +67,7 @@ serve({
     return start;
   },
 
-  /** Sends the write of a real handover, with a prepared body. */
+  /** Sends the same PUT as the library does for a handover, but with a body that was serialized in advance. */
   putLeast(name: string) {
     const start = monotonic();
     void minimal.send('PUT', `${bare.collection}/${name}?timeout=5s`, puts.get(name)?.least ?? '');

@@ -7,10 +7,10 @@ const locks = 100;
 const waitMilliseconds = 31_000;
 const gapMilliseconds = 20;
 
-/** For each variant, the worker function that hands the lock over. */
+/** Maps each compared implementation to the worker function that hands the lock over. */
 const releases = { ours: 'release', bare: 'putBare', least: 'putLeast' };
 type Variant = keyof typeof releases;
-/** Alternate the order, so that each variant follows each other variant equally often. */
+/** The order alternates, so that no implementation always runs after the same other one. */
 const orders: readonly (readonly Variant[])[] = [
   ['ours', 'bare', 'least'],
   ['ours', 'least', 'bare'],
@@ -31,7 +31,7 @@ export async function measure(): Promise<Figure[]> {
     const names = namesOf(way);
     const versions = await holder.call<string[]>('createBare', names);
     await waiter.call('watchBare', { names, versions });
-    // The holder watches too. Without a watch, it would have to read the Lease first to find the waiters.
+    // A real holder also watches the Lease. Otherwise it would have to read the Lease to find the waiters.
     if (way === 'least') await holder.call('watchBare', { names, versions });
   }
   await waiter.call('wait', namesOf('ours'));

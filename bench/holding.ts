@@ -2,7 +2,8 @@ import { monotonic } from '../harness/util/statistics.ts';
 import { serve } from '../harness/process/worker.ts';
 
 /**
- * Called in the worker: holds locks until the process is killed, or waits for locks and reports when each was granted.
+ * Serves the benchmark's calls in a worker process: `hold` acquires a lock and keeps it, `wait` queues for a lock, and
+ * `granted` returns the time of the grant.
  *
  * @param lock - acquires the lock with this name
  */

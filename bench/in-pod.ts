@@ -5,7 +5,7 @@
  */
 import type { PathOrFileDescriptor } from 'node:fs';
 
-// Avoid `import`, which would load more of Node.js than the measured process may need.
+// Avoid `import`: it would load Node.js modules that the measured process may not need, and distort the result.
 const fs = process.getBuiltinModule('node:fs');
 const { syncBuiltinESMExports } = process.getBuiltinModule('node:module');
 const mounted = '/var/run/secrets/kubernetes.io/serviceaccount';

@@ -24,7 +24,10 @@ export class KubeletReports {
     return reports;
   }
 
-  /** Call this before killing the Pod's container. The promise resolves with the time at which the report arrives. */
+  /**
+   * Returns a promise for the time at which the kubelet reports the next exit of the Pod's container. Call this before
+   * killing the container.
+   */
   ofDeath(pod: string): { readonly at: Promise<number> } {
     const { promise, resolve } = Promise.withResolvers<number>();
     this.#waiting.set(pod, resolve);

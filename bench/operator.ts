@@ -21,11 +21,14 @@ import type { Figure } from './report.ts';
 import { median, monotonic } from '../harness/util/statistics.ts';
 
 const program = join(import.meta.dirname, '../dist/cli/main.js');
-/** As in the chart's Deployment: Node takes the second value from the Pod's memory limit. */
+/**
+ * The heap limits that the operator has in the Helm chart. There, Node.js derives the old space size from the Pod's
+ * memory limit.
+ */
 const nodeOptions = '--max-semi-space-size=4 --max-old-space-size=256';
 const idleMilliseconds = 60_000;
 const deaths = 20;
-/** Simulates a node failure: these Pods have 500 sessions. */
+/** The number of Pods that die at once, to simulate a node failure. Together they have 500 sessions. */
 const massPods = 100;
 const timeoutMilliseconds = 120_000;
 
@@ -58,7 +61,7 @@ export async function measure(): Promise<Figure[]> {
     await until(async () => (await (await get('/metrics')).text()).includes(swept));
     const started = { at: monotonic() - start, cpu: processorTimeOf(pid) };
 
-    // Wait for the scan of foreign Leases, which follows the first sweep.
+    // After its first pass over the sessions, the operator scans the Leases of other libraries. Wait for that scan.
     await sleep(5_000);
     const before = { at: monotonic(), cpu: processorTimeOf(pid), served };
     await sleep(idleMilliseconds);
@@ -124,7 +127,7 @@ export async function measure(): Promise<Figure[]> {
       {
         name: 'massSeconds',
         value: mass / 1_000,
-        // After this time, waiters would have revoked the sessions without an operator.
+        // The limit is the default TTL: after 15 s, waiters would revoke the sessions even without an operator.
         atMost: 15,
         meaning: `reclaim time for ${String(massPods)} Pods at once: ${String(massPods * sessionsOfPod)} sessions, 100 a second`,
       },

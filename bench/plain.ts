@@ -2,7 +2,8 @@ import { readFileSync } from 'node:fs';
 import { stripTypeScriptTypes } from 'node:module';
 import { join } from 'node:path';
 
-// These helpers run plain JavaScript, as in production, because Node's type stripping itself takes 40 MiB.
+// These helpers strip the types before a measured process starts. If the process ran TypeScript, Node's type stripping
+// would add 40 MiB to its memory.
 
 /** The Node.js arguments that make a process behave as if it ran in a Pod; see in-pod.ts. */
 export function preloadArguments(): string[] {

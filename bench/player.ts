@@ -11,10 +11,15 @@ export interface Primitive {
 /** An interval on the monotonic clock that all processes of this machine share. */
 export type Span = readonly [start: number, end: number];
 
-/** A process that runs operations of leasehold or of a peer on request, and reports their duration. */
+/**
+ * A worker process that runs operations of leasehold or of a third-party system on request, and reports their duration.
+ */
 export interface Player {
   call(action: keyof Primitive, what: Repetition): Promise<Span>;
-  /** Requests the primitive continuously, and returns the number of 5 ms turns it got between `from` and `until`. */
+  /**
+   * Repeatedly acquires the primitive and holds it for 5 ms. Returns the number of acquisitions between `from` and
+   * `until`.
+   */
   call(action: 'contend', what: Contest): Promise<number>;
   stop(): Promise<void>;
 }

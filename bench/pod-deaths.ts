@@ -19,8 +19,8 @@ import { median, quantile } from '../harness/util/statistics.ts';
 import { Succession, type Failover } from './succession.ts';
 
 /**
- * Measures the failover after a process under `leasehold run` is killed. Alternates with killing the holder of a
- * PostgreSQL advisory lock, both as a host process and in a Pod.
+ * Measures the failover after a process under `leasehold run` is killed. For comparison, each round also kills two
+ * holders of a PostgreSQL advisory lock: one on the host and one in a Pod.
  *
  * @param host - the address at which Pods reach this machine
  */
@@ -92,7 +92,8 @@ export async function slowDeaths(world: World, redis: Server, deaths: number): P
 }
 
 /**
- * Measures how fast the operator reclaims the lock of a killed container without a supervisor, and a client-go Lease.
+ * Measures how fast the operator frees the lock of a killed container that has no supervisor. Measures the same for the
+ * Lease of a client-go leader.
  */
 export async function reclaimedDeaths(world: World, deaths: number): Promise<Figure[]> {
   if (deaths === 0) return [];
@@ -104,7 +105,8 @@ export async function reclaimedDeaths(world: World, deaths: number): Promise<Fig
   for (let death = 0; death < deaths; death += 1) {
     await among(world, kinds, `end-${String(death)}`, async ([own, other]) => {
       if (!own || !other) throw new Error('two kinds are needed');
-      // Measure client-go first, because leasehold's sessions need time to become old enough.
+      // Measure client-go first. Meanwhile leasehold's sessions reach the age of a few seconds that the operator
+      // requires.
       await optIn(world, other.lock);
       theirs.push(await reclaim(world, kubelet, other));
       ours.push(await reclaim(world, kubelet, own));
@@ -118,7 +120,7 @@ export async function reclaimedDeaths(world: World, deaths: number): Promise<Fig
 }
 
 interface Reclaim extends Failover {
-  /** When the kubelet's report of the exit arrived on a watch. */
+  /** The time at which the Pod watch delivered the kubelet's report that the container had exited. */
   readonly reportedAt: number;
 }
 
@@ -155,7 +157,7 @@ function figuresOf(name: string, who: string, deaths: readonly Reclaim[]): Figur
   ];
 }
 
-/** Lets the operator release a Lease of another library. */
+/** Adds the label that allows the operator to release a Lease that belongs to another library. */
 async function optIn(world: World, lease: string): Promise<void> {
   const path = `${world.path('/apis/coordination.k8s.io/v1', 'leases')}/${lease}`;
   const labels = { 'leasehold.dev/reclaim': 'enabled' };
@@ -163,7 +165,10 @@ async function optIn(world: World, lease: string): Promise<void> {
   await world.client.expect('PATCH', path, { metadata: { labels } }, { contentType });
 }
 
-/** Starts the Pods of all contenders in parallel, because Pods start slowly. Deletes them after `work`. */
+/**
+ * Starts the Pods of all compared systems, runs `work`, and deletes the Pods. The systems start in parallel, because
+ * Pods start slowly.
+ */
 async function among<Result>(
   world: World,
   kinds: readonly Contender[],
@@ -186,7 +191,10 @@ async function inTurns(world: World, successions: readonly Succession[]): Promis
   return passings;
 }
 
-/** Kills the holder from the host, in the same way as the peers' processes, and returns the time of the kill. */
+/**
+ * Sends SIGKILL to the holder from the host, so that all systems are killed in the same way. Returns the time of the
+ * kill.
+ */
 async function killHolder(world: World, { pod, pid }: Line): Promise<number> {
   const { status } = await world.pod(pod);
   const host = hostProcess(status.containerStatuses?.[0]?.containerID ?? '', pid);

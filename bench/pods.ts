@@ -24,10 +24,10 @@ const image = 'leasehold.test/leasehold:bench';
 interface Counts {
   readonly supervised: number;
   readonly reclaimed: number;
-  /** Each repetition takes longer than a TTL. */
+  /** Failovers that wait for the TTL to expire. Each repetition takes longer than a TTL. */
   readonly slow: number;
   readonly updates: number;
-  /** Each repetition takes half a minute. */
+  /** Deaths of lock servers. Each repetition takes half a minute. */
   readonly servers: number;
 }
 
@@ -48,7 +48,7 @@ export async function measure(): Promise<Figure[]> {
   const archive = join(directory, 'image.tar');
   await buildProjectImage(builder, image);
   await builder.save(image, archive);
-  // Build the elector before anything is measured.
+  // Build the client-go test program now, so that the build does not disturb a measurement.
   await findElector();
   const node = await startNode();
   try {

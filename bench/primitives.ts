@@ -5,7 +5,7 @@ import { Site } from './site.ts';
 import { startTeams } from './teams.ts';
 
 const contests: Contests = {
-  // The baseline without any library: the time of the server itself.
+  // A baseline without any lock library, which shows how long each system's server takes.
   bare: ['create and delete a record', cycle('bare'), 'curator', 'redis', 'postgres'],
   mutex: ['acquire and release', cycle('mutex'), 'curator', 'redis', 'postgres'],
   mutexNext: ['handover to the next process', handover('mutex'), 'curator', 'redis', 'postgres'],
@@ -42,9 +42,9 @@ const contests: Contests = {
 };
 
 /**
- * Compares each primitive with Apache Curator on ZooKeeper, redis-semaphore and INCR on Redis, and PostgreSQL's
- * advisory locks. The contestants alternate, with three processes each. etcd, ZooKeeper and PostgreSQL sync each write
- * to disk, and Redis does not. An advisory lock involves no write.
+ * Compares each primitive with its equivalent in Apache Curator (ZooKeeper), Redis (redis-semaphore and INCR) and
+ * PostgreSQL (advisory locks). The systems take turns, with three processes each. etcd, ZooKeeper and PostgreSQL sync
+ * each write to disk, and Redis does not. An advisory lock involves no write.
  */
 export async function measure(): Promise<Figure[]> {
   const peers = ['curator', 'redis', 'postgres'] as const;

@@ -14,9 +14,9 @@ export function processorTimeOf(pid: number | undefined): number {
 }
 
 /**
- * Finds the host PID of a process in a container on the local node, so that it can be killed in the same way as the
- * peers' processes. `kubectl exec` would start another program in the container, whose exit would coincide with the
- * supervisor's work.
+ * Finds the host PID of a process in a container on the local node, so that a benchmark can kill it from the host.
+ * Killing it with `kubectl exec` would start another program in the container, and that program's exit would disturb
+ * the measured failover.
  *
  * @param containerId - the ID that the kubelet reports
  * @param pid - the PID inside the container

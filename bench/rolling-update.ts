@@ -8,8 +8,8 @@ import { median, sum } from '../harness/util/statistics.ts';
 
 const probeMilliseconds = 50;
 /**
- * Candidates count as young up to half the leader's age, so the old Pods first run for over twice the update's
- * duration.
+ * How long the old Pods run before the update. A candidate gets a head start in the election if it is less than half as
+ * old as the last leader. For all new Pods to qualify, this time must exceed twice the duration of the update.
  */
 const settledMilliseconds = 20_000;
 

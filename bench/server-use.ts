@@ -11,10 +11,10 @@ export interface ServerUse {
   readonly requests: RequestCounts;
   /** The number of open Lease watches. */
   readonly watches: number;
-  /** CPU time, in seconds. */
+  /** The CPU time of the API server and of etcd, in seconds. */
   readonly apiServer: number;
   readonly etcd: number;
-  /** Resident bytes of the API server. */
+  /** The resident memory of the API server, in bytes. */
   readonly memory: number;
   /** Bytes of keys and values written to etcd. */
   readonly stored: number;
@@ -22,7 +22,11 @@ export interface ServerUse {
   readonly file: number;
 }
 
-/** @param server - one of the cluster's API servers */
+/**
+ * Reads the resource usage from the metrics of an API server and of etcd.
+ *
+ * @param server - one of the cluster's API servers
+ */
 export async function serverUse(
   cluster: Cluster,
   server: ClusterAccess = cluster,

@@ -49,7 +49,11 @@ export class Site implements AsyncDisposable {
     return Site.on(cluster, () => cluster.stop());
   }
 
-  /** @param end - called when all workers have stopped */
+  /**
+   * Creates a namespace and a service account in an existing cluster.
+   *
+   * @param end - called on disposal, after all workers have stopped
+   */
   static async on(
     cluster: ClusterAccess,
     end: (namespace: string) => Promise<void> = () => Promise.resolve(),
@@ -63,7 +67,10 @@ export class Site implements AsyncDisposable {
     return new Site(cluster, namespace, directory, end);
   }
 
-  /** Creates a Pod object and returns the environment that simulates it. Start Node.js with {@link inPodArguments}. */
+  /**
+   * Creates a Pod object, and returns the environment variables that let a local process act as that Pod. The process
+   * also needs {@link inPodArguments}.
+   */
   async podEnvironment(): Promise<Record<string, string>> {
     this.#pods += 1;
     const name = `pod-${String(this.#pods)}`;

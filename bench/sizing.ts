@@ -117,7 +117,7 @@ async function storage(
     for (let at = own; at < writes; at += concurrency) await write(at);
   };
   await Promise.all(Array.from({ length: concurrency }, worker));
-  // Wait for etcd to commit its batch to the file.
+  // etcd commits writes to its database file in batches. Wait for the last batch.
   await sleep(1_000);
   const after = await serverUse(cluster);
   return {

@@ -13,7 +13,9 @@ const names = Array.from(
   { length: Number(process.env.HELD_LOCKS) },
   (_, index) => `held-${String(index)}`,
 );
-/** Acquires sequentially, so that the garbage of a burst is not attributed to the held locks. */
+/**
+ * Acquires the locks one by one. Concurrent requests would create garbage that inflates the measured memory per lock.
+ */
 async function acquireAll(): Promise<library.Held[]> {
   const held: library.Held[] = [];
   for (const name of names) held.push(await leasehold.lock(name).acquire());

@@ -76,17 +76,17 @@ export async function measure(): Promise<Figure[]> {
 interface Memory {
   readonly bare: number;
   readonly idle: number;
-  /** With the first locks held. */
+  /** Resident memory in MiB while the client holds its first batch of locks. */
   readonly holding: number;
-  /** After the first locks were released. */
+  /** Resident memory in MiB after the client has released that batch. */
   readonly released: number;
-  /** With the same number of locks held again. */
+  /** Resident memory in MiB while the client holds the same locks a second time. */
   readonly again: number;
   readonly connections: number;
 }
 
 async function memory(environment: Record<string, string>): Promise<Memory> {
-  // The baseline uses the same preload, because the preload belongs to the benchmark and not to the library.
+  // The baseline process also preloads in-pod.ts, so that the memory of that script is not attributed to the library.
   const idle = ['--input-type=module', '--eval', 'setInterval(() => {}, 1000)'];
   const bare = spawn('node', [...preloadArguments(), ...idle], { cwd: root });
   const client = spawn('node', [...preloadArguments(), ...stripped('start-client.ts')], {
@@ -156,7 +156,7 @@ function readLink(file: string): string {
 
 type Timed = () => Promise<number>;
 
-/** Returns the median milliseconds of both variants. They alternate, so that both run under the same load. */
+/** Returns the median milliseconds of `ours` and of `theirs`. They alternate, so that both run under the same load. */
 async function compared(ours: Timed, theirs: Timed): Promise<readonly [number, number]> {
   const times: (readonly [number, number])[] = [];
   for (let count = 0; count < runs; count += 1) times.push([await ours(), await theirs()]);

@@ -18,13 +18,13 @@ interface Hold {
 export interface SteadyReport {
   /** The longest time that acquiring or releasing a free lock took, in milliseconds. */
   readonly longest: number;
-  /** The number of permanently held locks that were lost. */
+  /** How many of the locks that the process holds throughout the benchmark were lost. */
   readonly lost: number;
   /** The number of calls that had to be retried. */
   readonly failed: number;
 }
 
-/** Returns one lock name for each lock server partition. The peers use the same names. */
+/** Returns one lock name for each lock server partition. The third-party systems are measured with the same names. */
 function names(prefix: string): string[] {
   const found = new Map<number, string>();
   for (let number = 0; found.size < PARTITIONS; number += 1) {
@@ -45,7 +45,7 @@ export function steady(
   stop: () => Promise<unknown>,
 ): void {
   const kept = new Map<string, Hold>();
-  /** For each caller, when it requested the lock that it most recently acquired. */
+  /** Maps each caller's lock name to the time at which its latest successful acquisition started. */
   const requestedAt = new Map<string, number>();
   let working: Promise<unknown> = Promise.resolve();
   let isOver = false;
@@ -84,7 +84,9 @@ export function steady(
       for (const name of names('kept')) await keep(name);
       working = Promise.all(names('taken').map(work));
     },
-    /** Resolves when every caller has acquired a lock that it requested after this call. */
+    /**
+     * Resolves when every caller has started and completed a new acquisition, which shows that all locks work again.
+     */
     async granted() {
       const start = monotonic();
       while (requestedAt.size < PARTITIONS || Math.min(...requestedAt.values()) < start) {

@@ -5,15 +5,16 @@ import type { World } from '../harness/pods/world.ts';
 import type { Contender } from './contender.ts';
 
 /**
- * One Pod holds and two wait. Each round uses new Pods, because the kubelet backs off after repeated container exits.
+ * The number of Pods: one holds the lock and two wait. Each round uses new Pods, because the kubelet delays restarts
+ * after repeated container exits.
  */
 const pods = 3;
 /** Time for the machine to become idle before the kill. */
 const pauseMilliseconds = 2_000;
 
-/** A group of Pods of one contender: one holds a lock, and the others wait. */
+/** A group of Pods that use the same lock implementation. One Pod holds the lock, and the others wait. */
 export class Succession implements AsyncDisposable {
-  /** The lock's name, for contenders whose Pods accept one. */
+  /** The name of the lock. Pods of the leasehold test application ignore it and use a fixed name. */
   readonly lock: string;
   readonly #world: World;
   readonly #contender: Contender;

@@ -7,7 +7,10 @@ import { startClient } from './peers/peer-worker.ts';
 
 type Start = () => Player | Promise<Player>;
 
-/** Each function starts a peer's server, and returns a function that starts a client process. */
+/**
+ * One function per third-party system. It starts the system's server, and returns a function that starts a client
+ * process.
+ */
 const starts = {
   async redis(cleanup: AsyncDisposableStack): Promise<Start> {
     const redis = cleanup.use(await startRedis());
@@ -36,7 +39,7 @@ export type Teams = ReadonlyMap<Contestant, readonly Player[]>;
 const concurrency = 4;
 
 /**
- * Starts `size` processes for leasehold and for each peer.
+ * Starts `size` client processes for leasehold and for each third-party system in `peers`.
  *
  * @param cleanup - collects the processes and servers to stop
  * @param ours - starts one leasehold process
@@ -59,7 +62,7 @@ export async function startTeams(
       const count = Math.min(concurrency, size - team.length);
       const more = await Promise.all(Array.from({ length: count }, async () => start()));
       team.push(...more);
-      // Run one cycle in each process, so that it is connected before the measurement.
+      // Acquire and release once in each process, so that it is connected before the measurement.
       for (const player of more) {
         await player.call('acquire', ['mutex', 1]);
         await player.call('release', ['mutex', 1]);
@@ -69,7 +72,9 @@ export async function startTeams(
   return teams;
 }
 
-/** Reverses the order in every second round, so that changes in the machine's load affect all contestants equally. */
+/**
+ * Reverses the order in every second round, so that changes in the machine's load affect all compared systems equally.
+ */
 export function inTurn<T>(contestants: Iterable<T>, round: number): readonly T[] {
   const all = [...contestants];
   return round % 2 === 0 ? all : all.toReversed();

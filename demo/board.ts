@@ -21,11 +21,11 @@ interface Sources {
   readonly ttlSeconds: number;
   /** The dashboard's URL, including its secret. */
   readonly page: string;
-  /** Oldest first. */
+  /** The recent events, oldest first. */
   readonly events: readonly TimedEvent[];
 }
 
-/** A snapshot of everything that the views show. Times are in milliseconds. */
+/** A snapshot of the demo's state, as shown in the terminal and on the web page. Times are in milliseconds. */
 export type Board = ReturnType<typeof boardOf>;
 export type WorkerRow = Board['workers'][number];
 
@@ -48,7 +48,7 @@ export function boardOf(sources: Sources) {
     lock: {
       holder,
       state: holderState(workers, holder),
-      /** `heldMs` and `fence` are undefined until the holder's first operation reaches the account. */
+      /** `heldMs` and `fence` are undefined until the holder has sent its first request to the protected resource. */
       heldMs: isItsTurn ? performance.now() - turn.from : undefined,
       fence: isItsTurn ? turn.fence : undefined,
       queue,
@@ -57,7 +57,7 @@ export function boardOf(sources: Sources) {
       leader: led.leader,
       state: holderState(workers, led.leader),
       ledMs: Math.max(0, Date.now() - led.since),
-      /** Counted from 1. */
+      /** The number of the current term, starting at 1. */
       term: led.transitions + 1,
     },
     account: {

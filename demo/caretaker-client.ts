@@ -5,7 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { FromCaretaker, ToCaretaker } from './messages.ts';
 
-/** A handle to the caretaker process, which owns the demo's temporary directory and cleans up if the demo is killed. */
+/**
+ * A handle to the cleanup process (`caretaker.ts`), which owns the demo's temporary directory and cleans up if the demo
+ * is killed.
+ */
 export class CaretakerClient implements AsyncDisposable {
   /** The temporary directory for the demo's files. */
   readonly directory: string;
@@ -16,14 +19,18 @@ export class CaretakerClient implements AsyncDisposable {
     this.directory = directory;
   }
 
-  /** @param terminal - whether the caretaker should restore the terminal if the demo is killed */
+  /**
+   * Starts the cleanup process.
+   *
+   * @param terminal - whether that process should restore the terminal if the demo is killed
+   */
   static async start(terminal: boolean): Promise<CaretakerClient> {
     const child = fork(join(import.meta.dirname, 'caretaker.ts'), {
       detached: true,
       execArgv: [],
       stdio: ['ignore', terminal ? 'inherit' : 'ignore', 'ignore', 'ipc'],
     });
-    // Ignore send errors: if the caretaker was killed, the demo continues without it.
+    // Ignore send errors: if the cleanup process was killed, the demo continues without it.
     child.on('error', () => undefined);
     const firstMessage = new Promise<FromCaretaker | undefined>((resolve) => {
       child.once('message', (message: FromCaretaker) => resolve(message));

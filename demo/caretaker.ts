@@ -6,13 +6,14 @@ import type { FromCaretaker, ToCaretaker } from './messages.ts';
 import { RESTORE } from './screen-codes.ts';
 
 /**
- * The process that cleans up if the demo is killed. It kills the workers (a frozen one would never notice that the demo
- * is gone), removes the temporary directory that it created, and restores the terminal. It detects the demo's exit when
- * the operating system closes the IPC channel. It runs in its own session, so signals to the demo's process group or
- * terminal do not reach it.
+ * The process that cleans up if the demo is killed. It kills the workers, because a frozen worker would never notice
+ * that the demo is gone. It also removes the temporary directory and restores the terminal.
  *
- * If both are killed at once, the workers exit when their own IPC channels close. The directory then remains, and so
- * does a frozen worker, until it receives SIGCONT.
+ * It detects the demo's exit when the operating system closes the IPC channel. It runs in its own Unix session, so
+ * signals to the demo's process group or terminal do not reach it.
+ *
+ * If this process and the demo are killed at once, the workers exit when their own IPC channels close. The directory
+ * then remains, and a frozen worker remains until it receives SIGCONT.
  */
 
 const workers = new Set<number>();

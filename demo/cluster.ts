@@ -62,8 +62,9 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * @param listener - called when a Pod is deleted, like a kubelet. `gone` means a forced deletion, after which the
-   *   Pod's token is invalid
+   * Calls the listener whenever a Pod is deleted.
+   *
+   * @param listener - `gone` is true for a forced deletion, after which the Pod's token is invalid
    */
   onPodDeletion(listener: (name: string, gone: boolean) => void): void {
     this.#server.handler.store.subscribe(({ type, storage, object }) => {
@@ -73,7 +74,7 @@ export class Cluster implements AsyncDisposable {
     });
   }
 
-  /** Reads from the Lease the Pod names of the lock's holder and of its waiters, in queue order. */
+  /** Reads a lock's Lease, and returns the Pod names of the holder and of the waiters in queue order. */
   lock(name: string): { readonly holder: string | undefined; readonly queue: readonly string[] } {
     const lease = this.#lease(name);
     // The user may have edited the Lease so that it cannot be parsed.
@@ -112,7 +113,7 @@ export class Cluster implements AsyncDisposable {
     this.#request('PATCH', `${PODS}/${name}/status`, { status: { phase } }, type);
   }
 
-  /** Ignores 404, because the user may have deleted the Pod. */
+  /** Sends a request as the admin. Ignores 404, because the user may have deleted the Pod. */
   #request(method: string, url: string, body: object, type = 'application/json'): void {
     const { adminToken, handler } = this.#server;
     const headers = { authorization: `Bearer ${adminToken}`, 'content-type': type };
@@ -123,7 +124,7 @@ export class Cluster implements AsyncDisposable {
   }
 }
 
-/** A session name is the process name followed by 8 hex digits. */
+/** Returns the Pod name, which is the session name without its suffix of 8 hex digits. */
 function podOfSession(session: string): string {
   return session.replace(/-[0-9a-f]{8}$/, '');
 }

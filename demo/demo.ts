@@ -18,9 +18,12 @@ import { Workers, type WorkersObserver } from './workers.ts';
 
 const WORKERS = 5;
 const SERVERS = 2;
-/** With the default of 15 s, most of the one-minute demo would be spent waiting. */
+/** The session TTL of the workers. With the default of 15 s, most of the one-minute demo would be spent waiting. */
 export const TTL_SECONDS = 3;
-/** After a server crashes, its orders can be locked again after 3.5 times this TTL. The default is 5 s. */
+/**
+ * The TTL of the lock servers, which is 5 s by default. After a server crashes, its locks are unavailable for 3.5 times
+ * this TTL.
+ */
 const SERVER_TTL_SECONDS = 2;
 /** Roughly the longest duration of a fault. No fault starts within this time of the demo's end. */
 const MAX_FAULT_MS = 8_000;
@@ -28,14 +31,16 @@ const MAX_EVENTS = 50;
 
 export interface Options {
   readonly seconds: number;
-  /** Whether opening the page lifts the time limit, so that the demo runs until the signal aborts. */
+  /**
+   * Whether the demo ignores its time limit once the user has opened the web page, and runs until it is interrupted.
+   */
   readonly staysOpenForPage: boolean;
   readonly seed: number;
 }
 
 interface DemoOptions extends Options {
   readonly signal: AbortSignal;
-  /** Whether the caretaker should restore the terminal if the demo is killed. */
+  /** Whether the cleanup process should restore the terminal if the demo is killed. */
   readonly terminal: boolean;
   /** The directory with the page's assets. Defaults to the build output. */
   readonly folder?: string;
@@ -51,7 +56,7 @@ export async function runDemo(options: DemoOptions, show: Show): Promise<Stats> 
   await using cluster = await Cluster.start(caretaker.directory);
   const demo = new Demo(options, show, cluster, caretaker);
   const { folder } = options;
-  // Commands on the dashboard must not reach the cluster of the user's own kubeconfig.
+  // Point the dashboard's commands at the demo cluster. They must not reach the cluster in the user's own kubeconfig.
   setInvocation({ connection: { kubeconfig: cluster.kubeconfig } });
   await using dashboard = await serveDashboard(cluster.open(), { panel: demo.player, folder });
   return await demo.run(dashboard.address);
@@ -133,7 +138,10 @@ class Demo implements FaultTarget, WorkersObserver {
     return over.signal;
   }
 
-  /** Passes a step to the fault scheduler, or to the manual controls once the user has pressed a button. */
+  /**
+   * Reports a worker's progress to the code that injects faults: the scheduler, or the manual controls once the user
+   * has pressed a button.
+   */
   #offer(step: WorkerStep): void {
     if (this.player.begun.aborted) this.player.at(step);
     else this.#faults.at(step);
@@ -165,7 +173,7 @@ class Demo implements FaultTarget, WorkersObserver {
     const seen = { at, worker, resource, kind, fence, valid, accepted, contended };
     const result = this.#history.record(seen);
     if (resource !== 'account' && resource !== 'leader') {
-      // Operations on orders are too frequent to report individually.
+      // Only count the operations on the `order-N` resources. They are too frequent to show as events.
       if (result.began) this.#orders.began(resource);
       return;
     }

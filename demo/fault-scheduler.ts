@@ -4,7 +4,10 @@ import type { SeededRandom } from '../harness/util/seeded-random.ts';
 import type { Board } from './board.ts';
 import type { ObservedOperation } from './history.ts';
 
-/** A step of a worker, at which a fault can be injected. */
+/**
+ * A point in a worker's progress at which a fault can be injected: a request to a resource, or the pause after a
+ * release.
+ */
 export type WorkerStep =
   | { readonly worker: string; readonly kind: 'rest' }
   | Pick<ObservedOperation, 'worker' | 'resource' | 'kind' | 'accepted'>;
@@ -17,7 +20,9 @@ export interface FaultTarget {
   /** Sends SIGCONT. */
   thaw(worker: string): void;
   leader(): string | undefined;
-  /** Sends SIGKILL to the named lock server, or to any. Resolves when all orders can be locked again. */
+  /**
+   * Kills the named lock server, or any running one. Resolves when all locks of the lock servers can be acquired again.
+   */
   killServer(name?: string): Promise<void>;
   /** Whether this worker was killed or frozen, and others have taken over everything that it held. */
   isRecovered(worker: string): boolean;
@@ -26,7 +31,7 @@ export interface FaultTarget {
 
 type Fault = 'kill-holder' | 'freeze-holder' | 'kill-leader' | 'kill-server';
 
-/** Each fault runs once, in the order that is easiest to follow. Later faults are chosen by the seed. */
+/** The demo first injects each kind of fault once, in this order. After that it picks faults at random. */
 const INITIAL_FAULTS: readonly Fault[] = [
   'kill-holder',
   'freeze-holder',
@@ -41,11 +46,15 @@ const FAULT_WEIGHTS: readonly (readonly [Fault, number])[] = [
 ];
 /** How many writes by other workers happen before a frozen holder is resumed. */
 const MISSED_WRITES = 3;
-/** Limits the wait for the rejected write, which never comes if the user has killed the frozen worker. */
+/**
+ * How long to wait for a resumed worker's stale write to be rejected. That write never comes if the user has killed the
+ * frozen worker.
+ */
 const REFUSED_WITHIN_MS = 5_000;
 
 /**
- * Decides when to kill or freeze a worker. Faults are triggered by a worker's steps, not by timers, so they never miss.
+ * Decides when to kill or freeze a worker. It reacts to the worker's progress instead of using timers, so each fault
+ * hits at the intended moment.
  */
 export class FaultScheduler {
   readonly #target: FaultTarget;
@@ -60,12 +69,19 @@ export class FaultScheduler {
     this.#gapMs = gapMs;
   }
 
-  /** Call this before responding to the worker, so that a worker frozen now cannot make further progress. */
+  /**
+   * Reports a worker's progress, and may inject a fault. Call it before responding to the worker, so that a frozen
+   * worker stops exactly at this point.
+   */
   at(step: WorkerStep): void {
     this.#onStep?.(step);
   }
 
-  /** @param mayBegin - checked before each fault, so that the demo's end does not cut off the last one */
+  /**
+   * Injects one fault after another until the signal aborts.
+   *
+   * @param mayBegin - checked before each fault; returns false if the demo would end before the recovery
+   */
   async run(signal: AbortSignal, mayBegin: () => boolean): Promise<void> {
     const faults = [...INITIAL_FAULTS];
     while (!signal.aborted) {

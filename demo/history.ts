@@ -20,11 +20,14 @@ export interface Turn {
 }
 
 interface OpenTurn extends Turn {
-  /** The time of the turn's latest operation, if that was an accepted write while other workers were waiting. */
+  /**
+   * The time of the holder's latest operation, from which the next handover is measured. Set only if that operation was
+   * an accepted write while other workers were waiting.
+   */
   handedOverAt: number | undefined;
 }
 
-/** A holder that was killed or frozen during its turn. */
+/** A worker that was killed or frozen while it held the lock or was the leader. */
 export interface Interruption {
   readonly how: 'killed' | 'frozen';
   readonly worker: string;
@@ -36,7 +39,7 @@ export interface Interruption {
 
 /** The effects of recording one operation. */
 export interface RecordResult {
-  /** The turn that the operation started, if any. */
+  /** Set if this was the first operation of a new holder. */
   readonly began: Turn | undefined;
   /** The time since the previous holder's last write, if that holder released the lock normally. */
   readonly handover: { readonly from: string; readonly ms: number } | undefined;
@@ -47,14 +50,14 @@ export interface Stats {
   readonly handoversMs: readonly number[];
   readonly interruptions: readonly Interruption[];
   readonly staleRefused: number;
-  /** The number of turns whose holder still considered its lock valid after a later holder had started. */
+  /** The number of times that a holder still considered its lock valid after a later holder had started. */
   readonly overlaps: number;
   readonly operations: number;
 }
 
 /**
- * The operations that the protected resources received, in order. Results are computed only from these, so they do not
- * depend on trusting the locks.
+ * A log of the operations that the protected resources received. The demo's statistics come only from this log, so they
+ * would reveal a lock that does not work.
  */
 export class History {
   readonly #handoversMs: number[] = [];
@@ -73,7 +76,7 @@ export class History {
     if (turn && this.#isOverlap(turn, operation)) {
       this.#overlapping.add(`${resource} ${worker} ${String(fence)}`);
     }
-    // Assume that this is the turn's last operation, until another one arrives.
+    // Treat every operation as the holder's last one. If another operation follows, it overwrites this value.
     const handedOverAt = kind === 'write' && accepted && contended && valid ? at : undefined;
     if (turn && (fence < turn.fence || (fence === turn.fence && worker === turn.worker))) {
       if (accepted) turn.handedOverAt = handedOverAt;
@@ -92,12 +95,12 @@ export class History {
     return { began, handover: { from: turn.worker, ms }, recovered };
   }
 
-  /** Records that a worker was killed or frozen during its turn at this resource. */
+  /** Records that a worker was killed or frozen while it had exclusive access to the resource. */
   interrupt(stopped: Omit<Interruption, 'recoveredMs'>): void {
     this.#interruptions.push({ ...stopped, recoveredMs: undefined });
   }
 
-  /** Whether a lock or leadership of this interrupted worker has not been taken over yet. */
+  /** Whether this worker was killed or frozen, and no other worker has taken over its lock or leadership yet. */
   awaitsTakeover(worker: string): boolean {
     return this.#interruptions.some(
       (one) => one.worker === worker && one.recoveredMs === undefined,
@@ -122,7 +125,10 @@ export class History {
     };
   }
 
-  /** An overlap is an earlier holder whose lock still claims to be valid, or two holders with the same token. */
+  /**
+   * Whether the operation shows two holders at once: an earlier holder still considers its lock valid, or two workers
+   * have the same fencing token.
+   */
   #isOverlap(turn: Turn, { fence, valid, worker }: ObservedOperation): boolean {
     if (fence === turn.fence) return worker !== turn.worker;
     return valid && fence < turn.fence;

@@ -31,7 +31,7 @@ const COLOURS: Partial<Record<DemoEvent['type'], Colour>> = {
   'orders-recovered': 'green',
 };
 
-/** Renders the board as lines that fit on the screen. A pure function. */
+/** Renders the demo's state as lines that fit on the screen. Has no side effects. */
 export function liveFrame(board: Board, size: Size, paint: Paint): string[] {
   const head = [title(board, size.columns), [], lockRow(board), queueRow(board), leaderRow(board)];
   const workers = [[], ...board.workers.map((worker) => workerRow(worker, board))];

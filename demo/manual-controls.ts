@@ -37,7 +37,8 @@ export class ManualControls implements PanelSource {
   }
 
   /**
-   * How long to delay the account's response. Turns are slowed down while a page is open, unless a fault is pending.
+   * Returns how long to delay the response to a holder. While the web page is open, each holder keeps the lock longer
+   * so that the user can follow. There is no delay while a requested fault is pending.
    */
   delayOf({ resource, kind }: Operation): number {
     const isBeginning = resource === 'account' && kind === 'open';
@@ -72,7 +73,7 @@ export class ManualControls implements PanelSource {
     this.#begun.abort();
     if (isServer) void this.#stage.killServer(name);
     else if (how === 'thaw') this.#stage.thaw(name);
-    // Kill a frozen worker immediately, because it will not get another turn.
+    // Kill a frozen worker immediately. Other workers are killed at their next write, which a frozen one never reaches.
     else if (how === 'kill' && worker?.state === 'frozen') this.#stage.kill(name);
     else if (worker?.state === 'running') this.#chosen.set(name, how === 'kill' ? how : 'freeze');
     return {};
@@ -95,7 +96,7 @@ export class ManualControls implements PanelSource {
     this.#events = [{ at: Date.now(), ...line }, ...this.#events].slice(0, MAX_LINES);
   }
 
-  /** Freezes the panel. Call it before the workers shut down. */
+  /** Makes the panel show its final state from now on. Call it before the workers shut down. */
   end(): void {
     this.#last = { ...this.#panel(), hint: 'The demo has ended. “npm run demo” starts it again.' };
   }

@@ -2,24 +2,24 @@ import type { Child } from '../harness/process/child.ts';
 
 /** IPC messages between the demo and its child processes. */
 
-/** An order, which is protected by a lock on the lock servers. */
+/** The name of a simulated customer order. Each order is protected by a lock on the lock servers. */
 export type Order = `order-${number}`;
 
 /** Each resource is protected by the lock or election of the same name. */
 export type ResourceName = 'account' | 'leader' | Order;
 
 /**
- * A holder's request to a protected resource. `open` starts its turn. `read` and `write` form a read-modify-write,
- * which no other holder may interleave with.
+ * A holder's request to a protected resource. `open` is its first request after it gets the lock. `read` and `write`
+ * form a read-modify-write, which no other holder may interleave with.
  */
 export interface Operation {
   readonly type: 'operation';
   readonly id: number;
   readonly resource: ResourceName;
   readonly kind: 'open' | 'read' | 'write';
-  /** The fencing token of the lock or term under which it is sent. */
+  /** The sender's fencing token, from its lock or its leadership. */
   readonly fence: bigint;
-  /** Whether the lock was valid when this was sent. Only the history uses it; the resource ignores it. */
+  /** Whether the sender considered its lock valid. Only the statistics use this field; the resource ignores it. */
   readonly valid: boolean;
   readonly value: number;
 }
@@ -50,13 +50,13 @@ export interface WorkerSettings {
   readonly ttlSeconds: number;
 }
 
-/** Tells the caretaker which processes to kill if the demo is killed. */
+/** Tells the cleanup process which processes to kill if the demo is killed. */
 export interface ToCaretaker {
   readonly type: 'started' | 'ended';
   readonly pid: number;
 }
 
-/** The caretaker's report of the temporary directory that it created. */
+/** The message in which the cleanup process reports the temporary directory that it created. */
 export interface FromCaretaker {
   readonly directory: string;
 }

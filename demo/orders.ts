@@ -10,7 +10,10 @@ export const ORDERS: readonly Order[] = [
   'order-5',
   'order-6',
 ];
-/** Recovery takes two turns per order, because the first may have been granted before the crash. */
+/**
+ * How often each order must be locked after a server crash to count as recovered. Once is not enough, because the first
+ * grant may date from before the crash.
+ */
 const TURNS_TO_RECOVER = 2;
 
 export interface Recovery {
@@ -19,7 +22,7 @@ export interface Recovery {
   readonly lost: number;
 }
 
-/** Counts the turns and lost locks of the orders, whose locks are on the lock servers. */
+/** Counts how often the workers acquire and lose the locks of the simulated orders, which the lock servers manage. */
 export class Orders {
   #turns = 0;
   #lost = 0;

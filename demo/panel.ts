@@ -10,9 +10,9 @@ import { counted, durationText, type DemoEvent } from './events.ts';
 
 export type WorkerFault = 'kill' | 'freeze';
 
-/** The state of the manual controls, which the page needs in addition to the board. */
+/** The state of the buttons with which the user kills and freezes workers on the web page. */
 export interface ManualState {
-  /** Workers to kill or freeze at their next turn. */
+  /** The workers to kill or freeze the next time they hold the lock. */
   readonly chosen: ReadonlyMap<string, WorkerFault>;
   /** Fencing tokens with which workers were about to write when they were frozen. */
   readonly frozenWith: ReadonlyMap<string, bigint>;
@@ -23,7 +23,7 @@ export interface ManualState {
   readonly isManual: boolean;
 }
 
-/** Builds the demo's dashboard panel. A pure function. */
+/** Builds the demo's panel for the dashboard. Has no side effects. */
 export function panelOf(board: Board, manual: ManualState): Panel {
   return {
     title: 'Kill or freeze a worker',

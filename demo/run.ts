@@ -31,6 +31,8 @@ or the demo itself failed; 64 on wrong usage.
 class UsageError extends Error {}
 
 /**
+ * Parses the command line.
+ *
  * @returns undefined for `--help`
  * @throws UsageError
  */
@@ -88,8 +90,8 @@ async function main(): Promise<number> {
 }
 
 /**
- * Aborts on a termination signal, or when stdout is closed. A second signal is ignored: `npm` forwards the Ctrl-C that
- * the terminal has already sent, and shutdown takes only a moment.
+ * Returns a signal that aborts on SIGINT, SIGTERM or SIGHUP, or when stdout is closed. A second Ctrl-C does not force
+ * an exit, because `npm` forwards the first one and so delivers it twice. The shutdown is fast anyway.
  */
 function shutdownSignal(): AbortSignal {
   const ending = new AbortController();

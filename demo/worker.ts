@@ -6,13 +6,13 @@ import type { OperationResult, Operation, Order, ToWorker } from './messages.ts'
 import { ORDERS } from './orders.ts';
 
 /**
- * A worker process. It takes turns on the lock `account`, is a candidate in the election `leader`, and ships orders
- * that it locks through lock servers, until it is stopped or killed. Its identity comes from its token, as in any Pod.
+ * A worker process of the demo. It repeatedly acquires the lock `account`, campaigns in the election `leader`, and
+ * locks simulated orders through the lock servers. As in a real Pod, its identity comes from its service account token.
  */
 
 const REPORT_EVERY_MS = 1_000;
 
-/** The resource has seen a later holder: this worker has lost the lock without noticing. */
+/** The resource rejected the fencing token, because this worker has lost the lock without noticing. */
 class StaleFenceError extends Error {}
 
 class Resource {
@@ -67,7 +67,7 @@ const election = leasehold.election('leader', {
   retryPeriod: ttl / 6,
 });
 
-/** Runs one turn after another, until the demo ends. */
+/** Calls `turn` repeatedly until the demo ends. */
 async function repeat(turn: () => Promise<void>): Promise<void> {
   while (!finishing.aborted) await turn().catch(ignoreLoss);
 }
@@ -107,7 +107,7 @@ async function ship(order: Order): Promise<void> {
   }
 }
 
-/** Ignores the expected ways for a turn to end: the lock was lost, or the demo is shutting down. */
+/** Rethrows the error unless it is expected: the lock was lost, or the demo is shutting down. */
 function ignoreLoss(error: unknown): void {
   if (error instanceof StaleFenceError) return;
   if (error instanceof Error && error.name === 'AbortError') return;

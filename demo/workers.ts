@@ -52,7 +52,7 @@ export class Workers implements AsyncDisposable {
     this.#slots = Array.from({ length: settings.count }, () => undefined);
   }
 
-  /** The workers in slot order. A replacement takes the slot of the dead worker. */
+  /** The current workers in a stable order. A replacement takes the position of the dead worker. */
   get all(): readonly WorkerProcess[] {
     return this.#slots.filter((worker) => worker !== undefined);
   }
@@ -64,7 +64,11 @@ export class Workers implements AsyncDisposable {
     else worker?.send({ type: 'finish' });
   }
 
-  /** @param failed - called on a fatal error */
+  /**
+   * Starts the workers.
+   *
+   * @param failed - called on a fatal error
+   */
   start(failed: (error: unknown) => void): void {
     const loaded = Promise.withResolvers<undefined>();
     const onLoaded = (): void => loaded.resolve(undefined);

@@ -47,8 +47,8 @@ type Message = ReadonlyMap<string, Field>;
 const packages = new Map<string, Map<string, Message>>();
 
 /**
- * Looks up the protobuf number of each field in the module's generated.proto. If Go embeds the field's struct in
- * another struct, the result also has the number of the embedding field.
+ * Returns a function that looks up a field's protobuf number in generated.proto. For a field of an embedded Go struct,
+ * it also returns the number of the field that embeds the struct.
  */
 function places(definition: string): (name: string) => Json {
   const [, root = '', path = '', message = ''] =

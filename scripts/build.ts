@@ -42,8 +42,8 @@ const commands = {
 };
 
 /**
- * The folders of `src` that get their own output file, in dependency order. An application retains the memory that V8
- * needed to parse the largest file, so splitting saves 1.5 MiB compared with a single file.
+ * The folders of `src` that get their own output file, in dependency order. V8 keeps the memory that it needed to parse
+ * the largest file, so smaller files save an application 1.5 MiB compared with a single bundle.
  */
 const chunkGroups = [
   'util',
@@ -61,7 +61,7 @@ const chunkGroups = [
   'client',
 ].map((name) => ({
   name,
-  // Kubeconfig support is only needed outside of a Pod, and is loaded on demand.
+  // Leave `config/` out of the chunk. Kubeconfig support is only needed outside of a Pod, and is loaded on demand.
   test: new RegExp(`/src/(primitives/)?${name}/(?!config/)`),
 }));
 
@@ -80,8 +80,8 @@ const withoutUndici: Plugin = {
 };
 
 /**
- * Replaces `require` of built-in modules. If users bundle leasehold into an ES module with esbuild, `require` is
- * missing.
+ * Replaces `require` of built-in modules with `process.getBuiltinModule`. `require` does not exist if users bundle
+ * leasehold into an ES module with esbuild.
  */
 const withoutRequire: Plugin = {
   name: 'without-require',
@@ -100,8 +100,8 @@ async function bundle(
     input,
     plugins: [withoutUndici, withoutRequire],
     platform: 'node',
-    // Spans, metrics and decorators must use the application's copy of these packages. `prom-client` needs a bundled
-    // copy.
+    // Do not bundle NestJS or OpenTelemetry: spans, metrics and decorators only work with the application's own copy.
+    // The exception is the import in `prom-client`, which needs a bundled copy.
     external: (id, importer) =>
       isNest(id) || (id === '@opentelemetry/api' && importer?.includes('prom-client') !== true),
     transform: { target: 'node22' },
@@ -117,7 +117,8 @@ async function bundle(
     minifyInternalExports: false,
     sourcemap: true,
     sourcemapExcludeSources: true,
-    // Put chunks in the same directory as the programs that they spawn, such as `supervise.js`.
+    // Put chunks next to the entry points, because their code spawns programs such as `supervise.js` from its own
+    // directory.
     chunkFileNames: '[name].js',
     codeSplitting: { groups },
   });
@@ -153,8 +154,8 @@ async function declare(): Promise<void> {
 }
 
 /**
- * An ES module that imports CommonJS gets the whole exports object as the default export. This wrapper makes the class
- * the default export instead, as in the redlock package.
+ * Writes an ES module wrapper whose default export is the `Redlock` class, as in the redlock package. Without the
+ * wrapper, the default export would be the whole CommonJS exports object.
  */
 function exportDefault(): void {
   const text = "export * from './index.js';\nexport { Redlock as default } from './index.js';\n";
@@ -167,7 +168,7 @@ function manifestIn(folder: string): Manifest {
   return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest;
 }
 
-/** Returns the lines that are long enough to identify a file. */
+/** Returns the lines of a file that are long enough to be distinctive, for detecting copied code. */
 function longLines(file: string): string[] {
   const lines = readFileSync(file, 'utf8').split('\n');
   return lines.map((line) => line.trim()).filter((line) => line.length > 30);
@@ -187,7 +188,7 @@ function copiedInto(folder: string, files: readonly string[]): string[] {
 }
 
 /**
- * Writes the licences of all bundled packages, including those that they inline themselves, and an SBOM for scanners.
+ * Writes an SBOM and the licences of all bundled packages, including packages whose code is inlined in other packages.
  */
 function writeLicences(chunks: readonly OutputChunk[]): void {
   const files = [...new Set(chunks.flatMap(({ moduleIds }) => moduleIds))];
@@ -229,8 +230,8 @@ const chunks = [
 exportDefault();
 writeLicences(chunks);
 writeFileSync(join(directory, 'package.json'), '{ "type": "commonjs" }\n');
-// npm makes the commands executable only in installed packages. `npx leasehold` in this checkout runs the file
-// directly.
+// Make the commands executable, so that `npx leasehold` works in this checkout. npm does that only for installed
+// packages.
 for (const name of ['main', 'kubectl-plugin', 'kubectl-complete']) {
   chmodSync(join(directory, `cli/${name}.js`), 0o755);
 }

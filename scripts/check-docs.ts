@@ -21,7 +21,10 @@ const { scripts, files } = JSON.parse(readFileSync('package.json', 'utf8')) as {
   scripts: Record<string, string>;
   files: string[];
 };
-/** The files in the npm package, which are the only valid link targets for its pages. npm always adds the first two. */
+/**
+ * The files in the npm package. A page in the package may link only to these. npm always includes README.md and
+ * LICENSE.
+ */
 const packed = new Set(
   globSync(['README.md', 'LICENSE', ...files.flatMap((pattern) => [pattern, `${pattern}/**`])]),
 );
@@ -50,7 +53,7 @@ for (const [page, text] of texts) {
   )) {
     check(page, path, existsSync(path));
   }
-  // Check module references such as [`formats/settle`], which are relative to src/.
+  // Check module references such as [`protocol/lease-name`], which are relative to src/.
   for (const [, modules = ''] of text.matchAll(/\[(`[a-z/-]+`(?:, `[a-z/-]+`)*)\](?!\()/g)) {
     for (const [, name = ''] of modules.matchAll(/`([^`]+)`/g)) {
       const path = join('src', name);

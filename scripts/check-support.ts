@@ -8,9 +8,9 @@ import { readFileSync } from 'node:fs';
 
 interface Use {
   readonly file: string;
-  /** Captures the release in the file. */
+  /** Matches the version in the file, as its first capture group. */
   readonly pattern: RegExp;
-  /** The release's key in support.json starts with this name and contains the captured release. */
+  /** The product name, such as `Node`. Together with the version, it selects the entry in support.json. */
   readonly product: string;
   /** How many months before the end of life to report it. Default: 3. */
   readonly months?: number;
@@ -22,12 +22,13 @@ const DEBIAN_OF_NODE = /NODE_IMAGE=\S+node:\d+-([a-z]+)/;
 const USES: readonly Use[] = [
   { file: 'Dockerfile', pattern: NODE_IMAGE, product: 'Node' },
   { file: 'Dockerfile', pattern: DEBIAN_OF_NODE, product: 'Debian' },
-  // Distroless supports a Debian release for a year after the next one, which is about as long as Debian does.
+  // Use Debian's end of life for distroless images. They are supported for a year after the next Debian release, which
+  // is about the same.
   { file: 'Dockerfile', pattern: /BASE_IMAGE=\S+-debian(\d+)/, product: 'Debian' },
   { file: 'examples/Dockerfile', pattern: NODE_IMAGE, product: 'Node' },
   { file: 'examples/Dockerfile', pattern: DEBIAN_OF_NODE, product: 'Debian' },
   { file: 'package.json', pattern: /^ {4}"node": "\^(\d+)/m, product: 'Node' },
-  // Users may need the oldest Node for as long as it is supported.
+  // Do not report the minimum Node.js version early, because users may need it until its end of life.
   { file: 'package.json', pattern: /^ {4}"node": ">=(\d+)/m, product: 'Node', months: 0 },
   {
     file: 'harness/cluster/go.mod',

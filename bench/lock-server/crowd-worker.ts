@@ -31,7 +31,7 @@ serve({
     const holds = each(locks, (client, name) => client.server(service).lock(name).acquire());
     held.push(...(await Promise.all(holds)));
   },
-  /** Each client waits for this number of locks, all of which are already held. */
+  /** Makes each client queue for `locks` locks that are already held. */
   wait(locks: number) {
     const { signal } = waiting;
     const more = each(locks, (client, name) =>

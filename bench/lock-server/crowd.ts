@@ -13,7 +13,7 @@ const clientsOfEach = 20;
 const locksOfClient = 1_000;
 const locks = processes * clientsOfEach * locksOfClient;
 const windowMilliseconds = 30_000;
-/** Time for temporary memory to be freed before a measurement. */
+/** The pause before measuring memory, so that temporary allocations are freed. */
 const settledMilliseconds = 5_000;
 
 /** Measures memory usage and API server load while 100 clients of 3 servers hold 100,000 locks. */

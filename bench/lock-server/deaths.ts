@@ -11,17 +11,20 @@ import { Servers } from './servers.ts';
 
 const deaths = 20;
 const replicas = 3;
-/** Random, so that the kills do not always fall on the same point between two heartbeats. */
+/**
+ * The pause before each kill. It is random, so that the kills do not always fall on the same point between two
+ * heartbeats.
+ */
 const settledMilliseconds = (): number => 1_000 + Math.random() * 1_000;
 
-/** Kills a server process, like the OOM killer. Its supervisor restarts it. */
+/** Measures the failover when a server process is killed, as by the OOM killer, and its supervisor restarts it. */
 export async function killed(site: Site): Promise<Figure[]> {
   await using servers = await Servers.start(site, 'killed', replicas);
   const group = killableGroupOf(servers, 1, (server) => servers.crash(server));
   return await measured('killed', 'the process of one of 3 servers', group, { ms: 300, lost: 0 });
 }
 
-/** Kills a server and its supervisor, so that no process can report the death to the other servers. */
+/** Measures the failover when a server and its supervisor are killed, so that no process reports the death. */
 export async function vanished(site: Site): Promise<Figure[]> {
   await using servers = await Servers.start(site, 'vanished', replicas);
   const group = killableGroupOf(servers, 1, (server) => servers.vanish(server));
@@ -31,10 +34,13 @@ export async function vanished(site: Site): Promise<Figure[]> {
   });
 }
 
-/** Chosen so that the new servers listen about 3 s after the kill, like Pods whose image is already on the node. */
+/**
+ * The delay before new servers are started. They then listen about 3 s after the kill, like Pods whose image is already
+ * on the node.
+ */
 const outageMilliseconds = 1_500;
 
-/** Kills all servers and their supervisors, and starts new ones. */
+/** Measures the recovery when all servers and their supervisors are killed and new servers are started. */
 export async function outage(site: Site): Promise<Figure[]> {
   await using servers = await Servers.start(site, 'outage', replicas);
   const starts: number[] = [];
@@ -77,7 +83,7 @@ function killableGroupOf(
       return Promise.resolve();
     },
     async restore() {
-      // Replace each victim, because a supervisor backs off when its server crashes repeatedly.
+      // Replace each killed server and its supervisor, because a supervisor delays restarts after repeated crashes.
       await Promise.all(victims.map((victim) => servers.end(victim)));
       while (servers.processes.length < replicas) await servers.add();
       await servers.untilReady();

@@ -19,8 +19,8 @@ interface Samples {
 }
 
 /**
- * Measures uncontended locks, with one caller and with 100 concurrent callers. Compares one Redis with one lock server,
- * and with two, the minimum that applications should run.
+ * Measures uncontended locks, with one caller and with 100 concurrent callers. Compares one Redis with one lock server
+ * and with two lock servers. Applications should run at least two.
  */
 export async function free(site: Site): Promise<Figure[]> {
   await using single = await Servers.start(site, 'free', 1);

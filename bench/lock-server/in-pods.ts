@@ -10,11 +10,14 @@ import { hostProcess } from '../proc.ts';
 import type { Figure } from '../report.ts';
 import { median } from '../../harness/util/statistics.ts';
 
-/** The chart's default. */
+/** The default number of lock servers in the Helm chart. */
 const replicas = 3;
 const pollMilliseconds = 500;
 const timeoutMilliseconds = 120_000;
-/** Longer than the application's one-second report interval, so that earlier waits do not count for the next kill. */
+/**
+ * The pause before each kill. The test application logs its wait times once per second, so a longer pause keeps earlier
+ * waits out of the next measurement.
+ */
 const settledMilliseconds = (): number => 1_500 + Math.random() * 1_000;
 
 interface Death {
@@ -26,7 +29,8 @@ interface Death {
 }
 
 /**
- * Each Pod suffers each kind of death only once, because the supervisor and the kubelet back off after repeated exits.
+ * The ways to kill a server. Each is used only once per Pod, because the supervisor and the kubelet delay restarts
+ * after repeated exits.
  */
 const deaths: readonly Death[] = [
   {

@@ -24,8 +24,8 @@ const scenarios: Record<string, readonly [load: () => Promise<Scenario>, peers: 
   };
 
 /**
- * Compares the lock server with the systems that applications use for such locks. Each scenario starts its own servers.
- * The contestants alternate, so that all run under the same machine load.
+ * Compares the lock server with Redis, PostgreSQL, Curator and etcd. Each scenario starts its own servers. The systems
+ * take turns, so that all run under the same machine load.
  */
 export async function measure(): Promise<Figure[]> {
   const wanted = process.argv.slice(3);

@@ -16,7 +16,9 @@ export async function oneByOne(pair: Pair, pairs: number): Promise<number[]> {
   return times;
 }
 
-/** Returns the acquire-release pairs per second of 100 concurrent callers in one process, each with its own locks. */
+/**
+ * Runs 100 concurrent callers that each acquire and release their own locks, and returns the total locks per second.
+ */
 export async function crowd(pair: Pair, milliseconds: number): Promise<number> {
   const start = monotonic();
   const until = start + milliseconds;

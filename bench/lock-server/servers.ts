@@ -108,7 +108,10 @@ export class Servers implements AsyncDisposable {
   }
 }
 
-/** The first child of a supervisor is the watchdog of `SupervisedProcess`. */
+/**
+ * Returns the PIDs of a supervisor's server processes. Skips the first child, which is the watchdog that
+ * `SupervisedProcess` adds.
+ */
 function serversOf({ pid }: SupervisedProcess): number[] {
   return childrenOf(pid).slice(1);
 }

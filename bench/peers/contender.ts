@@ -1,6 +1,6 @@
 /**
- * `contender.ts postgres|redlock NAME` runs in a Pod. It acquires and keeps a lock of a peer, and logs the same events
- * as the test application in `harness/pods/app.ts`.
+ * `contender.ts postgres|redlock NAME` runs in a Pod. It acquires and keeps a PostgreSQL or redlock lock, and logs the
+ * same events as the test application in `harness/pods/app.ts`.
  */
 import { Redlock } from '@sesamecare-oss/redlock';
 import { Redis } from 'ioredis';

@@ -4,10 +4,10 @@ import type { Worker } from '../../harness/process/worker.ts';
 import type { PeerServer } from '../../harness/databases/peer-server.ts';
 import { startClient } from './peer-worker.ts';
 
-/** Long enough for the waiter to send its request. */
+/** The pause before the kill, in which the waiter sends its lock request. */
 const gapMilliseconds = 100;
 
-/** Returns the milliseconds from SIGKILL of the holder of a peer's lock until the waiter holds the lock. */
+/** Kills the holder of a lock in a third-party system, and returns the milliseconds until the waiter holds the lock. */
 export async function peerDeath(
   server: PeerServer,
   program: string,

@@ -25,7 +25,7 @@ export async function call(
   return Buffer.concat(parts).subarray(prefix.length);
 }
 
-/** Encodes a protobuf field: either a number, or up to 127 bytes. */
+/** Encodes a protobuf field whose value is a number, or a buffer of at most 127 bytes. */
 export function field(number: number, value: Buffer | number): Buffer {
   if (typeof value !== 'number') {
     return Buffer.concat([Buffer.from([(number << 3) | 2, value.length]), value]);
@@ -36,7 +36,7 @@ export function field(number: number, value: Buffer | number): Buffer {
   return Buffer.from([...bytes, rest]);
 }
 
-/** Returns the second field of a response, which follows the header field. */
+/** Returns the value of the second protobuf field in an etcd response. The first field is the response header. */
 export function second(response: Buffer): Buffer {
   const at = 2 + (response[1] ?? 0);
   return response.subarray(at + 2, at + 2 + (response[at + 1] ?? 0));

@@ -14,7 +14,7 @@ let turn = 0;
 function dial(port: string): void {
   const session = connect(`http://127.0.0.1:${port}`);
   session.on('connect', () => connected.push(session));
-  // An error is followed by `close`, which reconnects.
+  // Ignore the error: a `close` event follows, and its handler reconnects.
   session.on('error', () => undefined);
   session.on('close', () => {
     const at = connected.indexOf(session);

@@ -15,14 +15,18 @@ const ROUNDS = 30;
 /** These rounds are not counted, because the JITs of Node and Java still compile. */
 const WARM_UP_ROUNDS = 30;
 
-/** A lock server is the faster backend, so it shows the overhead of a client best. */
+/**
+ * The two places where the sidecar can keep a lock. The lock server is faster, so a client library's overhead is most
+ * visible there.
+ */
 const BACKENDS = [
   { name: 'server', path: `/servers/${SERVICE}`, what: 'on a lock server', cycles: 200 },
   { name: 'lease', path: '', what: 'in a Lease', cycles: 10 },
 ] as const;
 
 /**
- * Compares an uncontended acquire and release in each client with the same two requests from a standard HTTP client.
+ * Measures an uncontended acquire and release with each client library. The baseline sends the same two requests with
+ * the language's standard HTTP client.
  */
 export async function measureClients(site: Site): Promise<Figure[]> {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'leasehold-drivers-'));
@@ -45,7 +49,10 @@ export async function measureClients(site: Site): Promise<Figure[]> {
   return figures;
 }
 
-/** Returns the median milliseconds of a cycle. The two variants alternate, so that both run under the same load. */
+/**
+ * Returns the median milliseconds of an acquire and release, with the client library and with plain HTTP. The two
+ * alternate, so that both run under the same load.
+ */
 async function compare(driver: Driver, cycles: number): Promise<{ client: number; http: number }> {
   const times = { client: [] as number[], http: [] as number[] };
   const ways = ['client', 'http'] as const;

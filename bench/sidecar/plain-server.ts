@@ -11,5 +11,5 @@ const server = createServer((request, response) => {
 server.listen(0, '127.0.0.1', () => {
   console.error(`http://127.0.0.1:${String((server.address() as AddressInfo).port)}`);
 });
-// Load TLS, like every program that talks to an API server.
+// Initialize TLS, as the real sidecar does to reach the API server, so that the memory usage is comparable.
 createSecureContext();

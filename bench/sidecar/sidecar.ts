@@ -9,7 +9,7 @@ import { memoryOf } from '../proc.ts';
 import type { Site } from '../site.ts';
 
 const program = join(import.meta.dirname, '../../dist/cli/main.js');
-/** Time for temporary memory to be freed before a measurement. */
+/** The pause before measuring memory, so that temporary allocations are freed. */
 const settledMilliseconds = 5_000;
 
 /** Runs the built `leasehold sidecar` in a simulated Pod. */

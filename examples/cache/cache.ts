@@ -13,8 +13,8 @@ export interface CacheTimes {
 const RETRY_DELAY_MS = 1_000;
 
 /**
- * Never overwrites a value from a later lock holder: a process that was frozen resumes with outdated data. Fencing
- * tokens are compared as text, because they are too large for Lua's numbers.
+ * Stores a value unless a later lock holder has stored one. Without this check, a process that was frozen could
+ * overwrite a newer value. Fencing tokens are compared as text, because they are too large for Lua's numbers.
  */
 const WRITE = `
   local fence, last = ARGV[2], redis.call('HGET', KEYS[1], 'fence') or ''
@@ -66,7 +66,7 @@ export class Cache {
     });
   }
 
-  /** Does nothing if another process is already refreshing the entry. */
+  /** Recomputes a stale entry, unless another process is already doing so. */
   async #refresh(name: string, make: (signal: AbortSignal) => Promise<string>): Promise<void> {
     try {
       const held = await this.#leasehold.lock(`cache/${name}`).tryAcquire();

@@ -8,7 +8,10 @@ import { TooLateError, openShop, serveBuyers } from './shop.ts';
 /** Reads the stock and stores the fencing token, so that writes from earlier holders are rejected from now on. */
 const LOOK = 'update coupons.sale set fence = $1 where fence <= $1 returning coupons_left';
 
-/** Runs as a separate statement after the token is stored, so it sees all writes of earlier holders. */
+/**
+ * Checks whether the buyer already has a coupon. It runs as a separate statement after the fencing token is stored, so
+ * it sees all writes of earlier holders.
+ */
 const HAS_ONE = 'select from coupons.sold where buyer = $1';
 
 /** Atomically takes a coupon from the stock and assigns it to the buyer. */

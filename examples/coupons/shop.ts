@@ -44,7 +44,8 @@ export async function serveBuyers(
     await Promise.all(Array.from({ length: CONCURRENCY }, serve));
     console.log(`has sold ${String(sold)}`);
   } finally {
-    // Also runs after SIGTERM, which rejects the waiting calls. `close` lets the current sale finish.
+    // This also runs after SIGTERM, which makes the calls that wait for the lock fail. `close()` lets the current sale
+    // finish.
     await shop.leasehold.close();
     await shop.database.end();
   }

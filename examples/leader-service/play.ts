@@ -60,7 +60,7 @@ async function startPod(stage: Stage, pods: Pods, name: string): Promise<Pod> {
   return { name, worker, url: `http://127.0.0.1:${port}/` };
 }
 
-/** Simulates the Service and kube-proxy, which a bare API server does not have. */
+/** Returns the Pod to which the Service would route a request. This example has no kube-proxy to do that. */
 async function selectedPod(pods: Pods, started: readonly Pod[]): Promise<Pod> {
   for (;;) {
     const [name, ...others] = pods.selected(SELECTOR);

@@ -30,7 +30,11 @@ export async function migrate(database: Pool, fence: bigint, signal: AbortSignal
   }
 }
 
-/** @returns whether there is more to do */
+/**
+ * Runs the next migration step in one transaction.
+ *
+ * @returns whether there is more to do
+ */
 async function step(client: PoolClient, fence: bigint): Promise<boolean> {
   await client.query('begin');
   // Store the fencing token first in each transaction. Earlier lock holders can then change nothing, and a later holder

@@ -7,7 +7,10 @@ import { Client, DatabaseError } from 'pg';
 const CONFIG = fileURLToPath(new URL('prisma.config.ts', import.meta.url));
 const NO_SUCH_TABLE = '42P01';
 
-/** Runs Prisma, and kills it when the signal aborts. Waits for Prisma to exit, because the lock is released next. */
+/**
+ * Runs Prisma, and kills it when the signal aborts. Always waits for Prisma to exit, so that the caller does not
+ * release the lock too early.
+ */
 export async function migrate(signal: AbortSignal): Promise<void> {
   signal.throwIfAborted();
   const args = ['migrate', 'deploy', '--config', CONFIG];

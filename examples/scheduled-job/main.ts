@@ -18,7 +18,8 @@ const leasehold = await connect({
   },
 });
 
-// Six ticks per night for one report: a tick never runs twice, so the later ticks act as retries.
+// The job is due six times per night, although one run is enough. This job does not repeat a failed run, so the later
+// runs act as retries.
 const job = leasehold.job('daily-report', {
   cron: process.env.SCHEDULE ?? '*/10 3 * * *',
   atMost: '9m',

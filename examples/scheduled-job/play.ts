@@ -48,7 +48,7 @@ async function untilReports(database: Database, wanted: number): Promise<void> {
   }
 }
 
-/** Recounts the sales from the first to the last day with a report, and prints how the reports compare. */
+/** Prints the number of sales according to the reports, and the actual number of sales on the same days. */
 async function printSummary({ client }: Database): Promise<void> {
   const { rows } = await client.query<{
     days: number;

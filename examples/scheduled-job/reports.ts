@@ -13,7 +13,10 @@ export interface Report extends Totals {
 
 const DAY = process.env.DAY ?? '24 hours';
 
-/** Starts on the day after the last report or, if there is no report yet, on the day of the first sale. */
+/**
+ * Lists the days that need a report. It starts after the last report or, if there is none, on the day of the first
+ * sale.
+ */
 const WITHOUT_REPORT = `
   select generate_series(
     coalesce(

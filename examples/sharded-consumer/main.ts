@@ -29,11 +29,13 @@ await leasehold.shards('orders', { count: SHARDS }).run(async ({ shard, signal, 
   while (isOwner && !signal.aborted) {
     const order = await nextOrder(database, shard);
     if (order === undefined) {
-      // Rejects when the shard must be handed over, which ends the callback just like a return.
+      // The pause throws when the shard must be handed over. leasehold treats that like a normal return from the
+      // callback.
       await pause(LOOK_AGAIN_MS, undefined, { signal });
     } else {
       await callCourier(order);
-      // `send` also returns false if an earlier write succeeded but its response was lost, so check the ownership.
+      // `send()` also returns false if the order is already marked as sent, for example after a lost response.
+      // `enter()` then tells whether this process still owns the shard.
       isOwner = (await send(database, owner, order)) || (await enter(database, owner));
     }
   }

@@ -8,7 +8,7 @@ import type { Fault, Worker } from '../stage/worker.ts';
 const PROCESSING = /^calls the courier for order (\d+)$/;
 const POLL_INTERVAL_MS = 50;
 
-/** Adds new orders until 50 are open. */
+/** Inserts new orders until there are 50 unsent ones. */
 const SELL = `
   insert into orders.purchase (customer)
   select 'customer-' || 1 + floor(random() * 40)::int
@@ -74,7 +74,10 @@ async function senderOf(client: Client, order: string): Promise<string> {
   }
 }
 
-/** Waits until all orders are sent. Then prints whether each was sent once, and in its customer's sequence. */
+/**
+ * Waits until all orders are sent. Then prints whether each was sent once, and whether each customer's orders were sent
+ * in sequence.
+ */
 async function printSummary(client: Client): Promise<void> {
   const { rows } = await client.query<Record<'open' | 'orders' | 'parcels' | 'early', number>>(
     `with parcel as (

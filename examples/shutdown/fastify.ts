@@ -4,7 +4,7 @@ import { connect } from 'leasehold';
 import { sendInvoice } from './invoice.ts';
 import { shutDownOnSignals } from './shutdown.ts';
 
-// Without `releaseOnSignals`, which would not wait for requests.
+// Do not set `releaseOnSignals`: it would close the client without waiting for HTTP requests to finish.
 const leasehold = await connect();
 const app = fastify();
 

@@ -2,9 +2,12 @@ import type { Server } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Leasehold } from 'leasehold';
 
-/** How long requests may continue after the signal. */
+/** How long HTTP requests may continue after SIGTERM. */
 const FINISH_MS = Number(process.env.FINISH_MS ?? 20_000);
-/** Extra time to abort requests and release locks. Keep the sum below the Pod's `terminationGracePeriodSeconds`. */
+/**
+ * Extra time to abort requests and release locks. Keep `FINISH_MS + STOP_MS` below the Pod's
+ * `terminationGracePeriodSeconds`.
+ */
 const STOP_MS = 5_000;
 const CLOSE_IDLE_MS = 100;
 
@@ -20,7 +23,8 @@ export function shutDownOnSignals(
 ): void {
   const stop = (): void => {
     console.log('accepts no more requests');
-    // Keep-alive connections become idle after their last request, and would delay the shutdown by a minute.
+    // Close each keep-alive connection once its last request has finished. Otherwise it would delay the shutdown by a
+    // minute.
     setInterval(() => server.closeIdleConnections(), CLOSE_IDLE_MS);
     void shutDown(leasehold, stopServer());
   };

@@ -29,7 +29,7 @@ export async function startDatabase(stage: Stage): Promise<Database> {
   };
 }
 
-/** Retries, because a server that was just started does not accept connections yet. */
+/** Connects to PostgreSQL with retries, because a server that was just started does not accept connections yet. */
 async function connected(url: string): Promise<Client> {
   for (let tries = 1; ; tries += 1) {
     const client = new Client({ connectionString: url });

@@ -4,7 +4,10 @@ import { join } from 'node:path';
 import { ApiServer } from '../../src/testing/index.ts';
 import { Worker, type WorkerOptions } from './worker.ts';
 
-/** TTL of a process with an injected fault: the example waits for it to expire. Increase it on a busy machine. */
+/**
+ * The TTL of a process that the example kills or freezes. It is short, because the example waits for it to expire.
+ * Increase it on a busy machine.
+ */
 const { SHORT_TTL = '3s' } = process.env;
 /** TTL of all other processes. It equals the default, so that a busy machine does not cause an expiry. */
 const LONG_TTL = '15s';
@@ -45,7 +48,7 @@ export class Stage implements AsyncDisposable {
     return new Stage(server, directory, stack.move(), kubeconfig);
   }
 
-  /** Disposes of the resource when the stage is disposed of. */
+  /** Registers a resource to be cleaned up at the end of the example. */
   use<T extends AsyncDisposable>(started: T): T {
     return this.#stack.use(started);
   }

@@ -18,7 +18,7 @@ export interface WorkerOptions {
   readonly program: URL;
   /** The interpreter and its options. Default: Node.js. */
   readonly interpreter?: readonly string[];
-  /** Whether lines of stderr count as printed, as in the log of a container. */
+  /** Whether `printed()` and `onLine` also receive the lines of stderr, as in the log of a container. */
   readonly logsErrors?: boolean;
   readonly words?: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
@@ -47,7 +47,11 @@ export class Worker implements AsyncDisposable {
     this.finished.catch(() => undefined);
   }
 
-  /** @param directory - is removed if the current process is killed */
+  /**
+   * Starts a process of the example.
+   *
+   * @param directory - is removed if the current process is killed
+   */
   static async start(name: string, directory: string, options: WorkerOptions): Promise<Worker> {
     const { program, words: args = [], environment, fault, onLine = () => undefined } = options;
     const node = [process.execPath, '--import', FROM_SOURCE, ...(fault ? ['--import', FAULT] : [])];

@@ -28,7 +28,10 @@ const OPEN = `
 /** Stores the fencing token, so that writes from earlier lock holders are rejected from now on. */
 const ENTER = 'update account set fence = $2 where name = $1 and fence <= $2 returning balance';
 
-/** Atomic, and succeeds only for the holder whose fencing token is stored. */
+/**
+ * Debits the account and updates the transfer's state atomically. Does nothing unless the caller's fencing token is the
+ * stored one.
+ */
 const DEBIT = `
   with debited as (
     update account set balance = balance - $3 where name = $1 and fence = $2 returning 1
@@ -50,12 +53,16 @@ export class Bank {
     this.#database.on('error', (error) => console.error(error.message));
   }
 
-  /** Returns the first unfinished transfers from accounts of this bank. */
+  /** Returns a batch of unfinished transfers whose source account is in this bank. */
   async open(): Promise<readonly Transfer[]> {
     return (await this.#database.query<Transfer>(OPEN)).rows;
   }
 
-  /** @returns the balance, which no other process changes while the lock is held */
+  /**
+   * Stores the fencing token, which locks out earlier holders.
+   *
+   * @returns the balance, which no other process changes while the lock is held
+   */
   async enter(account: string, fence: bigint | undefined): Promise<number> {
     const { rows } = await this.#database.query<{ balance: number }>(ENTER, [account, fence]);
     const [entered] = rows;
@@ -78,7 +85,7 @@ export class Bank {
     return rowCount === 1;
   }
 
-  /** Debits the amount, which may be 0, and records the state of the transfer in the journal. */
+  /** Debits the amount, which may be 0, and records the new state in the `transfer` table. */
   async debit(entry: Entry, state: 'debited' | 'done' | 'refused'): Promise<void> {
     await this.#write(DEBIT, entry, state);
   }

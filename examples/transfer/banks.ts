@@ -5,7 +5,11 @@ const banks = {
   south: new Bank(process.env.SOUTH_URL),
 };
 
-/** @param account - such as `north/1` */
+/**
+ * Returns the bank of an account.
+ *
+ * @param account - such as `north/1`
+ */
 export function bankOf(account: string): Bank {
   return account.startsWith('north/') ? banks.north : banks.south;
 }

@@ -41,7 +41,7 @@ try {
     try {
       await perform(next);
     } catch (error) {
-      // Safe to retry later: the journal records the state of the transfer.
+      // After a lost lock, the transfer can safely be retried, because the database records how far it got.
       if (!(error instanceof TooLateError) && !isLeaseholdError(error, 'LOST')) throw error;
       console.log(`${next.id}: ${error.message}`);
     }

@@ -5,13 +5,13 @@ import { say, type Stage } from '../stage/stage.ts';
 import type { Fault } from '../stage/worker.ts';
 
 const OTHERS = ['teller-2', 'teller-3'];
-/** The money has left one account, and has not reached the other. */
+/** A process prints this text after it has debited one account and before it credits the other. */
 const MIDDLE = 'has debited';
 const INITIAL_BALANCE = 100;
 
 interface Banks {
   readonly clients: readonly Client[];
-  /** The URLs of the databases, for the teller processes. */
+  /** The URLs of the databases, for the processes that perform the transfers. */
   readonly environment: Readonly<Record<string, string>>;
 }
 
@@ -69,7 +69,7 @@ async function round(
   say(`${`${program}${signal ? how[signal] : ''}`.padEnd(35)}${facts.join('; ')}`);
 }
 
-/** Compares the balance of each account with the journals. */
+/** Checks that the balance of each account matches the recorded transfers. */
 async function audit(banks: readonly Client[]): Promise<string> {
   const wanted = new Map<string, number>();
   const add = (account: string, amount: number): void => {

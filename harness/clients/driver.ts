@@ -8,12 +8,12 @@ export type Arguments = Readonly<Record<string, string | number | bigint | boole
 /** The fields of a response. `outcome` is `ok`, or the kind of the error. */
 export type Response = { readonly outcome: string } & Readonly<Record<string, string>>;
 
-/** One API of one package. */
+/** One API of the Python, Go or Java client library. Python has a synchronous API and an asyncio API. */
 export interface Api {
   readonly title: string;
   readonly language: Language;
   readonly args: readonly string[];
-  /** Whether a waiting call can be cancelled. A thread in Python cannot. */
+  /** Whether a call that waits for a lock can be cancelled. The synchronous Python API does not support that. */
   readonly canCancel: boolean;
 }
 
@@ -25,7 +25,9 @@ export const APIS: readonly Api[] = selectedLanguages().flatMap((language) => [
     : []),
 ]);
 
-/** A program that reads commands from stdin and calls a client library. README.md describes the protocol. */
+/**
+ * A program that reads commands from stdin and calls a client library. `test/clients/README.md` describes the protocol.
+ */
 export class Driver implements AsyncDisposable {
   readonly program: Program;
   readonly #pending = new Map<string, (response: Response) => void>();
@@ -43,19 +45,19 @@ export class Driver implements AsyncDisposable {
     this.#exit.catch(() => undefined);
   }
 
-  /** Starts the driver that `setup.ts` has built. */
+  /** Starts a driver program that `test/clients/setup.ts` has built. */
   static start(api: Api, mode: 'real' | 'fake', env: Readonly<Record<string, string>>): Driver {
     const path = join(process.env.LEASEHOLD_DRIVERS ?? '', api.language, 'driver');
     return new Driver(path, [mode, ...api.args], env);
   }
 
-  /** Resolves with the response, also if it is an error. */
+  /** Sends a command to the driver, and resolves with the response even if that reports an error. */
   call(command: string, args: Arguments = {}): Promise<Response> {
     this.#sequence += 1;
     const sequence = String(this.#sequence);
     const received = new Promise<Response>((resolve) => this.#pending.set(sequence, resolve));
     const response = Promise.race([received, this.#exit]);
-    // A scenario may end before a request that it no longer cares about.
+    // Avoid an unhandled rejection: a test may end without awaiting this response.
     response.catch(() => undefined);
     const fields = Object.entries(args).map(
       ([key, value]) => `${key}=${encodeURIComponent(String(value))}`,

@@ -17,7 +17,8 @@ export function selectedLanguages(): Language[] {
 }
 
 /**
- * Installs the package of a language outside of the checkout, and builds its driver against it.
+ * Installs the client library for a language outside of the checkout, and builds the test program (driver) that calls
+ * it.
  *
  * @returns the path of the driver, which is `directory/language/driver`
  */

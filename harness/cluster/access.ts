@@ -5,7 +5,7 @@ import { type KubeconfigUser, renderKubeconfig } from './kubeconfig.ts';
 import { RequestCounts } from './metrics.ts';
 import { grant, type PolicyRule, type Subject } from './objects.ts';
 
-// The resources that tests create. The namespace controller would use discovery, but a fixed list is faster.
+// The collections to empty when a namespace is deleted. A fixed list is faster than API discovery.
 const CONTENTS = [
   '/apis/coordination.k8s.io/v1/namespaces/{namespace}/leases',
   '/api/v1/namespaces/{namespace}/pods',
@@ -21,7 +21,7 @@ export interface ClusterConnection {
   /** The CA, with its private key. It signs the serving certificate and the client certificates. */
   readonly authority: KeyPair;
   readonly adminToken: string;
-  /** Undefined on the embedded API server. */
+  /** The admin's client certificate. Undefined on the embedded API server. */
   readonly adminCertificate?: KeyPair;
   /** Path of an admin kubeconfig that uses a client certificate. */
   readonly kubeconfigPath: string;
@@ -42,7 +42,7 @@ export class ClusterAccess extends ApiClient {
     return this.connection.url;
   }
 
-  /** The certificate authority of the server, PEM. */
+  /** The CA certificate of the API server, in PEM format. */
   get ca(): string {
     return this.connection.authority.certificate;
   }
@@ -75,7 +75,7 @@ export class ClusterAccess extends ApiClient {
 
   /**
    * Counts the requests that the server has handled since it started. The server counts a request shortly after the
-   * response, and a watch when the watch ends, so poll for the number you expect.
+   * response, and a watch only when it ends. Callers should therefore poll until they see the expected number.
    */
   async countRequests(): Promise<RequestCounts> {
     return RequestCounts.parse(await this.metrics());
@@ -96,7 +96,7 @@ export class ClusterAccess extends ApiClient {
     const path = `/api/v1/namespaces/${name}`;
     await this.expect('DELETE', path);
     for (const collection of CONTENTS) {
-      // No kubelet runs either, so Pods are only removed if the grace period is 0.
+      // No kubelet runs here to confirm that a Pod has stopped, so Pods are only removed if the grace period is 0.
       const target = `${collection.replace('{namespace}', name)}?gracePeriodSeconds=0`;
       await this.#expectOneOf([200, 404], 'DELETE', target);
     }

@@ -100,7 +100,7 @@ const standaloneArguments: readonly string[] = [
 
 function withNode(network: ClusterNetwork, file: (name: string) => string): string[] {
   return [
-    // Safe, because the node has a private network namespace.
+    // Listening on all addresses is safe, because the node has a private network namespace.
     '--bind-address=0.0.0.0',
     `--advertise-address=${network.address}`,
     '--authorization-mode=Node,RBAC',

@@ -43,7 +43,10 @@ export async function findEtcd(): Promise<string> {
   });
 }
 
-/** Finds or builds the client-go elector. It is rebuilt when its source or its Go module changes. */
+/**
+ * Finds or builds the Go program that runs client-go's leader election. It is rebuilt when its source or its Go module
+ * changes.
+ */
 export async function findElector(): Promise<string> {
   const hash = createHash('sha256');
   for (const file of ['elector/main.go', 'go.mod', 'go.sum']) {
@@ -103,7 +106,7 @@ async function kubernetesVersion(): Promise<string> {
   return pinnedVersion(apiServerModule, 'k8s.io/kubernetes');
 }
 
-/** The version pinned in a go.mod, so that it is written down in one place. */
+/** Reads the version of a module from a go.mod file, so that the version is defined in only one place. */
 export async function pinnedVersion(directory: string, module: string): Promise<string> {
   const lines = (await readFile(join(directory, 'go.mod'), 'utf8')).split('\n');
   for (const line of lines) {

@@ -20,7 +20,7 @@ export interface KeyPair {
   readonly key: string;
 }
 
-// ECDSA: a P-256 key takes a millisecond, an RSA one up to half a second.
+// Use ECDSA, because generating a P-256 key takes a millisecond, and an RSA key up to half a second.
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 const lifetimeMilliseconds = 365 * 24 * 3600 * 1000;
 // A client whose clock is a little behind must not find the certificate "not yet valid".
@@ -28,7 +28,7 @@ const backdateMilliseconds = 3600 * 1000;
 
 export const LOOPBACK_NAMES = ['localhost', '127.0.0.1'] as const;
 
-/** One authority signs the serving certificate and the client certificates of a cluster. */
+/** Creates the CA that signs both the serving certificate and the client certificates of a cluster. */
 export async function createAuthority(): Promise<KeyPair> {
   const keys = await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
   const certificate = await X509CertificateGenerator.createSelfSigned({
@@ -60,7 +60,10 @@ export async function createServingCertificate(
   );
 }
 
-/** The API server reads the user from the common name and the groups from the organizations. */
+/**
+ * Creates a client certificate. The API server reads the user from its common name (CN) and the groups from its
+ * organizations (O).
+ */
 export async function createClientCertificate(
   authority: KeyPair,
   user: string,
@@ -70,7 +73,7 @@ export async function createClientCertificate(
   return issue(authority, subject, [new ExtendedKeyUsageExtension([ExtendedKeyUsage.clientAuth])]);
 }
 
-/** A private key to sign service-account tokens with: RSA, as on nearly every real cluster. */
+/** Creates the private key that signs service account tokens. It is an RSA key, as on nearly every real cluster. */
 export async function createTokenKey(): Promise<string> {
   const keys = await webcrypto.subtle.generateKey(
     {

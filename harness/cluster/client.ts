@@ -39,11 +39,14 @@ export class ApiRequestError extends Error {
   }
 }
 
-/** Only meant to end a test that hangs. It is long because many test files may share one server on a busy machine. */
+/**
+ * This timeout only ends a test that hangs. It is long because many test files may share one server on a busy machine.
+ */
 const defaultTimeoutMilliseconds = 60_000;
 
 /**
- * A plain client, independent of the one under test: no retries, no interpretation of the status.
+ * A plain HTTP client for the API server, independent of leasehold's own client. It does not retry or interpret status
+ * codes.
  */
 export class ApiClient {
   readonly #url: string;

@@ -20,7 +20,7 @@ export interface ElectorOptions {
 
 export interface ElectorEvent {
   readonly type: 'started-leading' | 'stopped-leading' | 'new-leader';
-  /** The elector's clock in milliseconds since 1970, to compare with `performance.timeOrigin`. */
+  /** The time of the event in Unix milliseconds, comparable with `performance.timeOrigin`. */
   readonly unixMilliseconds: number;
   readonly leader: string;
 }
@@ -70,7 +70,7 @@ export class Elector {
     stderr.setEncoding('utf8').on('data', (text: string) => {
       this.#log = (this.#log + text).slice(-10_000);
     });
-    // A command to an elector that has just exited is lost.
+    // Ignore the error from writing a command to a process that has just exited.
     stdin.on('error', () => undefined);
   }
 
@@ -110,7 +110,7 @@ export class Elector {
   }
 }
 
-/** @param line - a line of the elector's stdout */
+/** Parses a line that the client-go program has printed to stdout. */
 export function parseEvent(line: string): ElectorEvent {
   const event = JSON.parse(line) as {
     type: ElectorEvent['type'];

@@ -4,7 +4,7 @@ export class ClusterUnavailableError extends Error {
   override readonly name = 'ClusterUnavailableError';
 }
 
-/** A process of the cluster did not start, or died while it was being waited for. */
+/** A process of the cluster did not become ready in time, or exited during its startup. */
 export class ClusterProcessError extends Error {
   readonly code = 'CLUSTER_PROCESS';
   override readonly name = 'ClusterProcessError';

@@ -11,7 +11,7 @@ import { SupervisedProcess } from '../process/process.ts';
 const startTimeoutMilliseconds = 120_000;
 /** Size of the gRPC message prefix (compression flag and length). A prefix of zeros is an empty message. */
 const GRPC_PREFIX_BYTES = 5;
-/** A HealthCheckResponse of status SERVING, and its prefix. */
+/** The bytes of a gRPC HealthCheckResponse with status SERVING, including the message prefix. */
 const SERVING = Buffer.from([0, 0, 0, 0, 2, 8, 1]);
 
 interface GatewayResponse {

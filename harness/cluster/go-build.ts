@@ -24,8 +24,8 @@ export async function buildOnce(build: GoBuild): Promise<string> {
     return build.output;
   }
   await mkdir(dirname(build.output), { recursive: true });
-  // Build under a temporary name and rename. An interrupted build then leaves no broken program, and concurrent builds
-  // (two checkouts, two test runs) both end with a complete one.
+  // Build under a temporary name and then rename. An interrupted build then leaves no broken program, and concurrent
+  // builds do not corrupt each other's output.
   const unfinished = `${build.output}.${randomUUID()}`;
   process.stderr.write(`${build.announcement}\n`);
   try {

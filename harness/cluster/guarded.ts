@@ -23,7 +23,10 @@ const RULE = {
 /** The API server's response to a Lease request. */
 export type LeaseResponse = ApiResponse<Lease & { message?: string }>;
 
-/** A pod of the guarded namespace, as an attacker or a user of the library. */
+/**
+ * A Pod in the guarded namespace. Tests send requests with its token, to act as an attacker or as a user of the
+ * library.
+ */
 export interface Pod {
   readonly name: string;
   readonly uid: string;
@@ -72,7 +75,8 @@ export class Guarded implements AsyncDisposable {
     directories: readonly string[],
     labelled: 'namespace' | 'leases' = 'namespace',
   ): Promise<Guarded> {
-    // Apply only the last variant of each object. Otherwise a test could run while the API server enforces an earlier one.
+    // If several directories define the same object, apply only the last definition. Otherwise a test could run while
+    // the API server still enforces an earlier one.
     const manifests = new Map(
       manifestsOf(...directories.map((name) => `deploy/${name}/*.yaml`)).map((manifest) => [
         `${COLLECTIONS[manifest.kind] ?? ''}/${manifest.metadata.name}`,
@@ -92,7 +96,11 @@ export class Guarded implements AsyncDisposable {
     return guarded;
   }
 
-  /** @param serviceAccount - the default one has only the Lease permissions of an application */
+  /**
+   * Creates a Pod with its own token.
+   *
+   * @param serviceAccount - the default account has only the Lease permissions of an application
+   */
   async pod(name: string, serviceAccount = 'app', namespace = this.namespace): Promise<Pod> {
     const { cluster } = this;
     const subject = { kind: 'ServiceAccount', name: serviceAccount, namespace } as const;
@@ -120,7 +128,7 @@ export class Guarded implements AsyncDisposable {
     await this.cluster.expect('PATCH', path, { metadata: { labels } });
   }
 
-  /** Creates a Lease, or changes one by a merge patch, as the administrator, who has every verb. */
+  /** Creates or patches a Lease as the administrator, who has all permissions, including the guard's custom verbs. */
   force(lease: object, name = ''): Promise<Lease> {
     const method = name === '' ? 'POST' : 'PATCH';
     return this.cluster.expect(method, leasePath(this.namespace, name), lease);

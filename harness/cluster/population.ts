@@ -33,7 +33,7 @@ function managedFields(fields: object, wall: number, apiVersion = LEASE_API_VERS
   ];
 }
 
-/** Fills a server with Pods, five sessions in each, and the two locks that each session holds. */
+/** Fills the API server's store with Pods, five sessions per Pod, and two held locks per session. */
 export function populate(store: Store): void {
   const put = (storage: string, object: object): void => {
     store.put(storage, object as Parameters<typeof store.put>[1]);

@@ -6,7 +6,10 @@ import { WebSocketServer, type WebSocket } from 'ws';
 
 const PATH = /^\/api\/v1\/namespaces\/([^/]+)\/pods\/([^/]+)\/portforward\?ports=(\d+)$/;
 const [DATA, ERROR] = [0, 1];
-/** Chunk sizes in bytes. Consecutive sizes differ, and some chunks end inside a header. */
+/**
+ * The sizes in bytes of the chunks into which data is split. They are irregular, so that some chunks end inside a
+ * WebSocket frame header.
+ */
 const PIECES = [1, 2, 5, 1, 300, 3, 1_000, 7];
 
 /**
@@ -16,7 +19,7 @@ const PIECES = [1, 2, 5, 1, 300, 3, 1_000, 7];
 export class PortForwarding {
   /** Maps a Pod's port, such as `orders-0:7118`, to a local port. Connections to other ports are refused. */
   readonly ports = new Map<string, number>();
-  /** The requests, with their credentials. */
+  /** The port-forward requests received so far, with their Authorization headers. */
   readonly requests: { readonly url: string; readonly authorization: string | undefined }[] = [];
   /** Returns the error response for a request, or undefined to forward the request. */
   refuse: (
@@ -35,7 +38,8 @@ export class PortForwarding {
       const rejection =
         this.refuse(request) ??
         (pod === '' ? { status: 400, message: url } : undefined) ??
-        // Like the API server, reject specific media types: an upgraded connection has none.
+        // Like the API server, reject any Accept header that names a media type, because an upgraded connection has
+        // none.
         (headers.accept === '*/*' ? undefined : { status: 406, message: 'Not Acceptable' });
       if (rejection) {
         respond(socket, rejection);
@@ -61,7 +65,8 @@ export class PortForwarding {
   #forward(client: WebSocket, name: string): void {
     const number = Buffer.alloc(2);
     number.writeUInt16LE(Number(name.split(':')[1]));
-    // An empty message has no channel, and clients must ignore it.
+    // Start with an empty message, to test that clients ignore it. It lacks the channel number that other messages
+    // start with.
     client.send(Buffer.alloc(0));
     send(client, DATA, number);
     send(client, ERROR, number);

@@ -59,7 +59,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   });
   cleanup.use(cluster);
   await cluster.apiServers[0].start();
-  // From here on, the cluster is responsible for the cleanup.
+  // Startup has succeeded, so cancel the deferred cleanup. `Cluster.stop()` does it later.
   cleanup.move();
   return cluster;
 }
@@ -173,6 +173,6 @@ async function writeState(
 
 function servingNames(network: ClusterNetwork | undefined): readonly [string, ...string[]] {
   if (network === undefined) return LOOPBACK_NAMES;
-  // The Service has the first address of --service-cluster-ip-range.
+  // 10.96.0.1 is the address of the `kubernetes` Service: the first one in --service-cluster-ip-range.
   return [...LOOPBACK_NAMES, network.address, '10.96.0.1', 'kubernetes.default.svc'];
 }

@@ -4,7 +4,7 @@ import { LARGE_VERSION } from './large-version.ts';
 import { ClusterAccess, type ClusterConnection } from './access.ts';
 import { startCluster } from './server.ts';
 
-/** Names a file with the connection data of the shared cluster. Child processes inherit it. */
+/** The environment variable with the path of the shared cluster's connection file. Child processes inherit it. */
 export const sharedClusterVariable = 'LEASEHOLD_TEST_CLUSTER';
 
 /**
@@ -14,15 +14,15 @@ export const sharedClusterVariable = 'LEASEHOLD_TEST_CLUSTER';
 export const isEmbedded = process.env.LEASEHOLD_TEST_SERVER === 'embedded';
 
 /**
- * The shared real cluster starts at a 19-digit resourceVersion. Small versions are covered by the shared embedded server,
- * which runs the same tests, and by the tests that start their own cluster. Other storage, such as kine, starts at 1.
+ * The first resourceVersion of the shared cluster. On etcd it has 19 digits, to test large versions. The embedded API
+ * server, other storage such as kine, and tests that start their own cluster cover small versions.
  */
 export const sharedInitialVersion =
   isEmbedded || process.env.LEASEHOLD_TEST_STORAGE !== undefined ? undefined : LARGE_VERSION;
 
 /**
- * For vitest's `globalSetup`: one cluster per test run. When the variable is set already (by
- * `npm run cluster`), that cluster is used and left alone.
+ * Starts one cluster for the whole test run, as vitest's `globalSetup`. If LEASEHOLD_TEST_CLUSTER is already set, as
+ * with `npm run cluster`, the tests use that cluster and do not stop it.
  */
 export default async function setup(): Promise<() => Promise<void>> {
   if (process.env[sharedClusterVariable] !== undefined) {

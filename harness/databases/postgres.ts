@@ -48,7 +48,9 @@ export async function startPostgres(address?: string): Promise<PeerServer> {
   return PeerServer.start(port, directory, command, args, isReady);
 }
 
-/** PostgreSQL refuses to run as root. */
+/**
+ * Wraps a command so that it runs as the user `postgres` if this process is root. PostgreSQL refuses to run as root.
+ */
 function asUser(args: readonly string[]): readonly string[] {
   return process.getuid?.() === 0
     ? ['setpriv', `--reuid=${USER}`, '--clear-groups', ...args]

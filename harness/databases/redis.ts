@@ -13,7 +13,7 @@ export async function startRedis(address?: string): Promise<PeerServer> {
   const port = await freePort();
   return PeerServer.start(port, directory, 'redis-server', [
     ...['--bind', '127.0.0.1', ...(address === undefined ? [] : [address])],
-    // In protected mode, Redis serves only loopback clients, whichever addresses it listens on.
+    // Disable protected mode, in which Redis would reject all clients that do not connect over loopback.
     ...['--protected-mode', 'no'],
     ...['--port', String(port), '--dir', directory],
     ...['--save', '', '--appendonly', 'no'],

@@ -14,7 +14,7 @@ interface ImageBuild {
 /** A tool that builds container images on this machine. */
 export interface Builder {
   readonly name: 'docker' | 'buildah' | 'podman';
-  /** The tool's output goes to stderr. */
+  /** Builds an image, and forwards the build tool's output to stderr. */
   build(build: ImageBuild): Promise<void>;
   /** Writes the image as `docker save` does. */
   save(tag: string, archive: string): Promise<void>;

@@ -22,7 +22,10 @@ export async function buildProjectImage(builder: Builder, tag: string): Promise<
   });
 }
 
-/** Builds an image with Python, Java and `/drivers/LANGUAGE/driver`. It needs the base of the project's image. */
+/**
+ * Builds an image with Python, Java and the test programs for the client libraries, at `/drivers/LANGUAGE/driver`. It
+ * uses the same Node.js base image as the project's image, so call `buildProjectImage` first.
+ */
 export async function buildClientsImage(builder: Builder, tag: string): Promise<void> {
   await using context = await mkdtempDisposable(join(tmpdir(), 'leasehold-clients-image-'));
   const directory = context.path;

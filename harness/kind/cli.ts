@@ -8,7 +8,10 @@ import { dockerBuilder } from '../image/builder.ts';
 import { buildProjectImage } from '../image/project.ts';
 import { STATE_DIRECTORY, deleteCluster, ensureCluster, loadImage, requireTools } from './kind.ts';
 
-/** Kubernetes always pulls the tag `latest` by default, and would ignore the loaded image. */
+/**
+ * The tag is not `latest`, because Kubernetes would then try to pull the image instead of using the one loaded into
+ * kind.
+ */
 const IMAGE = 'leasehold.test/leasehold:dev';
 
 const USAGE = `Usage: npm run kind -- [--delete]

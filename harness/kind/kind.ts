@@ -16,7 +16,10 @@ const INSTALL_GUIDES = {
   helm: 'https://helm.sh/docs/intro/install/',
 };
 
-/** Holds the cluster's own kubeconfig. Without `--kubeconfig`, kind would switch the user's current context. */
+/**
+ * The directory for the kind cluster's own kubeconfig. With the default kubeconfig, kind would switch the user's
+ * current context.
+ */
 export const STATE_DIRECTORY = join(cacheRoot(), 'kind');
 const KUBECONFIG = join(STATE_DIRECTORY, 'kubeconfig');
 const CLUSTER_FLAGS = ['--name', CLUSTER_NAME, '--kubeconfig', KUBECONFIG];
@@ -40,7 +43,7 @@ async function requireKind(): Promise<void> {
 /**
  * Checks all prerequisites, and returns the paths of the user's kubectl and Helm.
  *
- * @throws ClusterUnavailableError that names the first missing one in one line
+ * @throws ClusterUnavailableError that names the first missing prerequisite
  */
 export async function requireTools(): Promise<{ kubectl: string; helm: string }> {
   await requireKind();
@@ -63,7 +66,11 @@ export async function ensureCluster(): Promise<string> {
   return KUBECONFIG;
 }
 
-/** @param archive - as `docker save` writes it */
+/**
+ * Loads an image into the nodes of the kind cluster.
+ *
+ * @param archive - a file in the format of `docker save`
+ */
 export async function loadImage(archive: string): Promise<void> {
   await runWithOutput('kind', ['load', 'image-archive', archive, '--name', CLUSTER_NAME]);
 }

@@ -13,7 +13,7 @@ export interface NodeBinaries {
   readonly scheduler: string;
   readonly kubelet: string;
   readonly proxy: string;
-  /** The runc shim is in the same directory. */
+  /** The path of containerd. Its runc shim is in the same directory. */
   readonly containerd: string;
   readonly ctr: string;
   readonly kubectl: string;

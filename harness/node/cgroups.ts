@@ -39,7 +39,7 @@ export class Cgroups {
     return cgroups;
   }
 
-  /** All processes in the cgroups must have exited. */
+  /** Removes the cgroups. All processes in them must have exited. */
   async remove(): Promise<void> {
     for (const parent of this.#parents) await removeTree(join(parent, this.path));
   }
@@ -92,7 +92,7 @@ async function removeTree(directory: string): Promise<void> {
   await removeEmptied(directory);
 }
 
-/** Retries, because a cgroup stays busy for a moment after its last process has exited. */
+/** Removes a cgroup with retries, because it stays busy for a moment after its last process has exited. */
 async function removeEmptied(directory: string): Promise<void> {
   for (let attempt = 1; ; attempt += 1) {
     try {

@@ -46,7 +46,11 @@ export class Containerd {
     return containerd;
   }
 
-  /** @param archive - as `docker save` writes it */
+  /**
+   * Imports an image.
+   *
+   * @param archive - a file in the format of `docker save`
+   */
   async importImage(archive: string): Promise<void> {
     await this.#run('images', 'import', '--local', archive);
   }

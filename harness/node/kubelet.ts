@@ -35,7 +35,7 @@ export async function startKubelet(options: KubeletOptions): Promise<MachineProc
     writeFile(path('authority.crt'), controlPlane.authority.certificate),
     // Pods have no working DNS, because no test needs it.
     writeFile(path('resolv.conf'), 'nameserver 127.0.0.1\n'),
-    // JSON is YAML.
+    // The kubelet accepts JSON here, because JSON is valid YAML.
     writeFile(path('kubelet.yaml'), JSON.stringify(configurationOf(options, path))),
   ]);
   return machine.startInside({
@@ -76,7 +76,8 @@ function configurationOf(
     resolvConf: path('resolv.conf'),
     podLogsDir: path('logs'),
     volumePluginDir: path('plugins'),
-    // The disk belongs to the host, so its usage must not cause evictions.
+    // The node shares the host's disk. Set high thresholds, so that a nearly full disk does not evict Pods or delete
+    // images.
     imageGCHighThresholdPercent: 100,
     imageGCLowThresholdPercent: 99,
     evictionHard: {

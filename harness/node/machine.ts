@@ -17,8 +17,8 @@ const kernelSettings: Readonly<Record<string, string>> = {
   'kernel/keys/root_maxbytes': '25000000',
 };
 
-// PID 1 of the namespaces. It mounts private tmpfs file systems where a node writes outside of its own directory. It
-// ignores SIGCHLD, which `exec` preserves, so the kernel reaps the orphans that containers leave behind.
+// The script that runs as PID 1 of the node. It mounts a private tmpfs over each system directory that the node writes
+// to. It then ignores SIGCHLD, a setting that survives `exec`, so that the kernel reaps the orphans of containers.
 const initScript = `
 set -e
 hostname "$1"
@@ -89,7 +89,7 @@ export class Machine {
     return ['nsenter', `--net=/proc/${String(this.#init)}/ns/net`, '--'];
   }
 
-  /** Starts a program in the machine's network, as a process of the host. */
+  /** Starts a program in the node's network namespace, but in the host's other namespaces. */
   async startOutside({
     command,
     arguments: args,
@@ -103,7 +103,7 @@ export class Machine {
     });
   }
 
-  /** Starts a program as a process of the machine. */
+  /** Starts a program in all namespaces of the node. */
   async startInside({ command, arguments: args, logPath }: EnterOptions): Promise<MachineProcess> {
     const nsenter = await SupervisedProcess.start({
       command: 'nsenter',
@@ -117,7 +117,8 @@ export class Machine {
   /** Stops the machine and all processes in it. */
   async end(): Promise<void> {
     await this.#unshare.end();
-    // If its child was stopped and continued, nsenter may have stopped itself again and would never exit.
+    // Kill the `nsenter` processes explicitly. After its child was stopped and continued, `nsenter` may stay stopped
+    // and would never exit.
     await Promise.all(this.#inside.map((nsenter) => nsenter.end()));
   }
 
@@ -149,7 +150,10 @@ export class MachineProcess {
 
 const startTimeoutMilliseconds = 10_000;
 
-/** Finds the child that runs inside the machine. The other child is the watchdog of `SupervisedProcess`. */
+/**
+ * Finds the child of `pid` that runs in the node's PID namespace. The other child is the watchdog of
+ * `SupervisedProcess`.
+ */
 async function childWithin(pid: number): Promise<number> {
   const children = await readFile(`/proc/${String(pid)}/task/${String(pid)}/children`, 'utf8');
   const ownNamespace = await readlink('/proc/self/ns/pid');

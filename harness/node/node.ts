@@ -25,11 +25,15 @@ export interface NodeCluster {
   readonly cluster: Cluster;
   /** Contains all files of the node, including its logs. */
   readonly directory: string;
-  /** While the kubelet is frozen, containers keep running but their status is not reported. */
+  /** The kubelet process. While a test freezes it, containers keep running but their status is not reported. */
   readonly kubelet: MachineProcess;
   /** The directory of the container logs, including those of deleted Pods. */
   readonly podLogs: string;
-  /** @param archive - as `docker save` writes it */
+  /**
+   * Imports an image.
+   *
+   * @param archive - a file in the format of `docker save`
+   */
   importImage(archive: string): Promise<void>;
   /** Stops all processes and removes the node's files. */
   stop(): Promise<void>;

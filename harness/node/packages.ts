@@ -73,7 +73,7 @@ async function firstWith(
   return undefined;
 }
 
-/** Root in an unprivileged container lacks the permissions that a node needs. */
+/** Checks access to cgroups and kernel settings, which even root lacks in an unprivileged container. */
 async function checkMayMount(): Promise<void> {
   try {
     await access('/sys/fs/cgroup', constants.W_OK);

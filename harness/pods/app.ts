@@ -42,8 +42,8 @@ const leasehold = await connect({
     if (!('server' in more && FREQUENT.has(type))) log(type, more);
   },
 });
-// Listen only after connecting: the port is the readiness probe, and a rolling update must not stop old Pods before new
-// ones can lead. The response is the host name, which in a Pod is the Pod's name.
+// Listen only after connecting, because this port serves the readiness probe. A rolling update then does not stop old
+// Pods before new ones can lead. The response is the Pod's name.
 createServer((_, response) => response.end(hostname())).listen(8080);
 log('connected');
 
@@ -114,7 +114,7 @@ async function hold(): Promise<void> {
   const held = await leasehold.lock(process.env.LOCK ?? 'work').acquire();
   const { fence } = held;
   log('holds', { fence });
-  // Read the time first: a hold that is valid afterwards was also valid at that time.
+  // Read the time before `valid`: if the lock is valid afterwards, it was also valid at the logged time.
   const logTimer = setInterval(
     () => log('still', { at: Date.now(), fence, valid: held.valid }),
     1_000,
@@ -157,7 +157,9 @@ async function share(): Promise<void> {
   process.exit(0);
 }
 
-/** Polls like the programs in other languages, so that each of them wins some ticks. */
+/**
+ * Polls for the job's next run like the Python, Go and Java programs do, so that every language gets some of the runs.
+ */
 async function shareJob(ending: AbortSignal): Promise<void> {
   const job = leasehold.job('shared-job', { every: '2s', atMost: '30s' });
   while (!ending.aborted) {
@@ -177,7 +179,9 @@ async function orders(): Promise<void> {
   const ending = new AbortController();
   // The client closes itself on SIGTERM.
   process.once('SIGTERM', () => ending.abort());
-  /** The fencing token, start and end of each hold of the lock that all Pods compete for. */
+  /**
+   * One item per acquisition of the lock that all Pods compete for: the fencing token, the start time and the end time.
+   */
   let holds: [bigint, number, number][] = [];
   let counts = { requests: 0, failed: 0, slowestMs: 0 };
   /** The request time of each uncontended lock that has not been released yet. */
@@ -206,7 +210,8 @@ async function orders(): Promise<void> {
     counts = { requests: 0, failed: 0, slowestMs: 0 };
     holds = [];
   };
-  // The first acquisition opens the connection. This lock stays held, so the client emits an event if it is lost.
+  // This first acquisition opens the connection. The lock is never released, so that a `lost` event shows if a server
+  // failure affects held locks.
   await server.lock(`kept ${hostname()}`).acquire();
   log('locks');
   const logTimer = setInterval(logLocked, 1_000);
@@ -235,4 +240,4 @@ async function orders(): Promise<void> {
 const work = { lead, hold, turns, serve, load, share, orders }[process.argv[2] ?? ''];
 if (!work) throw new Error('the argument must be lead, hold, turns, serve, load, share or orders');
 await work();
-// The HTTP server keeps the process alive after the work ends, because the kubelet would restart the container.
+// The HTTP server keeps the process alive from here on. If the process exited, the kubelet would restart the container.

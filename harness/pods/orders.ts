@@ -19,9 +19,9 @@ export function serverPods(world: World): Promise<string[]> {
 }
 
 /**
- * Waits until the application has acquired every uncontended lock that it requested up to one second after this call.
- * Within that second it requests a lock from every partition, including any that has no server. So call this function
- * after the server has died.
+ * Returns the longest time that the test application waited for an uncontended lock. Call it after a lock server has
+ * died. It first waits until all locks requested within the next second are granted. Those requests cover every
+ * partition, including those of the dead server.
  *
  * @param from - Unix time in milliseconds; earlier waits are ignored
  * @returns the longest wait, in milliseconds

@@ -6,9 +6,9 @@ const maxWaitMilliseconds = 150_000;
 export interface Line {
   readonly pod: string;
   readonly text: string;
-  /** Unix time in milliseconds on the node's clock. 0 in lines of other programs. */
+  /** Unix time in milliseconds on the node's clock. 0 if the line is not from the test application. */
   readonly at: number;
-  /** Empty in lines of other programs. */
+  /** The name of the event. Empty if the line is not from the test application. */
   readonly event: string;
   readonly pid: number;
   readonly ppid: number;
@@ -27,7 +27,9 @@ export interface Line {
   readonly slowestMs?: number;
   /** Age of the oldest request for an uncontended lock that has not been released yet. */
   readonly waitingMs?: number;
-  /** The fencing token, start and end of each hold of the shared lock. */
+  /**
+   * One item per acquisition of the lock that all Pods compete for: the fencing token, the start time and the end time.
+   */
   readonly holds?: readonly (readonly [fence: string, from: number, until: number])[];
 }
 

@@ -1,4 +1,7 @@
-/** The steps of `npm run kind` that follow loading the image. They work on any cluster, so the suite tests them. */
+/**
+ * The steps that `npm run kind` performs after loading the image. They work on any cluster, so the end-to-end tests
+ * cover them.
+ */
 import { cp, mkdtempDisposable, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,7 +15,7 @@ interface Target {
   readonly helm: string;
   /** REPOSITORY:TAG of leasehold's image, which the nodes already have. */
   readonly image: string;
-  /** For both the operator and the example. It is also the name of the Helm release. */
+  /** The namespace of the operator and of the example. It is also the name of the Helm release. */
   readonly namespace: string;
 }
 
@@ -29,7 +32,7 @@ export async function deployExample(target: Target): Promise<void> {
     [
       ...['upgrade', '--install', namespace, chart, '--namespace', namespace, '--create-namespace'],
       ...imageFlags(image),
-      // An operator for all namespaces would race with those that the suite installs on the same cluster.
+      // Limit the operator to this namespace. Otherwise it would race with the operators that other tests install.
       ...['--set', `operator.namespaces={${namespace}},operator.leaderLabel=true`],
       ...['--set-string', `operator.podAnnotations.deployed-at=${deployedAt}`],
       ...['--wait', '--timeout', TIMEOUT],
@@ -73,7 +76,7 @@ function kustomization({ image, namespace }: Target, deployedAt: string): object
       metadata: { name: 'tickets' },
       spec: { template },
     },
-    // Helm has created the namespace.
+    // Remove the example's Namespace object, because Helm has already created the namespace.
     {
       apiVersion: 'v1',
       kind: 'Namespace',
@@ -90,10 +93,10 @@ function kustomization({ image, namespace }: Target, deployedAt: string): object
 }
 
 /**
- * Returns shell commands to try on the example. Each names the context, so it fails rather than reach another cluster
- * if the user skips the exports.
+ * Returns shell commands that the user can try on the example. Each command names the kubectl context, so it cannot
+ * reach another cluster if the user has not set KUBECONFIG.
  *
- * @param pluginDirectory - gets a script that starts the kubectl plugin of this checkout
+ * @param pluginDirectory - where to write a script that starts the kubectl plugin of this checkout
  */
 export async function suggestCommands(
   { kubeconfig, kubectl, namespace }: Target,

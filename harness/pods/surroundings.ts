@@ -16,7 +16,7 @@ export interface E2eEnvironment {
   readonly image: string;
   /** An image with Python. The nodes must have it or be able to pull it. */
   readonly python: string;
-  /** An image with the drivers of harness/clients. Only the local node has it. */
+  /** An image with the test programs for the Python, Go and Java clients. Only the local test node has it. */
   readonly clients?: string;
   /** Set only for the local node, whose kubelet and log files the tests can access directly. */
   readonly node?: {

@@ -212,7 +212,8 @@ export class World {
 
   /**
    * Waits until the sessions of a Pod are a few seconds old. The kubelet reports a container's exit time in whole
-   * seconds, so the operator cannot attribute a session from that same second to the exited container.
+   * seconds. If a session started in that same second, the operator cannot tell whether it belongs to the exited
+   * container.
    */
   async untilSessionsAreOld(pod: string): Promise<void> {
     const { metadata } = await this.pod(pod);
@@ -228,8 +229,8 @@ export class World {
   }
 
   /**
-   * Kills the whole container of a Pod once its sessions are old enough, and returns the time of the kill. PID 1
-   * ignores SIGKILL from inside the container, but exits when its children have been killed.
+   * Kills the whole container of a Pod, and returns the time of the kill. Calls `untilSessionsAreOld` first. PID 1
+   * ignores SIGKILL from inside the container, so this kills all other processes, which makes PID 1 exit.
    */
   async killContainer(pod: string): Promise<number> {
     await this.untilSessionsAreOld(pod);

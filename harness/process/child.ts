@@ -33,7 +33,7 @@ export class Child<Incoming, Outgoing extends object> {
   readonly died: Promise<ChildExit>;
   /** Resolves when the first message arrives, or when the process exits before that. */
   readonly ready: Promise<void>;
-  /** The program, or its supervisor. */
+  /** The spawned process: the program itself, or the supervisor that runs it. */
   readonly #child: ChildProcess;
   /** The PID of a supervised program, known once it is ready. Until then, signals go to the supervisor. */
   #supervisedPid: number | undefined;
@@ -126,14 +126,15 @@ export class Child<Incoming, Outgoing extends object> {
 }
 
 /**
- * A supervisor passes on only stdin, stdout and stderr, so stdin serves as the IPC channel. NODE_CHANNEL_FD is set only
- * for the program, because a supervisor that runs on Node.js would otherwise consume the messages itself.
+ * Builds the command line that runs the program under a supervisor. A supervisor passes on only stdin, stdout and
+ * stderr, so stdin serves as the IPC channel. NODE_CHANNEL_FD is hidden from the supervisor, which would otherwise
+ * consume the messages itself.
  */
 function supervised(supervisor: readonly string[], program: readonly string[]): string[] {
   return ['env', '-u', 'NODE_CHANNEL_FD', ...supervisor, 'env', 'NODE_CHANNEL_FD=0', ...program];
 }
 
-/** Kills a supervisor and its children. Resolves when it has exited and its announcement directories are removed. */
+/** Kills a supervisor and its children, and removes the directories in which the children registered their sessions. */
 export async function killTogether(
   supervisor: ChildProcess,
   started: readonly number[],
@@ -148,8 +149,8 @@ export async function killTogether(
 }
 
 /**
- * Returns the directory in which a process announces its sessions to its supervisor. It is on a tmpfs and outlives
- * both.
+ * Returns the directory in which a process registers its sessions for its supervisor. The directory is on a tmpfs, and
+ * remains if both processes are killed.
  */
 function announcementsOf(pid: number): string | undefined {
   try {

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { open, readFile } from 'node:fs/promises';
 import { ClusterProcessError } from '../cluster/errors.ts';
 
-// The shell execs the program, so the PID, the signals and the exit status are the program's own. Before that, it forks
-// a watchdog that reads from a pipe which only this Node.js process holds open. EOF without a line means that Node.js
-// has died, so the watchdog kills the program and removes its directory.
+// This script forks a watchdog and then execs the program, so the PID, the signals and the exit status are the
+// program's own. The watchdog reads from a pipe that only this Node.js process holds open. If the pipe closes before a
+// line arrives, Node.js has died, and the watchdog kills the program and removes its directory.
 const superviseScript = `
 directory=$1; shift
 (
@@ -21,9 +21,9 @@ exec "$@" 3<&-
 export interface ProcessOptions {
   readonly command: string;
   readonly arguments: readonly string[];
-  /** stdout and stderr are appended here; without it both go to pipes. */
+  /** The file to which stdout and stderr are appended. By default, both go to pipes. */
   readonly logPath?: string;
-  /** Removed by the watchdog when this Node process dies. */
+  /** A directory to remove if this Node.js process dies while the child is running. */
   readonly directory?: string;
 }
 
@@ -54,7 +54,7 @@ export class SupervisedProcess {
         ),
         {
           stdio: [log === undefined ? 'pipe' : 'ignore', output, output, 'pipe'],
-          // Use a separate session, so that Ctrl-C reaches only Node.js, which then stops the processes in order.
+          // Use a separate Unix session, so that Ctrl-C reaches only Node.js, which then stops the processes in order.
           detached: true,
         },
       );

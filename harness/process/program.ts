@@ -7,7 +7,10 @@ export const SOURCE = fileURLToPath(new URL('../../src/cli/main.ts', import.meta
 /** The CLI that tests run. `npm test` uses the build, which starts in half the time. */
 export const MAIN = process.env.LEASEHOLD_PROGRAM ?? SOURCE;
 const POLL_MS = 25;
-/** Shorter than the test timeout in `vitest.config.ts`. */
+/**
+ * The timeout of `eventually()`. It is shorter than the test timeout, so that the error can say what the test was
+ * waiting for.
+ */
 const MAX_WAIT_MS = 240_000;
 
 export interface Finished {
@@ -117,7 +120,9 @@ export class Program {
     return this.finished;
   }
 
-  /** Writes a line to a command that waits for one, and resolves when the program has ended. */
+  /**
+   * Writes a line to stdin, which lets a program that waits for input continue. Resolves when the program has ended.
+   */
   goOn(): Promise<Finished> {
     this.write('go on\n');
     return this.finished;
@@ -186,7 +191,8 @@ export async function eventually<T>(
 }
 
 /**
- * Also kills descendants, because an orphan keeps the pipes open. A lock server's child does so for most of its TTL.
+ * Kills a process and its descendants. An orphaned descendant would keep the output pipes open; the child of a lock
+ * server does so for most of its TTL.
  */
 function killTree(child: ChildProcess): void {
   const descendants = child.pid === undefined ? [] : descendantsOf(child.pid);

@@ -1,6 +1,6 @@
 import type { Random } from '../../src/util/clock.ts';
 
-/** Mulberry32: the same numbers for the same seed. */
+/** Returns a pseudo-random number generator (Mulberry32) that yields the same numbers for the same seed. */
 export function seeded(seed: number): Random {
   let state = seed >>> 0;
   return () => {
@@ -11,7 +11,7 @@ export function seeded(seed: number): Random {
   };
 }
 
-/** Derives a separate seed for each named random source of a run. */
+/** Combines a seed with a name, so that each named random generator gets its own sequence. */
 export function seedOf(text: string, seed: number): number {
   let hash = 2_166_136_261 ^ seed;
   for (const character of text)

@@ -2,7 +2,7 @@ import { seeded } from './random.ts';
 
 /** A deterministic random number generator: the same seed gives the same numbers. */
 export class SeededRandom {
-  /** From 0 (included) to 1 (excluded). */
+  /** Returns a number from 0 (inclusive) to 1 (exclusive). */
   readonly next: () => number;
 
   constructor(seed: number) {

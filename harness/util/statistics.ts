@@ -15,7 +15,10 @@ export function sum(values: readonly number[]): number {
   return values.reduce((total, value) => total + value, 0);
 }
 
-/** 1 when all have the same share, 1/n when one has everything: Jain, Chiu and Hawe (1984). */
+/**
+ * Returns Jain's fairness index (Jain, Chiu and Hawe, 1984). It is 1 if all n shares are equal, and 1/n if only one is
+ * nonzero.
+ */
 export function jainIndex(shares: readonly number[]): number {
   const squares = sum(shares.map((share) => share * share));
   return sum(shares) ** 2 / (shares.length * squares);

@@ -2,7 +2,7 @@ import { load } from 'js-yaml';
 
 /** A chart value and the description from its comment. */
 interface Explained {
-  /** Such as `image.tag`. */
+  /** The path of the value, such as `image.tag`. */
   readonly key: string;
   readonly description: string;
 }
@@ -72,7 +72,8 @@ function describe(schema: Schema | undefined, values: string): void {
  * description share a row.
  *
  * @param table - the table's name in the HTML comments that enclose it
- * @param chart - the chart's values; fields identical to those of `operator` are only listed below the table
+ * @param chart - the text of `values.yaml`. A key that is identical under `operator` there gets no row, and is only
+ *   named below the table.
  */
 export function withValues(readme: string, table: string, values: string, chart = '{}'): string {
   const beginning = `<!-- ${table}: written by npm run chart -->`;

@@ -18,8 +18,9 @@ interface Condition {
 }
 
 /**
- * Adapts `deploy/guard/locks.yaml` to API servers that support MutatingAdmissionPolicies. A label selector then limits
- * `leasehold-guard-settle`, which reads all sessions of the namespace, to the writes that need it.
+ * Adapts `deploy/guard/locks.yaml` to API servers that support MutatingAdmissionPolicies. The policy
+ * `leasehold-guard-settle` is expensive, because it reads all sessions of the namespace. In the adapted version, a
+ * mutating policy labels the writes that need this check, and only those are checked.
  */
 export function markedGuard(locks: string): string {
   const objects = loadAll(locks) as Policy[];
@@ -63,7 +64,7 @@ function marker({ spec }: Policy): object[] {
         matchConditions: [
           {
             name: 'mark-is-wrong',
-            // A Lease without labels is rejected anyway.
+            // Skip a Lease that has no labels at all, because the guard rejects it anyway.
             expression: `has(object.metadata.labels) && (${isMarked}) != (${conditions.map((one) => `(${one})`).join(' && ')})`,
           },
         ],

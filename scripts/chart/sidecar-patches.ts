@@ -1,7 +1,7 @@
 import { dump, load } from 'js-yaml';
 import { format } from 'prettier';
 
-/** The only patch of the sidecar that is written by hand. */
+/** The only kustomize patch for the sidecar that is written by hand. The others are generated from it. */
 export const SIDECAR_PATCH = 'deploy/sidecar/opt-in/container.yaml';
 const HOST_NETWORK_VARIABLES = ['LEASEHOLD_POD_IP', 'LEASEHOLD_HOST_IP'];
 
@@ -17,15 +17,15 @@ interface Patch {
 }
 
 /**
- * The other patches of the sidecar's components, by path. Kustomize cannot apply one patch at two paths, and a
- * component cannot read the files of another.
+ * Generates the other kustomize patches for the sidecar, keyed by file path. The copies are needed because kustomize
+ * cannot apply one patch at two paths in an object, and one component cannot read the files of another.
  *
  * @param source - the text of {@link SIDECAR_PATCH}
  */
 export async function sidecarPatches(source: string): Promise<Map<string, string>> {
   const [optIn] = (load(source) as Patch).spec.template.spec.initContainers;
-  // `deploy/sidecar` patches workloads that have not opted in. Their Pods may run as root, and their programs may use
-  // hostNetwork without the Pod's UID in their URL.
+  // `deploy/sidecar` also patches workloads that have not opted in, so it must tolerate more. Their Pods may run as
+  // root, and may use hostNetwork without sending the Pod's UID in sidecar URLs.
   const lenient = {
     ...optIn,
     env: optIn.env.filter(({ name }) => !HOST_NETWORK_VARIABLES.includes(name)),

@@ -46,7 +46,7 @@ ${[...rows.flatMap(({ bars }) => bars), cover, ...rows.flatMap(({ marks }) => ma
 }
 
 interface Row {
-  /** Elements that are revealed from left to right as the cover moves away. */
+  /** Elements that appear gradually from left to right, as a rectangle that covers them slides away. */
   readonly bars: readonly string[];
   /** Elements that appear all at once. */
   readonly marks: readonly string[];

@@ -17,7 +17,10 @@ const AFTERWARDS_MS = 2_300;
 const STEP_TIMEOUT_MS = 300_000;
 
 const SIGNALS = { killed: 'SIGKILL', frozen: 'SIGSTOP', woken: 'SIGCONT' } as const;
-/** Use the build, as in production. Run from source, the supervisor would load many modules when the worker dies. */
+/**
+ * The built CLI, as in production. From the sources, the supervisor would react more slowly, because it loads many
+ * modules when the worker dies.
+ */
 const LEASEHOLD = new URL('../../dist/cli/main.js', import.meta.url).pathname;
 
 /** Runs three workers on an embedded API server, kills one, freezes one, and records the events. */
@@ -127,7 +130,7 @@ class Database implements AsyncDisposable {
     if (operation === 'holds') this.#record(worker, 'holds');
     if (isLate) {
       this.#record(worker, 'refused');
-      // The worker exits now, and its PID may be reused by another program.
+      // Forget the worker, so that the cleanup does not kill its PID. The worker exits now, and the PID may be reused.
       this.#workers.delete(worker);
     }
     this.moments.emit(isLate ? 'refused' : operation);

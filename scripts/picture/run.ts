@@ -1,6 +1,6 @@
 /** What happened to the workers of a recorded run. */
 export interface Run {
-  /** In the order in which they requested the lock. */
+  /** The names of the workers, in the order in which they requested the lock. */
   readonly workers: readonly string[];
   /** Sorted by time. */
   readonly events: readonly RunEvent[];
@@ -26,7 +26,10 @@ interface WorkerHistory {
   /** When the worker was killed or stopped after a rejected write. Otherwise the end of the run. */
   readonly end: number;
   readonly isKilled: boolean;
-  /** `turn` is the hold's rank by fencing token. It is shown instead of the token, which is too long. */
+  /**
+   * The intervals in which the worker held the lock. `turn` numbers the grants from 1, and is shown instead of the long
+   * fencing token.
+   */
   readonly holds: readonly (Span & { readonly turn: number })[];
   readonly freezes: readonly Span[];
   readonly refusals: readonly number[];
@@ -62,7 +65,7 @@ interface Caption {
   readonly text: string;
 }
 
-/** A delay up to this long is described as immediate. */
+/** The captions say "at once" for a failover that takes at most this long. */
 const IMMEDIATE_MS = 100;
 
 /** Describes the run in short captions. Each is shown until the next one starts. */
@@ -75,7 +78,11 @@ export function captionsOf({ workers, events }: Run): Caption[] {
   return captions;
 }
 
-/** @param all - all workers for the first caption, and empty for later captions */
+/**
+ * Returns the caption for an event, or undefined if it has none.
+ *
+ * @param all - the names of all workers for the first caption, and empty for later captions
+ */
 function captionOf(
   event: RunEvent,
   later: readonly RunEvent[],

@@ -119,7 +119,7 @@ export class Describer {
     return declaration.type.getText().replace(/(\/\*.*?\*\/|\s)+/gs, ' ');
   }
 
-  /** The types of this project that a declaration names and that are not exported. */
+  /** Returns the project's own types that the declaration refers to, but that the package does not export. */
   #hiddenTypes(node: ts.Node): ts.Declaration[] {
     const found = new Set<ts.Declaration>();
     const visit = (child: ts.Node): void => {
@@ -166,7 +166,10 @@ function isHidden(member: ts.ClassElement | ts.TypeElement): boolean {
   );
 }
 
-/** Returns the members of a long union. They are explained on the page that the union's comment refers to. */
+/**
+ * Returns the members of a union type with more than ten members, and otherwise nothing. The reference does not
+ * describe them, because the union's comment links to a page that does.
+ */
 function catalogueOf(declaration: ts.Declaration): readonly ts.TypeNode[] {
   const type = ts.isTypeAliasDeclaration(declaration) ? declaration.type : undefined;
   return type && ts.isUnionTypeNode(type) && type.types.length > 10 ? type.types : [];

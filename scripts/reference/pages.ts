@@ -78,7 +78,7 @@ export async function referencePages(root: string): Promise<Map<string, string>>
 function programOf(root: string): ts.Program {
   const config = ts.getParsedCommandLineOfConfigFile(join(root, 'tsconfig.json'), undefined, {
     ...ts.sys,
-    // Only the pages' modules are needed.
+    // Do not scan for source files: only the entry points in `PAGES` and their imports are needed.
     readDirectory: () => [],
     onUnRecoverableConfigFileDiagnostic: ({ messageText }) => {
       throw new Error(ts.flattenDiagnosticMessageText(messageText, '\n'));

@@ -7,7 +7,7 @@ const ROOT = join(import.meta.dirname, '../..');
 /** The inputs of the build. */
 const SOURCES = ['src/**', 'scripts/{build,page}.ts', 'package-lock.json'];
 
-/** The last build of this checkout. */
+/** The output directory of the build. */
 export const DIST = join(ROOT, 'dist');
 
 /** Builds the package, unless nothing has changed since the last build. */

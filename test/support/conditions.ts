@@ -9,24 +9,25 @@ interface Registrar {
   readonly describe: (title: string, body: () => void) => void;
 }
 
-/** Something that has to be installed or granted. */
+/** A prerequisite of a test, such as an installed program or a permission. */
 export interface Requirement {
-  /** Completes the phrase "needs ...". */
+  /** Names the prerequisite in the message of a skipped test, after the word "needs". */
   readonly description: string;
   readonly isMet: boolean;
 }
 
 /**
- * Registers a test only if it applies to this server, platform or language. Otherwise it is in no report.
- * Vitest rejects a file without tests: if no test of a file applies, exclude the file in `vitest.config.ts`.
+ * Registers a test only if it applies to this server, platform or language. Otherwise the test does not appear in
+ * reports, not even as skipped. Vitest rejects a file without tests: if no test of a file applies, exclude the file in
+ * `vitest.config.ts`.
  */
 export function onlyIf(applies: boolean): Registrar {
   return applies ? { test, describe } : { test: () => undefined, describe: () => undefined };
 }
 
 /**
- * Registers a test that needs more than Node. If something is missing, the test is skipped with a
- * message that names it, and fails under CI.
+ * Registers a test that has prerequisites besides Node.js. If one is missing, the test is skipped with a message that
+ * names the prerequisite. In CI, the test fails instead.
  */
 export function needs(...requirements: readonly Requirement[]): Registrar {
   const missing = requirements.filter(({ isMet }) => !isMet).map(({ description }) => description);
@@ -44,7 +45,11 @@ export function needs(...requirements: readonly Requirement[]): Registrar {
   return { test: registerPlaceholder, describe: registerPlaceholder };
 }
 
-/** @param file - a name in the PATH, or an absolute path */
+/**
+ * Returns the requirement that a program or directory is installed.
+ *
+ * @param file - a name in the PATH, or an absolute path
+ */
 export function installed(file: string, debianPackage = file): Requirement {
   const directories = (process.env.PATH ?? '').split(delimiter);
   return {
@@ -53,7 +58,7 @@ export function installed(file: string, debianPackage = file): Requirement {
   };
 }
 
-/** For `Program.spawnInTerminal`. The `script` of macOS has other options. */
+/** `Program.spawnInTerminal` needs the `script` program of Linux. The macOS version takes different options. */
 export const TERMINAL: Requirement = {
   description: 'script of util-linux (apt-get install bsdutils)',
   isMet: process.platform === 'linux' && installed('script').isMet,

@@ -10,10 +10,13 @@ import { LONG_TERM, LONG_TTL } from '../../harness/util/durations.ts';
 import { leasePath, readLease } from '../../harness/cluster/helpers.ts';
 import { Program, type Finished } from '../../harness/process/program.ts';
 
-/** The commands that run with an application's permissions. The others inspect and repair, and run as the admin. */
+/** The CLI commands that tests run with the RBAC permissions of an application. All other commands run as the admin. */
 const APPLICATION_COMMANDS = new Set(['elect', 'exec', 'run', 'sidecar']);
 
-/** Replace the default durations of a command, unless the test sets one of these flags. */
+/**
+ * Flags that give each command long timeouts, so that nothing expires on a busy machine. They are omitted if the test
+ * passes one of them itself.
+ */
 const LONG_DURATIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   exec: { '--ttl': LONG_TTL },
   sidecar: { '--ttl': LONG_TTL },
@@ -41,7 +44,7 @@ async function createFixture() {
     const user = APPLICATION_COMMANDS.has(command) ? application : environment;
     const durations = Object.entries(LONG_DURATIONS[command] ?? {});
     const defaults = durations.some(([flag]) => rest.includes(flag)) ? [] : durations.flat();
-    // Insert the options first, because everything after `--` belongs to the wrapped command.
+    // Put these options before the test's arguments, because everything after `--` belongs to the wrapped command.
     return Program.start([command, '-n', namespace, ...defaults, ...rest], user);
   };
   const run = (...args: readonly string[]): Promise<Finished> => start(...args).finished;
@@ -115,7 +118,7 @@ async function createFixture() {
       return Object.keys(annotations).filter((key) => key.startsWith('queue.')).length;
     },
 
-    /** The reasons of the Events about a Lease. */
+    /** Returns the `reason` field of each Kubernetes Event about this Lease. */
     async eventsAbout(name: string): Promise<string[]> {
       const { items } = await cluster.expect<{
         items: { involvedObject: { name: string; kind: string }; reason: string }[];
@@ -138,7 +141,7 @@ export function useFixture(): () => Fixture {
   return fixtureFrom(beforeEach);
 }
 
-/** One fixture for all tests of a file, which share what its `beforeAll` sets up. */
+/** Creates one fixture for all tests of a file, so that they can share the objects that `beforeAll` creates. */
 export function useSharedFixture(): () => Fixture {
   return fixtureFrom(beforeAll);
 }

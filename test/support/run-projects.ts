@@ -13,8 +13,8 @@ interface Report {
 }
 
 /**
- * Runs Vitest projects against the built commands, which start in half the time of their sources. Passes on the
- * arguments of this process, prints a one-line summary and returns the exit code.
+ * Runs Vitest projects with the arguments of this process, prints a one-line summary and returns the exit code. The
+ * tests use the built CLI, because it starts twice as fast as the TypeScript sources.
  */
 export async function runProjects(projects: readonly string[]): Promise<number> {
   await buildIfChanged();

@@ -5,7 +5,7 @@ import { FAILS, outcomeOf, on, sleep } from './world/helpers.ts';
 import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
-/** Work that takes `winding` milliseconds to stop after its signal aborts. */
+/** Returns a callback that keeps running for `stopDelayMs` after its signal aborts, and then returns the time. */
 function slowToStop(world: World, winding: number) {
   return async ({ signal }: { signal: AbortSignal }): Promise<number> => {
     await firstAbort(signal);
@@ -28,7 +28,7 @@ const WORKS: Record<string, Run> = {
     process.schedules.job(`job-${process.name}`, { every: '1m', atMost: '30s' }).run(work),
 };
 
-describe('closing a client', () => {
+describe('close() of a client', () => {
   it('finishes with few requests even if the API server fails all writes', async () => {
     const { world, time, a } = await locked();
     world.injectEach(({ verb }) => verb !== 'get' && verb !== 'watch', FAILS);
@@ -56,7 +56,7 @@ describe('closing a client', () => {
     expect(await waiting).toBe('CLOSED');
   });
 
-  it('aborts the work of run(), and releases its lock only after the work has ended', async () => {
+  it('aborts the callback of run(), and releases the lock only after the callback has returned', async () => {
     const { world, time, a, b } = new World();
     const working = a.lock('x').run(slowToStop(world, 3_000));
     await time.advance(100);
@@ -70,7 +70,7 @@ describe('closing a client', () => {
     await time.settled(held.release());
   });
 
-  it('does not wait for the work that called close', async () => {
+  it('does not wait for the callback that called close()', async () => {
     const { world, time, a } = new World();
     const election = a.election('e');
     const working = a.lock('x').run(async ({ signal }) => {
@@ -82,7 +82,7 @@ describe('closing a client', () => {
     await world.closeAll(a);
   });
 
-  it('keeps the lock of the work that called close until that work has ended', async () => {
+  it('keeps the lock of the callback that called close() until that callback has returned', async () => {
     const { world, time, a, b } = new World();
     let endedAt = Number.POSITIVE_INFINITY;
     const working = a.lock('x').run(async () => {
@@ -97,11 +97,11 @@ describe('closing a client', () => {
   });
 
   it.each(Object.entries(WORKS))(
-    'does not deadlock when called from the work of %s',
+    'does not deadlock when called from the run() callback of %s',
     async (_, run) => {
       const { world, time, a, b } = new World();
       const begun = new Set<string>();
-      // Each work closes both clients, while the test closes them too.
+      // Each callback closes both clients, while the test closes them too.
       const works = [a, b].map((process) =>
         run(process, async () => {
           begun.add(process.name);
@@ -123,7 +123,7 @@ describe('closing a client', () => {
   );
 
   it.each(Object.entries(WORKS))(
-    'does not deadlock when called from an abort listener that the work of %s awaits',
+    'does not deadlock when called from an abort listener that the run() callback of %s awaits',
     async (_, run) => {
       const { time, a } = new World();
       const begun: AbortSignal[] = [];
@@ -140,7 +140,7 @@ describe('closing a client', () => {
   );
 
   it.each(['exclusive', 'shared'] as const)(
-    'never releases a lock (%s) while work that was granted it at the same moment is running',
+    'does not release a lock (%s) under a running callback, even if the grant coincides with close()',
     async (mode) => {
       for (let steps = 0; steps < 15; steps += 1) {
         const { world, time, a, b } = new World();
@@ -153,7 +153,7 @@ describe('closing a client', () => {
           running -= 1;
         });
         const ended = outcomeOf(working);
-        // The lock is handed over within the process, and the work begins a few microtasks later.
+        // The release hands the lock to run() in the same process. Its callback starts a few microtasks later.
         void before.release();
         for (let step = 0; step < steps; step += 1) await Promise.resolve();
         const closing = a.close();
@@ -165,7 +165,7 @@ describe('closing a client', () => {
     },
   );
 
-  it('from inside work does not wait for other work that has lost its lock and keeps running', async () => {
+  it('called from a callback does not wait for another callback that keeps running after it lost its lock', async () => {
     const { world, time, a } = new World();
     void a.lock('x').run(() => new Promise(() => undefined));
     const working = a.lock('y').run(() => sleep(world, 3_000).then(() => a.close()));
@@ -176,7 +176,7 @@ describe('closing a client', () => {
   });
 
   it.each(['several locks', 'a lock in which another is downgraded'])(
-    'does not deadlock after a lock is lost, when called from work under %s',
+    'does not deadlock after a lock is lost, when called from the run() callback of %s',
     async (kind) => {
       const { world, time, a } = new World();
       const closing = async (): Promise<void> => {
@@ -198,7 +198,7 @@ describe('closing a client', () => {
     },
   );
 
-  it('from inside work waits for other work that is closing another client', async () => {
+  it('called from a callback waits for another callback that is busy closing a second client', async () => {
     const { world, time, a, b } = new World();
     const last = b.lock('z').run(() => sleep(world, 3_000));
     await time.advance(100);
@@ -216,7 +216,7 @@ describe('closing a client', () => {
     await time.settled(Promise.all([last, other, a.close()]));
   });
 
-  it('from the work of another client waits until it is fully closed', async () => {
+  it('called from a callback of a different client resolves only after the locks are released', async () => {
     const { world, time, a, b } = new World();
     const working = a.lock('x').run(async () => {
       const other = b.lock('y').run(slowToStop(world, 3_000));
@@ -228,7 +228,7 @@ describe('closing a client', () => {
     await time.settled(working, 5_000);
   });
 
-  it('aborts lock work immediately, without waiting for the handover of shards', async () => {
+  it('aborts the callbacks of locks immediately, without waiting until the shards are handed over', async () => {
     const { world, time, a, b } = new World();
     for (const process of [a, b]) {
       const running = process.shards.shards('orders', { count: 4 }).run(async ({ signal }) => {
@@ -245,7 +245,7 @@ describe('closing a client', () => {
 });
 
 describe('stopping a leader', () => {
-  it('waits for the work even if the work closes the client as its first action', async () => {
+  it("waits for the leader's callback, even if the callback starts by calling close()", async () => {
     const { world, time, a, b } = new World();
     let endedAt = Number.POSITIVE_INFINITY;
     const running = a.election('e').run(async () => {
@@ -260,7 +260,7 @@ describe('stopping a leader', () => {
   });
 
   it.each(['by its signal', 'by closing the client'])(
-    '%s lets the work end before the next leader starts',
+    "%s lets the leader's callback finish before the next leader starts",
     async (how) => {
       const { world, time, a, b } = new World();
       const stop = new AbortController();

@@ -14,8 +14,8 @@ beforeEach(() => {
   return () => cluster[Symbol.asyncDispose]();
 });
 
-describe('/elections', () => {
-  test('has one leading id at a time, also within one sidecar, with growing fences', async () => {
+describe('the sidecar endpoint /elections', () => {
+  test('lets only one caller lead at a time, even within one sidecar, with increasing fencing tokens', async () => {
     const first = await a.request('POST /elections/x?id=1');
     expect(first).toMatchObject({ status: 200, heldFor: 10 });
     const second = a.send('POST /elections/x?id=2&wait=1m');
@@ -33,7 +33,7 @@ describe('/elections', () => {
     expect(await b.request('POST /elections/x?wait=0')).toMatchObject({ status: 200 });
   });
 
-  test('reports a lost term before another Pod leads', async () => {
+  test('reports the loss of leadership before another Pod becomes the leader', async () => {
     await a.request('POST /elections/x?id=a&hold=10m');
     const next = b.send('POST /elections/x?wait=1m');
     a.process.disconnect();
@@ -44,7 +44,7 @@ describe('/elections', () => {
     expect(await a.request('POST /elections/x?wait=20s')).toMatchObject({ status: 503 });
   });
 
-  test('keeps a leader that was asked to resign until its DELETE', async () => {
+  test('lets a leader that was asked to resign keep leading until it sends DELETE', async () => {
     await a.request('POST /elections/x?id=a');
     const next = b.send('POST /elections/x?wait=5m');
     const lease = cluster.handler.store.get('leases', 'default/x') as Lease;
@@ -68,7 +68,7 @@ describe('/elections', () => {
     expect(await cluster.settled(next)).toMatchObject({ status: 200 });
   });
 
-  test('replaces a dead leader, even if each campaign is shorter than the lease duration', async () => {
+  test('replaces a dead leader, even if each POST waits for less than the lease duration', async () => {
     await a.request('POST /elections/x');
     a.process.crash();
     const statuses = [];
@@ -77,21 +77,21 @@ describe('/elections', () => {
     expect(statuses).toEqual([423, 423, 423, 200]);
   });
 
-  test('makes /leader respond with 409 for the same election', async () => {
+  test('makes GET /leader respond with 409 while it is used for the same election', async () => {
     await a.request('POST /elections/x?id=a');
     expect(await a.request('GET /leader/x')).toMatchObject({ status: 409 });
   });
 });
 
-describe('/leader', () => {
-  test('reports leadership on the first request, and another leader without delay', async () => {
+describe('the sidecar endpoint /leader', () => {
+  test('elects the first Pod that sends a request, and reports that leader to other Pods without delay', async () => {
     expect(await a.request('GET /leader/x')).toEqual({ status: 200, name: 'a' });
     const from = b.now;
     expect(await b.request('GET /leader/x')).toEqual({ status: 503, name: 'a' });
     expect(b.now).toBe(from);
   });
 
-  test('waits for the takeover if the previous leader died long ago', async () => {
+  test('takes over from a leader that died long ago before it responds to the first request', async () => {
     await a.request('GET /leader/x');
     a.process.crash();
     await cluster.advance('1m');
@@ -123,7 +123,7 @@ describe('/leader', () => {
     },
   );
 
-  test('keeps a term that starts between two regular polls until the next poll', async () => {
+  test('keeps leadership that it wins between two polls of the application until the next poll', async () => {
     const other = cluster.process('other').leasehold.election('x');
     const term = await cluster.settled(other.acquire());
     expect(await a.request('GET /leader/x')).toMatchObject({ status: 503 });
@@ -135,7 +135,7 @@ describe('/leader', () => {
     expect(cluster.leader('x')).toBe(a.process.name);
   });
 
-  test('keeps the same leader while it polls every 20 s', async () => {
+  test('keeps the same leader as long as the application polls every 20 s', async () => {
     for (let round = 0; round < 6; round += 1) {
       expect(await a.request('GET /leader/x')).toMatchObject({ status: 200 });
       expect(await b.request('GET /leader/x')).toMatchObject({ status: 503 });
@@ -143,7 +143,7 @@ describe('/leader', () => {
     }
   });
 
-  test('stops reporting leadership early enough to tolerate a clock that is 20 % faster', async () => {
+  test('stops reporting leadership early enough to tolerate a clock drift of 20 %', async () => {
     await a.request('GET /leader/x');
     const renewedAt = a.now;
     a.process.disconnect();

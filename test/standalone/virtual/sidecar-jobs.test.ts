@@ -20,8 +20,8 @@ function lastRun(): LastRun | undefined {
   return parseSchedule(cluster.handler.store.get('leases', 'default/x') as Lease).last;
 }
 
-describe('a job tick', () => {
-  test('runs only once across sidecars and Node programs', async () => {
+describe('a tick of a job that is started through the sidecar', () => {
+  test('runs only once across sidecars and processes that use the library', async () => {
     const node = cluster.process('node').leasehold.job('x', { every: '1h', atMost: '1m' });
     const responses = await cluster.settled(
       Promise.all([a, a, b].map((pod, id) => pod.send(`${START}&id=${String(id)}`))),
@@ -37,7 +37,7 @@ describe('a job tick', () => {
     expect(await a.request(START)).toEqual({ status: 423, code: 'TIMEOUT' });
   });
 
-  test('survives a lost response: a retry with the same id gets the same run', async () => {
+  test('is not skipped if the response is lost: a retry with the same id gets the same run', async () => {
     const { fence } = await a.request(`${START}&id=a`);
     const tick = expect.stringMatching(/T\d\d:00:00\.000Z$/) as string;
     expect(await a.request(`${START}&id=a`)).toMatchObject({
@@ -48,7 +48,7 @@ describe('a job tick', () => {
     });
   });
 
-  test('does not run again after a crash', async () => {
+  test('does not run again after the Pod that ran it has crashed', async () => {
     await a.request(START);
     a.process.crash();
     await cluster.advance('2m');
@@ -76,8 +76,8 @@ describe('a job tick', () => {
   });
 });
 
-describe('a job run', () => {
-  test('lasts while it is renewed, until atMost', async () => {
+describe('a job run that is started through the sidecar', () => {
+  test('lasts as long as the application renews it, but no longer than atMost', async () => {
     await a.request(`${START}&id=a`);
     for (let second = 5; second < 60; second += 5) {
       await cluster.advance('5s');
@@ -89,7 +89,7 @@ describe('a job run', () => {
     expect(lastRun()?.outcome).toBe('timed-out');
   });
 
-  test('that is not renewed fails, and the next one starts only after a margin', async () => {
+  test('fails if it is not renewed, and the next run starts only after a safety delay', async () => {
     const start = 'POST /jobs/x?every=1s&atMost=1m';
     await a.request(`${start}&id=a&hold=8s`);
     await cluster.advance('9s');
@@ -100,7 +100,7 @@ describe('a job run', () => {
     expect(await b.request(start)).toMatchObject({ status: 200 });
   });
 
-  test('is never guaranteed beyond the start of the next run if its sidecar is partitioned', async () => {
+  test('is never reported as valid beyond the start of the next run, even if the sidecar cannot reach the API server', async () => {
     const start = 'POST /jobs/x?every=1s&atMost=1h';
     const { heldFor = 0 } = await a.request(`${start}&id=a&hold=10m`);
     const from = b.now;

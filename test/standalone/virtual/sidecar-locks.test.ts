@@ -14,9 +14,9 @@ beforeEach(() => {
 
 const ID = '9f86d081884c7d659a2feaa0c55ad015';
 
-describe('a DELETE', () => {
+describe('a DELETE request to the sidecar', () => {
   test.each(['/locks/x', '/elections/x', '/jobs/x'])(
-    'that overtakes its POST cancels it: %s',
+    'cancels a POST with the same id that arrives after it: %s',
     async (base) => {
       const options = base === '/jobs/x' ? '&every=1h&atMost=1m' : '';
       expect(await a.request(`DELETE ${base}/${ID}`)).toMatchObject({ status: 200 });
@@ -25,7 +25,7 @@ describe('a DELETE', () => {
     },
   );
 
-  test('of a waiting id also cancels a late retry of its POST', async () => {
+  test('that cancels a waiting POST also cancels a late retry of that POST', async () => {
     await b.request('POST /locks/x?id=b');
     const waiting = a.send(`POST /locks/x?id=${ID}`);
     await a.request(`DELETE /locks/x/${ID}`);
@@ -34,13 +34,13 @@ describe('a DELETE', () => {
     expect(await a.request(`POST /locks/x?id=${ID}`)).toMatchObject({ status: 410 });
   });
 
-  test('cancels a POST only for 30 s', async () => {
+  test('no longer cancels a POST with the same id that arrives 30 s later', async () => {
     await a.request(`DELETE /locks/x/${ID}`);
     await cluster.advance('30s');
     expect(await a.request(`POST /locks/x?id=${ID}`)).toMatchObject({ status: 200 });
   });
 
-  test('after a rejected POST does not cancel the next try with that id', async () => {
+  test('that follows a rejected POST does not cancel the next POST with the same id', async () => {
     await b.request('POST /locks/x?id=b');
     expect(await a.request(`POST /locks/x?id=${ID}&wait=0`)).toMatchObject({ status: 423 });
     await a.request(`DELETE /locks/x/${ID}`);
@@ -48,7 +48,7 @@ describe('a DELETE', () => {
     expect(await a.request(`POST /locks/x?id=${ID}&wait=0`)).toMatchObject({ status: 200 });
   });
 
-  test('before the POST of a fixed id does not cancel it', async () => {
+  test('does not cancel a later POST if their id is a fixed name instead of a random value', async () => {
     await a.request('DELETE /locks/x/nightly');
     expect(await a.request('POST /locks/x?id=nightly')).toMatchObject({ status: 200 });
   });
@@ -76,9 +76,9 @@ describe('a request id', () => {
   });
 });
 
-describe('a program that stops renewing', () => {
+describe('an application that stops renewing its lock at the sidecar', () => {
   test.each(['/locks/x', '/servers/orders/locks/x', '/elections/x'])(
-    'gets a safety margin to stop its work before the next holder starts: %s',
+    'gets extra time to stop its work before the next holder starts: %s',
     async (base) => {
       cluster.server('orders');
       expect(await a.request(`POST ${base}?id=a&hold=4s`)).toMatchObject({ heldFor: 4 });
@@ -89,7 +89,7 @@ describe('a program that stops renewing', () => {
     },
   );
 
-  test('also gets the safety margin when the sidecar shuts down', async () => {
+  test('gets extra time to stop its work even if the sidecar shuts down', async () => {
     const { heldFor = 0 } = await a.request('POST /locks/x?id=a');
     const from = a.now;
     void a.sidecar.close().then(() => a.process.leasehold.close());
@@ -97,7 +97,7 @@ describe('a program that stops renewing', () => {
     expect(a.now - from).toBeGreaterThanOrEqual(heldFor * 1_250);
   });
 
-  test('keeps the lock for its lockDelay, until it sends a DELETE', async () => {
+  test('keeps the lock until lockDelay has passed or the application sends DELETE', async () => {
     await a.request('POST /locks/x?id=a&hold=4s&lockDelay=1m');
     await cluster.advance('64s');
     expect(await a.request('PUT /locks/x/a')).toMatchObject({ status: 410 });
@@ -110,13 +110,13 @@ describe('a program that stops renewing', () => {
   });
 });
 
-describe.each(['', '/servers/orders'])('a lock at %s/locks', (prefix) => {
+describe.each(['', '/servers/orders'])('a lock at the sidecar endpoint %s/locks', (prefix) => {
   const lock = `${prefix}/locks/x`;
   beforeEach(() => {
     if (prefix) cluster.server('orders');
   });
 
-  test('is never guaranteed beyond atMost, and then expires', async () => {
+  test('is never reported as valid beyond atMost, and expires at that time', async () => {
     expect(await a.request(`POST ${lock}?id=a&atMost=3s`)).toMatchObject({ heldFor: 3 });
     await cluster.advance('2s');
     expect(await a.request(`PUT ${lock}/a`)).toMatchObject({ heldFor: 1 });
@@ -165,7 +165,7 @@ test.each([
   'wait=0&atLeast=2s&atMost=1s',
   'atMost=0',
   'lockDelay=1500ms',
-])('a request with %s is rejected', async (query) => {
+])('a lock request with the invalid options %s is rejected with 400', async (query) => {
   expect(await a.request(`POST /locks/x?${query}`)).toEqual({
     status: 400,
     code: 'INVALID_ARGUMENT',

@@ -14,7 +14,7 @@ interface SidecarResponse {
   readonly waited: number;
   readonly releaseRequested?: string | null;
   readonly code?: string;
-  /** Until when the response guarantees the lock. */
+  /** The time until which the caller may rely on the lock, according to this response. */
   readonly until: number;
 }
 
@@ -31,7 +31,7 @@ beforeEach(() => {
   return () => cluster[Symbol.asyncDispose]();
 });
 
-/** The clock that all simulated programs share. */
+/** Returns the virtual time, which is the same for all simulated processes. */
 function now(): number {
   return other.leasehold.clock.now();
 }
@@ -63,7 +63,7 @@ async function responseOf(
   }
 }
 
-describe('the heldFor guarantee of a sidecar response', () => {
+describe('the period for which a sidecar response guarantees the lock (heldFor)', () => {
   test('expires before another process gets the lock, if the sidecar freezes after responding', async () => {
     const { until } = await call('POST /locks/x?id=a&hold=10m');
     pod.pause();
@@ -87,7 +87,7 @@ describe('the heldFor guarantee of a sidecar response', () => {
     expect(until - now()).toBeLessThanOrEqual(heldFor * 1_000);
   });
 
-  test('never exceeds the remaining hold, and is kept even if a renewal requests a shorter hold', async () => {
+  test('never exceeds the requested hold duration, and is not shortened by a renewal that requests less', async () => {
     const { until, heldFor } = await call('POST /locks/x?id=a&hold=9s');
     expect(heldFor).toBe(9);
     await cluster.advance('1s');
@@ -98,8 +98,8 @@ describe('the heldFor guarantee of a sidecar response', () => {
   });
 });
 
-describe('a program that holds a lock through the sidecar', () => {
-  test('loses the lock when the hold ends without a renewal, although the sidecar is alive', async () => {
+describe('an application that holds a lock through the sidecar', () => {
+  test('loses the lock if it does not renew within the hold duration, although the sidecar is alive', async () => {
     await call('POST /locks/x?id=a&hold=20s');
     const next = other.leasehold.lock('x').acquire();
     await cluster.advance('19s');
@@ -116,7 +116,7 @@ describe('a program that holds a lock through the sidecar', () => {
     expect(await call('POST /locks/x?id=a')).toMatchObject({ status: 410, code: 'EXPIRED' });
   });
 
-  test('keeps the lock while it renews, reusing the last hold duration', async () => {
+  test('keeps the lock while it renews, and a renewal without a duration reuses the previous duration', async () => {
     const { fence } = await call('POST /locks/x?id=a&hold=1s');
     expect(await call('PUT /locks/x/a?hold=20s')).toMatchObject({ status: 200, fence });
     for (let turn = 0; turn < 10; turn += 1) {
@@ -126,8 +126,8 @@ describe('a program that holds a lock through the sidecar', () => {
   });
 });
 
-describe('a lost connection', () => {
-  test("keeps the program's place in the queue if it reconnects with the same id", async () => {
+describe('a lost connection between the application and the sidecar', () => {
+  test("keeps the application's place in the queue if it reconnects with the same id", async () => {
     const held = await other.leasehold.lock('x').acquire();
     const cut = new AbortController();
     const first = call('POST /locks/x?id=a', cut.signal);
@@ -142,13 +142,13 @@ describe('a lost connection', () => {
     await held.release();
     const { fence } = await cluster.settled(again);
     expect(fence).toBeDefined();
-    // A retry after a lost response gets the same hold.
+    // A retry after a lost response gets the same fencing token.
     expect(await call('POST /locks/x?id=a')).toMatchObject({ status: 200, fence });
     await call('DELETE /locks/x/a');
     expect((await cluster.settled(later)).valid).toBe(true);
   });
 
-  test('cancels the wait after a few seconds if the program does not reconnect', async () => {
+  test('cancels the wait after a few seconds if the application does not reconnect', async () => {
     const held = await other.leasehold.lock('x').acquire();
     const cut = new AbortController();
     const pending = call('POST /locks/x?id=a&wait=10m', cut.signal);
@@ -162,7 +162,7 @@ describe('a lost connection', () => {
     expect(await call('POST /locks/x?id=a')).toMatchObject({ status: 200 });
   });
 
-  test('releases a lock whose grant was never delivered to the program', async () => {
+  test('makes the sidecar release a lock whose grant it could not deliver to the application', async () => {
     const held = await other.leasehold.lock('x').acquire();
     const cut = new AbortController();
     const pending = call('POST /locks/x?id=a&hold=10m', cut.signal);
@@ -176,12 +176,12 @@ describe('a lost connection', () => {
   });
 });
 
-describe('a release', () => {
+describe('a release through the sidecar', () => {
   test('is harmless when it arrives late or twice', async () => {
     expect(await call('DELETE /locks/x/a')).toMatchObject({ status: 200 });
     await call('POST /locks/x?id=a');
     expect(await call('DELETE /locks/x/a')).toMatchObject({ status: 200 });
-    // The id cannot be reused, because a delayed DELETE could release the new hold.
+    // The id cannot be reused, because a delayed DELETE for that id would release the lock again.
     expect(await call('POST /locks/x?id=a')).toMatchObject({ status: 410 });
     const { fence } = await call('POST /locks/x?id=b');
     expect(await call('DELETE /locks/x/a')).toMatchObject({ status: 200 });
@@ -189,7 +189,7 @@ describe('a release', () => {
     expect(await call('DELETE /locks/y/b')).toMatchObject({ status: 409 });
   });
 
-  test('cancels a pending wait', async () => {
+  test('cancels a request with the same id that still waits for the lock', async () => {
     await call('POST /locks/x?id=a');
     const waiting = call('POST /locks/x?id=b');
     expect(await call('GET /locks/x/b')).toMatchObject({ status: 423 });
@@ -209,7 +209,7 @@ describe('a long poll on a held lock', () => {
     expect(await call('PUT /locks/x/a')).toMatchObject({ status: 410, code: 'LOST' });
   });
 
-  test('returns early only once for a release request', async () => {
+  test('returns early for a release request, but the next poll does not return early for the same request', async () => {
     await call('POST /locks/x?id=a&hold=10m');
     const longPoll = call('GET /locks/x/a?wait=10m');
     await cluster.settled(other.leasehold.lock('x').requestRelease({ reason: 'a deployment' }));
@@ -224,7 +224,7 @@ describe('a long poll on a held lock', () => {
 });
 
 describe('a sidecar that shuts down', () => {
-  test('keeps locks until their guarantees expire, and grants nothing new', async () => {
+  test('grants no new locks, and keeps held locks for as long as it has guaranteed them', async () => {
     await call('POST /locks/x?id=a&hold=10m');
     await call('POST /locks/y?id=b');
     const waiting = call('POST /locks/x?id=c');
@@ -244,7 +244,7 @@ describe('a sidecar that shuts down', () => {
   });
 });
 
-test('an id cannot be reused for another lock or mode', async () => {
+test('a request id cannot be reused for another lock or mode', async () => {
   await call('POST /locks/x?id=a&mode=read');
   expect(await call('POST /locks/x?id=b&mode=read')).toMatchObject({ status: 200 });
   expect(await call('POST /locks/x?id=a')).toMatchObject({ status: 409 });
@@ -270,7 +270,7 @@ test('a wait that times out during an API server outage gets 503, not 423', asyn
   expect(asked).toMatchObject({ status: 503, code: 'API_UNREACHABLE' });
 });
 
-test('the sidecar responds with 429 beyond 1,000 concurrent claims', async () => {
+test('the sidecar responds with 429 if 1,000 locks are already held or awaited through it', async () => {
   await Promise.all(
     Array.from({ length: 1_000 }, (_, n) => call(`POST /locks/x?mode=read&id=${String(n)}`)),
   );
@@ -282,7 +282,7 @@ test('the sidecar responds with 429 beyond 1,000 concurrent claims', async () =>
   expect(await call('POST /locks/x?mode=read')).toMatchObject({ status: 200 });
 });
 
-test('failed elections do not count towards the election limit', async () => {
+test("elections that failed to start do not count towards the sidecar's limit on elections", async () => {
   for (let n = 0; n < 100; n += 1) {
     await other.leasehold.lock(`x${String(n)}`).acquire();
     await call(`GET /leader/x${String(n)}`);
@@ -292,12 +292,12 @@ test('failed elections do not count towards the election limit', async () => {
 });
 
 test.each([1, 2, 3, 4, 5, 6, 7, 8])(
-  'no two programs are guaranteed the lock at once under random requests and faults: seed %i',
+  'no two applications are guaranteed the same lock at once under random requests and faults: seed %i',
   async (seed) => {
     const random = seeded(seed);
     const pods = [pod, cluster.process('second')];
     const sidecars = [sidecar, new Sidecar(pods[1]?.leasehold ?? pod.leasehold, () => undefined)];
-    /** Until when each id is guaranteed the lock. */
+    /** Maps each request id to the time until which the sidecar has guaranteed it the lock. */
     const relied = new Map<string, number>();
     const known = new Map<string, Sidecar>();
     let grants = 0;

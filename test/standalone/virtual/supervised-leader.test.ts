@@ -4,7 +4,7 @@ import { FAULTS, must, on } from './world/helpers.ts';
 import { SupervisedWorld } from './world/supervised.ts';
 
 describe('a supervised leader', () => {
-  it('announces its term until the term ends', async () => {
+  it('registers its term with the supervisor until the term ends', async () => {
     const { a, notebook, time } = new SupervisedWorld();
     const term = await time.settled(candidateOf(a).lead());
     expect([...notebook.terms.values()]).toMatchObject([
@@ -14,7 +14,7 @@ describe('a supervised leader', () => {
     expect(notebook.terms.size).toBe(0);
   });
 
-  it('does not announce a term that it did not win', async () => {
+  it('does not register a term with the supervisor if another candidate wins', async () => {
     const { world, time } = new SupervisedWorld();
     const b = candidate(world, 'b');
     const [first, second] = [candidateOf(world.a).lead(), b.lead()];
@@ -26,7 +26,7 @@ describe('a supervised leader', () => {
   });
 
   it.each([0, 1])(
-    'is replaced at once when it dies, with the watch cache %i changes behind',
+    "is replaced at once when it dies, even if the API server's watch cache is %i changes behind",
     async (lag) => {
       const { world, time } = new SupervisedWorld();
       const first = await time.settled(candidateOf(world.a).lead());
@@ -49,7 +49,7 @@ describe('a supervised leader', () => {
     expect(must(world.store.peek('controller')).spec?.holderIdentity).toBe('');
   });
 
-  it('is replaced at once when it dies, even if it announced a second CREATE that conflicted', async () => {
+  it('is replaced at once when it dies, even if it had retried its CREATE and the retry got a conflict', async () => {
     const { world, time } = new SupervisedWorld();
     let creates = 0;
     world.inject(({ process, verb }) => {
@@ -68,7 +68,7 @@ describe('a supervised leader', () => {
     expect(next.fence).toBeGreaterThan(first.fence);
   });
 
-  it('does not have a later term released when it dies, even one with the same identity', async () => {
+  it('that dies does not cause the release of a later term, even if that term has the same identity', async () => {
     const { world, time } = new SupervisedWorld();
     await time.settled(candidateOf(world.a).lead());
     const lease = must(world.store.peek('controller'));
@@ -82,7 +82,7 @@ describe('a supervised leader', () => {
   });
 
   it.each(FAULTS)(
-    'is replaced when it dies, even if a request of the supervisor has the fault %o',
+    'is replaced when it dies, even if a request of the supervisor suffers the fault %o',
     async (fault) => {
       for (const verb of ['get', 'replace'] as const) {
         const { world, time } = new SupervisedWorld();

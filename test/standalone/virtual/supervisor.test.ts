@@ -4,7 +4,7 @@ import { contended, locked } from './world/locked.ts';
 import { SupervisedWorld } from './world/supervised.ts';
 
 describe('a supervised process', () => {
-  it('announces its session and each attempt until they end', async () => {
+  it('registers its session and each lock acquisition with the supervisor until they end', async () => {
     const { a, notebook, time, held } = await locked({ world: new SupervisedWorld() });
     expect(notebook.read()).toMatchObject([{ ttl: 15, attempts: [{ lock: 'x' }] }]);
     await time.settled(held.release());
@@ -28,7 +28,7 @@ describe('a process that dies under a supervisor', () => {
     expect(sessionsIn(world)).toEqual([sessionOf(world, 'b').metadata.name]);
   });
 
-  it('has a lock handed over with one request, using its last copy of the record', async () => {
+  it('has its lock handed over in one request, based on the last copy of the Lease that the process saw', async () => {
     const { world, time } = await locked({ world: new SupervisedWorld() });
     await time.advance(1_500);
     const waiting = world.process('b').acquire('x');
@@ -65,7 +65,7 @@ describe('a process that dies under a supervisor', () => {
   });
 
   it.each([1, 2, 3])(
-    'has its lock reclaimed when the watch cache is %i changes behind',
+    "has its lock released even if the API server's watch cache is %i changes behind",
     async (lag) => {
       const { world, time, waiting } = await contended(50, { world: new SupervisedWorld() });
       world.cacheLag = lag;
@@ -100,21 +100,22 @@ describe('a process that dies under a supervisor', () => {
   });
 
   it.each(FAULTS)(
-    'is revoked even if a request of the supervisor has the fault %o',
+    'has its session revoked even if a request of the supervisor suffers the fault %o',
     async (fault) => {
       for (const verb of ['patch', 'get', 'replace'] as const) {
         const { world, time, waiting } = await contended(50, { world: new SupervisedWorld() });
         world.injectOnce(on('supervisor', verb), fault);
         await time.settled(world.die());
         await time.settled(waiting, 100);
-        // The session is deleted, unless the waiter settled first: then the attempt was not found, and it stays revoked.
+        // The supervisor normally deletes the session. If the waiter removed the dead holder first, the supervisor does
+        // not find the holder's entry, and leaves the session revoked instead.
         const left = sessionsIn(world).filter((name) => name.startsWith('a-'));
         for (const name of left) expect(world.store.peek(name)?.spec?.holderIdentity).toBe('');
       }
     },
   );
 
-  it('cannot be revived by a renewal that was in flight', async () => {
+  it('does not get its session back through a renewal that was in flight when it died', async () => {
     const { world, time } = await locked({ world: new SupervisedWorld() });
     world.injectOnce(on('a', 'replace'), { kind: 'slow', there: 2_000, back: 1 });
     await time.runUntil(
@@ -128,7 +129,7 @@ describe('a process that dies under a supervisor', () => {
     expect(world.store.names()).toEqual([]);
   });
 
-  it('has a lock from an in-flight CREATE found and removed by the second read', async () => {
+  it('has its lock released even if the CREATE of that lock was still in flight when it died', async () => {
     const { world, time, a } = new SupervisedWorld();
     await time.settled(a.acquire('y'));
     world.injectOnce(on('a', 'create', 'x'), { kind: 'slow', there: 30, back: 1 });
@@ -139,7 +140,7 @@ describe('a process that dies under a supervisor', () => {
   });
 
   it.each(['create', 'patch'] as const)(
-    'keeps a revoked session, so that a late %s request does not block the lock for a TTL',
+    'leaves a revoked session behind, so that its delayed %s request does not block the lock for a TTL',
     async (verb) => {
       const { world, time, a, b, c } = new SupervisedWorld();
       await time.settled(a.acquire('y'));
@@ -149,7 +150,7 @@ describe('a process that dies under a supervisor', () => {
       await time.runUntil(() => world.requests.some(on('a', verb, 'x')), 1_000, 'on its way');
       await time.settled(world.die());
       await time.advance(5_000);
-      // The late entry stays until a waiter removes it.
+      // The delayed request has added the dead process to the lock. That entry stays until a waiter removes it.
       expect([...world.holders('x'), ...world.queue('x')].some((id) => id.endsWith('-2'))).toBe(
         true,
       );

@@ -32,7 +32,7 @@ describe.each(kinds)('tryAcquire of %s', (_, tryAcquire) => {
     await time.settled(b.acquire('x'), 100);
   });
 
-  it('fails with API_UNREACHABLE even if there is no session yet', async () => {
+  it('fails with API_UNREACHABLE if the session cannot be created', async () => {
     const { world, time, a } = new World();
     world.inject(() => ({ kind: 'unsent' }));
     const trying = rejection(tryAcquire(a));
@@ -49,7 +49,7 @@ describe.each(kinds)('tryAcquire of %s', (_, tryAcquire) => {
     await time.settled(b.acquire('x'), TTL);
   });
 
-  it('returns undefined if the session expired before the response, and others can reclaim its entry', async () => {
+  it('returns undefined if the session expired before the response arrived, and another process can then take the lock', async () => {
     const { world, time, a, b } = new World();
     // Create the session first.
     await world.acquireAndRelease(a.acquire('y'));
@@ -58,8 +58,8 @@ describe.each(kinds)('tryAcquire of %s', (_, tryAcquire) => {
     await time.advance(15);
     await world.pauseFor(a, 2 * TTL);
     expect(await time.settled(trying, TTL)).toBeUndefined();
-    // Starting a new session revokes the lost one, which proves its death immediately. Deleting it would take one more
-    // TTL.
+    // This call starts a new session, which revokes the lost session. Other processes can trust a revocation
+    // immediately, whereas after a deletion they would have to wait for one more TTL.
     await time.settled(a.acquire('y'), TTL);
     await time.advance(TTL / 2);
     await time.settled(b.acquire('x'), 3_000);
@@ -67,7 +67,7 @@ describe.each(kinds)('tryAcquire of %s', (_, tryAcquire) => {
 });
 
 describe.each(kinds.slice(1))('tryAcquire of %s with existing holders', (_, tryAcquire) => {
-  it('fails with API_UNREACHABLE if there is capacity but the write fails', async () => {
+  it('fails with API_UNREACHABLE if another holder is allowed but the write fails', async () => {
     const { world, time, a, b } = new World();
     const other = await time.settled(tryAcquire(b));
     const stop = world.injectEach(on('a', 'replace', 'x'), FAILS);

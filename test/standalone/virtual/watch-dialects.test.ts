@@ -7,7 +7,7 @@ import { TestProcess } from '../../../src/testing/test-process.ts';
 import { LEASES, TestApiServer } from '../unit/api-server-fixture.ts';
 import { TTL, collected, rejection } from './world/helpers.ts';
 
-/** Something that one process holds and the next one waits for. */
+/** A held lock or a leadership, which another process waits for. */
 interface Held {
   release(): Promise<unknown>;
 }
@@ -54,7 +54,7 @@ function process(name: string): TestProcess {
   );
 }
 
-/** The virtual time, in milliseconds, until the promise resolves. */
+/** Returns how many milliseconds of virtual time pass until the promise resolves. */
 async function timeOf(promise: Promise<unknown>): Promise<number> {
   const from = served.time.now;
   await served.time.settled(promise, 120_000);
@@ -76,11 +76,14 @@ afterEach(() => {
 });
 
 interface Limits {
-  /** The upper bounds for a handover, a notification and the detection of a death, in milliseconds. */
+  /**
+   * Maximum delays in milliseconds: `release` for a handover, `news` for notifying an observer, and `death` for
+   * detecting a dead process.
+   */
   readonly release: number;
   readonly news: number;
   readonly death: number;
-  /** Requests per minute while 20 locks are held and one of them has a waiter. */
+  /** The maximum number of requests per minute while 20 locks are held and one of them has a waiter. */
   readonly quiet: number;
 }
 
@@ -90,11 +93,11 @@ describe.each<[WatchDialect, Limits]>([
   ['full', BY_WATCH],
   ['no-watch-list', BY_WATCH],
   ['no-watch-progress', BY_WATCH],
-  // The watch delivers nothing, so changes are found only by polling.
+  // A proxy buffers all watch events, so clients find changes only by polling.
   ['held-back', { release: 5_000, news: 5_000, death: 2 * TTL, quiet: 240 }],
-  // Passive observers cannot tell that their watch is stale, and poll once per minute.
+  // A proxy forwards only the initial watch events. Observers cannot detect that, and poll once per minute.
   ['begun', { release: 5_000, news: 60_000, death: 2 * TTL, quiet: 240 }],
-])('with watch behavior %s', (dialect, limits) => {
+])('on an API server whose watches behave as %s', (dialect, limits) => {
   let first: TestProcess;
   let next: TestProcess;
 
@@ -141,18 +144,18 @@ describe.each<[WatchDialect, Limits]>([
     void next.leasehold.once('x', options).run(() => taken.resolve(undefined));
     await served.time.advance(30_000);
     first.crash();
-    // A process that only polls starts its TTL countdown when the last renewal is two TTLs old.
+    // A process that polls instead of watching starts to wait for the TTL only when the last renewal is two TTLs old.
     expect(await timeOf(taken.promise)).toBeLessThanOrEqual(5 * TTL);
   });
 
-  it('idle locks cost only session renewals and occasional polls', async () => {
+  it('locks that stay held cause only session renewals and occasional polls', async () => {
     const names = Array.from({ length: 20 }, (_, index) => `quiet-${String(index)}`);
     await served.time.settled(
       Promise.all(names.map((name) => first.leasehold.lock(name).acquire())),
     );
     void next.leasehold.lock('quiet-0').acquire();
     await served.time.advance(60_000);
-    // Advance the API server's cache well past the resourceVersions of these Leases.
+    // Write other Leases, so that the resourceVersions of the locks drop out of the API server's watch cache.
     for (let count = 0; count < 200; count += 1) served.create(`other-${String(count)}`);
     first.reconnect();
     await served.time.advance(60_000);
@@ -219,7 +222,7 @@ describe.each<[WatchDialect, Limits]>([
     expect(await timeOf(waiting)).toBeLessThanOrEqual(limits.news);
   });
 
-  it('an outage is reported while it lasts, and not afterwards', async () => {
+  it('an API server outage is reported once, and not again after it has ended', async () => {
     void next.leasehold.latch('x', { count: 1 }).wait();
     next.disconnect();
     await served.time.advance(30_000);
@@ -251,7 +254,7 @@ describe.each<[WatchDialect, Limits]>([
     expect(await served.time.settled(changes, 120_000)).toHaveLength(2);
   });
 
-  it('a barrier lets all parties pass, and breaks after a death', async () => {
+  it('a barrier lets all parties pass, and fails with BROKEN when a waiting party dies', async () => {
     const arrive = ({ leasehold }: TestProcess): Promise<void> =>
       leasehold.barrier('x', { parties: 3 }).arrive();
     const third = process('third');

@@ -53,7 +53,7 @@ export async function withLeader(world?: World) {
   return { ...given, term: await given.time.settled(given.a.lead()) };
 }
 
-/** Sets up an election in which `a` leads and `b` has campaigned for `stoodFor` milliseconds. */
+/** Sets up an election in which `a` leads and `b` has campaigned for `campaignMs` milliseconds. */
 export async function contested(stoodFor: number) {
   const given = await withLeader();
   const waiting = given.b.lead();

@@ -13,7 +13,7 @@ export const FAILS: Fault = { kind: 'fail', status: 500, done: false };
 /** The API server's response to a missing permission. */
 export const FORBIDDEN = { kind: 'refuse', status: 403, reason: 'Forbidden' } as const;
 
-/** Transient faults that a write can meet. With each, the write is applied at most once. */
+/** Transient faults to inject into a write request. None of them makes the server apply the write more than once. */
 export const FAULTS: readonly Fault[] = [
   { kind: 'lose-answer', after: 30 },
   { kind: 'lose-request', after: 30 },
@@ -27,7 +27,7 @@ export const FAULTS: readonly Fault[] = [
   { kind: 'proxy', status: 404 },
 ];
 
-/** For the work of a simulated process: `delay` milliseconds of virtual time. */
+/** Resolves after `delay` milliseconds of virtual time. Use it inside the callbacks of a simulated process. */
 export function sleep(world: World, delay: number): Promise<void> {
   return new Promise((resolve) => world.time.schedule(delay, resolve));
 }
@@ -70,7 +70,7 @@ export function deleteSessions(world: World, { name }: VirtualProcess): void {
   }
 }
 
-/** Returns an array that is filled with `read(value)` for each value as it arrives. */
+/** Consumes `values` in the background. Returns an array to which `read(value)` is appended for each value. */
 export function collected<T, R>(values: AsyncIterable<T>, read: (value: T) => R): R[] {
   const seen: R[] = [];
   void (async () => {
@@ -79,7 +79,7 @@ export function collected<T, R>(values: AsyncIterable<T>, read: (value: T) => R)
   return seen;
 }
 
-/** `done`, or the code of the error with which the promise was rejected. */
+/** Resolves with `done` if the promise resolves, and with the error's code if it rejects. */
 export function outcomeOf(promise: Promise<unknown>): Promise<string> {
   return promise.then(
     () => 'done',

@@ -3,7 +3,7 @@ import type { OnceOptions } from '../../../../src/primitives/schedule/options.ts
 import type { ProcessOptions, VirtualProcess } from '../../sim/world/process.ts';
 import type { World } from './world.ts';
 
-/** The time until the first tick: virtual time starts 20 s before a full minute. */
+/** The time until the first tick of a job that runs every minute. Virtual time starts 20 s before a full minute. */
 export const UNTIL_FIRST_MS = 20_000;
 export const EVERY_MINUTE: OnceOptions = { every: '1m', atMost: '30s' };
 
@@ -35,7 +35,7 @@ export class JobRunners {
     return process;
   }
 
-  /** The job's work. Tests replace it. */
+  /** The callback that each run executes. Tests can replace it. */
   work: (by: string, run: ScheduledRun) => unknown = () => undefined;
 
   note(by: string, { tick, fence }: ScheduledRun): void {

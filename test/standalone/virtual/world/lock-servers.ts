@@ -8,9 +8,15 @@ import { World } from './world.ts';
 
 export const SERVICE = 'orders';
 export const LOCK = 'order-17';
-/** The name of the Lease in which the owner of the lock's partition stores state for its successor. */
+/**
+ * The name of the Lease for the partition that contains `LOCK`. The partition's owner stores state there for the next
+ * owner.
+ */
 export const PARTITION = `${SERVICE}.server.partition-${String(partitionOf(LOCK))}`;
-/** A server that shuts down hands over the lock's partition after this delay. */
+/**
+ * A server that shuts down hands its partitions over one by one. The partition that contains `LOCK` is due after this
+ * delay.
+ */
 export const TURN_MS = partitionOf(LOCK) * STAGGER_MS;
 const PARTITION_ANNOTATION = 'leasehold.dev/partition';
 
@@ -24,7 +30,7 @@ export function acquire(process: VirtualProcess, lock = LOCK): Promise<Held> {
   return process.server(SERVICE).lock(lock).acquire();
 }
 
-/** A world in which lock servers can be started, and can fail. */
+/** A simulated cluster in which tests can start lock servers and make them fail. */
 export class ServerWorld extends World {
   serve(name: string, options: ProcessOptions = {}, service = SERVICE): Server {
     const stop = new AbortController();
@@ -40,7 +46,9 @@ export class ServerWorld extends World {
     return server;
   }
 
-  /** Creates a client whose session TTL is longer than any validity period that the servers grant. */
+  /**
+   * Creates a client with a session TTL of 60 s, which is longer than any period for which a server guarantees a lock.
+   */
   client(name: string, options: ProcessOptions = {}): VirtualProcess {
     return this.process(name, { ttl: 60, ...options });
   }
@@ -67,7 +75,10 @@ export class ServerWorld extends World {
     this.revokeSessions(process);
   }
 
-  /** The state that the owner of the lock's partition stores for its successor. Setting it simulates a manual edit. */
+  /**
+   * The annotation in the `PARTITION` Lease that holds the state for the next owner. Setting it simulates a manual
+   * edit.
+   */
   get partitionState(): string {
     return must(this.store.peek(PARTITION)).metadata.annotations?.[PARTITION_ANNOTATION] ?? '';
   }
@@ -81,14 +92,14 @@ export class ServerWorld extends World {
     this.partitionState = this.partitionState.replace(/ clients=\S*/, '');
   }
 
-  /** Waits for the next grant. Fails if it comes while the previous hold is still valid, or never comes. */
+  /** Waits until `next` is granted. Fails if `held` is still valid at that moment, or if the grant never comes. */
   async untilNext(held: Held, next: Promise<Held>): Promise<void> {
     const isBoth = next.then(() => held.valid);
     expect(await this.time.settled(isBoth, 60_000)).toBe(false);
   }
 }
 
-/** A world with one running server. Its clients have the long TTL of {@link ServerWorld.client}. */
+/** A simulated cluster with one running lock server. Its clients have the long TTL of {@link ServerWorld.client}. */
 class ServedWorld extends ServerWorld {
   readonly first: Server;
 

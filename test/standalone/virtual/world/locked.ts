@@ -2,10 +2,10 @@ import type { AcquireOptions } from '../../../../src/primitives/lock/lock.ts';
 import type { HoldSpec } from '../../../../src/primitives/lock/context.ts';
 import { World } from './world.ts';
 
-/** The options with which the holder acquires the lock, and optionally an existing world to use. */
+/** The options with which the holder acquires the lock. `world` is an existing simulated cluster to use. */
 type LockedOptions<In> = AcquireOptions & { readonly ask?: HoldSpec; readonly world?: In };
 
-/** Sets up a world in which process `a` holds lock `x`. */
+/** Sets up a simulated cluster in which process `a` holds lock `x`. */
 export async function locked<In extends World>(given: LockedOptions<In> = {}) {
   const { world = new World() as In, ask, ...options } = given;
   const held = await world.time.settled(world.a.acquire('x', options, ask));

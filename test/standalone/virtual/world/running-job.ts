@@ -1,7 +1,7 @@
 import type { OnceOptions } from '../../../../src/primitives/schedule/options.ts';
 import { World } from './world.ts';
 
-/** Sets up a world in which only process `a` has run the job, for `duration` milliseconds. */
+/** Sets up a simulated cluster, starts a scheduled job in process `a`, and advances time by `duration` milliseconds. */
 export async function withRunningJob(duration: number, options?: OnceOptions) {
   const { world, time, crew } = new World();
   const a = crew.start('a', options);

@@ -30,7 +30,7 @@ export class SidecarPod {
     return this.process.leasehold.clock.now();
   }
 
-  /** Sends a request such as `PUT /locks/x/a`. Time does not move. */
+  /** Sends a request such as `PUT /locks/x/a` to the sidecar, without advancing virtual time. */
   async send(request: string, gone = new AbortController().signal): Promise<SidecarResponse> {
     const [method = '', url = ''] = request.split(' ');
     try {
@@ -43,7 +43,7 @@ export class SidecarPod {
     }
   }
 
-  /** Sends a request, and moves time until its response arrives. */
+  /** Sends a request to the sidecar, and advances virtual time until the response arrives. */
   request(request: string): Promise<SidecarResponse> {
     return this.#cluster.settled(this.send(request));
   }

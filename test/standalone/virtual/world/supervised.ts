@@ -5,7 +5,7 @@ import { AnnouncementLog } from '../../sim/life/supervisor.ts';
 import { SimulatedRequests } from '../../sim/world/requests.ts';
 import { World } from './world.ts';
 
-/** A world in which process `a` has a supervisor that cleans up after its death. */
+/** A simulated cluster in which process `a` has a supervisor, which releases the locks of `a` when `a` dies. */
 export class SupervisedWorld extends World {
   readonly notebook = new AnnouncementLog();
   readonly giveUp = new AbortController();
@@ -21,7 +21,7 @@ export class SupervisedWorld extends World {
     this.process('a', { announcer: this.notebook });
   }
 
-  /** Crashes `a`, and lets the supervisor release the locks that it has announced. */
+  /** Crashes `a`, and lets the supervisor release the locks that `a` had registered with it. */
   async die(): Promise<Reclaimed[]> {
     this.a.crash();
     const casContext = { api: this.#api, clock: this.#host };
@@ -29,7 +29,7 @@ export class SupervisedWorld extends World {
     return Promise.all(this.notebook.read().map((one) => reclaim(casContext, one, signal)));
   }
 
-  /** Crashes `a`, and lets the supervisor release the election terms that it has announced. */
+  /** Crashes `a`, and lets the supervisor release the election Leases that `a` had registered with it. */
   async dieLeading(): Promise<boolean[]> {
     this.a.crash();
     const casContext = { api: this.#api, clock: this.#host };

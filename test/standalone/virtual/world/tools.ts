@@ -26,7 +26,7 @@ export function peek(world: World, name: string): Lease {
   return structuredClone(must(world.store.peek(name)));
 }
 
-/** Reads the session of a process as an admin command does. Throws if it is not present. */
+/** Reads the session of a process in the same way as an admin command. Throws unless its state is `present`. */
 export async function present(
   world: World,
   casContext: CasContext,

@@ -36,7 +36,9 @@ export class World extends SimulatedWorld {
     return this.processes.find((process) => process.name === name) ?? this.process(name);
   }
 
-  /** Injects faults. The test fails if no request meets one, because it would then have tested nothing. */
+  /**
+   * Injects faults into requests. The test fails if no request gets a fault, because it would then have tested nothing.
+   */
   override inject(choose: (request: SentRequest) => Fault | undefined): () => void {
     let wasHit = false;
     onTestFinished(() => {
@@ -82,7 +84,7 @@ export class World extends SimulatedWorld {
     return { value, took: this.time.now - from };
   }
 
-  /** Releases the lock as soon as it is granted, which has to be within `limit` milliseconds. */
+  /** Waits up to `limit` milliseconds for a pending acquisition, and then releases the lock. */
   async acquireAndRelease(waiting: Promise<Held>, limit?: number): Promise<void> {
     const held = await this.time.settled(waiting, limit);
     await this.time.settled(held.release());
