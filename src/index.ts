@@ -1,4 +1,4 @@
-// `docs/reference.md` has the same order.
+// Keep the exports in the same order as in `docs/reference.md`.
 export { connect } from './client/connect.ts';
 export type { ConnectOptions } from './client/options.ts';
 export type { KubeConfigLike } from './kube/config/kubeconfig-like.ts';

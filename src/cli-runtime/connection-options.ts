@@ -9,7 +9,7 @@ import { printMessage, printApiWarning, writeError } from './stderr.ts';
 
 export interface ClusterFlags extends ClusterChoice, Overrides {}
 
-/** Options of every command that uses the library. */
+/** The flags of every CLI command that creates a leasehold client. */
 export interface ConnectionFlags extends ClusterFlags {
   readonly verbose?: true;
 }
@@ -23,7 +23,10 @@ export function addKubeconfigOptions(command: Command): Command {
     .option('--context <name>', 'context of the kubeconfig (default: its current one)');
 }
 
-/** Adds the equivalents of kubectl's global flags. The hidden ones are documented in `leasehold --help`. */
+/**
+ * Adds the equivalents of kubectl's global flags. Some are hidden from each command's help, and documented only in
+ * `leasehold --help`.
+ */
 export function addClusterOptions(command: Command): Command {
   command.option(
     '-n, --namespace <name>',
@@ -53,10 +56,11 @@ export function addConnectionOptions(command: Command): Command {
 }
 
 /**
- * Connects, and prints warnings to stderr. Imports the library lazily, because loading it is slow.
+ * Creates a client that prints its warnings to stderr. Imports the library lazily, because loading it is slow.
  *
- * @param how.isSupervised - whether a supervisor may hand over this process's locks as soon as the process dies. This
- *   must be false if the locks protect a child command, which keeps running until the watchdog kills it.
+ * @param how.isSupervised - whether `leasehold run` may release this process's locks as soon as the process dies. This
+ *   must be false if the locks protect a child command, because the child keeps running until the watchdog process
+ *   kills it.
  */
 export async function open(
   flags: ConnectionFlags,

@@ -4,7 +4,7 @@ import { withConnectionFlags } from './output/command-line.ts';
 import { SignalHandling } from './signal-receiver.ts';
 import { printMessage } from './stderr.ts';
 
-/** Prints why the command could not be started, and returns the exit code. */
+/** Prints why the child command could not be started, and returns the exit code. */
 export function notStarted(
   command: string,
   { code, message }: Pick<NodeJS.ErrnoException, 'code' | 'message'>,
@@ -16,7 +16,10 @@ export function notStarted(
   return isMissing ? EXIT.notFound : EXIT.notExecutable;
 }
 
-/** The reason why the library aborted a hold. The signal has no reason yet if the watchdog reacted first. */
+/**
+ * Returns the reason why a lock's or a term's signal was aborted, for a message. If the watchdog process noticed the
+ * expiry before the library did, the signal has no reason yet and a default text is used.
+ */
 export function reasonOf(signal: AbortSignal): string {
   const reason: unknown = signal.reason;
   if (isLeaseholdError(reason)) return reason.message.replace(/; stop .*$/, '');
@@ -35,7 +38,7 @@ export class Failure extends Error {
 /** Prints the error in one line and returns the exit code. */
 export function exitCodeOfError(error: unknown): number {
   const signal = SignalHandling.current?.received;
-  // The error is only a consequence of the signal that interrupted the program.
+  // A signal interrupted the program and caused this error, so report the signal instead.
   if (signal) return exitCodeOfSignal(signal);
   if (error instanceof Failure) {
     printMessage(error.message);
@@ -56,8 +59,8 @@ export function exitCodeOfError(error: unknown): number {
 }
 
 /**
- * Whether this is an error from `listen` of an HTTP server. Errors of the library's own connections do not match,
- * because the library wraps them.
+ * Whether an HTTP server failed to listen on its address. Errors of the client's own connections never match, because
+ * the library wraps them in a `LeaseholdError`.
  */
 function isAddressFailure(error: unknown): error is NodeJS.ErrnoException {
   const { syscall } = (error instanceof Error ? error : {}) as NodeJS.ErrnoException;

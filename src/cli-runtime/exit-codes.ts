@@ -3,8 +3,8 @@ import type { LeaseholdErrorCode } from '../util/errors.ts';
 import { wrapped } from './output/wrapped.ts';
 
 /**
- * leasehold's own exit codes, used when it does not forward the exit code of a child command. They follow sysexits.h
- * where possible, which leaves 79 unassigned.
+ * The exit codes that leasehold uses when it does not forward the exit code of a child command. They follow sysexits.h
+ * where possible. Codes from 79 on are not defined there.
  */
 export const EXIT = {
   /** `leasehold doctor` has found an error. */
@@ -82,7 +82,7 @@ const CHILD_COMMAND_CODES: readonly ExitCodeHelp[] = [
   ['128+n', 'signal n ended the command, or leasehold while it waited'],
 ];
 
-/** The section about exit codes in `--help` of commands that run another command. */
+/** Formats the exit code section of `--help`, for CLI commands that run a child command. */
 export function exitCodesHelp(own: readonly ExitCodeHelp[]): string {
   return section("the command's own, or", [...COMMON, ...CHILD_COMMAND_CODES, ...own]);
 }

@@ -19,8 +19,8 @@ export function withProgramName(text: string): string {
 export function isLocal(program: string, env: NodeJS.ProcessEnv): boolean {
   if (!program.includes(`${sep}node_modules${sep}`)) return false;
   const projectBin = join('node_modules', '.bin');
-  // Package managers add this directory to the PATH only for programs that they start. A container image may have it on
-  // the PATH permanently.
+  // Ignore `node_modules/.bin` on the PATH if a package manager started this program, because the user's shell does not
+  // have that entry. Otherwise the entry counts: a container image may set it permanently.
   const isRunByPackageManager = env.npm_config_user_agent !== undefined;
   return !(env.PATH ?? '')
     .split(delimiter)

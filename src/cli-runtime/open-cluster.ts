@@ -11,7 +11,10 @@ export async function openCluster(flags: ClusterFlags): Promise<Cluster> {
   return cluster;
 }
 
-/** Opens the cluster, and records its connection flags for all commands that this process suggests. */
+/**
+ * Opens the cluster, and records its connection flags. The commands that this process suggests to the user then include
+ * these flags.
+ */
 export async function openForCommands(flags: ClusterFlags): Promise<Cluster> {
   const cluster = await openQuietly(flags);
   setInvocation({ connection: connectionOf(cluster, flags) });
@@ -27,7 +30,7 @@ function connectionOf({ access, choice }: Cluster, { requestTimeout }: ClusterFl
   // In a Pod, no kubeconfig is used.
   if (context === undefined) return { ...choice, requestTimeout };
   const [file, ...others] = (process.env.KUBECONFIG ?? '').split(delimiter).filter(Boolean);
-  // `--kubeconfig` takes a single file, so a list in `KUBECONFIG` cannot be passed on.
+  // `--kubeconfig` takes a single file, so omit the flag if `KUBECONFIG` lists several files.
   const listed = file !== undefined && others.length === 0 ? resolve(file) : undefined;
   return {
     ...choice,

@@ -3,7 +3,10 @@ import { leaseApi } from '../kube/lease/lease-api.ts';
 
 const DEADLINE_MS = 3_000;
 
-/** Returns the owner Pod of the first session that has one. Needs no permission on Pods. */
+/**
+ * Returns the name of a Pod that owns one of these sessions. Reads only the `ownerReferences` of the session Leases, so
+ * it needs no permission on Pods.
+ */
 export async function podOf(
   { transport, namespace }: Pick<Cluster, 'transport' | 'namespace'>,
   sessions: readonly string[],

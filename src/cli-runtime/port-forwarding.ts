@@ -15,19 +15,25 @@ import { podOf } from './pod-of.ts';
 const HEAD_START_MS = 300;
 const PERMISSION = 'apiGroups [""], resources ["pods/portforward"], verbs ["get", "create"]';
 
-/** Forwards the server's port. Resolves with undefined if the server does not run in a Pod. */
+/** Opens a port-forward to a lock server. Resolves with undefined if that server does not run in a Pod. */
 type Forward = (signal: AbortSignal) => Promise<Duplex | undefined>;
 
 /**
- * Connects to lock servers directly, and falls back to port forwarding through the API server. There is no fallback
- * inside a Pod, where the user wants to see what applications can reach.
+ * Connects to lock servers directly, and falls back to port forwarding through the API server. Inside a Pod there is no
+ * fallback, because it would hide a network problem that also affects applications.
  */
 export function forwardingNetwork(cluster: Cluster): Network {
   const direct = tlsNetwork();
   if (process.env.KUBERNETES_SERVICE_HOST !== undefined) return direct;
-  /** Caches each server's Pod by the server's key, because its session may change. */
+  /**
+   * The Pod name of each server. Keyed by the hash of the server's certificate instead of by its session, because a
+   * server may start a new session.
+   */
   const pods = new Map<string, string>();
-  /** The first `FORBIDDEN` error. It is reused for all Pods, because later ones differ only in the Pod name. */
+  /**
+   * The first `FORBIDDEN` error of a port-forward. It is rethrown for all other Pods, whose errors would differ only in
+   * the Pod name.
+   */
   let forbiddenError: Error | undefined;
   const forwardTo =
     ({ address, key, session }: Endpoint): Forward =>
@@ -52,8 +58,8 @@ export function forwardingNetwork(cluster: Cluster): Network {
 }
 
 /**
- * A connection that is dialled directly and, if that fails or is slow, also through the API server. The first to open
- * is kept.
+ * A connection to a lock server. It dials directly first, and also dials through the API server if that fails or is
+ * slow. It uses whichever connection opens first.
  */
 class FallbackChannel implements Channel {
   readonly #endpoint: Endpoint;
@@ -62,7 +68,9 @@ class FallbackChannel implements Channel {
   readonly #directFailed = new AbortController();
   /** Aborts the forwarded connection. */
   readonly #forwarding = new AbortController();
-  /** The error of each route. `forwarded` is the empty string if port forwarding is not available. */
+  /**
+   * The errors of the direct and the forwarded connection. `forwarded` is empty if port forwarding is not available.
+   */
   readonly #errors: { direct?: string; forwarded?: string } = {};
   #open: Channel | undefined;
 

@@ -20,6 +20,6 @@ export function portOf(flag: string, text: string, min: 0 | 1 = 0): number {
 export function sidecarPort(flag: string | undefined, env: NodeJS.ProcessEnv): number {
   if (flag !== undefined) return portOf('--port', flag);
   const text = env.LEASEHOLD_SIDECAR_PORT ?? '';
-  // For a Service named leasehold-sidecar, the kubelet sets this variable to a URL.
+  // Ignore a URL. If a Service is named leasehold-sidecar, the kubelet sets this variable to `tcp://IP:PORT`.
   return text === '' || text.includes('://') ? 7117 : portOf('LEASEHOLD_SIDECAR_PORT', text);
 }

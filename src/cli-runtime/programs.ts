@@ -8,7 +8,10 @@ export const WATCHDOG = locate('../supervisor/watchdog/watchdog.ts', 'watchdog.j
 /** The directory of the dashboard's static files. When run from source, the CLI uses the files of the last build. */
 export const PAGE = locate('../../dist/cli/page', 'page');
 
-/** Resolves a path relative to this module, which is in `src` or bundled into `dist/cli`. */
+/**
+ * Resolves a path relative to this module. Uses `inSources` when running from `src`, and `inPackage` when running from
+ * the bundle in `dist/cli`.
+ */
 function locate(inSources: string, inPackage: string): string {
   const path = extname(import.meta.url) === '.ts' ? inSources : inPackage;
   return fileURLToPath(new URL(path, import.meta.url));

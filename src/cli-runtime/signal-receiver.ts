@@ -1,6 +1,6 @@
 import { exitCodeOfSignal } from './exit-codes.ts';
 
-/** Signals that are forwarded to the command. SIGTSTP and SIGCONT are handled separately. */
+/** Signals that leasehold forwards to its child command. SIGTSTP and SIGCONT are handled separately. */
 export const FORWARDED_SIGNALS = [
   'SIGINT',
   'SIGTERM',
@@ -24,18 +24,21 @@ const TERMINATING_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set([
 
 export interface SignalReceiver {
   forward(signal: Forwarded): void;
-  /** Handles SIGTSTP, which leasehold receives on Ctrl-Z if the command is not in the terminal's foreground. */
+  /**
+   * Handles SIGTSTP. On Ctrl-Z, leasehold receives this signal if its child command is not the terminal's foreground
+   * process.
+   */
   suspend(): void;
   resume(): void;
 }
 
 /**
- * Dispatches signals by phase. While leasehold waits for a lock, a signal cancels the wait. While the command runs,
- * signals are forwarded to it. While the lock is being released, only a second signal exits before the release is
- * complete.
+ * Handles the signals of a CLI process. While leasehold waits for a lock, a signal cancels the wait. While the child
+ * command runs, signals are forwarded to it. While leasehold releases the lock, the first signal lets the release
+ * finish, and a second signal exits immediately.
  */
 export class SignalHandling {
-  /** The instance of this process, if the running CLI command handles signals. */
+  /** The signal handler of this process. Undefined if the running CLI command has not created one. */
   static current: SignalHandling | undefined;
   readonly #waitController = new AbortController();
   readonly #exit: (signal: NodeJS.Signals) => void;
@@ -54,17 +57,17 @@ export class SignalHandling {
     process.on('SIGCONT', () => this.#receiver?.resume());
   }
 
-  /** Aborts on the first terminating signal that is not forwarded to the command. */
+  /** Aborts when a terminating signal, such as SIGINT, arrives while no child command runs. */
   get waiting(): AbortSignal {
     return this.#waitController.signal;
   }
 
-  /** The signal that cancelled the wait. */
+  /** The signal that cancelled the wait for a lock or for leadership, if any. */
   get received(): NodeJS.Signals | undefined {
     return this.#received;
   }
 
-  /** Whether SIGTERM was forwarded to the command. If so, the command must not be restarted. */
+  /** Whether SIGTERM was forwarded to the child command. If so, the child must not be restarted. */
   get isTerminating(): boolean {
     return this.#isTerminating;
   }
@@ -72,7 +75,7 @@ export class SignalHandling {
   /** Forwards all further signals to the receiver. Pass `undefined` to stop forwarding. */
   forwardTo(receiver: SignalReceiver | undefined): void {
     this.#receiver = receiver;
-    // Without a command, Ctrl-Z suspends the process as usual.
+    // Handle SIGTSTP only while a child command runs. At other times, Ctrl-Z suspends this process as usual.
     process.off('SIGTSTP', this.#suspend);
     if (receiver) process.on('SIGTSTP', this.#suspend);
   }

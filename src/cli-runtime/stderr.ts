@@ -2,7 +2,7 @@ import { write, writeSync } from 'node:fs';
 import { onceEach } from '../util/once-each.ts';
 import { withProgramName } from './invocation.ts';
 
-/** Text to write after the current write. */
+/** Text for stderr that is queued until the write in progress has completed. */
 let buffered = '';
 let isWriting = false;
 
@@ -22,7 +22,10 @@ export function writeError(text: string): void {
   if (!isWriting) writeBuffered();
 }
 
-/** Writes the buffered text. As the callback of `write`, it ignores errors, such as a closed stderr. */
+/**
+ * Writes the buffered text to stderr. It is also the callback of that write, and ignores write errors such as a closed
+ * stderr.
+ */
 function writeBuffered(): void {
   const text = buffered;
   buffered = '';
@@ -31,7 +34,7 @@ function writeBuffered(): void {
 }
 
 process.on('exit', () => {
-  // Node finishes the current write itself.
+  // Flush the buffer before the process exits. Node completes a write that is already in progress.
   try {
     writeSync(2, buffered);
   } catch {

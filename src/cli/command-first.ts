@@ -1,7 +1,9 @@
 import { Command } from 'commander';
 import { addClusterOptions } from '../cli-runtime/connection-options.ts';
 
-/** Moves connection flags that precede the command behind it, so that kubectl-style `-n billing ls` works. */
+/**
+ * Moves leading connection flags after the subcommand, so that `leasehold -n billing ls` works as it does in kubectl.
+ */
 export function commandFirst(words: readonly string[]): readonly string[] {
   const { options } = addClusterOptions(new Command());
   let at = 0;

@@ -5,8 +5,8 @@ import { commandFirst } from './command-first.ts';
 import { addClusterOptions, type ClusterFlags } from '../cli-runtime/connection-options.ts';
 
 /**
- * Directives of kubectl's plugin completion protocol: whether the shell falls back to file names if there are no
- * suggestions.
+ * The last line of the output in kubectl's completion protocol. `:0` lets the shell complete file names if there are no
+ * suggestions, and `:4` prevents that.
  */
 const FILES = ':0';
 const NO_FILES = ':4';
@@ -114,7 +114,7 @@ function parse(
       flags[open.attributeName()] = word;
       open = undefined;
     } else if (word.startsWith('-')) {
-      // `--flag=value`, or `-fvalue`.
+      // Split a flag that has its value attached: `--flag=value` or `-fvalue`.
       const [, flag = word, value] = /^(--[^=]+(?==)|-[^-](?=.))=?(.*)$/s.exec(word) ?? [];
       const option = options.find(({ short, long }) => flag === short || flag === long);
       if (option && value !== undefined) flags[option.attributeName()] = value;

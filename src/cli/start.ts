@@ -36,7 +36,7 @@ function createProgram(programName: string): Command {
       if (command.getOptionValue('output') !== 'yaml') return;
       const { useYaml } = await import('../cli-runtime/output/json.ts');
       await useYaml();
-      // Commands only check for `json`. The output functions convert to YAML.
+      // Commands treat `-o yaml` as `-o json`, and the output functions convert the JSON to YAML.
       command.setOptionValue('output', 'json');
     });
   for (const add of COMMANDS) add(program);

@@ -16,25 +16,28 @@ import type { Cluster, ClusterChoice, Overrides } from '../kube/cluster.ts';
 import { leasePath, withChecksum } from './lease-file.ts';
 
 /**
- * Environment variable with the directory in which a supervisor expects announcement files:
- * `<supervisor pid>:<directory>`.
+ * The environment variable by which `leasehold run` tells its child process where to write the file that lists the
+ * child's locks. The value is `<supervisor pid>:<directory>`.
  */
 export const SUPERVISOR_VARIABLE = 'LEASEHOLD_SUPERVISOR';
 
 /**
- * Size of the file header. Fixed-size slots follow it; each starts with one line of JSON, which is empty in a free
- * slot.
+ * The size of the file header. Fixed-size slots follow the header. Each slot starts with one line of JSON, or with an
+ * empty line if the slot is free.
  */
 export const HEADER_BYTES = 8_192;
 export const SLOT_BYTES = 1_024;
-/** Larger Leases are not cached on disk; the supervisor reads them from the API server instead. */
+/**
+ * The maximum size of a Lease that is cached on disk for the supervisor. The supervisor reads larger Leases from the
+ * API server.
+ */
 const MAX_LEASE_CHARACTERS = 65_536;
 
 /** The file header: identifies the process and its API server. */
 export interface AnnouncedProcess extends ClusterChoice, Overrides {
   readonly pid: number;
   readonly parent: number;
-  /** A process id is unique only within its namespace. Undefined if the system has no such namespaces. */
+  /** The Linux PID namespace in which `pid` is valid. Undefined on systems without PID namespaces. */
   readonly pidNamespace: string | undefined;
   readonly server: string;
   readonly namespace: string;
@@ -51,8 +54,8 @@ export type AnnouncedItem =
   | ({ readonly kind: 'term' } & AnnouncedTerm);
 
 /**
- * Creates the announcement file for `leasehold run`. Returns undefined if this process is not supervised or cannot
- * write the file.
+ * Creates the file in which this process lists its sessions, locks and terms for its supervisor, `leasehold run`.
+ * Returns undefined if there is no supervisor, or the file cannot be created.
  */
 export function announcementOf(env: NodeJS.ProcessEnv, cluster: Cluster): Announcement | undefined {
   const [, directory] = /^\d+:(.+)$/s.exec(env[SUPERVISOR_VARIABLE] ?? '') ?? [];
@@ -86,8 +89,8 @@ export function pidNamespace(): string | undefined {
 }
 
 /**
- * A file that lists everything the supervisor must release if this process dies. A write to the page cache takes
- * microseconds, never blocks, and survives the process.
+ * A file that lists everything that the supervisor (`leasehold run`) must release if this process dies. Writes are
+ * synchronous: they only go to the page cache, which takes microseconds and survives a crash of the process.
  */
 export class Announcement implements Announcer {
   readonly #path: string;
@@ -150,11 +153,14 @@ export class Announcement implements Announcer {
       this.#leases.add(slot);
       writeFileSync(leasePath(this.#path, slot), text, { mode: 0o600 });
     } catch {
-      // The disk is full: the supervisor reads the Lease from the API server.
+      // The disk is full. The supervisor will read the Lease from the API server instead.
     }
   }
 
-  /** Keeps the file for the supervisor if a session or a term could not be ended. */
+  /**
+   * Closes and deletes the file. If a session or a term could not be ended, the file is kept, so that the supervisor
+   * can end it.
+   */
   close(): void {
     this.#end(this.#sessions.size + this.#terms.size === 0);
   }
@@ -170,7 +176,10 @@ export class Announcement implements Announcer {
     }
   }
 
-  /** An item that does not fit into a slot is omitted; after a crash, it expires by TTL. */
+  /**
+   * Writes a session, attempt or term into a slot of the file. An item that is too large is omitted, so after a crash
+   * it is released only when its TTL expires.
+   */
   #put(slots: Map<string, number>, key: string, item: AnnouncedItem): void {
     const text = line(item);
     if (Buffer.byteLength(text) > SLOT_BYTES) {
@@ -196,7 +205,7 @@ export class Announcement implements Announcer {
     try {
       rmSync(leasePath(this.#path, slot), { force: true });
     } catch {
-      // The file keeps its old content, which may be stale.
+      // The cached Lease could not be deleted, so a stale copy stays on disk.
     }
   }
 

@@ -52,7 +52,8 @@ export async function checkPermissions(
     unlisted.map(async (verb) => {
       const { group, resource } = NEEDED;
       const review = await reviewAccess(transport, { namespace, verb, group, resource });
-      // If reviews are forbidden, a missing permission shows up on first use.
+      // If the review itself fails, assume that the verb is allowed. A missing permission then causes an error on first
+      // use.
       return review.kind !== 'done' || review.body !== false;
     }),
   );

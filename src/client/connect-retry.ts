@@ -22,8 +22,8 @@ const PERMANENT_ERROR_CODE =
   /^(ENOTFOUND|EPROTO|HPE_|ERR_TLS_|ERR_SSL_|UNABLE_TO_|(?!CERT_NOT_YET_VALID).*CERT)/;
 
 /**
- * Returns the retry policy for a client's first request. In a new Pod, the network may become ready after the
- * application starts.
+ * Returns the retry policy for a client's first request. Retries are needed because a new Pod's network may become
+ * ready only after the application has started.
  */
 export function connectRetryPolicy(
   { clock, observe }: { readonly clock: Clock; readonly observe: Observer },
@@ -54,8 +54,8 @@ export function connectError(outcome: Failure): LeaseholdError {
 
 function isPermanent(outcome: Failure): boolean {
   if (outcome.kind === 'refused') return false;
-  // A status below 500 means that the address belongs to another service. A 5xx from a server or proxy may be
-  // transient.
+  // The response did not come from an API server. A status below 500 means that the address belongs to another service,
+  // but a 5xx may be a temporary error of a proxy.
   if (outcome.status !== undefined) return outcome.status < 500;
   const { code } = (outcome.error ?? {}) as { code?: unknown };
   return typeof code === 'string' && PERMANENT_ERROR_CODE.test(code);

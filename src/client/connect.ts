@@ -120,11 +120,15 @@ async function untilAllClosed(closing: Promise<void>): Promise<void> {
   await closing;
   closings.delete(closing);
   await Promise.all(closings);
-  // Let the signal handler that closed the clients exit the process first, so that the exit status is correct.
+  // Yield once, so that the signal handler that closed the clients terminates the process before the application does.
+  // The exit status then shows the signal.
   await setImmediate();
 }
 
-/** In a Pod, the network may start later than the application. A developer wants to see errors at once. */
+/**
+ * Retries for 30 s in a Pod, where the network may become ready after the application starts. Elsewhere it fails
+ * immediately, so that a developer sees the error.
+ */
 function defaultConnectTimeout(): Duration {
   return process.env.KUBERNETES_SERVICE_HOST === undefined ? 0 : '30s';
 }

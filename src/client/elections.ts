@@ -80,7 +80,7 @@ export class Elections {
     const keepListed = candidateList({ deps, locks });
     const context = { api, deps, name, status, principal, announcer, keepListed, container };
     const election = new Election(context, tasks, settings);
-    // After `close`, a new election rejects all calls.
+    // If the client is already closed, close the new election too, so that it rejects all calls.
     if (this.#closed) void election.close();
     return election;
   }
@@ -105,12 +105,15 @@ function conflictingOptionsError(name: string, options: readonly string[]): Leas
   );
 }
 
-/** Retry delay after an error. It is long because such errors are usually permanent. */
+/**
+ * The delay before a candidate tries again to join the candidate list. It is long because errors there are usually
+ * permanent.
+ */
 const RETRY_MS = 60_000;
 
 /**
- * Keeps a candidate in the candidate list. The list is a shared lock that all candidates hold, so an entry ends with
- * its process.
+ * Returns a function that keeps a candidate in its election's candidate list. The list is a shared lock that each
+ * listed candidate holds, so a candidate's entry expires when its process dies.
  */
 export function candidateList({ deps, locks }: { deps: Deps; locks: Locks }): KeepListed {
   return async (election, candidate, signal) => {
@@ -120,7 +123,8 @@ export function candidateList({ deps, locks }: { deps: Deps; locks: Locks }): Ke
     while (!signal.aborted) {
       try {
         const held = await list.acquire({ signal });
-        // This lock never has waiters, which would normally remove the entries of dead processes.
+        // Remove the entries of dead candidates. Normally the waiters of a lock do this, but this shared lock never has
+        // waiters.
         const cleaned = locks.removeDead(name, signal).catch(() => undefined);
         await firstAbort(held.signal, signal);
         await Promise.all([held.release(), cleaned]);

@@ -10,15 +10,16 @@ import { isOwnCluster } from '../kube/config/in-cluster.ts';
 export interface Identity {
   /** The Pod name, or the hostname plus the process id. */
   readonly name: string;
-  /** The Pod, if it is known and in the namespace of the sessions. */
+  /** The Pod that will own this process's session Leases. Undefined if the Pod is unknown or in another namespace. */
   readonly owner: OwnerReference | undefined;
   /**
-   * The container's name in that Pod, if known. `ANY_CONTAINER` if programs in other containers rely on this process.
+   * The name of this process's container, if known. It is `ANY_CONTAINER` if this process holds locks on behalf of
+   * programs in other containers.
    */
   readonly container?: string | undefined;
 }
 
-/** The claims of a service account token that is bound to a Pod. */
+/** The JWT claims that identify the Pod in a service account token. */
 export interface PodClaims {
   readonly namespace: string | undefined;
   readonly pod: string | undefined;
@@ -33,8 +34,8 @@ interface Claims {
 }
 
 /**
- * Reads the Pod from the claims of our own token, so that the downward API is not needed. The signature is not
- * verified.
+ * Reads this process's Pod from the JWT claims of its service account token, so that the downward API is not needed.
+ * Does not verify the signature.
  */
 export function podClaims(authorization: string | undefined): PodClaims | undefined {
   const [, part = ''] = /^Bearer [^.]+\.([^.]+)\.[^.]*$/.exec(authorization ?? '') ?? [];
@@ -71,13 +72,19 @@ export function identityOf(
   return { name: chosen ?? env.POD_NAME ?? pod ?? processName(env), owner };
 }
 
-/** In a Pod, the hostname is the Pod name. It gets no suffix, because the operator finds the Pod by this name. */
+/**
+ * Returns the hostname plus the process id. In a Pod it returns only the hostname, which is the Pod name, because the
+ * operator finds the Pod by this name.
+ */
 function processName(env: NodeJS.ProcessEnv): string {
   const isInPod = env.KUBERNETES_SERVICE_HOST !== undefined;
   return isInPod ? hostname() : `${hostname()}-${String(process.pid)}`;
 }
 
-/** The identity of a candidate. It is unique to this process, as two candidates with one name could both lead. */
+/**
+ * Builds a candidate's identity by adding a random suffix to the name. Two candidates with the same identity could both
+ * consider themselves the leader.
+ */
 export function candidateIdentity(name: string): string {
   return `${name}_${builtins.crypto.randomBytes(4).toString('hex')}`;
 }
@@ -112,8 +119,8 @@ export function containerOf(
   return undefined;
 }
 
-/** The mounts of this process. Empty if the system has no such file. */
+/** Reads `/proc/self/mountinfo`. Returns an empty string if the system has no such file. */
 export function readMounts(): string {
-  // Synchronous, because loading `node:fs/promises` only for this read would cost 1 MiB.
+  // Read synchronously, because importing `node:fs/promises` only for this would use 1 MiB of memory.
   return unlessThrown(() => readFileSync('/proc/self/mountinfo', 'utf8')) ?? '';
 }

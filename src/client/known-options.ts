@@ -28,7 +28,9 @@ import { Shards, type ShardsOptions } from '../primitives/shards/shards.ts';
 import type { WaitOptions } from '../primitives/state/deadline.ts';
 import type { ConnectOptions } from './options.ts';
 
-/** The names of all options of a type. The compiler reports missing and unknown names. */
+/**
+ * An object with one key for each option in `Options`. With this type, the compiler reports a missing or unknown key.
+ */
 type Names<Options> = Readonly<Record<keyof Options, true>>;
 
 const SIGNAL: Names<CampaignOptions> = { signal: true };
@@ -48,7 +50,7 @@ const JOIN: Names<JoinOptions> = { metadata: true, signal: true };
 const STAND: Names<StandOptions> = { signal: true, value: true };
 const LOCK: Names<LockOptions> = { lockDelay: true };
 
-/** Options of the package's functions and of the client's methods. */
+/** The valid option names of `connect()` and of the client's methods. */
 const FUNCTIONS = {
   connect: {
     kubeconfig: true,
@@ -98,7 +100,8 @@ const FUNCTIONS = {
 type Methods = Readonly<Record<string, Readonly<Record<string, true>>>>;
 
 /**
- * The known options of each method of the objects that the client creates, by class, with a description for warnings.
+ * The valid option names for the methods of locks, elections and other primitives, keyed by class. Each class also has
+ * a description for use in warnings.
  */
 const METHODS = new Map([
   methodsOf(Lock, 'a lock', lockMethods(ACQUIRE, TRY)),
@@ -129,13 +132,14 @@ function lockMethods(acquire: Methods[string], tryAcquire: Methods[string]): Met
 
 const warned = new Set<string>();
 
-/** Warns once about each unknown option, which untyped programs may pass. */
+/** Warns once about each unknown option. Plain JavaScript callers have no compiler that would catch a typo. */
 export function checkOptions(name: keyof typeof FUNCTIONS, options: object | undefined): void {
   warnAboutUnknown(`${name}()`, FUNCTIONS[name], options);
 }
 
 /**
- * Like {@link checkOptions}, for a method of an object that the client has created. The options are the last argument.
+ * Like {@link checkOptions}, for a method of a lock, an election or another primitive. Expects the options in the last
+ * argument.
  */
 export function checkCall(one: object, method: string, args: readonly unknown[]): void {
   const { of, methods } = METHODS.get(one.constructor) ?? { of: '', methods: {} };

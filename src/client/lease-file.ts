@@ -1,14 +1,20 @@
 import { builtins } from '../util/builtins.ts';
 import type { Lease } from '../protocol/lease.ts';
 
-/** Returns the path of the file that caches the Lease for a slot of an announcement file. */
+/**
+ * Returns the path of the file in which a Lease is cached for the supervisor.
+ *
+ * @param path - the file in which the process lists its locks and terms
+ * @param slot - the position of the lock or term in that file
+ */
 export function leasePath(path: string, slot: number): string {
   return `${path}.${String(slot)}`;
 }
 
 /**
- * Serializes a Lease with a checksum. If the process is killed during the write, the file may mix two versions. Such a
- * file must not be used, because a write based on it would lose changes.
+ * Serializes a Lease with a checksum. A process that is killed while it writes the file may leave a mix of two
+ * versions. The checksum detects this, so that the supervisor does not send such a Lease to the API server and lose
+ * changes.
  */
 export function withChecksum(lease: Lease): string {
   const text = JSON.stringify(lease);

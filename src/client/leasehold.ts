@@ -43,17 +43,25 @@ import type { Identity } from './identity.ts';
 import { checkOptions } from './known-options.ts';
 import { SharedState } from './shared-state.ts';
 
-/** Minimum request timeout. With a shorter one, a slow API server would leave too many outcomes unknown. */
+/**
+ * The minimum request timeout. With a shorter timeout, many writes to a slow API server would time out, and the client
+ * would not know whether they were applied.
+ */
 const MIN_DEADLINE_MS = 2_000;
-/** `close` emits `close-waits` if work is still running this long after its signal was aborted. */
+/**
+ * `close()` emits a `close-waits` event if a `run()` callback is still running this long after its signal was aborted.
+ */
 const CLOSE_WARNING_MS = 5_000;
 
-/** Counts the lock server clients created so far, to give the locks of each one distinct keys. */
+/**
+ * The number of `LockServer` clients that this process has created. It is part of each client's key, so that the locks
+ * of two clients are never confused.
+ */
 let clients = 0;
 
 /**
- * Locks and elections of one process in one namespace. Create it with `connect`. The methods that take a name send
- * nothing, and fail with `INVALID_ARGUMENT` if the name or an option is invalid.
+ * A client for the locks and elections in one namespace. Create it with `connect()`. Methods such as `lock(name)` send
+ * no request, and throw `INVALID_ARGUMENT` if the name or an option is invalid.
  */
 export class Leasehold implements AsyncDisposable {
   /** The namespace of the Leases. */
@@ -91,7 +99,7 @@ export class Leasehold implements AsyncDisposable {
       namespace: string;
       identity: Identity;
       ttl: number;
-      /** Milliseconds. */
+      /** How long the session may be idle before it is ended, in milliseconds. */
       restAfter?: number | undefined;
       /** Whether the permissions for Leases are known to exist. */
       isPermitted?: boolean;
@@ -100,7 +108,8 @@ export class Leasehold implements AsyncDisposable {
       /** The transport to lock servers. The default is direct TLS. */
       network?: Network;
       /**
-       * Resolves when this client is closed, along with all other closing clients that a process exit would interrupt.
+       * Waits until this client and all other clients that are closing in this process have closed. After that, the
+       * process can exit safely.
        */
       untilAllClosed?: (closing: Promise<void>) => Promise<unknown>;
     },
@@ -118,7 +127,8 @@ export class Leasehold implements AsyncDisposable {
     this.#onClosed = onClosed;
     this.#proxy = new ShutdownProxy(deps.clock);
     this.#untilAllClosed = untilAllClosed;
-    // If a connection is dead, a request must fail early enough to try another one within the TTL.
+    // Time out each request after a third of the TTL. If a connection is dead, this leaves time to retry on a new
+    // connection before the session expires.
     const deadline = Math.max(MIN_DEADLINE_MS, (ttl * 1_000) / 3);
     const api = leaseApi(requests, namespace, deadline, isPermitted);
     const sessionSettings = {
@@ -164,15 +174,18 @@ export class Leasehold implements AsyncDisposable {
     return this.#proxy.wrap(new ReadWriteLock(name, read, this.#lock(name, 'exclusive', options)));
   }
 
-  /** Returns several locks of `lock(name)`, at least one, to hold all of them or none. See `docs/lock-all.md`. */
+  /**
+   * Returns an object that acquires all the named locks together, or none of them. Needs at least one name. The locks
+   * are the same as those of `lock(name)`. See `docs/lock-all.md`.
+   */
   lockAll<const N extends string>(names: readonly N[], options: LockOptions = {}): LockAll<N> {
     checkOptions('lockAll', options);
     return this.#proxy.wrap(this.#locks.lockAll(names, lockDelaySeconds(options.lockDelay)));
   }
 
   /**
-   * Returns the semaphore with this name. All programs have to state the same number of permits; `docs/semaphore.md`
-   * shows how to change it.
+   * Returns the semaphore with this name. All processes must pass the same number of permits; `docs/semaphore.md` shows
+   * how to change it.
    */
   semaphore(name: string, options: SemaphoreOptions): Semaphore {
     checkOptions('semaphore', options);
@@ -183,8 +196,8 @@ export class Leasehold implements AsyncDisposable {
   }
 
   /**
-   * Returns the locks of the servers with this name, which are other locks than those of `lock(name)`. See
-   * `docs/lock-server.md`.
+   * Returns a client for the lock server with this name. Its locks are independent of those of `lock(name)`, even if
+   * they have the same name. See `docs/lock-server.md`.
    *
    * @example
    * ```ts
@@ -194,8 +207,8 @@ export class Leasehold implements AsyncDisposable {
    * ```
    */
   server(name: string): LockServer {
-    // Two names may map to the same Lease name, and so to the same servers. This process must be a single client of
-    // them.
+    // Cache by Lease name, because two different names may map to the same Lease and so to the same servers. This
+    // process must have only one client for those servers.
     const { lease } = leaseName(name);
     const known = this.#services.get(lease);
     if (known) return known;
@@ -217,7 +230,7 @@ export class Leasehold implements AsyncDisposable {
     );
     this.#services.set(lease, server);
     this.#closings.push(() => service.close());
-    // After `close`, a new service rejects all calls.
+    // If the client is already closed, close the new service too, so that it rejects all calls.
     if (this.#closing) void service.close();
     return server;
   }
@@ -249,14 +262,14 @@ export class Leasehold implements AsyncDisposable {
     }
   }
 
-  /** Returns the group with this name, which must not be that of a lock. See `docs/group.md`. */
+  /** Returns the group with this name. No lock may have the same name. See `docs/group.md`. */
   group(name: string): Group {
     return this.#proxy.wrap(this.#groups.group(name));
   }
 
   /**
-   * Returns the shards with this name, and the same object for the same name. All programs have to state the same
-   * `count`; see `docs/shards.md`.
+   * Returns the shards with this name, and the same object for the same name. All processes must pass the same `count`;
+   * see `docs/shards.md`.
    */
   shards(name: string, options: ShardsOptions): Shards {
     checkOptions('shards', options);
@@ -268,14 +281,14 @@ export class Leasehold implements AsyncDisposable {
     return this.#proxy.wrap(this.#shared.counter(name));
   }
 
-  /** Returns the count-down latch with this name. All programs have to state the same count; see `docs/latch.md`. */
+  /** Returns the count-down latch with this name. All processes must pass the same count; see `docs/latch.md`. */
   latch(name: string, options: LatchOptions): Latch {
     checkOptions('latch', options);
     return this.#proxy.wrap(this.#shared.latch(name, options));
   }
 
   /**
-   * Returns the cyclic barrier with this name. All programs have to state the same number of parties; see
+   * Returns the cyclic barrier with this name. All processes must pass the same number of parties; see
    * `docs/barrier.md`.
    */
   barrier(name: string, options: BarrierOptions): Barrier {
@@ -284,8 +297,8 @@ export class Leasehold implements AsyncDisposable {
   }
 
   /**
-   * Returns the election with this name, and the same object for the same name. Give the options before this client is
-   * a candidate. Further calls give the same or none. See `docs/election.md`.
+   * Returns the election with this name, and the same object for the same name. Pass the options before this client
+   * becomes a candidate. Later calls must pass the same options, or none. See `docs/election.md`.
    *
    * @throws LeaseholdError `INVALID_ARGUMENT`; `UNSAFE_CONFIGURATION` with the condition that the durations violate
    */
@@ -306,12 +319,12 @@ export class Leasehold implements AsyncDisposable {
   }
 
   /**
-   * Releases everything and closes all connections. Waiting calls fail with `CLOSED`. Work inside `run` has its signal
-   * aborted, and keeps its lock until it has ended. Resolves when everything is done, and never rejects. See
+   * Releases everything and closes all connections. Waiting calls fail with `CLOSED`. Each `run()` callback has its
+   * signal aborted, and keeps its lock until it returns. Resolves when everything is done, and never rejects. See
    * `docs/api.md`.
    *
-   * If called inside `run`, it waits neither for the calling work nor for other work that is waiting for `close`. So
-   * exit the process only after `run` has returned.
+   * If a `run()` callback calls `close()`, the call does not wait for that callback, or for other callbacks that await
+   * `close()`. So exit the process only after `run()` has returned.
    */
   close(): Promise<void> {
     if (!this.#closing) {

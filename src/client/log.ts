@@ -17,9 +17,9 @@ const WHY_MISSED = {
   running: 'the previous run had not ended',
 } as const;
 
-/** The message of each event, by its level. */
+/** The log message of each event type, grouped by log level. */
 const LINES = {
-  /** The normal traffic of a busy lock. */
+  /** Frequent events that occur in normal operation. */
   debug: {
     'session-started': (event) => `session ${event.session} started`,
     'session-ended': (event) =>
@@ -34,7 +34,7 @@ const LINES = {
     'shard-ended': (event) =>
       `ended shard ${String(event.shard)} of ${event.shards}: ${event.reason}`,
   } satisfies Partial<Texts>,
-  /** Rare changes. */
+  /** Infrequent events that need no action. */
   info: {
     'long-wait': (event) =>
       `still waiting for lock ${event.lock} after ${seconds(event.waitedMs)}: ${event.why}`,
@@ -118,8 +118,8 @@ export function logTo(logger: EventLogger): Observer {
 }
 
 /**
- * Problems that the application would otherwise not notice, because no call rejects with them. An example is failed
- * work.
+ * The events that become process warnings if the application has no logger. No call rejects with these problems, such
+ * as a failed job run, so they would otherwise go unnoticed.
  */
 const WARN_WITHOUT_LOGGER: ReadonlySet<Type> = new Set([
   'run-failed',
@@ -129,7 +129,7 @@ const WARN_WITHOUT_LOGGER: ReadonlySet<Type> = new Set([
   'close-waits',
 ]);
 
-/** For programs without a logger: reports those problems as process warnings. */
+/** Emits a Node process warning for an important event. Used if the application has neither a logger nor `onEvent`. */
 export function emitProcessWarning(event: LeaseholdEvent): void {
   if (WARN_WITHOUT_LOGGER.has(event.type)) process.emitWarning(`leasehold: ${lineOf(event)[1]}`);
 }

@@ -1,6 +1,8 @@
 import type { LeaseholdEvent, Observer } from '../util/events.ts';
 
-/** TypeScript also accepts an asynchronous function as {@link Observer}. */
+/**
+ * An {@link Observer} that may return a promise. TypeScript lets applications pass an async function as an observer.
+ */
 type Hook = (event: LeaseholdEvent) => unknown;
 
 /**

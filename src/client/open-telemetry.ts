@@ -1,10 +1,10 @@
 import type { Attributes, Meter, MetricOptions, Tracer } from '@opentelemetry/api';
 import type { Observer } from '../util/events.ts';
 
-/** The OpenTelemetry API sets this when an application registers an SDK. */
+/** The OpenTelemetry API sets this property of `globalThis` when an application registers an SDK. */
 const REGISTERED = Symbol.for('opentelemetry.js.api.1');
 
-/** Buckets for seconds. The default buckets of the SDK are for milliseconds. */
+/** Histogram options for durations in seconds. The SDK's default buckets are meant for milliseconds. */
 const SECONDS = {
   unit: 's',
   advice: {
@@ -15,7 +15,10 @@ const SECONDS = {
   },
 } satisfies MetricOptions;
 
-/** An observer for the application's OpenTelemetry SDK. Undefined, without loading anything, if none is registered. */
+/**
+ * Returns an observer that sends metrics and spans to the application's OpenTelemetry SDK. If no SDK is registered, it
+ * loads nothing and returns undefined.
+ */
 export async function openTelemetry(version: string): Promise<Observer | undefined> {
   if (!(REGISTERED in globalThis)) return undefined;
   try {
@@ -25,7 +28,7 @@ export async function openTelemetry(version: string): Promise<Observer | undefin
       api.trace.getTracer('leasehold', version),
     );
   } catch {
-    // The optional peer dependency is missing, so the application's copy of the API cannot be found.
+    // `@opentelemetry/api` is an optional peer dependency, and cannot be imported from here.
     return undefined;
   }
 }
@@ -42,7 +45,10 @@ function observerOf(meter: Meter, tracer: Tracer): Observer {
     description: 'Time for which a lock was held',
     ...SECONDS,
   });
-  /** Records a span that ends now. Most spans can only be created after the operation has finished. */
+  /**
+   * Records a span that ends now and has the given duration. Spans are created afterwards, because an event arrives
+   * only when its operation has finished.
+   */
   const span = (name: string, duration: number, attributes: Attributes): void => {
     const end = Date.now();
     tracer.startSpan(name, { startTime: end - duration, attributes }).end(end);
@@ -67,7 +73,10 @@ function observerOf(meter: Meter, tracer: Tracer): Observer {
   };
 }
 
-/** Labels lock server locks by server instead of by lock name, whose cardinality would be too high. */
+/**
+ * Returns the metric attributes of a lock. A lock on a lock server is labelled with the server's name, because a label
+ * with so many lock names would have too high a cardinality.
+ */
 function metricAttributes({
   lock,
   server,

@@ -14,7 +14,10 @@ export interface ConnectOptions {
   readonly context?: string;
   /** The namespace of the Leases. The default is that of the Pod or the context. */
   readonly namespace?: string;
-  /** How this process appears in Leases. The default is the name of the Pod, or of the host with the process id. */
+  /**
+   * The name under which this process appears in Leases. The default is the Pod name, or the hostname plus the process
+   * id.
+   */
   readonly identity?: string;
   /**
    * How long the locks of a dead process stay held: whole seconds from `'2s'` to `'1h'`. The default is `'15s'`. See
@@ -22,15 +25,16 @@ export interface ConnectOptions {
    */
   readonly ttl?: Duration;
   /**
-   * The heartbeat stops after the session has been idle for between one and two times this duration. The next lock then
-   * costs one more write. At least `'1s'`; `Infinity` never stops it. The default is `'1m'`.
+   * How long the session may be idle, with no lock held or awaited, before its heartbeat stops. It stops after one to
+   * two times this duration, and the next lock then costs one extra write. At least `'1s'`; `Infinity` keeps the
+   * heartbeat running. The default is `'1m'`.
    */
   readonly restAfter?: Duration;
   /** A pino logger, or one with the same methods. Nothing is logged by default. */
   readonly logger?: EventLogger;
   /** Called with every event of locks, elections and the session. */
   readonly onEvent?: Observer;
-  /** Whether `connect` checks the permissions, so that a missing one shows up there. The default is `true`. */
+  /** Whether `connect()` checks the RBAC permissions, and fails if one is missing. The default is `true`. */
   readonly checkPermissions?: boolean;
   /**
    * How long to retry while the API server cannot be reached. The default is 30 s in a Pod, and one attempt elsewhere.

@@ -15,7 +15,10 @@ const DEBOUNCE_MS = { SIGTERM: 1_000, SIGHUP: 1_000, SIGINT: 100, SIGUSR2: 1_000
 
 export type EndingSignal = keyof typeof DEBOUNCE_MS;
 export const ENDING_SIGNALS = Object.keys(DEBOUNCE_MS) as EndingSignal[];
-/** An application that handles one of these signals keeps running: it reloads its configuration or writes a report. */
+/**
+ * Signals that do not mean shutdown if the application handles them. Applications use them to reload their
+ * configuration or to write a report.
+ */
 const NON_FATAL_IF_HANDLED: readonly EndingSignal[] = ['SIGHUP', 'SIGUSR2'];
 
 interface Registration {
@@ -32,12 +35,14 @@ let firstSignalAt = 0;
 
 /**
  * Closes the client on these signals, and then lets the signal terminate the process as usual. With several clients,
- * that happens after the last one has closed. If the application also listens for the signal, it has to exit the
- * process itself. The listener stays registered until then, because `signal-exit` terminates a process that has no
- * other listener. A second shutdown request terminates the process immediately.
+ * the process terminates after the last client has closed. A second shutdown request terminates it immediately. If the
+ * application also listens for the signal, the application has to exit the process.
  *
- * If several copies of leasehold are loaded, the first one handles signals for all, so that no copy mistakes another
- * copy's listener for the application's.
+ * Our listener stays registered while clients are closing, because the `signal-exit` package terminates a process that
+ * has no other listener.
+ *
+ * If several copies of leasehold are loaded, the first copy handles signals for all of them. Otherwise one copy could
+ * mistake another copy's listener for the application's.
  *
  * @param unlessHandled - whether to leave signals to an application that listens for them
  */
@@ -46,7 +51,8 @@ export function releaseOnSignals(
   signals: readonly EndingSignal[],
   unlessHandled = false,
 ): () => void {
-  // The signal handler may inherit the async context of a `run` callback in which the client was created.
+  // Call `close()` outside of any `run()` context. The signal handler may have inherited such a context, and `close()`
+  // would then not wait for that callback.
   const client = { close: () => outsideOfWork(() => leasehold.close()) };
   return sharedByCopies('signals', () => ({ release })).release(client, signals, unlessHandled);
 }
@@ -68,7 +74,7 @@ function release(
 function onSignal(received: NodeJS.Signals): void {
   const signal = received as EndingSignal;
   const now = performance.now();
-  // Check this before any client closes, while `once` listeners are still registered.
+  // Check for application listeners first. Listeners added with `process.once()` are removed as soon as they have run.
   const isHeardByOthers = doOthersListen(signal);
   if (closing > 0) {
     if (now - firstSignalAt >= DEBOUNCE_MS[signal] && !isHeardByOthers) end(signal);
@@ -77,7 +83,8 @@ function onSignal(received: NodeJS.Signals): void {
   if (NON_FATAL_IF_HANDLED.includes(signal) && isHeardByOthers) return;
   firstSignalAt = now;
   for (const [client, { signals, unlessHandled }] of clients) {
-    // If the signal ends the process, all clients have to close.
+    // If the application handles the signal, skip clients that leave it to the application or did not register for it.
+    // Otherwise the process is about to end, so all clients close.
     if (isHeardByOthers && (unlessHandled || !signals.includes(signal))) continue;
     closing += 1;
     void client.close().then(() => {
@@ -95,8 +102,8 @@ function ignoreErrorsOfOutput(): void {
 
 function released(signal: EndingSignal, isHeardByOthers: boolean): void {
   listenWhereNeeded();
-  // Send the signal again, unless the application handles it. Clients that were created in the meantime receive it,
-  // too.
+  // Resend the signal so that it terminates the process, unless the application handles it. If new clients were created
+  // during the shutdown, the resent signal closes them too.
   if (isHeardByOthers) return;
   process.kill(process.pid, signal);
   if (isListening(signal)) return;
@@ -104,16 +111,16 @@ function released(signal: EndingSignal, isHeardByOthers: boolean): void {
     exitIfPid1(signal);
     return;
   }
-  // An older copy of leasehold mistakes this copy for the application, so it will not exit the process. It removes its
-  // listener once it has released everything; exit then.
+  // An older copy of leasehold is also listening. It mistakes our listener for the application's, and so will not exit
+  // the process. Exit when that copy removes its listener, which it does after releasing its locks.
   process.on('removeListener', (event) => {
     if (event === signal) end(signal);
   });
 }
 
 /**
- * Adds and removes our signal listeners. While a client is closing they stay, because any signal may be a second
- * shutdown request.
+ * Registers a listener for each signal that a client needs, and removes the others. No listener is removed while a
+ * client is closing, because a second signal must still be handled.
  */
 function listenWhereNeeded(): void {
   for (const signal of ENDING_SIGNALS) {
@@ -140,8 +147,8 @@ function exitIfPid1(signal: EndingSignal): void {
 }
 
 /**
- * Whether the application listens for this signal. Do not rename: `isOfLeasehold` matches this name and `onSignal` in
- * source text.
+ * Whether the application listens for this signal. Do not rename this function or `onSignal()`: copies of leasehold
+ * recognize each other's listeners by these names in the source text.
  */
 function doOthersListen(signal: EndingSignal): boolean {
   const others = process.listeners(signal).filter((listener) => !isOfLeasehold(listener));
@@ -149,8 +156,8 @@ function doOthersListen(signal: EndingSignal): boolean {
 }
 
 /**
- * Versions that predate `sharedByCopies` each register their own listener. Only its source text distinguishes it from a
- * listener of the application.
+ * Whether the listener belongs to a copy of leasehold. Old versions each register their own listener, and only its
+ * source text distinguishes it from a listener of the application.
  */
 function isOfLeasehold(listener: NodeJS.SignalsListener): boolean {
   return (
@@ -159,8 +166,8 @@ function isOfLeasehold(listener: NodeJS.SignalsListener): boolean {
 }
 
 /**
- * Counts the listeners of `signal-exit`, a common package that observes signals but does not handle them. It stores the
- * count in the first property up to version 3, and in the second from version 4.
+ * Counts the listeners of `signal-exit`, a common package that observes signals but does not handle them. Up to version
+ * 3 the package stores its count on `process`, and from version 4 on `globalThis`.
  */
 function listenersOfSignalExit(): number {
   return [

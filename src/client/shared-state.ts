@@ -8,7 +8,10 @@ import type { Deadline } from '../primitives/state/deadline.ts';
 import type { StateContext } from '../primitives/state/state-cell.ts';
 import { States } from '../primitives/state/states.ts';
 
-/** A barrier needs an annotation for each party, and all of them must fit into one Lease. */
+/**
+ * The maximum number of parties of a barrier. Each party needs an annotation, and all annotations must fit into one
+ * Lease.
+ */
 const MAX_PARTIES = 500;
 
 /** The counters, latches and barriers of one process in one namespace. */
@@ -47,7 +50,7 @@ export class SharedState {
     return new Barrier(name, parties, this.#context, cell, this.#waiting);
   }
 
-  /** Rejects all waiting calls, and breaks the barriers that they wait at. */
+  /** Rejects all waiting calls. A barrier at which such a call was waiting becomes broken for the other parties too. */
   async close(): Promise<void> {
     await leaveAll(this.#waiting);
     await this.#states.close();

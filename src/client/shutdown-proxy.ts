@@ -3,13 +3,13 @@ import { isInsideWork } from '../util/task-tracker.ts';
 import { checkCall } from './known-options.ts';
 
 /**
- * Maximum delay for calls made inside work (a `run` callback). It is short because the work waits for the result while
- * `close` waits for the work.
+ * The maximum time for which shutdown delays the rejection of a call made inside a `run()` callback. It is short
+ * because the callback waits for that call, and `close()` waits for the callback.
  */
 const MAX_DELAY_INSIDE_WORK_MS = 500;
 /**
- * Maximum delay for other calls. A limit is needed because work may be waiting for such a call, too, which cannot be
- * detected here.
+ * The maximum time for which shutdown delays the result of a call made outside of `run()`. A `run()` callback may
+ * indirectly wait for such a call, so without a limit `close()` could deadlock.
  */
 const MAX_DELAY_MS = 5_000;
 
@@ -17,9 +17,9 @@ type Method = (...args: unknown[]) => unknown;
 type Observed = AsyncGenerator<unknown, void, undefined>;
 
 /**
- * Wraps the client's objects to delay the results of their methods during shutdown. An unhandled rejection would exit
- * the process, and other processes would then wait a full TTL for its locks. So while the client is closing, rejections
- * are delayed until everything is released.
+ * Wraps locks, elections and other primitives, and delays their rejections while the client is closing, until all locks
+ * are released. Otherwise an unhandled rejection could exit the process early, and other processes would wait a full
+ * TTL for its locks.
  */
 export class ShutdownProxy {
   readonly #clock: Clock;
@@ -37,11 +37,10 @@ export class ShutdownProxy {
   }
 
   /**
-   * Wraps an object so that the results of its methods pass through this class. Returns the same wrapper for the same
-   * object.
+   * Returns a proxy that delays the object's rejections during shutdown. Returns the same proxy for the same object.
    *
-   * @param endsWithClient - whether the object's `run` lasts until the client is closed. Its success is then delayed,
-   *   too, because the program may exit right after it
+   * @param endsWithClient - whether the object's `run()` lasts until the client is closed. If so, its successful result
+   *   is delayed too, because the application may exit as soon as `run()` returns
    */
   wrap<T extends object>(target: T, { endsWithClient = false } = {}): T {
     const cached = this.#wrappers.get(target);
@@ -57,7 +56,7 @@ export class ShutdownProxy {
    */
   wrapUncached<T extends object>(target: T, { endsWithClient = false } = {}): T {
     const get = (_: T, key: string | symbol): unknown => {
-      // Use the object itself, as its methods and getters read private fields.
+      // Use the target as the receiver instead of the proxy, because a proxy has no access to private fields.
       const value: unknown = Reflect.get(target, key, target);
       if (typeof value !== 'function' || key === 'constructor') return value;
       const apply = (method: Method, _this: unknown, args: unknown[]): unknown => {
@@ -85,7 +84,10 @@ export class ShutdownProxy {
     }
   }
 
-  /** Like `#forward`, for the iterator of `observe()`, which also ends when the client closes. */
+  /**
+   * Forwards the iterator of `observe()`. During shutdown it delays the iterator's error or end, as `#forward()` does
+   * for a promise.
+   */
   async *#forwardAll(observed: Observed, isInside: boolean): Observed {
     try {
       yield* observed;
@@ -97,7 +99,8 @@ export class ShutdownProxy {
   }
 
   /**
-   * While the client is closing, waits until everything is released, or until `limit` ms after the start of `close`.
+   * If the client is closing, waits until all locks are released, but no longer than `limit` ms after `close()` was
+   * called.
    */
   async #untilSafeToExit(limit: number): Promise<void> {
     if (this.#closingSince === undefined) return;

@@ -18,21 +18,21 @@ interface TrackedLease {
 }
 
 /**
- * Compares successive states of Leases and reports the changes. It tolerates duplicate states, and a relist after
- * missed events.
+ * Compares successive states of Leases, and reports changes such as a granted or released lock. It can handle the same
+ * state twice, and a relist after missed watch events.
  */
 export class ChangeTracker {
   readonly #clock: Clock;
   readonly #onChange: (change: Change) => void;
   readonly #known = new Map<string, TrackedLease>();
-  /** When each wait, hold, session and term started, if the start was observed. */
+  /** The start time of each wait for a lock, lock hold, session and leader's term whose start this tracker observed. */
   readonly #startTimes = new Map<string, number>();
   /** The API server's clock minus the local wall clock, in milliseconds. */
   #offset = 0;
   #started = false;
   /**
-   * True while a relist is processed. Events were missed, so start times are unknown, and so is the reason why a
-   * session is missing.
+   * True while a relist is processed. Watch events were missed, so the tracker cannot tell when something started, or
+   * why a session is missing.
    */
   #isAfterGap = false;
 
@@ -60,8 +60,8 @@ export class ChangeTracker {
   }
 
   /**
-   * Diffs a relist against the known state. Handles new sessions first and deleted sessions last, because lock changes
-   * refer to them.
+   * Compares a relist with the known state. Handles new sessions first and deleted sessions last, so that a lock's
+   * changes can look up the sessions of its holders.
    */
   #compare(facts: readonly Facts[]): void {
     const present = new Set(facts.map(keyOf));
@@ -149,7 +149,7 @@ export class ChangeTracker {
       after &&
       (kind !== before.kind || (kind !== 'lock' && before.uid !== after.uid))
     ) {
-      // The Lease was replaced by another one: the old one ended, and a new one began.
+      // The Lease was deleted and recreated under the same name. Report this as a deletion followed by a creation.
       this.#diff(before, undefined);
       this.#diff(undefined, after);
     } else if (kind === 'lock') this.#lock(before as LockFacts, after as LockFacts);
@@ -272,7 +272,7 @@ export class ChangeTracker {
     }
   }
 
-  /** Why an entry disappeared. Undefined if its owner removed it, as far as is known. */
+  /** Returns why a holder or waiter was removed from a lock. Returns undefined if it seems to have left voluntarily. */
   #lossReason(lock: LockFacts, entry: Entry): string | undefined {
     const session = this.#sessionOf(lock, entry);
     if (session?.voided.has(entry.id)) return 'void';
@@ -298,7 +298,10 @@ export class ChangeTracker {
     if (!this.#isAfterGap) this.#startTimes.set(key, this.#clock.now());
   }
 
-  /** Milliseconds since the observed start, or since the timestamp in the Lease if the start was not observed. */
+  /**
+   * Returns for how many milliseconds a wait, hold, session or term has lasted. If this tracker did not observe the
+   * start, it uses `since`, a timestamp from the Lease.
+   */
   #elapsedMs(key: string, since: number | undefined): number | undefined {
     const begun = this.#startTimes.get(key);
     this.#startTimes.delete(key);
@@ -337,8 +340,8 @@ function keyOf(facts: Facts): string {
 }
 
 /**
- * The last renewal, and the milliseconds after which it is overdue (`every`). Undefined if the Lease is not being
- * renewed.
+ * Describes the last renewal of a session or a leader. The next renewal is overdue `every` milliseconds after `at`.
+ * Returns undefined for a Lease that no process renews.
  */
 function renewalOf(facts: Facts): { id: string; at: number; every: number } | undefined {
   if (facts.kind === 'session' && facts.process !== undefined) {

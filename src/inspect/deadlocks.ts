@@ -7,7 +7,10 @@ import {
 import type { LockFacts, SessionFacts } from './facts.ts';
 import { namesOf, type Snapshot } from './snapshot.ts';
 
-/** The certainty levels of a deadlock, highest first, with the kinds of waits that each level considers. */
+/**
+ * The certainty levels of a deadlock, highest first. Each level lists the kinds of waits that its cycle may consist of;
+ * see `docs/deadlocks.md`.
+ */
 const PROOFS: readonly ['certain' | 'likely' | 'possible', readonly SessionWait['kind'][]][] = [
   ['certain', ['awaited', 'yields']],
   ['likely', ['awaited', 'yields', 'inside']],
@@ -15,8 +18,8 @@ const PROOFS: readonly ['certain' | 'likely' | 'possible', readonly SessionWait[
 ];
 
 /**
- * Finds cycles of processes that wait for each other, the most certain first. Deadlocks that share a wait with an
- * earlier one are omitted. See `docs/deadlocks.md`.
+ * Finds cycles of processes that wait for each other's locks, the most certain first. A cycle is omitted if one of its
+ * waiters is already part of a reported cycle. See `docs/deadlocks.md`.
  */
 export function deadlocksIn(snapshot: Snapshot) {
   const liveLocks = snapshot.facts
@@ -24,7 +27,7 @@ export function deadlocksIn(snapshot: Snapshot) {
     .map(withLiveEntries(snapshot));
   const sessions = snapshot.facts.filter((one) => one.kind === 'session');
   const waits = [...sessions.flatMap(publishedWaits(snapshot)), ...processWaits(liveLocks)];
-  // Skip building the graphs, which is slow for ten thousand locks.
+  // Return early, because building the wait graphs is slow with ten thousand locks.
   if (waits.length === 0) return [];
   const covered = new Set<string>();
   return PROOFS.flatMap(([proof, kinds]) => {
@@ -61,8 +64,8 @@ function publishedWaits(snapshot: Snapshot) {
 }
 
 /**
- * Infers a wait for each session that holds one lock and waits for another. This is weak evidence, because separate
- * tasks may be involved.
+ * Assumes that a process which holds one lock and waits for another will not release the first until it gets the
+ * second. This is weak evidence, because the two locks may be used by unrelated tasks.
  */
 function processWaits(locks: readonly ContendedLock[]): SessionWait[] {
   const keptBy = new Map<string, string[]>();
@@ -89,12 +92,12 @@ function participantOf(snapshot: Snapshot, { wait, holds, waitsFor }: Participan
     session: wait.session,
     process: process ?? null,
     pod: pod ?? null,
-    /** The lock that the previous member of the cycle waits for. The last member waits for the lock of the first. */
+    /** The lock that this process holds, and that the previous process in the cycle waits for. */
     holds: namesOf(holds),
     waitsFor: namesOf(waitsFor),
     /**
-     * The waiting attempt. If a task waits for another task of the same process, this is the attempt that holds the
-     * lock.
+     * The attempt id of the waiter. If it waits for another task in the same process, this is the attempt id of that
+     * task, which holds the lock.
      */
     attempt: wait.behind,
     waitedSeconds: snapshot.age(entry?.since),

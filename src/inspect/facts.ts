@@ -42,13 +42,16 @@ interface Identified extends LeaseNames {
 
 export interface LockFacts extends Identified, Omit<LockRecord, 'lease' | 'version'> {
   readonly kind: 'lock';
-  /** When the lock was last granted, by the writer's clock. */
+  /** When the lock was last granted, by the clock of the process that wrote the grant. */
   readonly grantedAt: number | undefined;
   /** Set if the lock is in the memory of a lock server and has no Lease. */
   readonly served?: Served;
 }
 
-/** The total counts for a lock on a lock server, which returns only the first holders and waiters. */
+/**
+ * The server name and the totals for a lock on a lock server. The totals are needed because the server truncates its
+ * lists of holders and waiters.
+ */
 interface Served {
   readonly server: string;
   readonly holding: number;
@@ -72,7 +75,10 @@ export interface ScheduleFacts
   readonly unreadable: string | undefined;
 }
 
-/** Leaves room for the suffixes of the server's other Leases, whose names are limited to 1,024 characters. */
+/**
+ * The maximum length of a lock server's name. Its internal locks add a suffix to this name, and lock names are limited
+ * to 1,024 characters.
+ */
 const MAX_SERVER_NAME_LENGTH = 1_000;
 const NODE_NAMESPACE = 'kube-node-lease';
 const API_SERVER_LABEL = 'apiserver.kubernetes.io/identity';
@@ -150,9 +156,9 @@ function stateFacts(lease: Lease, identified: Identified) {
   return {
     kind: 'state',
     ...identified,
-    /** By the clock of the last writer. */
+    /** When the state last changed, by the clock of the process that changed it. */
     changedAt: parseTime(lease.spec?.renewTime),
-    /** The parties that wait at a barrier. */
+    /** For a barrier, the callers that have arrived and are waiting. */
     parties,
     ...(read ?? { what: undefined, says: 'unreadable', writes: 0 }),
   } as const;
@@ -165,7 +171,7 @@ function electionFacts(lease: Lease, identified: Identified) {
     kind: 'election',
     ...identified,
     leader: free ? undefined : (spec?.holderIdentity ?? undefined),
-    /** By the leader's clock. */
+    /** When the current term began, by the leader's clock. */
     since: free ? undefined : parseTime(spec?.acquireTime),
     renewedAt: free ? undefined : renewedAt(lease),
     /** When the last term ended, by the clock of the process that ended it. */
@@ -196,9 +202,15 @@ function sessionFacts(lease: Lease, identified: Identified) {
     startedAt: parseTime(metadata.creationTimestamp),
     renewedAt: renewedAt(lease),
     ttlSeconds: spec?.leaseDurationSeconds ?? 0,
-    /** The attempts that the session's process has abandoned. */
+    /**
+     * The ids of the lock attempts that the session's process has abandoned. Other processes treat their entries as
+     * dead.
+     */
     voided: abandonedAttempts(lease),
-    /** The attempt that a waiter has challenged. The session's process must confirm or abandon it. */
+    /**
+     * The id of a lock attempt that a waiter has asked this session's process to confirm. The process must abandon the
+     * attempt if it no longer uses it.
+     */
     challenge: metadata.annotations?.[CHALLENGE_ANNOTATION],
     waits: waitsOf(lease),
   } as const;
@@ -217,7 +229,10 @@ function otherFacts(lease: Lease, identified: Identified, description: string) {
   } as const;
 }
 
-/** The time of the last renewal, by the API server's clock if available, otherwise by the writer's. */
+/**
+ * Returns the time of the last renewal. Uses the API server's timestamp if the Lease has one, and otherwise
+ * `spec.renewTime`, which the client wrote.
+ */
 function renewedAt(lease: Lease): number | undefined {
   return renewedAtServer(lease) ?? parseTime(lease.spec?.renewTime);
 }

@@ -55,7 +55,10 @@ function editDistance(a: string, b: string, max: number): number {
   return previous[b.length] ?? 0;
 }
 
-/** Guesses the session of an attempt from the prefix of its id. Used for entries that cannot be parsed. */
+/**
+ * Finds the session that an attempt id probably belongs to: the id starts with the random suffix of the session's name.
+ * Used for holder annotations that cannot be parsed.
+ */
 export function sessionOfAttempt(
   id: string,
   sessions: Iterable<SessionFacts>,

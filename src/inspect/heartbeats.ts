@@ -1,28 +1,37 @@
 import type { Facts, ElectionFacts, SessionFacts } from './facts.ts';
 
-/** A Lease that a process renews for as long as it lives. Times are milliseconds since the epoch, by the server's clock. */
+/**
+ * The renewal state of a session or of a leader's Lease. Times are milliseconds since the epoch, by the API server's
+ * clock.
+ */
 export interface Heartbeat {
   readonly facts: SessionFacts | ElectionFacts;
   /**
-   * The times at which a `Snapshot` starts to show the holder as silent (sessions only) and as overdue, in ascending
-   * order.
+   * The times at which a `Snapshot` would change the displayed state if no renewal arrives, in ascending order. A
+   * session is first shown as having missed a renewal, and then as overdue. A leader only becomes overdue.
    */
   readonly deadlines: readonly number[];
   /** When a read last confirmed that there was no newer renewal. */
   confirmedAt: number;
 }
 
-/** Tracks, for each session and leader, up to what time the watch is known to have missed no renewal. */
+/** Tracks, for each session and leader, when a read last confirmed that the watch has missed none of its renewals. */
 export class Heartbeats {
   readonly #all = new Map<string, Heartbeat>();
 
-  /** A list is a consistent read, so it confirms every heartbeat. */
+  /**
+   * Records a list of all Leases. A list is a consistent read, so it confirms that no Lease had a newer renewal at time
+   * `at`.
+   */
   listed(facts: readonly Facts[], at: number): void {
     this.#all.clear();
     for (const one of facts) this.#add(one, at);
   }
 
-  /** A watch event confirms nothing, because a newer event may still be in flight. */
+  /**
+   * Records a watch event. The event does not prove that its renewal is the latest, because a newer event may still be
+   * in flight.
+   */
   written(facts: Facts): void {
     const known = this.#all.get(keyOf(facts));
     if (known && isSameRenewal(known.facts, facts)) return;
@@ -35,20 +44,26 @@ export class Heartbeats {
   }
 
   /**
-   * Records a direct read. If it shows a newer renewal, the heartbeat stays unconfirmed until the watch delivers that
-   * renewal.
+   * Records a direct read of one Lease. If the read shows the renewal that the watch has delivered, that renewal is
+   * confirmed as the latest. If it shows a newer renewal, nothing changes until the watch delivers it.
    */
   read(facts: Facts, at: number): void {
     const known = this.#all.get(keyOf(facts));
     if (known && isSameRenewal(known.facts, facts)) known.confirmedAt = at;
   }
 
-  /** The heartbeats that would look silent or overdue at this time, although no read has confirmed that. */
+  /**
+   * Returns the sessions and leaders that seem to have missed a renewal at time `at`, although no direct read has
+   * confirmed this yet.
+   */
   unconfirmed(at: number): Heartbeat[] {
     return [...this.#all.values()].filter((one) => nextDeadline(one) <= at);
   }
 
-  /** The latest time, not after `at`, at which a snapshot shows only confirmed missing renewals. */
+  /**
+   * Returns the latest time, up to `at`, at which no session or leader would be shown as late without a read that
+   * confirms it.
+   */
   confirmedUntil(at: number): number {
     return this.unconfirmed(at).reduce((until, one) => Math.min(until, nextDeadline(one) - 1), at);
   }
@@ -65,7 +80,10 @@ export class Heartbeats {
   }
 }
 
-/** A snapshot compares whole seconds, so each limit is exceeded a second after it was reached. */
+/**
+ * Computes when a session or leader starts to be shown as late. Adds one second to each limit, because a `Snapshot`
+ * requires the age in whole seconds to exceed the limit.
+ */
 function deadlinesOf(facts: Heartbeat['facts']): number[] {
   const { renewedAt } = facts;
   // A Lease without a renewal time is always overdue, so there is nothing to confirm.

@@ -13,7 +13,7 @@ import { Snapshot } from './snapshot.ts';
 
 export interface Listed {
   readonly facts: readonly Facts[];
-  /** The server's clock when it returned the first page: milliseconds since the epoch. */
+  /** The API server's time when it returned the first page, in milliseconds since the epoch. */
   readonly at: number;
 }
 
@@ -35,10 +35,13 @@ export async function listLeases(
 }
 
 /**
- * Lists Leases together with their sessions. With a selector, it lists all Leases a second time and takes the selected
- * ones from the second list, because a holder may release its lock and end its session between the two lists.
+ * Lists the selected Leases, and builds a snapshot that also contains their sessions. A label selector would exclude
+ * the sessions, so in that case all Leases are listed a second time.
  *
- * @throws LeaseholdError as {@link listLeases} does
+ * The selected Leases are then taken from the second list too. Otherwise a holder that released its lock and ended its
+ * session between the two lists would look dead.
+ *
+ * @throws LeaseholdError in the same cases as {@link listLeases}
  */
 export async function listSnapshot(
   transport: Requests,

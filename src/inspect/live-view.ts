@@ -17,11 +17,15 @@ import type { Change } from './views.ts';
 
 const TICK_MS = 1_000;
 /**
- * The server-side timeout of each watch. An idle watch looks like a dead connection, so reopening it regularly proves
- * that the server responds. It must exceed 5 s, or `keepConnected` would back off.
+ * The server-side timeout of each watch. An idle watch cannot be told apart from a dead connection, so the view reopens
+ * it regularly to check that the API server responds. The timeout must exceed 5 s, because `keepConnected()` backs off
+ * after a shorter watch.
  */
 const WATCH_SECONDS = 6;
-/** How long a new watch, or the confirmation of a missing renewal, may take before the view counts as stale. */
+/**
+ * The view counts as stale if reopening the watch takes longer than this, or if a seemingly missed renewal cannot be
+ * confirmed by a read within this time.
+ */
 const GRACE_MS = 4_000;
 const MAX_READS_PER_TICK = 50;
 
@@ -49,7 +53,7 @@ export interface LiveViewListener {
   listed(listed: Listed): void;
   /** A Lease was written or deleted. */
   touched?(facts: Facts): void;
-  /** The view is out of date until `listed` or `resumed` is called. */
+  /** Called when the view becomes out of date. It stays so until `listed()` or `resumed()` is called. */
   stale(failure: Failure): void;
   resumed(): void;
   /** Called every second. */
@@ -57,9 +61,9 @@ export interface LiveViewListener {
 }
 
 /**
- * A continuously updated view of Leases, for `leasehold watch` and the dashboard. A missing renewal may be caused by
- * this process's own connection, so the view shows a process as silent or overdue only after a direct read of its Lease
- * has confirmed it.
+ * A continuously updated view of Leases, for `leasehold watch` and the dashboard. A renewal may seem to be missing only
+ * because our own watch is lagging. So the view shows a process as late or overdue only after a direct read of its
+ * Lease has confirmed that.
  */
 export class LiveView {
   readonly #deps: Deps;
@@ -67,10 +71,13 @@ export class LiveView {
   readonly #listener: LiveViewListener;
   readonly #tracker: ChangeTracker;
   readonly #heartbeats = new Heartbeats();
-  /** Since when each heartbeat has awaited its confirmation, by `clock.now()`. */
+  /**
+   * The sessions and leaders that seem to have missed a renewal and still need a confirming read. Each maps to the
+   * `clock.now()` at which this was first noticed.
+   */
   #pending = new Map<Heartbeat, number>();
   /**
-   * The server's clock minus `clock.now()`. It may be up to a second too small, because the `Date` header has whole
+   * The API server's clock minus `clock.now()`. It may be up to a second too small, because the `Date` header has whole
    * seconds.
    */
   #offset: number;
@@ -90,7 +97,7 @@ export class LiveView {
     this.#offset = clock.wall() - clock.now();
   }
 
-  /** The server's clock: milliseconds since the epoch. */
+  /** The API server's current time, in milliseconds since the epoch. */
   get serverTime(): number {
     return this.#deps.clock.now() + this.#offset;
   }
@@ -101,11 +108,12 @@ export class LiveView {
   }
 
   /**
-   * A snapshot at the latest time for which the Leases are confirmed. That is the current time, unless a confirmation
-   * is pending.
+   * Returns a snapshot of the Leases at the current time. If a missed renewal is still unconfirmed, the snapshot's time
+   * is set to just before that renewal became late.
    */
   snapshot(): Snapshot {
-    // After the machine wakes from sleep, this may be called before the next tick marks the view as stale.
+    // Limit the snapshot's time to shortly after the last response. After the machine wakes from sleep, the view is not
+    // yet marked as stale, and all sessions would otherwise look overdue.
     const limit = (this.#contactAt ?? Infinity) + WATCH_SECONDS * 1_000 + GRACE_MS + this.#offset;
     const at = this.#staleSince ?? Math.min(this.serverTime, limit);
     return new Snapshot(this.#tracker.known, this.#heartbeats.confirmedUntil(at));
@@ -222,7 +230,7 @@ export class LiveView {
   #reconnect(reason: string, contactAt: number): void {
     const error = new Error(reason);
     this.#staleSince = contactAt + this.#offset;
-    // If a watch is open, dropping it reports the failure.
+    // Closing an open watch with the error marks the view as stale. Without an open watch, mark it directly.
     if (this.#dropWatch) this.#dropWatch(error);
     else this.#markStale(noResponse(error));
   }
@@ -248,7 +256,8 @@ export class LiveView {
    * the verb `get`.
    */
   async #read({ namespace, lease }: Facts, signal: AbortSignal): Promise<void> {
-    // The server performs the read after this time, no matter how late the response arrives.
+    // Use the send time as the time of the read. The response may arrive late, but the API server cannot have read the
+    // Lease before this time.
     const sentAt = this.serverTime;
     const outcome = await this.#deps.requests.request<{ readonly items?: readonly Lease[] }>({
       method: 'GET',
@@ -260,7 +269,8 @@ export class LiveView {
     if (outcome.kind !== 'done') return;
     const facts = unlessThrown(() => outcome.body.items?.map((one) => factsOf(asLease(one))));
     const { serverTime = sentAt } = outcome;
-    // The local clock may have run faster than the server's since the last list.
+    // Correct the clock offset if our estimate is over a second ahead of the API server. The local clock may have run
+    // fast since the last list.
     if (serverTime + 1_000 < sentAt) this.#offset = serverTime - this.#deps.clock.now();
     for (const one of facts ?? []) this.#heartbeats.read(one, Math.min(sentAt, serverTime));
   }

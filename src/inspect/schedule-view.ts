@@ -90,7 +90,10 @@ function lastView(last: LastRun, snapshot: Snapshot) {
   };
 }
 
-/** The time of the next tick. Undefined if there is no plan, or if a manually edited plan has no next tick. */
+/**
+ * Returns when the job is next due. Returns undefined if its Lease has no schedule, or was edited by hand so that the
+ * job is never due.
+ */
 function nextTick({ plan }: ScheduleFacts, at: number): number | undefined {
   if (!plan || (plan.every ?? 1) <= 0) return undefined;
   const next = unlessThrown(() => ticksOf(plan).next(at)) ?? Infinity;

@@ -20,8 +20,8 @@ export async function findServed(
 }
 
 /**
- * Returns the first `max` locks of these partitions sorted by name, the total number of locks, and the recovering
- * partitions.
+ * Lists the locks in these partitions of a lock server. Returns the first `max` locks in name order, the total number
+ * of locks, and the partitions that are recovering from a crash.
  */
 export async function listServed(
   server: LockServer,
@@ -53,8 +53,10 @@ export function entriesOf({ holders, queue }: LockSnapshot): EntryInfo[] {
 }
 
 /**
- * Finds sessions that appear in these locks but not in the later list of sessions, and have since left the locks. They
- * shut down gracefully and must not be shown as dead. Queries the server once for each lock with a missing session.
+ * Returns the sessions that ended gracefully after the locks were read, but before the sessions were listed. They are
+ * missing from `sessions`, but must not be shown as dead.
+ *
+ * To find them, it queries each affected lock again: a session that ended gracefully has left the lock.
  */
 export async function endedMeanwhile(
   server: LockServer,
@@ -126,12 +128,17 @@ export function factsOfServed(
   };
 }
 
-/** The id of an attempt, in the format used by the events and logs of its process. */
+/**
+ * Formats the attempt id of a holder or waiter on a lock server, as it appears in the events and logs of the client.
+ */
 export function attemptOf({ session, id }: Pick<EntryInfo, 'session' | 'id'>): string {
   return `${session.slice(session.lastIndexOf('-') + 1)}.${String(id)}`;
 }
 
-/** The key under which a lock server stores an entry. The inverse of {@link attemptOf}. */
+/**
+ * Converts an attempt id back to the session and number by which a lock server identifies a holder or waiter. The
+ * inverse of {@link attemptOf}.
+ */
 export function keyOf({
   session,
   id,
@@ -140,8 +147,8 @@ export function keyOf({
 }
 
 /**
- * A placeholder for a session whose Lease cannot be read. It is shown as live, which is all that the lock server knows
- * about it.
+ * Builds a placeholder for a session whose Lease could not be read. The placeholder is shown as live, because the lock
+ * server still lists the session.
  */
 export function placeholderSession(name: string, namespace: string, at: number): SessionFacts {
   const holderIdentity = name.slice(0, name.lastIndexOf('-'));

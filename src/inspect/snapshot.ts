@@ -28,12 +28,13 @@ interface SessionLocks {
 }
 
 /**
- * All Leases at one moment, joined with their sessions. `leasehold ls` and `leasehold describe` display its views and
- * print them as JSON. That format is stable (see `docs/cli-json.md`), so do not rename a field or change its type.
+ * The state of all Leases at one moment. Its methods build views, which combine a Lease with the sessions that it
+ * refers to. `leasehold ls` and `leasehold describe` print these views as JSON. That format is stable (see
+ * `docs/cli-json.md`), so do not rename a field or change its type.
  */
 export class Snapshot {
   readonly facts: readonly Facts[];
-  /** The server's clock: milliseconds since the epoch. */
+  /** The time of the snapshot by the API server's clock, in milliseconds since the epoch. */
   readonly at: number;
   readonly #sessions = new Map<string, SessionFacts>();
   readonly #locks = new Map<string, LockFacts>();
@@ -51,7 +52,7 @@ export class Snapshot {
     }
   }
 
-  /** Builds the view of a Lease by calling the method that is named after its kind. */
+  /** Builds the view of a Lease. Dispatches on its kind to `lock()`, `election()`, `session()` and so on. */
   view<One extends Facts>(facts: One): ReturnType<Snapshot[One['kind']]> {
     const methods = this as unknown as Record<Facts['kind'], (facts: Facts) => unknown>;
     return methods[facts.kind](facts) as ReturnType<Snapshot[One['kind']]>;
@@ -68,13 +69,16 @@ export class Snapshot {
     return facts.filter((one) => !internalLocks.has(one));
   }
 
-  /** The session that the entry refers to, if it exists with the same uid. */
+  /**
+   * Returns the session of a holder or waiter. Returns undefined if the session was deleted, or recreated with another
+   * uid.
+   */
   sessionOf(namespace: string, entry: Entry): SessionFacts | undefined {
     const session = this.sessionNamed(namespace, entry.session);
     return session?.uid === entry.sessionUid ? session : undefined;
   }
 
-  /** @param lease - the name of the session's Lease */
+  /** Finds a session by the name of its Lease. */
   sessionNamed(namespace: string, lease: string): SessionFacts | undefined {
     return this.#sessions.get(keyOf(namespace, lease));
   }
@@ -91,12 +95,15 @@ export class Snapshot {
   lock(facts: LockFacts) {
     const { namespace, unreadableHolders, unreadableQueue, served } = facts;
     const holders = facts.holders.map((entry) => {
-      // With several holders, `grantedAt` applies only to the latest one, so it is not used.
+      // `grantedAt` is the time of the most recent grant, so it is a holder's start time only if there is one holder.
       const alone = facts.holders.length === 1 ? facts.grantedAt : undefined;
       const since = entry.since ?? alone;
       return {
         ...this.entry(namespace, entry, since),
-        /** Like `held.fence`, but without handovers within the process. `null` until the record has been rewritten once. */
+        /**
+         * The fencing token stored in the Lease. `held.fence` may be higher, because it also counts handovers within
+         * the process. It is null for the holder that created the Lease, until the Lease is next rewritten.
+         */
         fence: entry.fence === undefined ? null : String(entry.fence),
         releaseRequested: facts.releaseRequests.get(entry.id) ?? null,
         heldSeconds: this.age(since),
@@ -115,7 +122,10 @@ export class Snapshot {
       longestWaitSeconds: waits.length === 0 ? null : Math.max(...waits),
       unreadableHolders,
       unreadableQueue,
-      /** The probable sessions of the `unreadableHolders`, where one was found. */
+      /**
+       * For each holder whose annotation cannot be parsed, the session guessed from its attempt id. Omits holders that
+       * match no session.
+       */
       probableHolders: unreadableHolders.flatMap((id) => this.#probableHolder(namespace, id)),
       ...(served && { server: served.server, holding: served.holding, waiting: served.waiting }),
     } as const;
@@ -275,7 +285,10 @@ export class Snapshot {
     return left === null || left < 0 ? 'overdue' : 'live';
   }
 
-  /** The remaining TTL in seconds. Both timestamps that it compares are whole seconds. */
+  /**
+   * Returns the seconds until the session expires, or a negative number if it is overdue. The result has a resolution
+   * of one second, like the API server's timestamps.
+   */
   #remainingSeconds(session: SessionFacts, ttl: number): number | null {
     const age = this.age(session.renewedAt);
     return age === null ? null : ttl - age;
@@ -295,7 +308,7 @@ export class Snapshot {
   age(since: number | undefined): number | null;
   age(since: number | undefined): number | null {
     if (since === undefined) return null;
-    // Clamp to zero, because the writer's clock may be ahead.
+    // Clamp to zero, because `since` may come from a client whose clock is ahead.
     return Math.max(0, Math.floor((this.at - since) / 1_000));
   }
 
@@ -319,7 +332,10 @@ function lockState(facts: LockFacts, holders: readonly EntryView[]): LockState {
   return WORST_FIRST.find((state) => states.some((one) => one === state)) ?? 'held';
 }
 
-/** The mode of the holders, or else of the first waiter. */
+/**
+ * Returns the mode of the lock's holders, or null if their modes differ. Without holders, returns the mode of the first
+ * waiter.
+ */
 function modeOf({ holders, queue, resized }: LockFacts): string | null {
   const [holder, ...others] = holders;
   if (holder) return others.every(({ mode }) => mode === holder.mode) ? holder.mode : null;
@@ -333,7 +349,7 @@ function permitsOf(facts: LockFacts) {
   if (stated === undefined) return null;
   return {
     held: served?.weight ?? weightOf(holders),
-    /** After the limit was lowered, `held` may exceed it. */
+    /** The current number of permits. After a resize to fewer permits, `held` may exceed this limit. */
     limit: limitOf({ of: stated }, resized),
     stated,
     resized: resized?.stated === stated,

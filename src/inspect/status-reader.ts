@@ -15,7 +15,10 @@ import type { EntryView, View } from './views.ts';
 
 /** Limits concurrent requests, so that they do not delay other requests of this process. */
 const MAX_CONCURRENT_READS = 8;
-/** The same limit as a lock server's. Each reported waiter costs one request for its session. */
+/**
+ * The maximum number of waiters that `status()` reports, because each costs one GET for its session. Lock servers use
+ * the same limit.
+ */
 const MAX_WAITERS = 100;
 
 const UNKNOWN: StatusEntry = {
@@ -90,8 +93,9 @@ export function statusReader(deps: StatusReaderDeps, closing: AbortSignal): Stat
 }
 
 /**
- * A holder may release the lock and end its session between two reads, and would then look dead. In that case, read
- * again until the lock is unchanged.
+ * Reads the status. The lock and its sessions are read separately, so a holder that releases the lock and ends its
+ * session in between would look dead. If a holder looks dead, this reads again until two reads return the same version
+ * of the lock.
  */
 async function readUntilStable(
   open: () => LeaseReader,
@@ -109,8 +113,8 @@ async function readUntilStable(
 }
 
 /**
- * Rejects a Lease whose kind differs from that of `free`, the unused form of the expected object. Returns `free` if
- * there is no Lease.
+ * Throws if the Lease stores another kind of object than expected. `free` describes an unused object of the expected
+ * kind, and is returned if the Lease does not exist.
  */
 function checkKind(facts: Facts | undefined, free: Facts): Facts {
   if (!facts) return free;
@@ -140,12 +144,16 @@ class LeaseReader {
     this.#signal = signal;
   }
 
-  /** The server's clock at its first response, in milliseconds since the epoch. */
+  /** The API server's time at its first response, in milliseconds since the epoch. */
   get at(): number {
     return this.#serverTime ?? this.#deps.clock.wall();
   }
 
-  /** @throws LeaseholdError if the request fails */
+  /**
+   * Reads one Lease. Returns undefined if it does not exist.
+   *
+   * @throws LeaseholdError if the request fails
+   */
   async read(name: string): Promise<{ facts: Facts; version: string | undefined } | undefined> {
     const response = await this.#deps.api.get(name, { signal: this.#signal });
     const found = foundBy(response, `Lease ${name}`);

@@ -16,7 +16,7 @@ import {
 
 const RETRY_MS = 30_000;
 
-/** The leadership of this process, and the calls that run under it. */
+/** One term of this process as the leader, with the `@LeaderOnly` calls that are still running in that term. */
 interface Term {
   readonly leadership: Leadership;
   readonly calls: Set<Promise<unknown>>;
@@ -48,7 +48,7 @@ export class Background implements OnApplicationShutdown {
   start(): void {
     const declarations = new Declarations(this.#modules);
     this.#startAll(declarations.all());
-    // Nest has no hook for modules that are loaded lazily.
+    // Nest has no hook for lazily loaded modules, so check each new instance for jobs and elections to start.
     observeInstances(this.#modules, (instance) => {
       try {
         this.#startAll(declarations.ofNewInstance(instance));
@@ -58,7 +58,10 @@ export class Background implements OnApplicationShutdown {
     });
   }
 
-  /** Stops jobs and leaders. Work that ignores its signal keeps its lock, and closing the client later waits for it. */
+  /**
+   * Aborts all jobs and leaders, and waits for them up to the stop timeout. Work that ignores its abort signal keeps
+   * its lock, and `leasehold.close()` later waits for that work.
+   */
   async stop(): Promise<void> {
     this.#stop.abort();
     const ended = new AbortController();
@@ -92,7 +95,7 @@ export class Background implements OnApplicationShutdown {
   }
 
   #startAll(declarations: readonly BackgroundTask[]): void {
-    // Check all options before anything starts.
+    // Create all tasks first. This validates their options, so no task starts if any option is invalid.
     const tasks = declarations.map((one) => {
       if (one.kind === 'job') return this.#jobTask(one);
       this.leasehold.election(one.name, one.options);
@@ -108,7 +111,7 @@ export class Background implements OnApplicationShutdown {
         const method = Reflect.get(instance, key) as (run: ScheduledRun) => unknown;
         return await runWithHold(run, () => method.call(instance, run));
       } catch (error) {
-        // Logged here because the event for a failed run has no stack trace.
+        // Log the error here, because the client's `run-failed` event has no stack trace.
         this.#logger.error(error);
         throw error;
       }

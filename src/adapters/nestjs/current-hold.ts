@@ -1,13 +1,13 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { LeaseholdError } from '../../index.ts';
 
-/** What a decorated method runs under: a lock, a leadership or the run of a job. */
+/** The lock, leadership or job run that protects the current call of a decorated method. */
 export interface Hold {
   /** The name of the lock, election or job. */
   readonly name: string;
   /** The fencing token. Send it with each write, and have the receiver reject lower tokens. */
   readonly fence: bigint;
-  /** Whether it is still held, by this process's clock. */
+  /** Whether this process still holds the lock, leadership or run, according to its own clock. */
   readonly valid: boolean;
   /** Aborts when the method has to stop. */
   readonly signal: AbortSignal;
@@ -15,7 +15,7 @@ export interface Hold {
 
 const current = new AsyncLocalStorage<Hold>();
 
-/** Runs `work`, in which {@link currentHold} returns this hold. */
+/** Runs `work` in an async context in which {@link currentHold} returns `hold`. */
 export function runWithHold<T>(hold: Hold, work: () => T): T {
   return current.run(hold, work);
 }

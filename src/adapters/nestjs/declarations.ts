@@ -17,7 +17,7 @@ interface ElectionDeclaration {
 /** The job or election that a decorated method needs while the application runs. */
 type Declaration = JobDeclaration | ElectionDeclaration;
 
-/** A job of the application: `instance[key]` runs at each tick. */
+/** A method with `@Scheduled`. The job calls `instance[key]` each time it is due. */
 export interface JobMethod extends JobDeclaration {
   readonly instance: object;
   readonly key: string | symbol;
@@ -33,7 +33,10 @@ type Wrapper =
 /** Nest injects this property into every instance that has a decorated method. Its setter detects new instances. */
 const CREATED = Symbol('created');
 
-/** Keyed by prototype and method name, so that declarations survive when another decorator replaces the method. */
+/**
+ * The jobs and elections that decorators have declared. They are keyed by prototype and method name instead of by
+ * function, because another decorator may replace the function.
+ */
 const declared = new WeakMap<object, Map<string | symbol, Declaration[]>>();
 /** For each application, the callback to call with every new instance that has a decorated method. */
 const observers = new WeakMap<ModulesContainer, (instance: object) => void>();
@@ -65,7 +68,7 @@ export function observeInstances(
   observers.set(modules, callback);
 }
 
-/** Collects the declarations of an application's classes, without duplicates. */
+/** Collects the jobs and elections that the decorators in an application declare, without duplicates. */
 export class Declarations {
   readonly #modules: ModulesContainer;
   readonly #jobs = new Map<string, JobMethod>();
@@ -76,9 +79,9 @@ export class Declarations {
   }
 
   /**
-   * Returns the declarations of all providers, controllers, guards and so on.
+   * Returns the jobs and elections of all providers, controllers, guards and so on.
    *
-   * @throws LeaseholdError `INVALID_ARGUMENT` if a job could not run
+   * @throws LeaseholdError `INVALID_ARGUMENT` if two jobs have the same name, or a job's provider is not a singleton
    */
   all(): readonly BackgroundTask[] {
     const all = this.#wrappers().flatMap((wrapper) => {
@@ -86,14 +89,15 @@ export class Declarations {
       const prototype: unknown = instance ? prototypeOf(instance) : wrapper.metatype?.prototype;
       return [...this.#collect(wrapper.name, prototype, instance)];
     });
-    // Several modules can provide the same class.
+    // Several modules can provide the same class, so keep only one copy of each job.
     return all.filter((one) => one.kind === 'election' || this.#jobs.get(one.name) === one);
   }
 
   /**
-   * Returns the declarations of this instance's class if the class is new, such as one from a lazily loaded module.
+   * Returns the jobs and elections of this instance's class, unless that class was seen before. A lazily loaded module
+   * can add such a class.
    *
-   * @throws LeaseholdError as {@link Declarations.all}
+   * @throws LeaseholdError in the same cases as {@link Declarations.all}
    */
   ofNewInstance(instance: object): readonly BackgroundTask[] {
     const prototype = prototypeOf(instance);
@@ -108,7 +112,7 @@ export class Declarations {
     return [...this.#modules.values()].flatMap((module) => [
       ...module.providers.values(),
       ...module.controllers.values(),
-      // Guards, pipes, interceptors and filters.
+      // In Nest, `injectables` are guards, pipes, interceptors and filters.
       ...module.injectables.values(),
       ...module.middlewares.values(),
     ]);

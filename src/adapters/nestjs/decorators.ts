@@ -25,7 +25,7 @@ export type MethodDecoratorOf<Args extends readonly unknown[], Result = unknown>
     (Parameters<Method> extends [...Args, ...unknown[]] ? unknown : never),
 ) => void;
 
-/** Options of `lock` and of its `run`. */
+/** The options of `@Locked`: those of `leasehold.lock()` and those of `lock.run()`. */
 export interface LockedOptions extends AcquireOptions, LockOptions {}
 
 /**
@@ -98,7 +98,7 @@ type Interceptor = (
   call: () => Promise<unknown>,
 ) => Promise<unknown>;
 
-/** The property through which Nest injects the runner into every instance that has a decorated method. */
+/** The property into which Nest injects the `Background` provider, on every instance that has a decorated method. */
 const BACKGROUND = Symbol('LeaseholdModule');
 
 /** Returns a name such as `Invoices.pay`, for error messages. */
@@ -136,7 +136,7 @@ function wrapMethod(
   Object.defineProperties(wrapper, {
     name: { value: name },
     length: { value: length },
-    // Lets a `@Locked` above another leasehold decorator parse the original parameter names.
+    // `@Locked` reads parameter names from the method's source code, so the wrapper returns the original source.
     toString: { value: () => String(method) },
   });
   // Copy the metadata of decorators below this one, such as `@Get()`.

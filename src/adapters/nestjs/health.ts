@@ -26,7 +26,7 @@ export class LeaseholdHealthIndicator {
     key: Key = 'leasehold' as Key,
   ): Promise<LeaseholdHealth<Key>> {
     try {
-      // Reads a Lease that need not exist.
+      // `candidates()` reads one Lease, which tests the connection. It also succeeds if the Lease does not exist.
       await this.#leasehold.election('leasehold-health').candidates();
       return { [key]: { status: 'up' } } as LeaseholdHealth<Key>;
     } catch (error) {

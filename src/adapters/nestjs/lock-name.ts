@@ -60,7 +60,10 @@ function valueAt(argument: unknown, properties: readonly string[]): unknown {
   );
 }
 
-/** Rejects empty strings, objects and the like, which would make calls with different arguments share one lock. */
+/**
+ * Converts an argument to text for the lock name. Rejects anything but numbers and non-empty strings: different
+ * objects, for example, would all become `[object Object]` and share one lock.
+ */
 function textOf(value: unknown, placeholder: string, where: string): string {
   const isText = typeof value === 'string' && value !== '';
   if (isText || typeof value === 'number' || typeof value === 'bigint') return String(value);

@@ -145,7 +145,8 @@ async function runBackground(
   modules: ModulesContainer,
   { tasks }: Outermost,
 ): Promise<Background> {
-  // A test that overrides the client may lack the configuration that `useFactory` reads.
+  // Use the defaults if `useFactory` fails. A test that replaces the client may not provide the configuration that
+  // `useFactory` reads.
   const given = await options.catch((): ClientOptions => ({}));
   const { background: isOn = true, stopTimeout = '20s' } = given;
   if (typeof isOn !== 'boolean') {
@@ -165,7 +166,10 @@ async function runBackground(
   return bindMethods(background);
 }
 
-/** Drops `debug` events: Nest prints all levels by default, and every lock emits some. */
+/**
+ * Adapts Nest's logger, and drops `debug` messages. Nest prints all levels by default, and each use of a lock would
+ * produce output.
+ */
 function nestLogger(): EventLogger {
   const logger = new Logger('Leasehold');
   return {

@@ -14,7 +14,8 @@ export class Outermost implements OnApplicationBootstrap, OnModuleDestroy {
 
   onApplicationBootstrap(): void {
     if (this.tasks.length > 1) {
-      // With two modules, one could be the leader while the decorated methods check the other.
+      // Each import creates its own client. One client could then win an election while the decorated methods use the
+      // other client, and so never run.
       throw new LeaseholdError(
         'INVALID_ARGUMENT',
         'LeaseholdModule is imported twice: import it once, with isGlobal: true',
@@ -33,8 +34,11 @@ export class OutermostModule {}
 Module({ providers: [Outermost], exports: [Outermost] })(OutermostModule);
 
 /**
- * Nest calls startup hooks in order of decreasing module distance from the root, and shutdown hooks in reverse. Sets
- * the distances so that the work of {@link Outermost} starts last and stops first, and `innermost` closes last.
+ * Orders the lifecycle hooks: {@link Outermost} starts last and stops first, and the module `innermost` shuts down
+ * last.
+ *
+ * It does so by overwriting each module's `distance` from the root module. Nest calls startup hooks in order of
+ * decreasing distance, and shutdown hooks in the reverse order.
  */
 export function orderHooks(modules: ModulesContainer, innermost: object): void {
   try {

@@ -1,6 +1,9 @@
 import type { Leasehold } from '../../client/leasehold.ts';
 
-/** The result of one attempt. There is one client, so `membershipSize` and `quorumSize` are 1. */
+/**
+ * The result of one attempt, in redlock's format. The adapter has one client instead of several Redis nodes, so
+ * `membershipSize` and `quorumSize` are 1.
+ */
 export interface ExecutionStats {
   readonly membershipSize: number;
   readonly quorumSize: number;
@@ -9,7 +12,10 @@ export interface ExecutionStats {
   readonly votesAgainst: Map<Leasehold, Error>;
 }
 
-/** The response of one client. Never returned: it exists for programs that import the type. */
+/**
+ * Redlock's type for the response of one Redis client. The adapter never returns it, but exports it so that existing
+ * imports compile.
+ */
 export type ClientExecutionResult =
   | { client: Leasehold; vote: 'for'; value: number }
   | { client: Leasehold; vote: 'against'; error: Error };

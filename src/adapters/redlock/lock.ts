@@ -8,7 +8,7 @@ import type { Settings } from './settings.ts';
 /** The state of each lock that this process acquired. A `Lock` that was constructed directly has no entry. */
 export const holdings = new WeakMap<Lock, Holding>();
 
-/** Resources that this process holds. Create it with {@link Redlock.acquire}. */
+/** A lock on one or more resources that this process holds. {@link Redlock.acquire} creates it. */
 export class Lock {
   readonly redlock: Redlock;
   readonly resources: string[];
@@ -35,9 +35,9 @@ export class Lock {
   }
 
   /**
-   * The time until which the lock is guaranteed to be exclusive, in milliseconds since the epoch, or 0 if it is lost.
-   * Computed on every read. It is at most 80 % of the TTL ahead, and advances with each renewal until the duration
-   * ends.
+   * The time until which the lock is guaranteed to be exclusive, in milliseconds since the epoch, or 0 if the lock is
+   * lost. The value is at most 80 % of the session's TTL in the future. Each session renewal moves it forward, up to
+   * the end of the requested duration.
    */
   get expiration(): number {
     return Math.min(this.#expiration, holdings.get(this)?.safeUntil ?? 0);
@@ -102,7 +102,7 @@ export class Holding {
     this.#cancelExpiry = this.#clock.schedule(duration, () => void this.#held.release());
   }
 
-  /** Resolves with false if the locks were no longer held. */
+  /** Releases the locks. Resolves with false if they were no longer held. */
   async release(): Promise<boolean> {
     const wasHeld = this.#held.valid;
     this.#cancelExpiry();

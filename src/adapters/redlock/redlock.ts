@@ -21,7 +21,10 @@ export type RedlockAbortSignal = AbortSignal & { error?: Error };
 
 export interface RedlockUsingContext {
   lock: Lock;
-  /** Always 0: the lock is held until the routine ends. */
+  /**
+   * The number of extensions. It is always 0, because the adapter holds the lock until the routine ends and never needs
+   * to extend it.
+   */
   extensions: number;
 }
 
@@ -59,7 +62,7 @@ export class Redlock extends EventEmitter {
     if (typeof (client as Partial<Leasehold>).lockAll !== 'function') {
       throw new TypeError('new Redlock() takes what `await connect()` returns, not Redis clients');
     }
-    // Without a listener, Node would throw emitted errors.
+    // Add a no-op listener, because Node throws an emitted `error` event that has no listener.
     this.on('error', () => undefined);
     this.#client = client;
     this.clients = new Set([client]);
@@ -164,7 +167,8 @@ export class Redlock extends EventEmitter {
           const holding = new Holding(held, this.#client.clock, undefined, onLost);
           const lock = this.#createLock(holding, { resources, duration, settings });
           result.resolve(resultOf(() => routine(signal, { lock, extensions: 0 })));
-          // Losing the lock takes precedence over the routine's own result or error.
+          // Ignore the routine's error here, so that a lost lock is reported instead. Otherwise the routine's result or
+          // error is returned below.
           await result.promise.catch(() => undefined);
         },
       );
@@ -176,7 +180,8 @@ export class Redlock extends EventEmitter {
 
   async #acquireAll(locks: LockAll, settings: Settings | undefined): Promise<HeldAll> {
     const timeout = maxWaitMs(mergeSettings(settings, this.settings));
-    // Like redlock, skip the reentrancy check: a routine may start other work that waits for the same lock.
+    // Disable the check that rejects a nested acquisition of the same lock. Redlock has no such check, and a routine
+    // may start other work that waits for the same lock.
     const held = await enclosingHolds.run(new Map(), () =>
       timeout === 0 ? locks.tryAcquire() : locks.acquire({ timeout }),
     );
@@ -195,7 +200,11 @@ export class Redlock extends EventEmitter {
     return lock;
   }
 
-  /** @param cause - the reason for the failure; undefined if the resources were locked, or no longer held */
+  /**
+   * Builds the error that redlock throws for a failed operation.
+   *
+   * @param cause - the reason for the failure; undefined if the resources were locked, or no longer held
+   */
   #failure(resources: readonly string[], cause?: unknown): ExecutionError {
     const error = isError(cause) && !isHeldByOther(cause) ? cause : lockedError(resources, cause);
     return new ExecutionError(QUORUM_ERROR_MESSAGE, [this.#vote(error)], { cause: error });

@@ -4,13 +4,15 @@ import { MAX_TIMER_MS } from '../../util/duration.ts';
 export interface Settings {
   /** The fraction of the duration that is subtracted from `lock.expiration`. 0.01 by default. */
   readonly driftFactor?: number;
-  /** 10 by default. 0 tries once, -1 waits without limit. See `docs/redlock.md`. */
+  /** How often redlock would retry; 10 by default. 0 tries once, and -1 waits without limit. See `docs/redlock.md`. */
   readonly retryCount?: number;
-  /** Milliseconds, 200 by default. */
+  /** Redlock's delay between retries in milliseconds; 200 by default. The adapter uses it to compute the timeout. */
   readonly retryDelay?: number;
-  /** Milliseconds, 100 by default. */
+  /**
+   * Redlock's maximum random extra delay in milliseconds; 100 by default. The adapter uses it to compute the timeout.
+   */
   readonly retryJitter?: number;
-  /** Has no effect: the lock of `using` is held until the routine ends. */
+  /** Has no effect, because `using()` holds its lock until the routine ends. */
   readonly automaticExtensionThreshold?: number;
   /** Has no effect: there is no Redis. */
   readonly db?: number;
@@ -25,7 +27,10 @@ const DEFAULTS: Required<Settings> = {
   db: 0,
 };
 
-/** Even a free lock takes several requests to acquire, so a shorter timeout could expire first. */
+/**
+ * The minimum timeout for an acquisition. Even a free lock needs several API requests, so a shorter timeout could
+ * expire before they finish.
+ */
 const MIN_WAIT_MS = 1_000;
 
 /** Merges the settings of a call with the defaults. */

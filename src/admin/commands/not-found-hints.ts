@@ -45,8 +45,8 @@ export async function suggestSimilarNames(
 }
 
 /**
- * Prints the other namespaces that have a Lease with the name that was not found. Prints nothing if the user may not
- * list Leases in all namespaces. Sends one GET.
+ * Prints the other namespaces that have a Lease with the requested name. Prints nothing if the user may not list Leases
+ * in all namespaces. Sends one GET.
  *
  * @param words - the command without connection flags; the second word is the name
  */
@@ -72,8 +72,8 @@ export async function suggestOtherNamespaces(
 }
 
 /**
- * Prints where else a lock that was not found may be: in another namespace, on a lock server in this namespace, or in a
- * Lease if `--server` was given. Lock servers are suggested only if the user may list Leases.
+ * Suggests where to look for a lock that was not found: in another namespace, on a lock server in this namespace, or,
+ * if `--server` was given, in a Lease. Lock servers are suggested only if the user may list Leases.
  *
  * @param words - the command without connection flags, such as `describe order-17`
  * @param known - Leases that the caller has already listed

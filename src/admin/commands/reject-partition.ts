@@ -9,9 +9,11 @@ const DEADLINE_MS = 3_000;
 const INTERNAL_LOCK_NAME = /^(.+)\.server\.(?:members|shard-\d+)$/s;
 
 /**
- * Rejects the internal locks that lock servers use to distribute partitions, because taking one would stop the server.
- * Sends one GET if the name matches their pattern. A failure of that GET is ignored: the command's next request reports
- * the error.
+ * Throws if `lock` is one of the internal locks with which lock servers distribute their partitions. Taking such a lock
+ * would stop the server.
+ *
+ * Sends one GET if the name looks like that of an internal lock. If the GET fails, the error is ignored, because the
+ * command's next request will report it.
  *
  * @throws LeaseholdError `FOREIGN_LEASE`
  */
@@ -26,7 +28,7 @@ export async function rejectInternalLock(api: Pick<LeaseApi, 'get'>, lock: strin
   );
 }
 
-/** Runs the check above for a command that has not opened the cluster yet. */
+/** Like {@link rejectInternalLock}, but opens its own connection to the API server. */
 export async function rejectInternalLockIn(flags: ClusterFlags, lock: string): Promise<void> {
   const { transport, namespace } = await openCluster(flags);
   try {

@@ -86,7 +86,10 @@ export class RepairRun {
     return EXIT.unchanged;
   }
 
-  /** Prints names and values in two columns. Adds a row for the cluster, because the user may have several. */
+  /**
+   * Prints names and values in two columns. Adds a row that names the cluster, so that the user notices a wrong
+   * context.
+   */
   facts(facts: readonly (readonly [name: string, text: string])[]): void {
     const rows = [...facts, ['cluster', this.cluster.access.source] as const];
     const width = Math.max(...rows.map(([name]) => name.length));
@@ -125,8 +128,8 @@ export class RepairRun {
   }
 
   /**
-   * Returns the user's reason. Call this after {@link confirm}: the dashboard collects the reason in its confirmation
-   * dialog.
+   * Returns the reason that the user gave for the repair. Call this after {@link confirm}, because the dashboard asks
+   * for the reason in its confirmation dialog.
    */
   reason(given: string): string {
     return given;
@@ -189,7 +192,7 @@ export type RepairWork = (run: RepairRun) => Promise<number>;
 /** Opens the cluster that the flags select and runs `work`. */
 export async function repair(flags: RepairFlags, work: RepairWork): Promise<number> {
   if (flags.dialog) return flags.dialog(work);
-  // The repair continues even if the reader of stdout has closed the pipe.
+  // Ignore write errors, so that the repair finishes even if stdout is a pipe that was closed.
   process.stdout.on('error', () => undefined);
   try {
     return await work(new RepairRun(await openCluster(flags), flags));

@@ -60,7 +60,10 @@ export async function describe(name: string, flags: DescribeFlags): Promise<numb
   });
 }
 
-/** The Pods whose node is shown. Only the Pods of holders are included, not those of waiters. */
+/**
+ * Returns the Pods whose node `leasehold describe` shows: those of a lock's holders or of a session, but not those of
+ * waiters.
+ */
 function podsOf(view: View): string[] {
   const holders = view.kind === 'Lock' ? view.holders : view.kind === 'Session' ? [view] : [];
   return holders.flatMap(({ pod }) => pod ?? []);

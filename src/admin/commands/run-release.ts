@@ -82,7 +82,10 @@ async function requestRelease(
   return 0;
 }
 
-/** Waits a few seconds for the `asked` attempts to release the lock. Returns the attempts that still hold it. */
+/**
+ * Waits a few seconds for holders to release the lock. `asked` has their attempt ids. Returns the ids that still hold
+ * the lock.
+ */
 async function waitForRelease(
   { casContext: { clock } }: RepairRun,
   lock: HeldLock,

@@ -23,9 +23,12 @@ export interface ResignFlags extends RepairFlags {
   readonly timeout?: string;
 }
 
-/** Lower bound of the default timeout, which is the lease duration. */
+/** `--timeout` defaults to the election's lease duration, but is at least this long. */
 const MIN_TIMEOUT_MS = 5_000;
-/** How long to wait for the next leader. The other candidates give the one named by `--to` this much time. */
+/**
+ * How long to wait for the next leader after a resignation. With `--to`, the other candidates first let the named
+ * candidate try, which takes 2 s by default.
+ */
 const SUCCESSOR_TIMEOUT_MS = 3_000;
 /** The field manager of leasehold's own writes. */
 const FIELD_MANAGER = 'leasehold';
@@ -136,7 +139,7 @@ function warning(writer: string | undefined, flags: ResignFlags): string {
   return `${graceful} NOTE: this Lease is renewed by ${writer}. Unless that program uses leasehold, it ignores the request: restart it, or see --force.`;
 }
 
-/** The field manager of the last renewal. */
+/** Returns the field manager that last wrote `spec.renewTime`. It identifies the program that renews the Lease. */
 function writerOf(lease: Lease): string | undefined {
   const owner = lease.metadata.managedFields?.find((fields) => {
     const spec = fields.fieldsV1?.['f:spec'];

@@ -175,7 +175,10 @@ function conflictText(name: string, resized: Resizing | undefined): string {
   return `somebody else has changed semaphore ${name} meanwhile: ${now}; check it, and run this again`;
 }
 
-/** The permits in use by all holders, regardless of the total that each holder was configured with. */
+/**
+ * Returns the number of permits that all holders use together, even if the holders were configured with different
+ * limits.
+ */
 function heldOf({ record }: SemaphoreSnapshot): number {
   return weightOf(record?.holders ?? []);
 }

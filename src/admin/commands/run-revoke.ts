@@ -30,7 +30,7 @@ interface InspectedSession {
   readonly session: PresentSession;
   readonly name: string;
   readonly uid: string;
-  /** Whether the session was observed for one renewal interval. `renewed` is true if it renewed during that time. */
+  /** Whether the command watched the session for one renewal interval, to see if its process still renews it. */
   readonly isObserved: boolean;
   readonly renewed: boolean;
   readonly isAlive: boolean;
@@ -113,7 +113,8 @@ async function confirmAndRevoke(run: RepairRun, shown: InspectedSession): Promis
   if (revoked.kind === 'revoked') run.line(`Session ${name} was revoked.`);
   const settled = await settleLocks(run.casContext, run.list, { name, uid });
   for (const lock of settled) run.line(`  ${nameOf(lock.lease)}: ${settledText(name, lock)}`);
-  // Waiters notice a revoked session immediately. Locks that they have already settled are missing from `settled`.
+  // A waiter may notice the revocation and hand over a lock before this command does. Such a lock is missing from
+  // `settled`, so report it separately.
   const ours = new Set(settled.map(({ lease }) => nameOf(lease)));
   for (const lock of holds) if (!ours.has(lock)) run.line(`  ${lock}: passed on by a waiter`);
   const failed = settled.filter(({ error }) => error !== undefined);

@@ -106,7 +106,11 @@ function unreachableText(
   return `${name} cannot be reached from here (${why}); its Pods are often unreachable from outside the cluster, so run this in a Pod${command}`;
 }
 
-/** @param partitions - the partitions that have a reachable server */
+/**
+ * Returns the backend for the locks of a lock server.
+ *
+ * @param partitions - the partitions that have a reachable server
+ */
 function servedLocks(
   cluster: Cluster,
   flags: ClusterFlags,
@@ -117,8 +121,8 @@ function servedLocks(
   const printableName = printable(server.name);
   const serverText = `server ${printableName}`;
   /**
-   * The prefix of Event messages about one lock. It is needed because all these Events refer to the lock server's
-   * Lease.
+   * Returns the prefix that names a lock in an Event message. These locks have no Lease of their own, so all their
+   * Events are attached to the lock server's Lease.
    */
   const eventPrefix = (name: string): string => `lock ${JSON.stringify(name)}: `;
   const { service } = serviceNames(server.name);
@@ -279,7 +283,7 @@ async function take(
     result: 'released',
     from: `attempt ${id} (session ${session})`,
     granted: holders.filter((one) => !before.some((other) => other.id === one.id)),
-    // A served lock has no Lease, so `deleted` means that it is free. The server's response confirms the result.
+    // A lock on a lock server has no Lease to delete, so `deleted` means that the lock is free.
     deleted: lock === null,
     confirmed: true,
     holderAsked: true,
@@ -304,7 +308,7 @@ async function snapshotOf(
       sessions.set(session, placeholderSession(session, namespace, at));
     }
   } catch (error) {
-    // The Role of an application does not permit listing sessions.
+    // The user may not list sessions, which is normal with an application's Role. Show all sessions as live.
     if (!isLeaseholdError(error, 'FORBIDDEN')) throw error;
     for (const { session } of reported.flatMap(entriesOf)) {
       sessions.set(session, placeholderSession(session, namespace, at));

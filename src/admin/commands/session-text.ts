@@ -51,7 +51,10 @@ export function partyText({ session, id }: Pick<Entry, 'session' | 'id'>): strin
   return `${session} (attempt ${id})`;
 }
 
-/** How many more milliseconds a paused or partitioned process may still consider its locks valid. */
+/**
+ * Returns for how many more milliseconds the session's process may believe that it holds its locks, if it is paused or
+ * cut off from the API server.
+ */
 export function remainingValidityMs(session: SessionState): number {
   if (session.state !== 'present') return 0;
   const left = session.ttl * (1 - MARGIN) - (session.renewedAgo ?? 0) + RESOLUTION_MS;

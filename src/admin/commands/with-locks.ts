@@ -14,7 +14,10 @@ import { withServer } from './served-locks.ts';
 /** The storage that CLI commands inspect and repair: either Leases or the memory of one lock server. */
 export interface LockBackend {
   list(flags: ListFlags): Promise<LockListing>;
-  /** Finds a lock, or in Leases any object with this name. If there is none, it prints where else to search. */
+  /**
+   * Finds the lock with this name. The Lease backend also finds elections, sessions and other Leases. If nothing is
+   * found, prints where else to search.
+   */
   find(name: string): Promise<FoundLock | undefined>;
   /** Reports all changes to the viewer until the signal aborts. */
   follow(flags: WatchFlags, viewer: Viewer, signal: AbortSignal): Promise<void>;
@@ -60,7 +63,7 @@ export interface LockListing {
 interface FoundLock {
   readonly snapshot: Snapshot;
   readonly facts: Facts;
-  /** The Events about the object, oldest first. Undefined if they cannot be read. */
+  /** Reads the Kubernetes Events of the lock, oldest first. Returns undefined if they cannot be read. */
   events(): Promise<readonly EventView[] | undefined>;
 }
 
@@ -83,20 +86,20 @@ export interface HeldLock {
   readonly title: string;
   /** The command-line arguments that select the lock, including `--server`. */
   readonly argument: readonly string[];
-  /** Undefined if the lock has no holders and no waiters. */
+  /** The holders and waiters of the lock. Undefined if it has none. */
   readonly record:
     Pick<LockFacts, 'holders' | 'queue' | 'unreadableHolders' | 'served'> | undefined;
   /** A sentence that explains to the user when a holder will see the release request. */
   readonly deliveryNote: string;
-  /** Sends a release request to these holders. Returns the ids of the attempts that it was sent to. */
+  /** Sends a release request to these holders. Returns the attempt ids of the holders that it was sent to. */
   ask(reason: string, holders: readonly Entry[]): Promise<readonly string[]>;
-  /** Reads the ids of the attempts that currently hold the lock. */
+  /** Reads the attempt ids of the lock's current holders. */
   attempts(): Promise<readonly string[]>;
   /** The holder that `--force` would evict. Undefined unless exactly one holder matches. */
   readonly holder: EvictableHolder | undefined;
   /** The error message to print if no holder matches. */
   readonly noHolderMessage: string;
-  /** Prints where else the lock may be. Used if it has no record. */
+  /** Prints where else to search for the lock. Called if the lock was not found. */
   suggestLocations(): Promise<void>;
   /** Writes an Event about the lock. Returns false if that fails. */
   note(notice: Notice): Promise<boolean>;
@@ -104,7 +107,7 @@ export interface HeldLock {
 
 export interface EvictableHolder {
   readonly id: string;
-  /** Undefined if the holder's entry cannot be parsed. */
+  /** The holder's annotation in the Lease. Undefined if it cannot be parsed. */
   readonly entry: Pick<Entry, 'session'> | undefined;
   readonly session: SessionState | undefined;
   /** Explains to the user the consequences of evicting this holder. */
@@ -119,7 +122,7 @@ interface Taken {
   readonly granted: readonly Pick<Entry, 'id' | 'session'>[];
   /** True if the lock has no holders or waiters left. */
   readonly deleted: boolean;
-  /** False if the response to the write was lost. */
+  /** False if the response to the write was lost, and only a later read showed that the holder is gone. */
   readonly confirmed: boolean;
   readonly holderAsked: boolean;
 }

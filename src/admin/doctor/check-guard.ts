@@ -5,7 +5,10 @@ import type { Finding } from './finding.ts';
 
 const GROUP = '/apis/admissionregistration.k8s.io/v1';
 const LABEL = 'leasehold.dev/guard';
-/** The objects of `deploy/guard` that enforce the guard in a labelled namespace. */
+/**
+ * The admission policies and bindings in `deploy/guard`. Together they are the guard, which rejects writes that would
+ * steal a lock.
+ */
 const GUARD_OBJECTS = [
   'validatingadmissionpolicies/leasehold-guard',
   'validatingadmissionpolicies/leasehold-guard-locks',
@@ -14,13 +17,16 @@ const GUARD_OBJECTS = [
   'validatingadmissionpolicybindings/leasehold-guard-locks',
   'validatingadmissionpolicybindings/leasehold-guard-settle',
 ];
-/** The objects that `deploy/guard-1.36` adds. Its binding selects Leases by a label that only these objects set. */
+/**
+ * The mutating admission policy and binding that `deploy/guard-1.36` adds. They set a label on Leases, and in that
+ * variant a validating binding selects Leases by this label.
+ */
 const MARKING_OBJECTS = [
   'mutatingadmissionpolicies/leasehold-guard-mark',
   'mutatingadmissionpolicybindings/leasehold-guard-mark',
 ];
 const MARK_LABEL = 'leasehold.dev/settles';
-/** Control plane namespaces, which the guard excludes. */
+/** Control plane namespaces. The guard's admission policies never apply to them. */
 const NEVER_GUARDED = ['kube-system', 'kube-node-lease', 'kube-public'];
 
 function installRemedy(): string {
@@ -34,7 +40,10 @@ export interface GuardState {
   readonly label: string | undefined;
 }
 
-/** Checks whether the guard is installed and protects this namespace. Sends up to nine GETs. */
+/**
+ * Checks whether the guard (leasehold's admission policies) is installed and protects this namespace. Sends up to nine
+ * GETs.
+ */
 export async function checkGuard({ transport, namespace }: Cluster): Promise<Finding> {
   const ofNamespace = transport.request<{ metadata?: { labels?: Record<string, string> } }>({
     method: 'GET',

@@ -9,7 +9,7 @@ import type { Finding } from './finding.ts';
 
 const MAX_READS = 40;
 const MAX_WRITES = 10;
-/** If the server is slow, measuring stops early, but not before this many samples. */
+/** The minimum number of latency samples. With a slow API server, the measurement stops early once it has this many. */
 const MIN_SAMPLES = 5;
 const MAX_MEASURE_MS = 5_000;
 const DEADLINE_MS = 5_000;
@@ -21,7 +21,10 @@ export interface Latency {
   readonly p99: number;
 }
 
-/** Measures the latency of reading a Lease. Sends 41 GETs, or fewer if the server is slow. */
+/**
+ * Measures the latency of reading a Lease. Sends one warm-up GET and 40 measured GETs, or fewer if the API server is
+ * slow.
+ */
 export async function checkReads(
   cluster: Cluster,
   ttl: number,
@@ -82,7 +85,8 @@ export async function checkWrites(cluster: Cluster, ttl: number): Promise<Findin
 export function checkTtl(ttl: number, latency: Latency | undefined): Finding {
   const renewEvery = ttl / 3;
   const retryEvery = ttl / 15;
-  // In the worst case, an outage starts just before a renewal, and ends just after a retry.
+  // The longest outage that a lock survives. In the worst case, the outage starts just before a renewal and ends just
+  // after a retry, so one renewal interval and one retry interval are lost.
   const left = ttl * (1 - MARGIN) - renewEvery - retryEvery - 2 * (latency?.p99 ?? 0);
   const tolerated = Math.max(0, left);
   const message = `with a ttl of ${seconds(ttl)}, locks are lost in outages of the API server of over ${seconds(tolerated)}, and a crash blocks a lock for ${seconds(ttl)}`;
@@ -96,7 +100,11 @@ export function checkTtl(ttl: number, latency: Latency | undefined): Finding {
   };
 }
 
-/** @param times - milliseconds, in any order; at least one */
+/**
+ * Computes the median and the 99th percentile.
+ *
+ * @param times - milliseconds, in any order; at least one
+ */
 export function latencyOf(times: readonly number[]): Latency {
   const sorted = times.toSorted((a, b) => a - b);
   const at = (quantile: number): number =>
@@ -104,7 +112,10 @@ export function latencyOf(times: readonly number[]): Latency {
   return { median: at(0.5), p99: at(0.99) };
 }
 
-/** Rates the latency against the TTL. A renewal, including several retries, must fit into a third of the TTL. */
+/**
+ * Rates the latency against the TTL. A session is renewed every third of the TTL, and several retries of a renewal must
+ * fit into that interval.
+ */
 export function rateLatency(check: string, what: string, latency: Latency, ttl: number): Finding {
   const { median, p99 } = latency;
   const message = `${what}: median ${milliseconds(median)}, p99 ${milliseconds(p99)}`;
@@ -137,7 +148,8 @@ function probe(name: string, namespace: string, now: string): Lease {
 }
 
 /**
- * Deletes the temporary Lease after a write with an unknown outcome. Its name is random, so no other client uses it.
+ * Deletes the temporary Lease if a write to it got no response. This is safe, because the Lease has a random name that
+ * no other client uses.
  */
 async function cleanUp(api: LeaseApi, name: string, outcome: Outcome<unknown>): Promise<void> {
   if (outcome.kind !== 'unknown') return;

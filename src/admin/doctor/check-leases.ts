@@ -54,8 +54,8 @@ function silentSessions({ namespace, locks, sessions, snapshot }: NamespaceLease
 }
 
 /**
- * Whether the last renewal, or the creation if there was none, is more than `ttls` TTLs ago. Compares whole seconds,
- * like `leasehold ls`.
+ * Whether the session has not been renewed for more than `ttls` times its TTL. A session that was never renewed counts
+ * from its creation. Compares whole seconds, like `leasehold ls`.
  */
 function isSilent(
   { renewedAt, startedAt, ttlSeconds }: SessionFacts,

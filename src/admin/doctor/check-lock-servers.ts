@@ -14,8 +14,8 @@ import { durationText, listed } from '../../cli-runtime/output/text.ts';
 import type { Finding, ProblemFinding } from './finding.ts';
 
 /**
- * A recovery that takes longer than this is suspicious: it normally ends within seconds, unless the servers have a long
- * TTL.
+ * A partition that is still recovering from a server crash after this long indicates a problem. Recovery normally takes
+ * seconds, unless the servers have a long TTL.
  */
 const SLOW_RECOVERY_MS = 60_000;
 /** The doctor warns when usage reaches this fraction of a limit. */
@@ -54,7 +54,9 @@ export function checkServerLeases(view: LockServerView, namespace: string): Find
   return checkAvailability(view, namespace) ?? checkRedundancy(view, namespace);
 }
 
-/** The servers with a live session. A killed server stays listed until another server removes it. */
+/**
+ * Returns the servers whose session is live. A killed server stays in the member list until another server removes it.
+ */
 function liveServers({ servers }: LockServerView): LockServerView['servers'] {
   return servers.filter(({ sessionState }) => sessionState === 'live');
 }
@@ -147,8 +149,8 @@ async function checkByQuery(
 }
 
 /**
- * Reports partitions in recovery. After taking over from a crashed server, a server grants nothing until all previous
- * clients have reported their locks.
+ * Reports the partitions that are recovering from a server crash. The new owner of such a partition withholds locks
+ * until the clients of the crashed server have reported which locks they hold.
  */
 export function recoveryOf(
   name: string,

@@ -6,7 +6,7 @@ import { cmd, helmCmd } from '../../cli-runtime/output/command-line.ts';
 import type { Finding } from './finding.ts';
 
 const ELECTION = 'leasehold-operator';
-/** The namespace that docs/install.md uses. */
+/** The namespace in which `docs/install.md` installs the operator. */
 const USUAL_NAMESPACE = 'leasehold';
 const GROUP = `/apis/${LEASE_API_VERSION}`;
 /** Tolerance for comparing the renewal time with the server's clock: both are truncated to seconds. */
@@ -15,15 +15,15 @@ const RESOLUTION_MS = 1_000;
 /** The operators' election Leases that the user can read. */
 export interface OperatorElections {
   readonly leases: readonly Lease[];
-  /** Namespaces that were searched; undefined for all. */
+  /** The namespaces that were searched. Undefined if all namespaces were searched. */
   readonly namespaces: readonly string[] | undefined;
-  /** The server's clock: milliseconds since the epoch. */
+  /** The API server's time, in milliseconds since the epoch. */
   readonly at: number;
 }
 
 /**
- * Checks whether an operator runs in any namespace. Sends one GET for all namespaces. If that is
- * forbidden, it sends one for each of two namespaces.
+ * Checks whether an operator runs in any namespace, by listing its election Lease in all namespaces. If that is
+ * forbidden, it reads the Lease in the current namespace and in the namespace `leasehold`.
  */
 export async function checkOperator(cluster: Cluster): Promise<Finding> {
   const found = await findElections(cluster);
@@ -119,7 +119,11 @@ function renewedAt(lease: Lease): number | undefined {
   return renewedAtServer(lease) ?? (Number.isNaN(written) ? undefined : written);
 }
 
-/** @param namespaces - where no operator was found */
+/**
+ * Builds the finding for a user who lacks the permissions to see whether an operator runs.
+ *
+ * @param namespaces - the namespaces that could be read and have no operator
+ */
 function unknownFinding(namespaces?: readonly string[]): Finding {
   const without =
     namespaces === undefined ? '' : `: it is not in namespace ${namespaces.join(' or ')}`;

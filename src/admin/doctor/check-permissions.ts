@@ -7,7 +7,7 @@ import type { Finding, Level } from './finding.ts';
 interface UseCase {
   readonly name: string;
   readonly rules: readonly Rule[];
-  /** The level of the finding if a permission is missing. */
+  /** The severity to report if one of these permissions is missing. */
   readonly level: Level;
 }
 
@@ -44,7 +44,7 @@ const USE_CASES: readonly UseCase[] = [
   },
 ];
 
-/** Checks the permissions of each use case. Sends one POST for each verb and resource. */
+/** Checks the permissions of each use case. Sends one access review for each combination of verb and resource. */
 export async function checkPermissions(cluster: Cluster): Promise<Finding[]> {
   const rules = USE_CASES.flatMap((use) => use.rules);
   const keys = new Set(rules.flatMap((rule) => rule.verbs.map((verb) => keyOf(rule, verb))));
@@ -57,8 +57,11 @@ export async function checkPermissions(cluster: Cluster): Promise<Finding[]> {
 }
 
 /**
- * Rates the missing permissions. If either locks or elections are usable, a missing permission for the other is only a
- * warning. A human user who may list Leases needs neither, and an application does not need `list`.
+ * Decides how severe each missing permission is:
+ *
+ * If the credentials allow either locks or elections, a missing permission for the other of the two is only a warning.
+ * A person who may list Leases needs neither locks nor elections. An application does not need the permissions of the
+ * inspection commands, such as `list`.
  *
  * @param isPod - whether the credentials belong to a Pod, that is, to an application
  */

@@ -22,11 +22,11 @@ interface SelfReview {
   readonly status?: { readonly userInfo?: { readonly username?: string } };
 }
 
-/** From this minor version on, Kubernetes specifies that resourceVersions can be compared. */
+/** Kubernetes guarantees from version 1.35 on that resourceVersions can be compared as numbers. */
 const COMPARABLE_SINCE = 35;
-/** The Helm chart requires this minor version, too. */
+/** The oldest supported Kubernetes version is 1.29. The Helm chart has the same requirement. */
 const OLDEST_MINOR = 29;
-/** The `Date` header has whole seconds. */
+/** The HTTP `Date` header has a resolution of one second. */
 const DATE_RESOLUTION_MS = 1_000;
 
 /** The response to `GET /version`, with the local times at which the request was sent and the response was received. */
@@ -97,8 +97,8 @@ export function checkClock({ response, sentAt, receivedAt }: VersionProbe): Find
   if (serverTime === undefined) {
     return { ...base, level: 'info', message: 'the server does not show its time' };
   }
-  // The server responded at some point within the second of its `Date` header, and between `sentAt` and `receivedAt` on
-  // the local clock.
+  // Compute the smallest clock offset that explains the response. The API server responded within one second after its
+  // `Date` header, and between `sentAt` and `receivedAt` on the local clock.
   const ahead = sentAt - (serverTime + DATE_RESOLUTION_MS);
   const behind = serverTime - receivedAt;
   const offMs = Math.max(0, ahead, behind);
@@ -122,7 +122,7 @@ export function checkClock({ response, sentAt, receivedAt }: VersionProbe): Find
   };
 }
 
-/** Checks as which user the API server authenticates this process. Sends one POST. */
+/** Asks the API server for the user name of this process. Sends one SelfSubjectReview. */
 export async function checkIdentity({ transport }: Cluster): Promise<Finding> {
   const outcome: Outcome<SelfReview> = await transport.request<SelfReview>({
     method: 'POST',

@@ -61,7 +61,9 @@ function waitersOf({ queue }: LockView): { readonly waiting: number; readonly wa
   return { waiting, waits: `${String(waiting)} ${waiting === 1 ? 'waits' : 'wait'}` };
 }
 
-/** Reports a holder whose process has exited while waiters still wait for its TTL to expire. */
+/**
+ * Reports a lock whose holder has exited, or probably has, while its waiters still wait for the holder's TTL to expire.
+ */
 function endedHolder(
   view: LockView,
   namespace: string,
@@ -107,7 +109,8 @@ function stuckLock(
   const moved = Math.max(first?.since ?? at, ...granted.map((time) => time ?? 0));
   if (!first || waiting === 0 || at - moved <= maxWaitMs(view, first.ttl, ttls)) return undefined;
   const processes = view.holders.map(({ process, session }) => process ?? session);
-  // The state may not be `held`: a killed process remains the holder for a TTL.
+  // Name the holders only if the lock is `held`. In other states the listed holder may be a killed process, which stays
+  // in the Lease for a TTL.
   const state = view.state === 'held' ? `${listed(processes, 3)} holds it` : `it is ${view.state}`;
   return {
     check: 'stuck',
@@ -118,7 +121,10 @@ function stuckLock(
   };
 }
 
-/** Whether an empty lock record was left behind. Normally the last process to leave a record deletes it immediately. */
+/**
+ * Whether the lock's Lease still exists although it has had no holders or waiters for a while. Normally the last
+ * process to leave a lock deletes the Lease immediately.
+ */
 function isLeftBehind(facts: LockFacts, at: number): boolean {
   const { holders, queue, unreadableHolders, unreadableQueue, resized, grantedAt } = facts;
   const entries = [holders, queue, unreadableHolders, unreadableQueue];
@@ -127,8 +133,8 @@ function isLeftBehind(facts: LockFacts, at: number): boolean {
 }
 
 /**
- * The longest wait that is not reported. It is short for a free lock, which the first waiter takes immediately unless
- * that waiter has a problem.
+ * Returns how long a queue may make no progress before it is reported. The limit is short if the lock is free, because
+ * a healthy first waiter takes a free lock immediately.
  */
 function maxWaitMs({ state }: LockView, ttl: number, ttls: number | undefined): number {
   return state === 'free' ? MAX_FREE_WAIT_MS : maxStallMs(ttl, ttls);
@@ -180,7 +186,7 @@ function jobFindings(facts: ScheduleFacts, at: number, namespace: string): Findi
   });
 }
 
-/** The sessions of holders that have kept a waiter waiting for a while. */
+/** Returns the sessions that hold a lock whose first waiter has waited for at least 30 s. */
 export function blockers(snapshot: Snapshot): SessionFacts[] {
   return snapshot.facts.flatMap((facts) => {
     if (facts.kind !== 'lock') return [];
@@ -191,11 +197,11 @@ export function blockers(snapshot: Snapshot): SessionFacts[] {
 }
 
 /**
- * A possible deadlock is reported only after this many TTLs. A process that holds and awaits locks in separate tasks
- * usually continues sooner.
+ * A deadlock with the certainty `possible` is reported only after this many TTLs. It may be a false alarm: a process
+ * can hold one lock and wait for another in unrelated tasks, and then usually continues sooner.
  */
 const DEADLOCK_DELAY_TTLS = 2;
-/** Caps the delay above, so that a long TTL does not postpone the report. */
+/** The maximum delay before a `possible` deadlock is reported, even if the TTL is long. */
 const MAX_DEADLOCK_DELAY_SECONDS = 30;
 const MAX_NAMED_WAITS = 4;
 
@@ -203,7 +209,10 @@ export function checkDeadlocks(snapshot: Snapshot): ProblemFinding[] {
   return lastingDeadlocks(snapshot).map(deadlockFinding);
 }
 
-/** The deadlocks worth reporting. Omits recent `possible` ones, which will probably resolve on their own. */
+/**
+ * Returns the deadlocks to report. Omits those that are only `possible` and have just started, because they will
+ * probably resolve on their own.
+ */
 export function lastingDeadlocks(snapshot: Snapshot): DeadlockView[] {
   const isLong = ({ session, waitsFor, waitedSeconds }: DeadlockMemberView): boolean => {
     const ttl = snapshot.sessionNamed(waitsFor.namespace, session)?.ttlSeconds ?? Infinity;

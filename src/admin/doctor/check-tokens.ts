@@ -7,7 +7,7 @@ import { WatchEvent } from '../../kube/informer/watch-event.ts';
 import { LEASE_API_VERSION, parseVersion } from '../../protocol/lease.ts';
 import type { Finding } from './finding.ts';
 
-/** A fencing token is a resourceVersion times this factor, plus a counter below it. */
+/** A fencing token is `resourceVersion * FENCE_SCALE + n`, where `n` counts handovers within one process. */
 const FENCE_SCALE = 65_536n;
 const MAX_INT64 = 2n ** 63n - 1n;
 const TIMEOUT_MS = 5_000;
@@ -20,7 +20,11 @@ export async function checkTokens(cluster: Cluster): Promise<Finding> {
   return judgeTokens(listed ? parseVersion(listed) : await versionFromWatch(cluster, path, signal));
 }
 
-/** @param version - the current resourceVersion; 0 if it cannot be read */
+/**
+ * Reports whether the tokens derived from this resourceVersion fit into an int64.
+ *
+ * @param version - the current resourceVersion; 0 if it cannot be read
+ */
 export function judgeTokens(version: bigint): Finding {
   const check = 'tokens';
   if (version === 0n) {
@@ -43,8 +47,9 @@ export function judgeTokens(version: bigint): Finding {
 }
 
 /**
- * The Role of an application permits `watch`, but not `list`. A watch of a Lease that does not exist starts with a
- * bookmark that has the current version, if the server supports `sendInitialEvents`. Returns 0 otherwise.
+ * Reads the current resourceVersion from a watch, because an application's Role permits `watch` but not `list`. With
+ * `sendInitialEvents`, a watch on a nonexistent Lease starts with a bookmark that has this version. Returns 0 if the
+ * API server does not support that option.
  */
 async function versionFromWatch(
   { transport, clock }: Cluster,

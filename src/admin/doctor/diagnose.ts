@@ -77,7 +77,10 @@ export async function runDoctor(flags: DoctorFlags): Promise<number> {
   return bad.length === 0 ? 0 : EXIT.unhealthy;
 }
 
-/** Runs the checks sequentially, in the order of the output. Skips checks that depend on one that failed. */
+/**
+ * Runs the checks one after another, in the order in which they are printed. Stops early if a basic check fails, such
+ * as authentication.
+ */
 async function* diagnose(flags: DoctorFlags, ttl: number): AsyncGenerator<Finding> {
   yield checkProgram(process.versions.node);
   let cluster: Cluster;

@@ -7,10 +7,10 @@ import { durationText, printable } from '../../cli-runtime/output/text.ts';
 /** No advice is given about waits that are shorter than this. */
 const SHORT_WAIT_SECONDS = 10;
 
-/** Additional information that is not stored in the Leases. */
+/** Information for the advice that is not in the object's own Lease: restarted containers, and a deadlock. */
 type AdviceContext = Partial<Pick<DescribeContext, 'restarted' | 'deadlock'>>;
 
-/** A sentence, or a command to copy. */
+/** One line of advice: a sentence, or a command that the user can copy. */
 export type Advice = string | { readonly command: string };
 
 /** The steps that an on-call engineer can take for this object. Empty if no action is needed. */
@@ -155,14 +155,17 @@ function idleAdvice({ queue, permits, namespace }: LockView): Advice[] {
   ];
 }
 
-/** A lock server removes dead holders automatically, so only a live holder needs advice. */
+/**
+ * Advice for a lock on a lock server. The server removes dead holders automatically, so the user has to act only if a
+ * live holder is slow.
+ */
 function servedAdvice(view: LockView): Advice[] {
   return view.state === 'held' || view.state === 'free'
     ? slowHolderAdvice(view)
     : ['Nothing: the server frees it after a few seconds without a heartbeat from that process.'];
 }
 
-/** The holder that determines the state of the lock. */
+/** Returns the holder in the worst state, such as an overdue one. The lock is shown with this holder's state. */
 function worstHolder({ holders, state }: LockView): HolderView | undefined {
   return (
     holders.find((holder) => (holder.void ? 'void' : holder.sessionState) === state) ?? holders[0]
@@ -182,7 +185,7 @@ function limitAdvice({ permits, queue, lease, namespace }: LockView): Advice[] |
   ];
 }
 
-/** Advice for a live holder that keeps waiters waiting. */
+/** Advice for a lock whose holder has not released it although others have waited for a while. */
 function slowHolderAdvice(view: LockView): Advice[] {
   const { holders, queue, namespace } = view;
   const [slowest] = holders.toSorted((a, b) => (b.heldSeconds ?? 0) - (a.heldSeconds ?? 0));
@@ -224,7 +227,11 @@ function lockArguments({ name, lease, server }: LockView): string[] {
   return server === undefined ? [lease] : [name, '--server', server];
 }
 
-/** @param isSilent - whether the session is already known to have stopped renewing */
+/**
+ * Builds the `leasehold revoke` command for a session.
+ *
+ * @param isSilent - whether the session is already known to have stopped renewing
+ */
 function revokeAdvice(session: string, namespace: string, isSilent = false): Advice {
   const now = isSilent ? ['--now'] : [];
   return { command: cmd`leasehold revoke ${session} ${now} -n ${namespace}` };

@@ -47,7 +47,8 @@ export function changeLine(change: Change, style: Style, width = terminalWidth()
 }
 
 /**
- * Fits the text into the terminal: first omits words that the change type implies, then truncates the longest names.
+ * Fits the line into the terminal width. It first omits words that the type column makes redundant, and then truncates
+ * the longest names.
  */
 function fitted(change: Change, style: Style, availableWidth: number | undefined): string {
   const whole = nameAndDetails(change, style, { maxNameWidth: Infinity, brief: false });
@@ -62,7 +63,9 @@ function fitted(change: Change, style: Style, availableWidth: number | undefined
 interface Truncation {
   /** The maximum width of a name. */
   readonly maxNameWidth: number;
-  /** Whether to omit words that the change type already implies. */
+  /**
+   * Whether to omit words that the type column makes redundant, such as "was asked to resign" after `resign-requested`.
+   */
   readonly brief: boolean;
 }
 

@@ -22,16 +22,16 @@ import { leftText, notesOf, queueLines } from './queue-lines.ts';
 import { earlierLines, lastFields, momentText, planFields, runFields } from './schedule-lines.ts';
 import { durationText, formatIfSet, printable } from '../../cli-runtime/output/text.ts';
 
-/** Additional information that is not stored in the Leases. */
+/** Information for `leasehold describe` that is not in the object's own Lease. */
 export interface DescribeContext {
   readonly nodes: ReadonlyMap<string, string>;
   /** Sessions whose container has restarted, which proves that their process has exited. */
   readonly restarted?: ReadonlySet<string>;
   /** The deadlock that the lock is involved in, if any. */
   readonly deadlock?: Pick<ProblemFinding, 'message' | 'remedy'> | undefined;
-  /** Undefined if the Events cannot be read. */
+  /** The object's Kubernetes Events. Undefined if they cannot be read. */
   readonly events: readonly EventView[] | undefined;
-  /** The server's clock: milliseconds since the epoch. */
+  /** The API server's time, in milliseconds since the epoch. */
   readonly at: number;
 }
 
@@ -142,7 +142,7 @@ function* lockLines(
   }
 }
 
-/** Fields with the number of holders, for semaphores, groups and read locks. */
+/** Returns the output fields that count the holders of a semaphore, a group or a read lock. */
 function holdersFields(view: LockView): Field[] {
   const { mode, permits, holders, holding = holders.length } = view;
   if (permits) {
@@ -254,7 +254,7 @@ function lastTermText({ endedAgoSeconds, ended, reason }: LastTermView): string 
   return `${agoText(endedAgoSeconds, ended)}: ${ENDINGS[reason] ?? printable(reason)}`;
 }
 
-/** Lists the candidates of an election. Only candidates with a priority are known. */
+/** Lists the candidates of an election. Candidates without a priority do not register anywhere, so they are missing. */
 function* candidateLines({ candidates, leader }: ElectionView): Generator<string> {
   if (candidates.length === 0) return;
   yield '';

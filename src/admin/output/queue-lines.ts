@@ -7,7 +7,7 @@ import { tableLines, type Column } from '../../cli-runtime/output/table.ts';
 import { durationText, formatIfSet } from '../../cli-runtime/output/text.ts';
 
 const INDENT = '  ';
-/** Indents notes below the session column. */
+/** The indentation that aligns a waiter's notes with the SESSION column. */
 const NOTE_INDENT = `${INDENT}   `;
 
 const modeColumn: Column<EntryView> = { title: 'MODE', cell: modeText };
@@ -28,8 +28,8 @@ const noteColumn: Column<EntryView> = {
 };
 
 /**
- * Formats the waiters of a lock as a table. Notes are long, so they go below the waiter in a terminal, and into a
- * column otherwise.
+ * Formats the waiters of a lock as a table. In a terminal, a waiter's notes go on separate lines because they are long.
+ * Otherwise they get a column.
  *
  * @param width - columns of the terminal; unlimited if undefined
  */
@@ -60,7 +60,10 @@ function waiterNotes(waiter: EntryView): string[] {
   return [...(metadata === undefined ? [] : [metadata]), ...notesOf(waiter)];
 }
 
-/** Notes about unusual states of an entry: abandoned, challenged, or written by a newer version. */
+/**
+ * Returns notes about a holder or waiter in an unusual state: its process has abandoned it, a waiter has asked its
+ * process to confirm it, or a newer leasehold version wrote it.
+ */
 export function notesOf(entry: EntryView): string[] {
   return [
     entry.void ? 'void: its process has abandoned it' : '',

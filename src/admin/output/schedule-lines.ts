@@ -67,7 +67,7 @@ export function lastFields(last: LastRunView | null): Fields {
   ];
 }
 
-/** Formats the runs before the last one, one per line. */
+/** Formats the job's run history, one run per line. Omits the most recent run, which is shown separately. */
 export function earlierLines({ lastRuns }: ScheduleView): string[] {
   return lastRuns.slice(1).map((run) => {
     const took = formatIfSet(run.tookSeconds, (seconds) => ` after ${spanText(seconds)}`) ?? '';
@@ -90,7 +90,7 @@ function notesOf({ tryNumber, triggered }: LastRunView | RunView): string {
   return notes.length === 0 ? '' : ` (${notes.join(', ')})`;
 }
 
-/** Formats a duration, in milliseconds if it is below one second, as many runs are. */
+/** Formats the duration of a run. Uses milliseconds below one second, because many runs are that short. */
 function spanText(seconds: number): string {
   return seconds < 1 ? `${String(Math.round(seconds * 1_000))}ms` : durationText(seconds);
 }

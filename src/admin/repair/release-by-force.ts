@@ -24,9 +24,9 @@ import {
 export interface Holder {
   readonly record: LockRecord;
   readonly id: string;
-  /** Undefined if its annotation cannot be read. */
+  /** The holder's parsed annotation. Undefined if it cannot be parsed. */
   readonly entry: Entry | undefined;
-  /** Undefined if there is no entry. */
+  /** The state of the holder's session. Undefined if the holder's annotation cannot be parsed or names no session. */
   readonly session: SessionState | undefined;
 }
 
@@ -37,11 +37,12 @@ export type ForcedRelease =
       /** Whether the Lease was deleted because it had no holders or waiters left. */
       readonly deleted: boolean;
       /**
-       * False if the response was lost: the attempt is no longer in the record, but another client may have removed it.
+       * False if the response to the write was lost. The holder is gone from the Lease, but another client may have
+       * removed it.
        */
       readonly confirmed: boolean;
     }
-  /** The attempt did not hold the lock any more, so nothing was changed. */
+  /** The selected holder no longer held the lock, so nothing was changed. */
   | { readonly kind: 'gone'; readonly holders: readonly Entry[] }
   /** The session had stopped renewing but has resumed, so nothing was changed. */
   | { readonly kind: 'revived' };
@@ -115,9 +116,11 @@ export async function releaseHolder(
           settlement,
           REVOKER.repair,
         );
-        // The guard required two writes, and the first one has already removed the holder.
+        // The guard's admission policies may require an update that empties the Lease before the DELETE. Once that
+        // update has succeeded, the holder is gone even if the DELETE fails.
         if (left) isRemoved = true;
-        // The guard rejects this write as long as the session is alive, so do not retry.
+        // The guard's admission policies reject this write for as long as the holder's session is alive, so do not
+        // retry.
         if (isAlive && outcome.kind === 'refused' && guardReportsAlive(outcome.message)) {
           throw errorOf(outcome, `release lock ${lock}`);
         }
@@ -129,10 +132,11 @@ export async function releaseHolder(
 }
 
 /**
- * Challenges the process that lost the lock, so that it rereads the record. If it does not watch the lock, it notices
- * the loss at its next renewal, within a third of the TTL. Errors are ignored. Sends one PATCH.
+ * Makes the evicted holder reread the lock, by writing the challenge annotation on its session. Even a holder that does
+ * not watch the lock then notices the loss at its next renewal, within a third of the TTL. Sends one PATCH, and ignores
+ * errors.
  *
- * @returns whether the challenge was written
+ * @returns whether the annotation was written
  */
 export async function notifyHolder({ api }: CasContext, holder: Holder): Promise<boolean> {
   const { entry, session } = holder;
@@ -151,14 +155,17 @@ async function hasRevived(casContext: CasContext, { entry, session }: Holder): P
   return heartbeat(now.lease, entry.sessionUid) !== heartbeat(session.lease, entry.sessionUid);
 }
 
-/** Whether the session's last renewal is older than it can be for a live process. */
+/**
+ * Whether the session has missed a renewal. A live process renews every third of the TTL, and this check allows 2 s of
+ * tolerance.
+ */
 export function isSilent(session: PresentSession): boolean {
   return session.renewedAgo !== undefined && session.renewedAgo > session.ttl / 3 + 2_000;
 }
 
 /**
- * Returns the waiters at the head of the queue that are known to be dead. Granting the lock to one would block it for a
- * TTL.
+ * Returns the ids of the waiters at the head of the queue that are known to be dead. Granting the lock to a dead waiter
+ * would block the lock for a TTL.
  */
 async function deadWaiters(
   casContext: Pick<CasContext, 'api'>,
@@ -192,7 +199,10 @@ function outcomeOf(settlement: Settlement): ForcedRelease {
   return { kind: 'released', granted, deleted: settlement.action === 'delete', confirmed: true };
 }
 
-/** The result when the attempt is no longer in the record, whether this call or another client removed it. */
+/**
+ * Builds the result for a holder that is already gone from the Lease. Either an earlier write of this call (`sent`) or
+ * another client removed it.
+ */
 function resultIfRemoved(
   record: LockRecord | undefined,
   sent: Settlement | undefined,

@@ -23,9 +23,14 @@ export interface ShownTerm {
 }
 
 export type ResignWriteResult =
-  /** The write succeeded. `lease` has the resignation request, or is released. */
+  /**
+   * The write succeeded. `lease` now contains the resignation request or, after a forced resignation, has no leader.
+   */
   | { readonly kind: 'written'; readonly lease: Lease }
-  /** The term has already ended. With `inDoubt`, a write of this call whose response was lost may have ended it. */
+  /**
+   * The term has already ended. `inDoubt` is true if an earlier write of this call got no response, and so may be what
+   * ended the term.
+   */
   | { readonly kind: 'over'; readonly lease: Lease | undefined; readonly inDoubt: boolean };
 
 export type ResignationResult =
@@ -43,11 +48,11 @@ export type ResignationResult =
 const POLL_INTERVAL_MS = 200;
 
 /**
- * Reads the current term, or the last one if there is no leader. Sends one GET.
+ * Reads the current term of an election, or the last term if there is no leader. Sends one GET.
  *
  * @returns undefined if there is no Lease
- * @throws LeaseholdError `FOREIGN_LEASE` if the Lease is a lock, a session, or a coordinated election, which the API
- *   server decides; or if it cannot be read
+ * @throws LeaseholdError `FOREIGN_LEASE` if the Lease is a lock, a session, or a coordinated election, whose leader the
+ *   API server picks; another code if the Lease cannot be read
  */
 export async function findLeader(
   casContext: CasContext,
@@ -74,7 +79,7 @@ export async function findLeader(
 }
 
 /**
- * Writes a request that the leader of this term resigns. It never applies to a later term.
+ * Asks the leader of this term to resign, by annotating the Lease. The request has no effect on later terms.
  *
  * @throws LeaseholdError if the write fails, or its result is unknown
  */
@@ -111,7 +116,7 @@ export function forceResign(
  * Waits until the term has ended, and then until there is a new leader. Sends a GET every 200 ms.
  *
  * @param requested - the Lease as it was after the resignation request
- * @param times - in milliseconds: the total `timeout`, and in `settle` how long to wait for the next leader
+ * @param times - in milliseconds: `timeout` limits the whole wait, and `settle` limits the wait for the next leader
  * @throws LeaseholdError if the Lease cannot be read. Temporary errors are thrown only after the timeout
  */
 export async function awaitResignation(

@@ -31,21 +31,23 @@ export type RevokeResult =
   /** The session does not exist any more, so nothing was changed. */
   | { readonly kind: 'gone' };
 
-/** The Lease has lost its role label, so it may belong to another program. */
+/**
+ * The result if the Lease is no longer labelled as a session. It may belong to another program, so it is not changed.
+ */
 interface Foreign {
   readonly kind: 'foreign';
 }
 
-/** The result of settling one lock of a revoked session. */
+/** The result of removing a revoked session from one lock. */
 export interface SettledLock {
   readonly lease: Lease;
-  /** Whether the session held the lock. If not, it waited. */
+  /** True if the session was a holder of the lock, and false if it was only a waiter. */
   readonly held: boolean;
-  /** The new holders, whether this call or a faster waiter granted them the lock. */
+  /** The holders of the lock afterwards. Either this call granted them the lock, or a waiter did so first. */
   readonly holders: readonly Entry[];
   /** Whether the Lease was deleted because it had no holders or waiters left. */
   readonly deleted: boolean;
-  /** The error, if the lock could not be settled. A waiter then settles it. */
+  /** The error, if the session could not be removed from the lock. A waiter will then remove it. */
   readonly error: unknown;
 }
 
@@ -61,10 +63,11 @@ export async function locksOf(
 }
 
 /**
- * Revokes a session permanently, by clearing its holder with a compare-and-swap.
+ * Revokes a session permanently, by clearing its `holderIdentity` with a compare-and-swap.
  *
  * @param session - the session as it was shown to the user
- * @param alive - whether the user knew that the session is alive; if not, any later renewal prevents the revocation
+ * @param alive - whether the user was warned that the session is alive. If false, the session is not revoked if it has
+ *   renewed since it was shown
  * @throws LeaseholdError if the write fails, or its result is unknown
  */
 export async function revoke(
@@ -99,7 +102,8 @@ export function revokeIf(
       const state = lease ? sessionState(lease, undefined, uid).state : 'missing';
       if (!lease || state === 'missing') return { result: { kind: 'gone' } };
       if (state === 'foreign') return { result: { kind: 'foreign' } };
-      // Revocation is permanent, so it does not matter which client wrote it.
+      // The session is already revoked. That cannot be undone, so it does not matter whether this call or another
+      // client did it.
       if (state === 'blank') return { result: { kind: inDoubt ? 'revoked' : 'already', lease } };
       if (!mayRevoke(lease)) return { result: { kind: 'revived' } };
       const next = asRevoked(lease, microTime(clock.wall()));
@@ -112,9 +116,11 @@ export function revokeIf(
 }
 
 /**
- * Removes a revoked session from all locks and grants them to the next waiters, with the same `settle` function as
- * clients. Sends one LIST and one write for each lock. The LIST follows the revocation, so it includes every lock that
- * the session acquired. Holds with a lock-delay are left to the waiters.
+ * Removes a revoked session from all its locks, and grants them to the next waiters. Uses the same `settle()` function
+ * as clients. Sends one LIST, and one write for each lock.
+ *
+ * The LIST is sent after the revocation, so it includes every lock that the session acquired. A lock with a lock-delay
+ * is not handed over here: its waiters do that after the delay.
  */
 export async function settleLocks(
   casContext: CasContext,
@@ -145,7 +151,11 @@ export async function deleteRevokedSession(
   return (await api.remove(lease)).kind === 'done';
 }
 
-/** @param revoked - a session that counts as dead, even if the LIST does not show its revocation yet */
+/**
+ * Lists all locks, and returns them with a function that tells whether a holder or waiter is dead.
+ *
+ * @param revoked - a session that counts as dead, even if the LIST does not show its revocation yet
+ */
 async function listLocks(
   list: ListLeases,
   revoked: { name: string; uid: string } | undefined,
@@ -164,7 +174,8 @@ async function listLocks(
   const isDead = (entry: Entry): boolean => {
     const lease = sessions.get(entry.session);
     const state = lease && sessionState(lease, undefined, entry.sessionUid);
-    // Leave entries with a lock-delay to the waiters, which time the delay.
+    // An entry with a lock-delay must stay for that long after its process has died. The waiters measure this delay, so
+    // remove such an entry only if its process has abandoned it.
     if (lockDelayOf(entry) > 0) return state !== undefined && isAbandoned(state, entry.id);
     if (revoked && belongsTo(revoked)(entry)) return true;
     return state !== undefined && isKnownDead(state, entry.id);
@@ -181,7 +192,7 @@ function involvement(record: LockRecord, session: { name: string; uid: string })
   };
 }
 
-/** Whether an entry belongs to the session. */
+/** Returns a predicate that tests whether a holder or waiter belongs to this session. */
 export function belongsTo({
   name,
   uid,
@@ -195,8 +206,9 @@ export function belongsTo({
 type SettleResult = Pick<SettledLock, 'holders' | 'deleted' | 'error'>;
 
 /**
- * Removes dead entries from one lock and grants it to the next waiter. Sends one write if anything changes. If no entry
- * is left, the guard may require two more, because it only allows the deletion of an empty record.
+ * Removes dead holders and waiters from one lock, and grants the lock to the next waiter. Sends one write if anything
+ * changes. Deleting the Lease may take two more writes, because the guard's admission policies allow only the deletion
+ * of a Lease without entries.
  *
  * @param isDead - called again for all entries after a conflict
  * @param fieldManager - the field manager of the write

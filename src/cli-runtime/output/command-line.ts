@@ -34,7 +34,7 @@ const CLUSTER_FLAGS = {
   requestTimeout: '--request-timeout',
 } as const;
 
-/** leasehold has the same flags as kubectl. */
+/** The names of kubectl's connection flags. leasehold uses the same names. */
 const KUBECTL_FLAGS: Required<Flags> = {
   ...CLUSTER_FLAGS,
   as: '--as',
@@ -59,20 +59,21 @@ export function setInvocation(changes: Partial<Invocation>): void {
   current = { ...current, ...changes };
 }
 
-/** An array expands to several shell words. */
+/** A value in a command template. Each element of an array becomes a separate shell word. */
 type Argument = string | readonly string[];
 
 /**
  * Template tag for a leasehold or kubectl command. Quotes each argument and adds the connection flags.
  *
- * In a sentence, put the command after a colon, and end it with a semicolon or the end of the text: `wrapped` then
- * keeps it on one line.
+ * To embed the command in a sentence, put a colon before it, and a semicolon or the end of the text after it.
+ * `wrapped()` then recognizes the command and does not split it across lines.
  */
 export function cmd(literals: TemplateStringsArray, ...values: readonly Argument[]): string {
   // A command that already has `--as` must not get a second set of impersonation flags.
   const impersonates = literals.some((text) => text.includes(' --as '));
   const flags = flagText(impersonates ? CLUSTER_FLAGS : KUBECTL_FLAGS);
-  // The part after `--` runs in a Pod with that Pod's credentials, so the flags go before it.
+  // In `kubectl exec POD -- COMMAND`, the inner command uses the Pod's credentials. So the connection flags go before
+  // `--`.
   const inPod = literals.findIndex((text) => text.includes(' -- '));
   const text = interpolate(
     literals.map((one, index) =>
@@ -97,8 +98,8 @@ export function helmCmd(
 }
 
 /**
- * Matches a command suggested by a library error, which always comes last and has no quotes. The library cannot add the
- * CLI's flags itself.
+ * Matches the command that a library error message suggests. Such a command is always at the end of the message, and
+ * has no quotes. It lacks the connection flags, because the library does not know them.
  */
 const LIBRARY_COMMAND = /: (?:leasehold|kubectl) [\w./ -]+$/;
 
@@ -128,7 +129,7 @@ function flagText(flags: Flags): string {
     .join('');
 }
 
-/** Paths, selectors, email addresses and the names of EKS contexts need no quotes. */
+/** Quotes a shell word if necessary. Typical paths, selectors, email addresses and EKS context names stay unquoted. */
 function quoted(value: string): string {
   return /^[\w./-][\w./:@=-]*$/.test(value) ? value : shellWord(value);
 }

@@ -4,7 +4,7 @@ const API_VERSION = 'cli.leasehold.dev/v1';
 /** Serializes the JSON form of a document as YAML, without the trailing newline. Undefined for `-o json`. */
 let yaml: ((document: unknown) => string) | undefined;
 
-/** Switches the functions below from JSON to YAML output. */
+/** Makes all output functions in this module produce YAML instead of JSON. */
 export async function useYaml(): Promise<void> {
   const { dump } = await import('js-yaml');
   yaml = (document) => {

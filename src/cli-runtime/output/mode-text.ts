@@ -1,7 +1,7 @@
 import type { EntryView, LockView } from '../../inspect/views.ts';
 import { printable } from './text.ts';
 
-/** The session of a single holder, or the number of holders. */
+/** Summarizes the holders of a lock: the session name if there is one holder, otherwise a count. */
 export function holdersText(view: LockView): string {
   const { mode, permits, holders, unreadableHolders, holding = holders.length } = view;
   if (permits) {

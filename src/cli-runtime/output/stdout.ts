@@ -1,7 +1,10 @@
 import { EXIT, exitCodeOfSignal } from '../exit-codes.ts';
 import { printMessage } from '../stderr.ts';
 
-/** The most recent write to stdout. Writes complete in order, so it completes last. */
+/**
+ * Resolves when the most recent write to stdout has completed. Writes complete in order, so all earlier writes are then
+ * complete too.
+ */
 let lastWrite: Promise<void> = Promise.resolve();
 
 /** Resolves when stdout is flushed. A pipe buffers only 64 KiB, and exiting earlier would drop the rest. */

@@ -23,7 +23,10 @@ interface SizedColumn<Row> extends Column<Row> {
 }
 
 const GAP = '  ';
-/** Names are truncated to this width first. Then columns are omitted, and only then are names truncated further. */
+/**
+ * A table that is too wide is narrowed in three steps: truncate names to this width, omit optional columns, and then
+ * truncate names further.
+ */
 const PREFERRED_NAME_WIDTH = 20;
 const MIN_NAME_WIDTH = 8;
 
@@ -94,7 +97,10 @@ function fitted<Row>(all: readonly SizedColumn<Row>[], width: number): readonly 
   return shown;
 }
 
-/** Narrows the widest name column step by step. */
+/**
+ * Narrows the widest name column, one character at a time, until the table fits or all name columns are down to
+ * `minWidth`.
+ */
 function shrink<Row>(
   columns: readonly SizedColumn<Row>[],
   excess: () => number,

@@ -1,10 +1,13 @@
-/** A suggested command starts the text or follows a colon or an arrow. It ends at a semicolon outside of quotes. */
+/**
+ * Matches a suggested shell command inside a message. The command begins at the start of the text, or after `: ` or
+ * `-> `. It ends at the first unquoted semicolon, or at the end of the text.
+ */
 const COMMAND = String.raw`(?<=^|: |-> )(?:npx leasehold|leasehold|kubectl|helm) (?=[a-z])(?:'[^']*'|\\'|[^';])*;?`;
 const WORDS = new RegExp(`(?<=^| )(?:${COMMAND}(?= |$)|[^ ]*)`, 'g');
 
 /**
- * Wraps the text into lines of at most `width` characters. Longer words are not split, and neither are commands: the first
- * line of a split command would run without its connection flags.
+ * Wraps the text into lines of at most `width` characters. Never splits a word or a shell command. If a user pasted a
+ * split command, its first line would run without the connection flags.
  */
 export function wrapped(text: string, width: number): string[] {
   const lines: string[] = [];

@@ -85,7 +85,8 @@ export function addDevCommand(program: Command): void {
     .action(run);
 }
 
-// A separate function, because the compiler does not rewrite import paths in a function that contains `await using`.
+// These imports need their own function: TypeScript does not rewrite `.ts` import paths inside a function that contains
+// `await using`.
 function loadServer() {
   return Promise.all([
     import('../../testing/index.ts'),
@@ -131,7 +132,8 @@ async function run(flags: DevFlags): Promise<void> {
       : new StateFile(stateFile, () => server.state(), failed.reject);
   if (file) server.handler.store.subscribe(() => file.touch());
   const kubeconfig = await writeKubeconfig(flags.kubeconfig, server.kubeconfig());
-  // Commands on the dashboard must not reach the cluster of the user's own kubeconfig.
+  // Add this server's kubeconfig to the commands that the dashboard suggests. Otherwise they would run against the
+  // user's real cluster.
   setInvocation({ connection: { kubeconfig: kubeconfig.file } });
   try {
     file?.touch();
@@ -176,14 +178,17 @@ function fileFailure(what: string, error: unknown): Failure {
   return new Failure(EXIT.file, `${what}: ${textOf(error)}`);
 }
 
-/** Resolves with the first signal that asks the program to end. */
+/** Resolves when the process receives SIGINT, SIGTERM or SIGHUP. */
 function signalled(): Promise<void> {
   return new Promise((done) => {
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => done());
   });
 }
 
-/** Prints everything in one write, because some programs read only the first line and then close the pipe. */
+/**
+ * Prints the startup message. Uses a single write, because some callers read only the first line and then close the
+ * pipe.
+ */
 function announce(kubeconfig: string, url: string, dashboard: string | undefined): void {
   void print(
     `export KUBECONFIG=${quoted(kubeconfig)}\n` +
@@ -209,7 +214,7 @@ async function writeKubeconfig(
         : resolve(wanted);
     await assertOurs(file);
     await writeFile(file, text, { mode: 0o600 });
-    // `mode` has no effect on an existing file.
+    // `writeFile()` applies `mode` only to a new file, so also restrict an existing file.
     await chmod(file, 0o600);
     return { file, remove: wanted === undefined ? dirname(file) : file };
   } catch (error) {

@@ -25,7 +25,10 @@ interface ElectFlags extends ConnectionFlags {
   readonly http?: string;
 }
 
-/** `--http` prints a warning if the clock margin is less than this fraction of the lease duration. */
+/**
+ * With `--http`, warn if the durations leave less than this fraction of the lease duration as tolerance for clocks that
+ * run at different rates.
+ */
 const MIN_CLOCK_MARGIN = 0.05;
 
 const MANUAL = `
@@ -191,8 +194,8 @@ function numberOf(text: string): number {
 }
 
 /**
- * Connects and checks that the API server can be reached. Elections need fewer permissions than
- * locks, so missing ones are no error here.
+ * Connects, and checks that the API server is reachable. The permission check covers the verbs that locks need.
+ * Elections need fewer, so a failed permission check is ignored.
  */
 async function openForElection(flags: ElectFlags): Promise<Leasehold> {
   const purpose = { isForOthers: flags.http !== undefined };

@@ -28,8 +28,8 @@ interface ExecFlags extends ConnectionFlags {
 }
 
 /**
- * How long to wait for `close` after the lock was lost. It can be short, because `close` releases nothing that other
- * processes wait for.
+ * How long to wait for `close()` after the lock was lost. A short wait is enough, because this process has no lock left
+ * to release.
  */
 const CLOSE_AFTER_LOSS_MS = 2_000;
 
@@ -147,7 +147,9 @@ async function execute(
   }
 }
 
-/** Adds the name of the program to the metadata. Its arguments are omitted, because they may contain secrets. */
+/**
+ * Adds the child command's program name to the lock's metadata. Omits the arguments, because they may contain secrets.
+ */
 function withProgram([program = '']: readonly string[], given: Metadata = {}): Metadata {
   const metadata = { ...given, command: given.command ?? basename(program) };
   try {
@@ -184,7 +186,8 @@ async function runHolding(
   });
   const code = await guard.run(command, variables, held, signals);
   if (code === undefined) {
-    // The session ends with the process anyway, so do not wait for an unresponsive API server.
+    // Exit soon even if `close()` hangs on an unresponsive API server. The session expires anyway once this process has
+    // exited.
     setTimeout(() => process.exit(EXIT.lost), CLOSE_AFTER_LOSS_MS).unref();
     return EXIT.lost;
   }

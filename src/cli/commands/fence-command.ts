@@ -107,7 +107,8 @@ function fencedTable({ table, lock }: FenceFlags): FencedTable | undefined {
   }
   const path = table.split('.');
   const name = lock ?? path.at(-1) ?? '';
-  // The names are embedded in SQL comments and strings, where backslashes are interpreted in different ways.
+  // Reject backslashes and control characters. The names are embedded in SQL comments and strings, and databases
+  // interpret backslashes differently.
   if (![...path, name].every((word) => /^[^\p{Cc}\\]+$/u.test(word))) {
     throw invalid('--table and --lock need names without backslashes and control characters');
   }

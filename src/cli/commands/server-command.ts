@@ -97,8 +97,9 @@ export function addServerCommand(program: Command): void {
 }
 
 /**
- * A supervised server shuts down gracefully if its supervisor exits. While the supervisor runs, only the supervisor
- * acts on a second signal.
+ * Sets up signal handling for the lock server. A server that runs under a supervisor process shuts down gracefully if
+ * the supervisor exits. While the supervisor is alive, the server ignores a second signal, because the supervisor
+ * handles it.
  */
 function handleSignals(isSupervised: boolean): SignalHandling {
   const signals = new SignalHandling((signal) => {
@@ -137,7 +138,8 @@ async function runServer(
   const probes = await serveProbes(metrics, httpPort);
   try {
     if (advertise?.port === probes.port) {
-      // Only a warning: the address may be a load balancer that maps this port to the right one.
+      // The advertised port is the metrics port, which is probably a mistake. Only warn, because a load balancer may
+      // map it to the correct port.
       printMessage(
         `--advertise names port ${String(probes.port)}, which is the metrics port here: it must be routed to --port`,
       );

@@ -3,8 +3,9 @@ import { quoted, type FencedTable } from './sql.ts';
 const MYSQL_NAME = 'varchar(768) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin';
 
 /**
- * Creates or replaces a procedure. MariaDB does that in one step. MySQL has to drop the procedure
- * first, and cannot make that conditional. Each of them ignores the comment meant for the other.
+ * Generates SQL that creates or replaces a procedure in both MariaDB and MySQL. MariaDB supports `CREATE OR REPLACE`,
+ * but MySQL must always drop the procedure first. Each variant is inside an executable SQL comment that only its own
+ * database runs.
  */
 function replaceProcedure(name: string): string {
   return `/*!80000 DROP PROCEDURE IF EXISTS ${name} */ /*M! DO 0 */;

@@ -72,8 +72,8 @@ export class ServerMetrics {
   };
 
   /**
-   * Ready means that the server owns all its assigned partitions and none is recovering. A rolling update waits for
-   * this.
+   * Whether this server owns all partitions that are assigned to it, and none of them is still recovering. The
+   * readiness probe reports this, so a rolling update waits for it.
    */
   readonly isReady = (): boolean => {
     if (!this.host || this.#assigned === undefined) return false;

@@ -12,14 +12,16 @@ interface ReachabilityDeps {
   readonly namespace: string;
   readonly clock: Clock;
   readonly network: Pick<Network, 'dial'>;
-  /** Lists the servers of this lock server. */
+  /** Lists the running servers that have this name. */
   readonly servers: (signal: AbortSignal) => Promise<readonly StatusEntry[]>;
 }
 
 /**
- * Runs a lock server outside the cluster without an advertised address, for as long as applications can probably reach
- * it. If other servers of the same name run in Pods and none is reachable from here, applications in the cluster cannot
- * reach this server either, and the locks that it owns would be unavailable.
+ * Runs a lock server outside the cluster, and stops it if applications probably cannot reach it. Used if no address is
+ * advertised.
+ *
+ * The check connects to the servers of the same name that run in Pods. If none of them is reachable from here, Pods
+ * presumably cannot reach this server either, and its locks would be unavailable.
  *
  * @param serve - runs the server until its signal aborts
  * @throws LeaseholdError `SERVER_UNREACHABLE` if the server must not run here; any error of `serve`
@@ -53,8 +55,8 @@ export async function serveIfReachable(
 }
 
 /**
- * Returns the connection error if no server in a Pod is reachable. Returns undefined if one is reachable, or if none
- * runs in a Pod.
+ * Connects to the servers that run in Pods, and returns a connection error if all of them fail. Returns undefined if
+ * any of them is reachable, or if no server runs in a Pod.
  */
 async function unreachableReason(
   { clock, network, servers }: ReachabilityDeps,
@@ -70,8 +72,8 @@ async function unreachableReason(
     const errors = await Promise.all(liveServers.map((server) => dialError(server, network)));
     const known = errors.filter((error) => error !== undefined);
     if (known.length < errors.length) return undefined;
-    // Retry until the sessions would have expired, so that a server that has just crashed does not count as
-    // unreachable.
+    // A server that has just crashed still looks live until its session expires. Retry for that long, so that a crash
+    // is not mistaken for a network problem.
     const left = Math.max(...liveServers.map(({ remainingSeconds }) => remainingSeconds ?? 0));
     until ??= now + (left + 1) * 1_000;
     if (now > until) return known[0];

@@ -14,7 +14,10 @@ const MAX_NAMES = 5;
 const SAFE: Risk = { tone: 'good', text: 'Two processes cannot hold the lock at once.' };
 const UNSAFE: Risk = { tone: 'bad', text: 'Two processes may work at once.' };
 
-/** A preview of a repair's effect on the holders. Its facts and texts replace those of the CLI command. */
+/**
+ * Describes how a repair, such as a forced release, would affect the lock's holders. The dialog shows this instead of
+ * the corresponding output of the CLI command.
+ */
 interface ActionPreview extends Pick<RepairPrompt, 'risk'> {
   readonly facts?: RepairPrompt['facts'];
   readonly said?: readonly string[];

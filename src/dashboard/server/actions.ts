@@ -15,7 +15,7 @@ import type { Action, CheckedAction, DeadlockChoice, Repair } from '../shared/me
 interface RepairKind {
   readonly label: string;
   readonly rules: readonly Rule[];
-  /** The role of the Helm chart that has these rules, if it is not `leasehold-repair`. */
+  /** The role that grants these rules, for the "needs the role" message. The default is `leasehold-repair`. */
   readonly role?: string;
 }
 
@@ -39,7 +39,7 @@ const REPAIRS: Readonly<Record<Repair, RepairKind>> = {
 
 type ActionOverrides = Partial<Omit<Action, 'repair' | 'namespace' | 'target'>>;
 
-/** Builds an action that targets the object stored in this Lease. */
+/** Builds a dashboard action (a button) for the lock, election, job or session in this Lease. */
 export function actionOn(
   repair: Repair,
   { namespace, lease }: Pick<LeaseNames, 'namespace' | 'lease'>,
@@ -130,7 +130,8 @@ function lockActions(view: LockView): Action[] {
 function electionActions(view: ElectionView): Action[] {
   const { namespace, leader, strategy, last, candidates } = view;
   if (leader === null || strategy !== null) return [];
-  // A former leader that was partitioned may still be acting as the leader.
+  // The previous leader stopped renewing. It may only be cut off and still act as the leader, so offer to delete its
+  // Pod.
   const silent = last?.reason === 'silent' ? last.leader : undefined;
   const pod = candidates.find(({ identity }) => identity === silent)?.pod;
   return [
@@ -139,7 +140,10 @@ function electionActions(view: ElectionView): Action[] {
   ];
 }
 
-/** How long a permission check is cached. The user may be granted a role while the page is open. */
+/**
+ * How long the result of a permission check is cached. It must expire, because the user may be granted a role while the
+ * page is open.
+ */
 const PERMISSION_CACHE_MS = 60_000;
 
 /** Checks and caches the user's permissions in each namespace, using access reviews. */
@@ -168,7 +172,10 @@ export class Permissions {
     return { ...action, forbidden };
   }
 
-  /** If the access review itself fails, the action counts as allowed. */
+  /**
+   * Asks the API server whether the user has this permission, and caches the result. Returns true if the access review
+   * itself fails.
+   */
   async #isAllowed(access: Parameters<typeof reviewAccess>[1]): Promise<boolean> {
     const key = Object.values(access).join('/');
     const known = this.#cache.get(key);

@@ -51,9 +51,10 @@ export class Dashboard implements Handlers {
   }
 
   /**
-   * Resolves once the Leases have been listed.
+   * Creates the dashboard, and resolves once the Leases have been listed. The returned `running` promise rejects if
+   * watching the Leases is forbidden.
    *
-   * @param shutdownSignal - settles the `running` promise, which rejects if watching the Leases is forbidden
+   * @param shutdownSignal - stops the watch, which settles `running`
    * @throws LeaseholdError if the initial list fails
    */
   static async open(
@@ -71,7 +72,10 @@ export class Dashboard implements Handlers {
     await this.#servers.close();
   }
 
-  /** Falls back to the namespace of the context if the user may not read all of them. */
+  /**
+   * Starts watching the Leases. If the user may not list them in all namespaces, falls back to the namespace of the
+   * kubeconfig context.
+   */
   async #startFeed(shutdownSignal: AbortSignal): Promise<{ readonly running: Promise<void> }> {
     const running = this.#feed.run(shutdownSignal);
     try {
@@ -97,7 +101,7 @@ export class Dashboard implements Handlers {
     const unsubscribe = this.#feed.subscribe((message) => {
       send(message);
       const isConnected = message.update?.apiStatus.isConnected ?? wasConnected;
-      // After an outage, the user may have logged in with another identity.
+      // Look up the user on every reconnect, because they may have logged in with another identity during the outage.
       if (isConnected && !wasConnected) void this.#identify().then(sendConfig);
       wasConnected = isConnected;
       const { problems } = message;
@@ -126,8 +130,8 @@ export class Dashboard implements Handlers {
   }
 
   /**
-   * Adds permission checks to the problems' actions. They take extra requests, so the result follows in a later
-   * message.
+   * Marks the actions that the user lacks permissions for. The access reviews take extra requests, so the page gets the
+   * problems first and this result in a second message.
    */
   #checkPermissions(problems: readonly Problem[]): Promise<Problem[]> {
     return Promise.all(
@@ -158,7 +162,7 @@ export class Dashboard implements Handlers {
     const { access, choice } = this.#cluster;
     return {
       cluster: access.source,
-      // The address may contain a password.
+      // Send only host and port, because the full URL may contain a password.
       server: URL.parse(access.server)?.host ?? '',
       user: this.#user ?? choice?.as ?? choice?.user ?? null,
       invocation: invocation(),

@@ -31,7 +31,10 @@ import { lockNamed, previewAction } from './action-preview.ts';
 /** An unconfirmed dialog is discarded after this time, because its content is stale by then. */
 const DIALOG_TIMEOUT_MS = 600_000;
 
-/** Facts from the CLI command that the dialog keeps when the preview replaces the others. */
+/**
+ * The rows of the CLI command's summary that the dialog always shows: the other holders and the next waiter. The
+ * dashboard's own preview may replace all other rows.
+ */
 const KEPT_FACTS: ReadonlySet<string> = new Set(['beside', 'next']);
 
 type Values = Readonly<Record<string, string>>;
@@ -45,8 +48,9 @@ interface PendingDialog {
 }
 
 /**
- * Repairs that await the user's confirmation. Each runs the code of its CLI command: it shows the current state, and
- * changes nothing if that state has changed by the time the user confirms.
+ * Manages the confirmation dialogs for repairs, such as a forced release. Each dialog runs the code of the
+ * corresponding CLI command. That code shows the current state, and does nothing if the state has changed by the time
+ * the user confirms.
  */
 export class Dialogs {
   readonly #cluster: Cluster;
@@ -60,7 +64,11 @@ export class Dialogs {
     this.#feed = feed;
   }
 
-  /** @throws LeaseholdError if the API server rejects reading the target of the repair */
+  /**
+   * Starts a repair and runs it up to its confirmation prompt. Returns the content of the dialog.
+   *
+   * @throws LeaseholdError if the API server rejects reading the target of the repair
+   */
   async begin(action: Action, values: Values): Promise<RepairPrompt> {
     checkNamespace(action.namespace);
     const run = new DialogRun({ ...this.#cluster, namespace: action.namespace });
@@ -96,8 +104,8 @@ export class Dialogs {
   }
 
   /**
-   * Only a fresh list can show that a holder is dead. If the list fails, the empty snapshot makes all holders count as
-   * alive.
+   * Lists the Leases again, because stale data could make a live holder look dead. If the list fails, returns an empty
+   * snapshot, and the preview then assumes that all holders are alive.
    */
   async #read(namespace: string): Promise<Snapshot> {
     const { transport, clock } = this.#cluster;
@@ -204,10 +212,10 @@ async function perform(action: Action, values: Values, run: DialogRun): Promise<
   }
 }
 
-/** Fields in the result of `leasehold release --ask`. */
+/** The fields of the JSON report of `leasehold release --ask` that the dialog uses. */
 interface ReleaseResult {
   readonly asked?: readonly string[];
-  /** Null if unknown. */
+  /** The attempt ids of the holders that have not released the lock. Null if that is unknown. */
   readonly kept?: readonly string[] | null;
 }
 
@@ -224,12 +232,12 @@ class DialogRun extends RepairRun {
     super(cluster, {});
   }
 
-  /** The output since the confirmation, or since the start if there was none yet. */
+  /** The lines that the repair has printed. They are cleared when the user confirms or declines. */
   get said(): readonly string[] {
     return this.#output;
   }
 
-  /** Attempts that received a release request and are not known to have released the lock. */
+  /** The attempt ids of the holders that were asked to release the lock, and are not known to have done so. */
   get kept(): readonly string[] {
     return this.#kept;
   }
@@ -255,9 +263,9 @@ class DialogRun extends RepairRun {
   }
 
   override facts(facts: RepairPrompt['facts']): void {
-    // Drop the heading that precedes the facts: the dialog's title already names the target.
+    // Discard the heading that the CLI command has printed so far, because the dialog's title already names the target.
     this.#output = [];
-    // The dialog has a field for the reason.
+    // Omit the `reason` row, because the dialog has an input field for the reason.
     this.#facts = facts.filter(([name]) => name !== 'reason');
   }
 

@@ -18,7 +18,7 @@ import { History } from './timeline.ts';
 const MIN_UPDATE_INTERVAL_MS = 200;
 /** The maximum fraction of time spent on updating the view model. */
 const MAX_DUTY_CYCLE = 1 / 5;
-/** A view model younger than this is sent to a new page without updating it first. */
+/** When a browser page connects, the view model is recomputed first only if it is older than this. */
 const FRESH_MS = 3_000;
 const POD_CONTEXT_INTERVAL_MS = 15_000;
 
@@ -55,7 +55,8 @@ export class Feed {
       },
       touched: ({ kind, lease, namespace: own }) => {
         this.#touched.add(`${own}/${lease}`);
-        // Heartbeats are too frequent to update for. The tick each second detects missed heartbeats.
+        // Session renewals are too frequent to trigger an update. The periodic update, once per second, detects missed
+        // renewals.
         if (kind !== 'session' && kind !== 'other') this.#scheduleUpdate();
       },
       stale: (failure) => {
@@ -102,7 +103,10 @@ export class Feed {
     this.#broadcast({});
   }
 
-  /** States also change as time passes, without any change of a Lease. */
+  /**
+   * Called every second. Updates the pages even if no Lease has changed, because a session can become overdue just by
+   * time passing.
+   */
   #tick(): void {
     if (this.#apiStatus.isConnected) this.#scheduleUpdate();
     else this.#broadcast({});
@@ -139,7 +143,7 @@ export class Feed {
     );
   }
 
-  /** Detects problems. Throttled separately from the rows, because it is slower. */
+  /** Recomputes the "Needs attention" list. This is slower than computing the rows, so it has its own rate limit. */
   #checkProblems(snapshot: Snapshot, at: number): Message['problems'] {
     if (at < this.#checkNotBefore) return undefined;
     const problems = this.#model.updateProblems(snapshot, this.#podContext);

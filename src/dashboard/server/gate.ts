@@ -1,12 +1,15 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 
-/** No other site can use these host names. Any port is accepted, because a tunnel may use a different one. */
+/**
+ * Matches a loopback `Host` header, which no other website can have. Any port is accepted, because an SSH tunnel may
+ * use a different port.
+ */
 const LOOPBACK = /^(?:127\.0\.0\.1|localhost|\[::1\])(?::(\d{1,5}))?$/;
 
 /**
- * Admits only requests that carry the secret, which only the user who started the dashboard knows. Other local users
- * can connect, and other sites can make the browser send requests, but neither gets any data.
+ * Admits only requests that contain the dashboard's secret, which only the user who started it knows. This keeps out
+ * other users of the machine, and other websites that make the browser send requests.
  */
 export class AuthGate {
   readonly #secret = randomBytes(32).toString('base64url');
@@ -33,7 +36,10 @@ export class AuthGate {
     return key !== null && isEqual(key, this.#secret);
   }
 
-  /** Whether the request has the cookie, and comes from our own page or from the address bar. */
+  /**
+   * Whether the request has the cookie with the secret, and comes from the dashboard's own page or from the address
+   * bar.
+   */
   admits(headers: IncomingHttpHeaders): boolean {
     const prefix = `${cookieName(headers)}=`;
     const own = headers.cookie?.split('; ').find((one) => one.startsWith(prefix));

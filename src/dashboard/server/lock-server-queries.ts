@@ -32,7 +32,10 @@ import { servedNames, servedSubject } from './subjects.ts';
 
 /** How long a query result is cached and shared between pages. */
 const CACHE_TTL_MS = 1_000;
-/** Lists are cached for longer, because they put more load on the servers and the network. */
+/**
+ * How long a list of locks is cached. It is cached for longer than a single lock, because listing puts more load on the
+ * lock servers and the network.
+ */
 const LIST_CACHE_TTL_MS = 5_000;
 /** Connections are closed after this long without a query. */
 const IDLE_MS = 60_000;
@@ -169,7 +172,8 @@ export class LockServerQueries {
         .filter((one) => one.namespace === namespace)
         .map((one) => [one.lease, one]),
     );
-    // Locks and sessions were read at different times, so a missing session may have just started or ended normally.
+    // Show a session that is missing from the snapshot as live. The locks were read at another time than the sessions,
+    // so it may have just started or ended normally.
     for (const { session } of locksInfo.flatMap(entriesOf)) {
       if (!sessions.has(session)) sessions.set(session, placeholderSession(session, namespace, at));
     }
@@ -204,7 +208,7 @@ export class LockServerQueries {
     return connected.client;
   }
 
-  /** Never rejects. */
+  /** Closes the lock server client of this namespace. Never rejects. */
   async #disconnect(namespace: string): Promise<void> {
     const connected = this.#connected.get(namespace);
     this.#connected.delete(namespace);
@@ -217,10 +221,11 @@ export class LockServerQueries {
 }
 
 /**
- * Reuses the open cluster's credentials: the kubeconfig may have changed since, or may never have named this cluster.
+ * Creates a client with the credentials that the dashboard already uses. It does not reload the kubeconfig, which may
+ * have changed or may not contain this cluster.
  */
 function connectIn(cluster: Cluster, namespace: string): Promise<Client> {
-  // The client needs its own transport, because it closes it.
+  // The client closes its transport when it is closed, so it must not share the dashboard's transport.
   const own = { ...cluster, namespace, transport: new Transport(cluster.access, cluster.clock) };
   const purpose = { networkOf: forwardingNetwork };
   return connectTo(() => Promise.resolve(own), { onEvent: warningPrinter() }, purpose);

@@ -13,7 +13,10 @@ import { spansOf } from './timeline.ts';
 
 const NEXT_TICKS = 5;
 
-/** Builds the page of one subject, except for the parts that need further requests. */
+/**
+ * Builds the detail page of a lock, an election or another object from the snapshot. The parts that need API requests
+ * are added separately.
+ */
 export function pageOf(snapshot: Snapshot, subject: Subject, changes: readonly Change[]): Page {
   const facts = factsOf(snapshot, subject);
   const view = facts && facts.kind !== 'other' ? snapshot.view(facts) : undefined;
@@ -35,7 +38,10 @@ export function pageOf(snapshot: Snapshot, subject: Subject, changes: readonly C
   };
 }
 
-/** Undefined if the subject has no Lease, or the Lease is of another kind. */
+/**
+ * Finds the object's Lease in the snapshot. Returns undefined if the Lease does not exist, or stores another kind of
+ * object.
+ */
 export function factsOf(snapshot: Snapshot, subject: SubjectId): Facts | undefined {
   const { kind, namespace, lease } = subject;
   const facts = snapshot.facts.find((one) => one.lease === lease && one.namespace === namespace);

@@ -22,7 +22,10 @@ import {
   type SubjectDetails,
 } from '../shared/messages.ts';
 
-/** The timeout of each request for Pods, Deployments and field managers. Data that cannot be read is omitted. */
+/**
+ * The timeout of each request for additional data, such as Pods and Deployments. The dashboard omits data that it
+ * cannot read.
+ */
 
 const DEADLINE_MS = 3_000;
 const MAX_SERVICES = 20;
@@ -33,9 +36,9 @@ const MAX_PODS_PER_SERVICE = 100;
 export interface PodContext {
   /** Sessions whose container has restarted, which proves that their process has exited. */
   readonly restarted: ReadonlySet<string>;
-  /** Unreadable holder entries, by lock key. */
+  /** For each lock, the holder annotations that cannot be parsed. */
   readonly damage: ReadonlyMap<string, readonly UnreadableEntry[]>;
-  /** The Pods of each lock server, by server key. */
+  /** The Pod status of each lock server. */
   readonly pods: ReadonlyMap<string, ServicePods>;
 }
 
@@ -66,7 +69,10 @@ export async function readPodContext(
   return { pods, restarted, damage };
 }
 
-/** Reads the Events, nodes and unreadable entries that the page of one subject shows in addition to its Lease. */
+/**
+ * Reads the additional data for an object's detail page: its Events, the nodes of its Pods, and annotations that cannot
+ * be parsed.
+ */
 export async function readSubjectDetails(
   transport: Transport,
   subject: SubjectId,
@@ -107,7 +113,10 @@ function partiesOf(view: View): readonly { readonly pod: string | null }[] {
   }
 }
 
-/** Returns the unreadable holder entries and their last writers. Empty if the request for the Lease fails. */
+/**
+ * Returns the holder annotations that cannot be parsed, each with the field manager that wrote it. Returns an empty
+ * array if the Lease cannot be read.
+ */
 async function readUnreadableEntries(
   transport: Transport,
   { namespace, lease }: Pick<SubjectId, 'namespace' | 'lease'>,
@@ -145,7 +154,8 @@ interface Deployment {
 }
 
 /**
- * Reads the Pods of each lock server, by server key. Sends two GETs per server; needs `list` on deployments and pods.
+ * Reads the Deployments and Pods of each lock server. Sends two GETs per lock server, and needs `list` on both
+ * resources.
  */
 async function servicePods(
   transport: Transport,
@@ -208,7 +218,7 @@ function stuck({ metadata, status }: Pod): Pick<Termination, 'pod' | 'why'> | un
   const scheduled = conditions.find(({ type }) => type === 'PodScheduled');
   const waiting = containerStatuses.flatMap(({ state }) => state?.waiting?.reason ?? []);
   const reason = scheduled?.status === 'False' ? scheduled.message : waiting[0];
-  // Every new Pod is briefly in `ContainerCreating`.
+  // `ContainerCreating` is not a problem: every new Pod is briefly in that state.
   if (reason === undefined || reason === 'ContainerCreating') return undefined;
   return { pod: metadata.name, why: reason.replace(/\.$/, '') };
 }

@@ -36,7 +36,7 @@ import { isTerraform, terraformProblem } from './terraform.ts';
 const STUCK_AFTER_TTLS = 4;
 /** A live holder that blocks others for this long counts as hung. */
 const HUNG_AFTER_SECONDS = 300;
-/** How long to report that a leader was replaced because it stopped renewing. */
+/** For how long the dashboard shows a warning after a leader stopped renewing and was replaced. */
 const SHOW_TAKEOVER_SECONDS = 600;
 const MAX_SKIPPED = 1_000;
 
@@ -82,7 +82,7 @@ function problemsInNamespace(snapshot: Snapshot, podContext: PodContext): Proble
     ...findings.flatMap((finding) => problemsOfFinding(finding, viewOf, podContext)),
     ...facts.flatMap((one) => problemsOfFacts(one, snapshot, findings, podContext)),
   ];
-  // Keep one problem per subject: the first check is the most informative.
+  // Keep only the first problem of each object, because the more informative checks run first.
   return [...Map.groupBy(problems, keyOf).values()].flatMap(([first]) => first ?? []);
 }
 
@@ -109,7 +109,10 @@ function problemsOfFinding(
   });
 }
 
-/** Finds the problems that `leasehold doctor` words differently or does not report. */
+/**
+ * Finds the problems of jobs, elections and lock servers. The dashboard describes these in its own words, and
+ * `leasehold doctor` does not report all of them.
+ */
 function problemsOfFacts(
   facts: Facts,
   snapshot: Snapshot,

@@ -48,7 +48,7 @@ const TONES: Readonly<Record<string, Tone>> = {
 };
 
 /**
- * Builds the rows of the list. Leases that are part of another object get no row.
+ * Builds the rows of the dashboard's main list. Auxiliary Leases, such as an election's candidate list, get no row.
  *
  * @param cache - caches the rows of locks between calls, because there may be ten thousand
  */
@@ -115,7 +115,8 @@ export function subjectOf({ kind, namespace, name, lease }: View): Subject {
 type Cells = Pick<Row, 'state'> & Partial<Row>;
 
 function rowWith(subject: Subject, cells: Cells): Row {
-  // Other states are only warnings: most resolve on their own, or when a process next requests the lock.
+  // A state that is not in `TONES` is only a warning. Most such states resolve on their own, or when a process next
+  // requests the lock.
   const tone = TONES[cells.state] ?? 'warn';
   return { ...subject, tone, who: '', since: null, waiting: 0, searchTerms: '', ...cells };
 }
@@ -129,7 +130,11 @@ export function lockRow(subject: Subject, view: LockView): Row {
   return rowWith(subject, lockCells(view));
 }
 
-/** @param expected - the desired number of servers */
+/**
+ * Returns the cells of an object's row.
+ *
+ * @param expected - for a lock server, the desired number of replicas
+ */
 function cellsOf(view: View, expected: number | null): Cells {
   switch (view.kind) {
     case 'Lock':
@@ -198,7 +203,9 @@ function jobCells(view: ScheduleView): Cells {
   };
 }
 
-/** Counts the live servers. A killed server stays listed until another server removes it. */
+/**
+ * Counts the servers whose session is live. A killed server stays in the member list until another server removes it.
+ */
 export function countLiveServers({ servers }: LockServerView): number {
   return servers.filter(({ sessionState }) => sessionState === 'live').length;
 }

@@ -17,7 +17,7 @@ export interface PanelSource {
 }
 
 interface DashboardOptions extends ViewOptions {
-  /** Any free port by default. */
+  /** The port to listen on. The default is any free port. */
   readonly port?: number;
   readonly panel?: PanelSource;
   /** The directory with the page's assets. Defaults to the build output. */
@@ -27,10 +27,10 @@ interface DashboardOptions extends ViewOptions {
 export interface ServedDashboard extends AsyncDisposable {
   readonly address: string;
   /**
-   * Starts watching the Leases. If it is not called, the first page request does so: until then, the dashboard's code
-   * is not loaded and no request is sent to the API server.
+   * Starts watching the Leases. Calling this is optional, because the first request from the page does it too. Until
+   * then, the dashboard's code is not loaded and nothing is sent to the API server.
    *
-   * @returns `running`, which rejects if watching the Leases is forbidden
+   * @returns `running`, a promise that rejects if watching the Leases is forbidden
    * @throws LeaseholdError if the initial list fails
    */
   readonly open: () => Promise<{ readonly running: Promise<void> }>;
@@ -54,7 +54,7 @@ export async function serveDashboard(
       Dashboard.open(cluster, choice, shutdown.signal),
     );
     opened = opening;
-    // After a failure, the next request retries.
+    // Do not cache a failure, so that the next request tries to open the dashboard again.
     opening.catch(() => (opened = undefined));
     return opening;
   };

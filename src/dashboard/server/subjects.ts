@@ -2,13 +2,19 @@ import { unlessThrown, invalid } from '../../util/errors.ts';
 import { checkNamespace, leaseName } from '../../protocol/lease-name.ts';
 import { kindNamed, type Subject } from '../shared/messages.ts';
 
-/** Builds the subject for a lock on a lock server. Its `lease` is `SERVER/LOCK`, with both names URL-encoded. */
+/**
+ * Builds the dashboard's identifier for a lock on a lock server. Such a lock has no Lease, so the `lease` field is set
+ * to `SERVER/LOCK`, with both names URL-encoded.
+ */
 export function servedSubject(namespace: string, server: string, lock: string): Subject {
   const lease = [server, lock].map(encodeURIComponent).join('/');
   return { kind: 'served', namespace, name: lock, lease };
 }
 
-/** Parses the `lease` that {@link servedSubject} builds. Undefined if it has another format. */
+/**
+ * Splits a `SERVER/LOCK` identifier from {@link servedSubject} into its two names. Returns undefined if it has another
+ * format.
+ */
 export function servedNames(lease: string): { server: string; lock: string } | undefined {
   const names = unlessThrown(() => lease.split('/').map(decodeURIComponent)) ?? [];
   const [server, lock] = names;
@@ -16,7 +22,7 @@ export function servedNames(lease: string): { server: string; lock: string } | u
 }
 
 /**
- * Parses a subject from the path segments kind, namespace and Lease name.
+ * Parses the URL path segments that identify an object: its kind, namespace and Lease name.
  *
  * @throws LeaseholdError `INVALID_ARGUMENT`
  */
@@ -25,7 +31,8 @@ export function parseSubject([word, namespace = '', lease = '']: readonly string
   checkNamespace(namespace);
   const served = kind === 'served' ? servedNames(lease) : undefined;
   if (served) return servedSubject(namespace, served.server, served.lock);
-  // `leaseName` leaves only valid Lease names unchanged, so nothing else can get into an API server path.
+  // The name ends up in an API server path, so accept only valid Lease names. `leaseName()` changes every name that is
+  // not valid.
   if (kind && kind !== 'served' && leaseName(lease).lease === lease)
     return { kind, namespace, name: lease, lease };
   throw invalid('the address has to name a kind and a Lease');

@@ -16,7 +16,10 @@ function subjectOf({ namespace, lease }: Locked): Subject {
   return { kind: 'terraform', namespace, name: stateNameOf(lease), lease };
 }
 
-/** Sets `TF_WORKSPACE`, because `force-unlock` has no workspace flag and would use the selected workspace. */
+/**
+ * Builds the `force-unlock` command for a state lock. It sets `TF_WORKSPACE`, because `force-unlock` has no workspace
+ * flag and would otherwise use the currently selected workspace.
+ */
 function commandOf({ program, id, workspace }: TerraformLock): string {
   const variable = workspace === undefined ? '' : `TF_WORKSPACE=${shellWord(workspace)} `;
   return `${variable}${program} force-unlock ${shellWord(id)}`;

@@ -4,10 +4,10 @@ import { parseTimestamp, nameOfProcess, type Action, type Span } from '../shared
 
 /** How many changes are kept per lock or election. */
 const MAX_CHANGES = 100;
-/** For how many locks and elections changes are kept. */
+/** The maximum number of locks and elections that have a history. */
 const MAX_SUBJECTS = 2_000;
 
-/** A span with its attempt ID, which matches the change that ends the span. */
+/** A period in the timeline. The holder's attempt id is used to find the period when the release or loss arrives. */
 interface TrackedSpan extends Span {
   readonly attempt: string | null;
 }
@@ -15,7 +15,7 @@ interface TrackedSpan extends Span {
 const START_TYPES = new Set<Change['type']>(['acquired', 'granted', 'leading']);
 const END_TYPES = new Set<Change['type']>(['released', 'lost', 'resigned']);
 
-/** Records who acquired and lost each lock and election. The history outlives the Lease. */
+/** Records who acquired and lost each lock and each leadership. The history is kept after the Lease is deleted. */
 export class History {
   readonly #changes = new Map<string, Change[]>();
   /** For each session whose Pod was deleted from this dashboard, the time of the deletion. */
@@ -27,7 +27,8 @@ export class History {
     const changes = this.#changes.get(key) ?? [];
     changes.push(change);
     if (changes.length > MAX_CHANGES) changes.shift();
-    // The map is ordered by the last change.
+    // Reinsert the key, so that the map is ordered by last change and the least recently changed history is evicted
+    // first.
     this.#changes.delete(key);
     this.#changes.set(key, changes);
     if (this.#changes.size <= MAX_SUBJECTS) return;
@@ -48,7 +49,10 @@ export class History {
     });
   }
 
-  /** Records a Pod deletion, so that the timeline attributes later releases by its sessions to it. */
+  /**
+   * Records that the user deleted a Pod. The timeline then shows this deletion as the reason when the Pod's locks are
+   * released.
+   */
   podDeleted({ namespace, target }: Action, snapshot: Snapshot, at: number): void {
     for (const one of snapshot.facts) {
       const isInPod = one.kind === 'session' && one.pod === target && one.namespace === namespace;
@@ -96,7 +100,7 @@ function isSame(span: TrackedSpan, known: TrackedSpan): boolean {
   return span.who === known.who && (span.until === null) === (known.until === null);
 }
 
-/** Ends the matching span, or adds a finished span if its start was not observed. */
+/** Ends a holder's period in the timeline. If the start of that period was not observed, adds a complete period. */
 function endSpan(spans: TrackedSpan[], change: Change, who: string, ending: string): void {
   const { attempt, time, heldSeconds, type } = change;
   const until = parseTimestamp(time);

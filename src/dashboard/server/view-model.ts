@@ -64,7 +64,10 @@ export class ViewModel {
     return problems;
   }
 
-  /** Marks a problem as resolved. Called on every update, because the lock's holder may change again. */
+  /**
+   * Rewrites a problem as resolved, and names the lock's current holder. This is repeated on every update, because the
+   * holder may change again.
+   */
   #markResolved(problem: Problem, at: number | null): Problem {
     const { action: _, command: _command, ...rest } = problem;
     const row = this.#rows.get(keyOf(problem));

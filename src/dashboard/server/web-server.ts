@@ -8,7 +8,10 @@ import { bodyOf, listen } from '../../cli-runtime/http.ts';
 import { AuthGate, isLinkFromOtherSite } from './gate.ts';
 import type { Message } from '../shared/messages.ts';
 
-/** A page that falls this far behind is disconnected. It gets the full state when it reconnects. */
+/**
+ * A browser page is disconnected if this many bytes of its event stream are unread. It gets the full state when it
+ * reconnects.
+ */
 const MAX_UNREAD_BYTES = 50_000_000;
 
 const HTML = 'text/html; charset=utf-8';
@@ -21,17 +24,26 @@ const FILES: Readonly<Record<string, readonly [file: string, type: string]>> = {
   '/icon.svg': ['icon.svg', 'image/svg+xml'],
 };
 
-/** The query forces a new request: if only the fragment changed, the browser would not reload. */
+/**
+ * Redirects to the start page. The `?enter` query forces a new request, because a browser does not reload if only the
+ * fragment changes.
+ */
 const REDIRECT_SCRIPT = "location.replace('/?enter' + location.hash)";
 
-/** Contains no secret. It makes the browser request the page again from our own origin, which includes the cookie. */
+/**
+ * A page that redirects to the dashboard, and contains no secret. The redirected request comes from our own origin, so
+ * the browser sends the `SameSite=Strict` cookie with it.
+ */
 const REDIRECT_PAGE = `<!doctype html><title>leasehold</title><link rel="icon" href="data:,"><script>${REDIRECT_SCRIPT}</script><noscript>This page needs JavaScript.</noscript>\n`;
 const REDIRECT_PAGE_POLICY = `default-src 'none'; img-src data:; script-src 'sha256-${createHash('sha256').update(REDIRECT_SCRIPT).digest('base64')}'; frame-ancestors 'none'`;
 
 const NEEDS_KEY = forbiddenPage(
   'This browser has not opened the dashboard since it was started. Open the whole address that the dashboard printed in its terminal, including <code>?key=…</code>. Through a tunnel, change only the port. After that, links to its pages work.',
 );
-/** Another site can read this page through DNS rebinding, so it does not reveal which program runs here. */
+/**
+ * The error page for a `Host` header that is not a loopback name. It does not mention leasehold, because another
+ * website can read it through DNS rebinding.
+ */
 const NEEDS_LOOPBACK = forbiddenPage(
   'This server accepts only the host names <code>localhost</code>, <code>127.0.0.1</code> and <code>[::1]</code>. From another machine, forward its port, for example with <code>ssh -L</code>.',
 );
@@ -54,7 +66,7 @@ export interface Handlers {
 }
 
 /**
- * Serves the page on localhost, behind a secret.
+ * Serves the dashboard on localhost. Requests must contain a random secret.
  *
  * @throws the error of `listen`
  */

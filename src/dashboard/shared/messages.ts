@@ -8,7 +8,7 @@ import type { DeadlockView, EntryView, EventView, View } from '../../inspect/vie
 /** Severity. `bad`: blocked. `warn`: needs attention. `good`: healthy. `quiet`: unused. */
 export type Tone = 'bad' | 'warn' | 'good' | 'quiet';
 
-/** The kinds in display order, each with its singular and plural label. */
+/** The kinds of objects that the dashboard shows, in display order. Each has a singular and a plural label. */
 export const KINDS = {
   lock: ['lock', 'Locks'],
   election: ['election', 'Elections'],
@@ -23,7 +23,7 @@ export const KINDS = {
 
 export type Kind = keyof typeof KINDS;
 
-/** Undefined if there is no such kind. */
+/** Parses the name of an object kind, such as `lock`. Returns undefined if there is no such kind. */
 export function kindNamed(word: string | undefined): Kind | undefined {
   return (Object.keys(KINDS) as Kind[]).find((kind) => kind === word);
 }
@@ -40,11 +40,14 @@ export interface Subject extends SubjectId {
   readonly name: string;
 }
 
-/** One line of the list. */
+/** One row of the dashboard's main list. */
 export interface Row extends Subject {
   readonly state: string;
   readonly tone: Tone;
-  /** The holder, leader, runner or servers. */
+  /**
+   * The text of the "Who" column: the lock's holder, the leader, the process that runs the job, or the number of
+   * servers.
+   */
   readonly who: string;
   readonly since: number | null;
   readonly waiting: number;
@@ -52,7 +55,7 @@ export interface Row extends Subject {
   readonly waitsSince?: number | undefined;
   /** Additional search terms: sessions, Pods and attempts. */
   readonly searchTerms: string;
-  /** The shell command that unlocks the subject. */
+  /** For a Terraform state, the shell command that unlocks it. */
   readonly command?: string;
   /** Set for a lock that has been unused for a while. It appears only in search results. */
   readonly isPast?: true;
@@ -60,11 +63,11 @@ export interface Row extends Subject {
 
 /** One entry in the "Needs attention" list. */
 export interface Problem extends Subject {
-  /** Stable for as long as the problem lasts. */
+  /** Identifies the problem. It does not change while the problem lasts. */
   readonly id: string;
   readonly tone: Tone;
   readonly state: string;
-  /** All locks of a deadlock. The first one is the problem's subject. */
+  /** For a deadlock, all locks that are involved. The problem is listed under the first of them. */
   readonly locks?: readonly Subject[];
   readonly since: number | null;
   readonly sentence: string;
@@ -84,10 +87,13 @@ export interface Action {
   readonly repair: Repair;
   readonly label: string;
   readonly namespace: string;
-  /** The lock, election, job, session or Pod. */
+  /** The name of the lock, election, job, session or Pod to act on. */
   readonly target: string;
   readonly attempt?: string;
-  /** The lock that the Pod has held for too long. The Pod is not deleted if it no longer holds this lock. */
+  /**
+   * For `delete-pod`: the lock that the Pod has held for too long. The Pod is not deleted if it no longer holds this
+   * lock.
+   */
   readonly lock?: string;
   /** In a deadlock: the lock that the Pod waits for. The Pod is not deleted if it no longer waits for this lock. */
   readonly waitsFor?: string;
@@ -113,7 +119,7 @@ export interface ApiStatus {
   readonly needsLogin?: boolean;
 }
 
-/** An update on the Leases. The first one has the full state, and later ones only the changes. */
+/** An update of the dashboard's rows. The first update has all rows, and later updates only the changes. */
 export interface LeaseUpdate {
   /** The current time by the API server's clock. */
   readonly at: number;
@@ -122,7 +128,10 @@ export interface LeaseUpdate {
   readonly rows: readonly Row[];
   /** Keys of the removed rows. */
   readonly gone: readonly string[];
-  /** Keys of the rows whose detail page has changed. */
+  /**
+   * The Leases that were written or deleted, as `namespace/name`. An open detail page reloads if its Lease is among
+   * them.
+   */
   readonly touched: readonly string[];
 }
 
@@ -130,9 +139,9 @@ export interface LeaseUpdate {
 export interface Span {
   readonly who: string;
   readonly since: number | null;
-  /** Null if the span has not ended. */
+  /** When the period ended. Null if the process is still the holder or leader. */
   readonly until: number | null;
-  /** How it ended: `handed over`, `released`, `lost`, and why. */
+  /** How the period ended, such as `released` or `lost: session revoked`. */
   readonly ending: string;
   readonly tone: Tone;
   readonly waitedSeconds: number | null;
@@ -143,21 +152,21 @@ export interface CheckedAction extends Action {
   readonly forbidden?: string;
 }
 
-/** The page of one subject. */
+/** The data for the detail page of a lock, an election or another object. */
 export interface Page {
   readonly subject: Subject;
-  /** Undefined if the Lease was deleted. Only the timeline is shown then. */
+  /** The object's current state. Undefined if its Lease was deleted, in which case only the timeline is shown. */
   readonly view?: View | undefined;
-  /** Only for a locked Terraform or OpenTofu state. */
+  /** The lock details and the unlock command. Set only for a locked Terraform or OpenTofu state. */
   readonly terraform?: TerraformLock & { readonly command: string };
-  /** Only for a lock server. */
+  /** The status of the Pods. Set only for a lock server. */
   readonly pods?: ServicePods | undefined;
-  /** Only for a lock on a lock server. */
+  /** The result of querying the lock server. Set only for a lock on a lock server. */
   readonly served?: ServedLockStatus;
   readonly spans: readonly Span[];
   readonly advice: readonly Advice[];
   readonly deadlock?: DeadlockView | undefined;
-  /** A job's next ticks, in milliseconds since the epoch. */
+  /** The next times at which a job is due, in milliseconds since the epoch. */
   readonly ticks: readonly number[];
   /** One row per shard, with its number and its owner. */
   readonly shards: readonly Row[];
@@ -166,7 +175,7 @@ export interface Page {
 
 /** A lock on a lock server. It has no Lease, so {@link Subject.lease} is `SERVER/LOCK`, with both names URL-encoded. */
 export interface ServedLockStatus {
-  /** Undefined if the lock is unused, or the query to its server failed. */
+  /** The lock's row. Undefined if the lock is unused, or the query to its server failed. */
   readonly row?: Row;
   /** Why the query to the server failed. */
   readonly problem?: string;
@@ -181,7 +190,7 @@ export interface ServerSearchResult {
 
 /** The locks of one lock server. */
 export interface ServerLockList {
-  /** The first locks, sorted by name. */
+  /** The locks in name order, up to a limit. */
   readonly rows: readonly Row[];
   readonly total: number;
   /** How many partitions are recovering from a server crash, and the latest time by which they will have recovered. */
@@ -199,9 +208,9 @@ export interface ServicePods {
   readonly stuck: { readonly pod: string; readonly why: string } | null;
 }
 
-/** Details of a subject that need extra requests, and so are not read on every update. */
+/** Data for an object's detail page that needs extra API requests, and so is not read on every update. */
 export interface SubjectDetails {
-  /** Null if the Events cannot be read. */
+  /** The object's Kubernetes Events. Null if they cannot be read. */
   readonly events: readonly EventView[] | null;
   readonly nodes: Readonly<Record<string, string>>;
   /** The unreadable holder annotations, and who wrote them. */
@@ -215,20 +224,26 @@ export interface UnreadableEntry {
   readonly at: number | null;
 }
 
-/** What a dialog shows before a repair. */
+/** The content of the dialog in which the user confirms a repair, such as a forced release. */
 export interface RepairPrompt {
-  /** Undefined if the repair ended without needing confirmation. */
+  /**
+   * Identifies the dialog in the confirmation request. Undefined if the repair has already ended, so there is nothing
+   * to confirm.
+   */
   readonly id?: string;
   readonly facts: readonly (readonly [name: string, text: string])[];
   readonly said: readonly string[];
-  /** Whether two processes may work at once. Undefined if the repair affects no lock. */
+  /**
+   * Whether the repair could let two processes work under the same lock at once. Undefined if the repair affects no
+   * lock.
+   */
   readonly risk?: Risk | undefined;
   /** An action that the user should take before this one. */
   readonly first?: CheckedAction | undefined;
 }
 
 export interface Risk {
-  /** `bad` if two processes may work at once. */
+  /** `bad` if the repair could let two processes work under the same lock at once. */
   readonly tone: Tone;
   readonly text: string;
 }
@@ -243,7 +258,7 @@ export interface RepairOutcome {
 export interface PendingRelease {
   readonly lock: SubjectId;
   readonly attempts: readonly string[];
-  /** The status to show until they have released it. */
+  /** The status text to show until the holders have released the lock. */
   readonly text: string;
   readonly next: readonly CheckedAction[];
 }
@@ -254,11 +269,14 @@ export interface DashboardConfig {
   readonly cluster: string;
   /** Host and port of the API server. */
   readonly server: string;
-  /** Null until the user's name has been looked up. */
+  /** The user's name. Null until it has been looked up. */
   readonly user: string | null;
-  /** Used to build the commands that the page shows. Includes the context if a kubeconfig is used. */
+  /**
+   * The program name and connection flags for the commands that the page suggests. Includes the context if a kubeconfig
+   * is used.
+   */
   readonly invocation: Invocation;
-  /** Null for all namespaces that the user may read. */
+  /** The namespace that the dashboard shows. Null if it shows all namespaces. */
   readonly namespace: string | null;
   readonly isNamespaceMissing: boolean;
   readonly isReadOnly: boolean;
@@ -273,8 +291,8 @@ export interface Message {
 }
 
 /**
- * A custom section with texts and buttons that an embedding program can add to the start page. `npm run demo` shows its
- * workers there. `leasehold dashboard` has no panel.
+ * A custom section with texts and buttons on the start page. A program that embeds the dashboard can supply it, as
+ * `npm run demo` does for its workers. `leasehold dashboard` has no panel.
  */
 export interface Panel {
   readonly title: string;
@@ -282,7 +300,7 @@ export interface Panel {
   /** Suggests what the user should watch or do next. */
   readonly hint: string;
   readonly groups: readonly Group[];
-  /** Newest first. */
+  /** The panel's recent events, newest first. */
   readonly events: readonly PanelEvent[];
 }
 
@@ -292,7 +310,7 @@ export interface Group {
   readonly cards: readonly Card[];
 }
 
-/** Empty texts are not rendered. */
+/** A box in the custom panel, such as one worker of the demo. Fields with an empty string are not rendered. */
 export interface Card {
   readonly name: string;
   readonly tone: Tone;
@@ -310,7 +328,7 @@ export interface PanelButton {
 }
 
 export interface PanelEvent {
-  /** Milliseconds since the epoch. */
+  /** When the event occurred, in milliseconds since the epoch. */
   readonly at: number;
   readonly tone: Tone;
   readonly text: string;

@@ -54,7 +54,10 @@ function subjectsOf(problem: Problem): readonly Subject[] {
   return problem.locks ?? [problem];
 }
 
-/** Converts a problem to rows for the search, which then also matches its description. */
+/**
+ * Converts a problem to list rows, so that the search filter can be applied to it. The filter then also matches the
+ * problem's description.
+ */
 function rowsOf(problem: Problem): Row[] {
   const { sentence: who, affected: searchTerms } = problem;
   return subjectsOf(problem).map((one): Row => ({
@@ -73,7 +76,7 @@ function NoProblems() {
     return <p class="calm">Unknown since {clockText(since, clock.value)}.</p>;
   }
   const { namespace, isNamespaceMissing } = config.value ?? {};
-  // If a Lease has appeared, the namespace has been created in the meantime.
+  // `isNamespaceMissing` may be outdated: if there are any rows, the namespace has been created since.
   if (isNamespaceMissing && rows.value.size === 0) {
     return (
       <p class="calm">

@@ -13,7 +13,7 @@ export function State({ tone, children }: { tone: Tone; children: string }) {
 /** Shows the time elapsed since a timestamp, and keeps it up to date. */
 export function Age({ since }: { since: number | null }) {
   if (since === null) return null;
-  // Format the tooltip lazily: there may be many ages, and few are hovered.
+  // Format the tooltip only on hover, because a page may have many of these elements.
   const setTooltip = ({ currentTarget }: { currentTarget: HTMLElement }): void => {
     currentTarget.title = clockText(since, now.value);
   };

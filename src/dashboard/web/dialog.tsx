@@ -27,7 +27,8 @@ import { withClockTimes } from './times.ts';
 const openAction = signal<Action | undefined>(undefined);
 
 /**
- * Opens the action's dialog. Disabled while the page is out of date, or if the user lacks a role, which it then names.
+ * A button that opens the action's dialog. It is disabled while the page is out of date. It is also disabled if the
+ * user lacks a permission, and then shows the role that is needed.
  */
 export function ActionButton({
   action,
@@ -59,14 +60,14 @@ interface Field {
   readonly isNeededForPreview?: true;
 }
 
-/** The input field of each repair that has one. */
+/** The input field in the dialog of each action. Actions that need no input are omitted. */
 const FIELDS: Partial<Record<Repair, Field>> = {
   ask: { name: 'reason', label: 'Reason, for the holder (optional)' },
   pause: { name: 'reason', label: 'Reason, for others on call (optional)' },
   resize: { name: 'permits', label: 'Permits from now on', isNeededForPreview: true },
 };
 
-/** Facts whose values are API server timestamps. */
+/** The names of the dialog rows whose value is a timestamp. */
 const TIMESTAMP_FACTS: ReadonlySet<string> = new Set(['began', 'since', 'renewed']);
 
 type Values = Readonly<Record<string, string>>;
@@ -169,7 +170,10 @@ function RepairDialog({ first }: { first: Action }) {
   );
 }
 
-/** Loads a repair's preview and confirms it. Declines the repair if the dialog closes without confirmation. */
+/**
+ * A hook that loads the preview of a repair and sends the user's confirmation. It declines the repair if the dialog
+ * closes without a confirmation.
+ */
 function useRepair(action: Action) {
   const [question, setQuestion] = useState<RepairPrompt>();
   const [outcome, setOutcome] = useState<RepairOutcome>();
@@ -260,7 +264,7 @@ function Choices({
   );
 }
 
-/** Renders a fact, with timestamps in the viewer's time zone. */
+/** Renders the value of one dialog row, and converts timestamps to the viewer's time zone. */
 function renderFact(name: string, text: string): ComponentChildren {
   if (name === 'state') return withClockTimes(text, now.value);
   const at = TIMESTAMP_FACTS.has(name) ? parseTimestamp(text) : null;
@@ -303,7 +307,7 @@ function Result({ outcome: { isDone, said, watch } }: { outcome: RepairOutcome }
 const POLL_INTERVAL_MS = 1_000;
 const MAX_NAMES = 5;
 
-/** Polls the lock until these holders have released it. */
+/** Shows whether the previous holders still have the lock after a repair. Polls the lock once per second. */
 function ReleaseProgress({ watch: { lock, attempts, text, next } }: { watch: PendingRelease }) {
   const read = (): Promise<Page> => requestForSubject<Page>('pages', lock);
   const page = usePolling(keyOf(lock), read, POLL_INTERVAL_MS);

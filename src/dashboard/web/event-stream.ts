@@ -3,7 +3,10 @@ import type { Message } from '../shared/messages.ts';
 /** The name of the Web Lock and of the BroadcastChannel. Both are scoped to the origin. */
 const NAME = 'news';
 
-/** `joined`: a window needs the whole state. `failed`: the stream has broken. */
+/**
+ * A message between browser windows. `data` relays a server message, `joined` means that a new window needs the full
+ * state, and `failed` means that the event stream has broken.
+ */
 type Broadcast = { readonly data: string } | 'joined' | 'failed';
 
 interface Listener {
@@ -33,7 +36,7 @@ export function subscribe(listener: Listener, signal: AbortSignal): void {
     channel.postMessage(broadcast);
     deliver(broadcast);
   };
-  /** A new stream begins with the whole state. */
+  /** Opens a new event stream, which makes the server send the full state again. */
   const connect = (): void => {
     source?.close();
     source = new EventSource('/news');
@@ -54,6 +57,6 @@ export function subscribe(listener: Listener, signal: AbortSignal): void {
     channel.close();
   });
   channel.postMessage('joined' satisfies Broadcast);
-  // The request rejects if the signal aborts before this window gets the lock.
+  // `locks.request()` rejects if the signal aborts before this window gets the Web Lock. That is not an error.
   navigator.locks.request(NAME, { signal }, lead).catch(() => undefined);
 }

@@ -35,7 +35,7 @@ export function usePolling<Result>(
           if (!isOver) setResult(take);
           schedule(intervalMs);
         },
-        // Just retry: the header already reports that the server is unreachable.
+        // Retry without showing an error, because the page header already reports that the server is unreachable.
         () => schedule(intervalMs),
       );
     };
@@ -48,7 +48,10 @@ export function usePolling<Result>(
   return result?.about === about ? result.value : undefined;
 }
 
-/** Grace period after the pointer leaves an element, which it may do briefly on its way to a button. */
+/**
+ * An element still counts as hovered for this long after the pointer has left it. The pointer may leave it briefly on
+ * the way to a button.
+ */
 const HOVER_GRACE_MS = 300;
 
 /** Returns whether the mouse is over an element, and the event handlers to attach to that element. */
@@ -66,7 +69,7 @@ export function useHover() {
   return { isOver, over: { onPointerEnter, onPointerLeave } };
 }
 
-/** Whether the pointer is over the list, which then must not move. */
+/** Whether the pointer is over the main list. If so, the list must not move, or the user could click the wrong row. */
 export const isListHovered = signal(false);
 
 /** Keeps an element in place while the pointer is over it, by scrolling when the content above it grows. */
@@ -87,8 +90,8 @@ export function useScrollAnchor(isOver: boolean, element: () => HTMLElement | nu
       style.minHeight = `calc(100vh + ${String(Math.ceil(before + now - last))}px)`;
       scrollBy(0, now - last);
       const remainder = now - last - (scrollY - before);
-      // Browsers scroll by whole pixels, so carry over a fraction. A larger remainder means that the page could not
-      // scroll.
+      // Browsers scroll by whole pixels, so add the fractional remainder to the next scroll. A remainder of a pixel or
+      // more means that the page could not scroll, and is discarded.
       last = Math.abs(remainder) < 1 ? now - remainder : now;
     });
     observer.observe(document.body);

@@ -63,7 +63,7 @@ const found = computed(() => {
   return matching.value.filter(isWanted);
 });
 
-/** The breakpoint and the row heights in pixels must match page.css. */
+/** The media query for the narrow layout. It must match page.css, and so must the row heights on the next line. */
 const NARROW = matchMedia('(max-width: 700px)');
 const heightOf = (): number => (NARROW.matches ? 60 : 40);
 

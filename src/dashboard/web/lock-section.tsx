@@ -11,7 +11,7 @@ const MAX_WAITERS = 100;
 
 export function LockSection({ view }: { view: LockView }) {
   const { holders, queue, permits, probableHolders } = view;
-  // A lock server returns only the first holders and waiters, together with the totals.
+  // A lock server truncates the lists of holders and waiters, so use the totals that it reports.
   const { holding = holders.length, waiting = queue.length } = view;
   return (
     <>

@@ -37,7 +37,7 @@ function App() {
   );
 }
 
-// Remove the query that the entry redirect adds, so that it does not end up in shared links.
+// Remove the `?enter` query that the login redirect adds, so that it does not end up in shared links.
 if (location.search !== '') history.replaceState(null, '', `/${location.hash}`);
 effect(() => {
   const { context, user } = target.value;

@@ -55,7 +55,7 @@ function OneCard({ card: { name, tone, state, figure, text, buttons } }: { card:
               type="button"
               aria-label={`${label} ${name}`}
               disabled={isDisabled || !isLive}
-              // Ignore errors: the header already reports that the server is unreachable.
+              // Ignore errors, because the page header already reports that the server is unreachable.
               onClick={() => void request(['panel'], act).catch(() => undefined)}
             >
               {label}

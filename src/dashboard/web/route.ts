@@ -1,6 +1,6 @@
 import { keyOf, kindNamed, type SubjectId } from '../shared/messages.ts';
 
-/** Returns the URL fragment of a subject's page, which users can share. */
+/** Returns the URL fragment of an object's detail page. Users can share such links. */
 export function hashOf(subject: SubjectId): string {
   return `#/${keyOf(subject)}`;
 }

@@ -59,7 +59,7 @@ export function ServerSection({
   );
 }
 
-/** Lists a lock server's first locks, and polls for them while the list is shown. */
+/** Lists the locks of a lock server, up to a limit. Polls the server while the list is shown. */
 function Locks({ view: { namespace, lease, name, parts } }: { view: LockServerView }) {
   const server = { kind: 'server', namespace, lease } as const;
   const lockList = usePolling(

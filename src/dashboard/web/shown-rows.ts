@@ -37,12 +37,12 @@ export function refreshInPlace(shown: readonly Row[], rows: Rows): Row[] {
   return shown.map((row) => rows.get(keyOf(row)) ?? { ...row, ...gone });
 }
 
-/** Refreshes the lines without moving them, for use while the pointer is over them. New lines are appended. */
+/** Updates a list without reordering it, for use while the pointer is over the list. New items are appended. */
 export function mergeInPlace<Line extends { readonly id: string }>(
   shown: readonly Line[],
   latest: readonly Line[],
 ): Line[] {
-  // A Map keeps the position of an existing key.
+  // A Map keeps a key at its first position, so updated items do not move.
   return [...new Map([...shown, ...latest].map((line) => [line.id, line])).values()];
 }
 
@@ -52,7 +52,7 @@ export function countsOf(rows: Iterable<Row>): Readonly<Partial<Record<Kind, num
   return counts;
 }
 
-/** Shorter waits are normal and are not reported. */
+/** A wait for a lock counts as slow after this long. Shorter waits are normal and are not reported. */
 const SLOW_WAIT_MS = 5_000;
 
 /** Returns the locks that have a slow waiter, longest wait first. */
@@ -82,7 +82,10 @@ export function visibleRange(
   return { from, to: Math.max(from, Math.min(count, last)) };
 }
 
-/** Shorter names occur in too many log lines by chance. */
+/**
+ * When the user searches for a pasted log line, lock names below this length are not matched. They would occur in too
+ * many lines by chance.
+ */
 const MIN_NAME_LENGTH_IN_LINE = 3;
 
 /**

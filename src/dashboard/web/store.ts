@@ -20,24 +20,24 @@ const STREAM_TIMEOUT_MS = 6_000;
 
 export const rows = signal<Rows>(new Map());
 export const problems = signal<readonly Problem[]>([]);
-/** Undefined unless the server supplies a panel. */
+/** The custom section on the start page, such as that of the demo. Undefined unless the server supplies one. */
 export const panel = signal<Panel | undefined>(undefined);
 export const config = signal<DashboardConfig | undefined>(undefined);
 export const route = signal(routeOf(location.hash));
 export const query = signal('');
-/** The details of the displayed subject, once they have loaded. */
+/** Additional data for the open detail page, such as Events. Undefined until it has loaded. */
 export const subjectDetails = signal<SubjectDetails | undefined>(undefined);
-/** Incremented whenever the displayed subject changes on the server. */
+/** Incremented whenever the object on the open detail page changes, which makes that page reload its data. */
 export const revision = signal(0);
 /** The API server's time in milliseconds since the epoch, updated every second. */
 export const clock = signal(Date.now());
-/** The name of the displayed subject, for the window title. */
+/** The name of the object on the open detail page, for the window title. */
 export const shownName = signal<string | undefined>(undefined);
 
 export const apiStatus = signal<ApiStatus>({ isConnected: true, since: null, why: '' });
 /** Whether the first list of Leases has arrived. */
 export const isLoaded = signal(false);
-/** The unresolved problems, by the key of each affected subject. */
+/** The unresolved problems, by the key of each affected row. */
 export const problemByKey = computed(() => {
   const open = problems.value.filter(({ tone }) => tone !== 'good');
   return new Map(open.flatMap((one) => (one.locks ?? [one]).map((about) => [keyOf(about), one])));
@@ -45,10 +45,13 @@ export const problemByKey = computed(() => {
 
 const lastMessageAt = signal<number | undefined>(undefined);
 const isOpen = signal(false);
-/** The clock of the API server minus ours. */
+/** The API server's clock minus the browser's clock, in milliseconds. */
 let offset = 0;
 
-/** `waiting`: no message yet. `lost`: the dashboard's server is unreachable. `blind`: the API server is unreachable. */
+/**
+ * The connection state. `waiting`: no message has arrived yet. `live`: the page is up to date. `lost`: the dashboard's
+ * server is unreachable. `blind`: the dashboard's server cannot reach the API server.
+ */
 export const connection = computed(
   (): { state: 'waiting' | 'live' | 'blind' | 'lost'; since: number; why: string } => {
     const { isConnected, since, why } = apiStatus.value;
@@ -66,11 +69,14 @@ export const connection = computed(
 export const isLive = computed(() => connection.value.state === 'live');
 
 /**
- * The time that ages refer to. It stops while the page is out of date, or live processes would seem to stop renewing.
+ * The current time for computing ages. It is frozen while the page is out of date, because live processes would
+ * otherwise seem to have stopped renewing.
  */
 export const now = computed(() => (isLive.value ? clock.value : connection.value.since));
 
-/** The context and user that the page acts as. Empty until the configuration has arrived. */
+/**
+ * The kubeconfig context and the user name that the dashboard uses. Both are empty until the configuration has arrived.
+ */
 export const target = computed((): { readonly context: string; readonly user: string } => {
   if (!config.value) return { context: '', user: '' };
   const { invocation, server, user } = config.value;
@@ -112,8 +118,8 @@ function onUpdate(leaseUpdate: LeaseUpdate): void {
 }
 
 /**
- * Subscribes only while the page is visible: a browser may freeze a hidden page, which then could not relay the shared
- * stream.
+ * Subscribes to the server's event stream while the page is visible. One window relays the stream to all others, and a
+ * hidden window must not have that role, because the browser may freeze it.
  */
 export function listen(): void {
   let subscription: AbortController | undefined;

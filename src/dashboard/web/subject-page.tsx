@@ -118,7 +118,7 @@ function useRequest<Result>(
     let isCurrent = true;
     load().then(
       (result) => isCurrent && onResult(result),
-      // Ignore errors: the header already reports that the server is unreachable.
+      // Ignore errors, because the page header already reports that the server is unreachable.
       () => undefined,
     );
     return () => {
@@ -127,7 +127,10 @@ function useRequest<Result>(
   }, [about]);
 }
 
-/** Shows the current problem, or the new holder if it has changed since the page was opened. */
+/**
+ * Shows the object's current problem. If there is none and the lock has changed holders since the page was opened,
+ * shows the new holders.
+ */
 function Situation({
   problem,
   next,
@@ -154,7 +157,10 @@ function Situation({
   );
 }
 
-/** Returns the current holders if all those from when the page was opened have been replaced. */
+/**
+ * Returns the lock's current holders if all the holders from when the page was opened are gone. Otherwise returns an
+ * empty array.
+ */
 function useNextHolders(page: Page | undefined): readonly HolderView[] {
   const first = useRef<readonly string[]>(undefined);
   if (!page) return [];
@@ -166,14 +172,17 @@ function useNextHolders(page: Page | undefined): readonly HolderView[] {
     : holders;
 }
 
-/** Whether the problem is outdated: a lock's page learns of a new holder before the problem list does. */
+/**
+ * Whether the problem refers to a holder that is already gone. This can happen because a lock's detail page is updated
+ * sooner than the problem list.
+ */
 function isOutdated({ kind, tone, action }: Problem, { view, actions }: Page): boolean {
   if (kind !== 'lock' || tone === 'good') return false;
   const isGone = action?.repair === 'delete-pod' && actions.length > 0;
   return !view || (isGone && !actions.some(({ target }) => target === action.target));
 }
 
-/** Disruptive repairs, which are hidden in the "More" menu unless there is a problem. */
+/** Disruptive actions. Their buttons are hidden in the "More" menu unless the object has a problem. */
 const DISRUPTIVE_REPAIRS: readonly Repair[] = ['delete-pod', 'take', 'revoke'];
 
 function Actions({ page, problem }: { page: Page; problem: Problem | undefined }) {
@@ -232,7 +241,7 @@ function Deadlock({ deadlock: { members } }: { deadlock: DeadlockView }) {
   );
 }
 
-/** Shows the subject's Kubernetes Events, which also cover the time before the dashboard started. */
+/** Shows the object's Kubernetes Events. Unlike the timeline, they also cover the time before the dashboard started. */
 function Events({ events }: { events: readonly EventView[] | null }) {
   if (events?.length === 0) return null;
   return (

@@ -28,7 +28,9 @@ export function withClockTimes(text: string, now: number): string {
   );
 }
 
-/** Adds thousands separators. `toLocaleString` would be slower than everything else on the page. */
+/**
+ * Adds thousands separators. Avoids `toLocaleString()`, which would take longer than rendering the rest of the page.
+ */
 export function numberText(number: number): string {
   return String(number).replaceAll(/\B(?=(\d{3})+$)/g, ',');
 }
@@ -38,7 +40,7 @@ export function spanText(from: number, to: number): string {
 }
 
 interface Bar {
-  /** Percent of the width. */
+  /** The bar's left edge, in percent of the timeline's width. */
   readonly left: number;
   readonly width: number;
   readonly span: Span;
@@ -46,10 +48,10 @@ interface Bar {
 
 /** The minimum width of a bar, so that very short spans stay visible. */
 const MIN_WIDTH_PERCENT = 0.4;
-/** More bars would make the newest ones too small to see. */
+/** The maximum number of bars in the timeline. With more, the newest bars would be too narrow to see. */
 const MAX_BARS = 40;
 
-/** Lays out the newest spans on a time axis that ends now. */
+/** Computes the position and width of a bar for each recent holder, on a time axis that ends now. */
 export function layOutBars(
   spans: readonly Span[],
   now: number,

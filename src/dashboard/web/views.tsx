@@ -14,7 +14,7 @@ import { ServerSection } from './server-section.tsx';
 import { now } from './store.ts';
 import { clockText } from './times.ts';
 
-/** Shows the content of the subject's Lease. */
+/** Renders the main section of a detail page, which depends on the kind of object. */
 export function ViewOf({ page }: { page: Page }) {
   const { view, shards, subject, ticks, terraform, pods } = page;
   if (subject.kind === 'shards') return <Shards shards={shards} />;
