@@ -31,13 +31,16 @@ export class LeaseholdError extends Error {
   readonly code: LeaseholdErrorCode;
 
   constructor(code: LeaseholdErrorCode, message: string, options?: { cause?: unknown }) {
-    // Node would print a cause that is undefined.
+    // Omit an undefined cause. Otherwise Node would print `[cause]: undefined` with the error.
     super(message, options?.cause === undefined ? undefined : options);
     this.code = code;
   }
 }
 
-/** Whether this is an error. Under Jest and jsdom, errors of Node fail `instanceof Error`. */
+/**
+ * Whether the value is an Error. `instanceof Error` is not enough: under Jest and jsdom, it is false for errors that
+ * Node's own modules create.
+ */
 export function isError(value: unknown): value is Error {
   return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]';
 }
@@ -56,7 +59,7 @@ export function unlessThrown<T>(read: () => T): T | undefined {
   }
 }
 
-/** The message of an error. Anything can be thrown, even an object whose conversion to text throws. */
+/** Returns the message of a thrown value. Never throws, even if converting the value to a string does. */
 export function textOf(error: unknown): string {
   try {
     return String(isError(error) ? error.message || error.name : error);
@@ -68,7 +71,8 @@ export function textOf(error: unknown): string {
 /**
  * Whether `error` is a {@link LeaseholdError}, with this `code` if given.
  *
- * It compares names and codes, so that it works with several copies of the package in one application.
+ * It compares `name` and `code` instead of using `instanceof`, so it also recognizes errors from another copy of the
+ * package in the same application.
  */
 export function isLeaseholdError(
   error: unknown,
@@ -83,7 +87,7 @@ export function invalid(message: string, options?: ErrorOptions): LeaseholdError
   return new LeaseholdError('INVALID_ARGUMENT', message, options);
 }
 
-/** The error of calls after `close()`. */
+/** Creates the `CLOSED` error, which a client throws if it is used after `close()`. */
 export function closed(): LeaseholdError {
   return new LeaseholdError('CLOSED', 'this client was closed: make a new one with connect()');
 }

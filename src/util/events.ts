@@ -5,24 +5,26 @@
  */
 export type LeaseholdEvent =
   | { type: 'session-started'; session: string; ttlSeconds: number }
-  /** All locks are lost in `validForMs` unless a renewal succeeds. */
+  /**
+   * The session has not been renewed in time. All its locks are lost in `validForMs`, unless a renewal succeeds first.
+   */
   | { type: 'session-warning'; session: string; validForMs: number }
-  /** `reason`: `expired`, `taken` or `deleted`. */
+  /** This process has lost its session. `reason` is `expired`, `taken` or `deleted`. */
   | { type: 'session-lost'; session: string; reason: string; detail: string }
   /**
-   * If `deleted` is false, the session's revoked Lease stays for a while, because a delayed write may still refer to
-   * it.
+   * This process has ended its session. If `deleted` is false, the session's Lease is marked as revoked and kept for a
+   * while, because a delayed write to a lock may still refer to the session.
    */
   | { type: 'session-ended'; session: string; deleted: boolean }
-  /** `session` is that of the dead process, which held `lock` or waited for it. */
+  /** This process has revoked the `session` of a dead process, which held `lock` or waited for it. */
   | { type: 'session-revoked'; session: string; lock: string; unseenMs: number; proof: string }
   /** Never emitted. It remains so that programs written for version 0.1.0 still compile. */
   | { type: 'session-revived'; session: string; lock: string }
-  /** `position`: how many attempts wait before this one. */
+  /** This process has joined the queue of a lock. `position` is the number of waiters ahead of it. */
   | { type: 'waiting'; lock: string; attempt: string; position: number }
   /** An attempt has been waiting for a long time. `why` names the holder, and how long it has held the lock. */
   | { type: 'long-wait'; lock: string; attempt: string; waitedMs: number; why: string }
-  /** `holder` is a session that is not renewed: the process seems dead, and loses the lock in `freeInMs`. */
+  /** The lock's holder has stopped renewing its session (`holder`) and seems dead. It loses the lock in `freeInMs`. */
   | {
       type: 'holder-silent';
       lock: string;
@@ -31,9 +33,15 @@ export type LeaseholdEvent =
       unseenMs: number;
       freeInMs: number;
     }
-  /** `close()` is waiting for the work of these locks, elections and jobs, whose signal has been aborted. */
+  /**
+   * `close()` is waiting for callbacks that still run although their signals were aborted. `work` names their locks,
+   * elections and jobs.
+   */
   | { type: 'close-waits'; work: readonly string[]; waitedMs: number }
-  /** `how`: the lock was free, or was granted by another process, by a downgrade, or within this process. */
+  /**
+   * This process has acquired a lock. `how` is `created` if the lock was free, `granted` if another process granted it,
+   * `downgraded` after a downgrade, and `local` after a handover within this process.
+   */
   | {
       type: 'acquired';
       lock: string;
@@ -43,11 +51,14 @@ export type LeaseholdEvent =
       waitedMs: number;
       how: 'created' | 'granted' | 'downgraded' | 'local';
     }
-  /** `to`: the attempt that holds the lock next. */
+  /** This process has granted the lock to a waiter. `to` is the attempt id of that waiter. */
   | { type: 'granted'; lock: string; to: string }
-  /** `dropped` and `granted` are attempts: those of dead processes, and the next holders. */
+  /**
+   * This process has updated the holders and the queue of a lock. `dropped` lists the removed attempts of dead
+   * processes, and `granted` lists the attempts that became holders.
+   */
   | { type: 'settled'; lock: string; dropped: readonly string[]; granted: readonly string[] }
-  /** `confirmed`: whether the API server has confirmed the release. */
+  /** This process has released a lock. `confirmed` is whether the API server has confirmed the release. */
   | {
       type: 'released';
       lock: string;
@@ -57,7 +68,10 @@ export type LeaseholdEvent =
       confirmed: boolean;
     }
   | { type: 'lost'; lock: string; server?: string; attempt: string; reason: string }
-  /** The hold took longer than its `atMost`, so the lock is released although the work may go on. */
+  /**
+   * The lock was held for longer than its `atMost` option allows. It is released although the callback may still be
+   * running.
+   */
   | {
       type: 'expired';
       lock: string;
@@ -73,13 +87,13 @@ export type LeaseholdEvent =
   | { type: 'deadlock'; lock: string; sessions: readonly string[]; cycle: string }
   | { type: 'queue-full'; lock: string; waiting: number }
   | { type: 'unreadable'; lease: string; detail: string }
-  /** `lease` is empty while `connect` retries. */
+  /** An API request for this Lease has failed. `lease` is empty if the failure occurred during `connect()`. */
   | { type: 'api-trouble'; lease: string; error: string }
   /** A warning from the API server, for example from a guard in warning mode. Emitted once for each text. */
   | { type: 'api-warning'; warning: string }
-  /** A call is waiting for a lock, and no lock server of this name is serving it. */
+  /** A call is waiting for a lock, but none of the lock servers named `server` is currently serving that lock. */
   | { type: 'server-trouble'; server: string; error: string }
-  /** Follows `server-trouble`: all locks of these servers are available again. */
+  /** The outage that `server-trouble` reported is over: all locks of these lock servers are available again. */
   | { type: 'server-answers'; server: string }
   | { type: 'leading'; election: string; identity: string; fence: bigint }
   | { type: 'leadership-warning'; election: string; validForMs: number }
@@ -97,7 +111,10 @@ export type LeaseholdEvent =
   | { type: 'unhealthy'; election: string; detail: string }
   | { type: 'healthy'; election: string }
   | { type: 'leader-changed'; election: string; leader: string | undefined }
-  /** `lateMs`: how long after the tick. `tryNumber`: from 1; higher if the tick is tried again. */
+  /**
+   * A run of a scheduled job has started, `lateMs` after its tick was due. `tryNumber` is 1 for the first try, and
+   * increases with each retry of the tick.
+   */
   | {
       type: 'run-began';
       schedule: string;
@@ -110,12 +127,12 @@ export type LeaseholdEvent =
   | ({ type: 'run-ended' } & RunEnd)
   | ({ type: 'run-failed'; error: string } & RunEnd)
   | { type: 'tick-missed'; schedule: string; tick: string; reason: 'late' | 'running' }
-  /** The job is paused, or was when the tick was due. */
+  /** A tick is skipped, because the job is paused or was paused when the tick was due. */
   | { type: 'tick-paused'; schedule: string; tick: string }
   | { type: 'member-joined'; group: string; member: string }
   | { type: 'member-left'; group: string; member: string; confirmed: boolean }
   | { type: 'membership-lost'; group: string; member: string; reason: string }
-  /** `members` is their number. `joined` and `left` are ids. */
+  /** The membership of a group has changed. `members` is the member count. `joined` and `left` list member ids. */
   | {
       type: 'group-changed';
       group: string;
@@ -123,7 +140,7 @@ export type LeaseholdEvent =
       joined: readonly string[];
       left: readonly string[];
     }
-  /** This member has `assigned` of `count` shards. */
+  /** Reports the shard assignment: this member is assigned `assigned` shards out of a total of `count`. */
   | { type: 'shards-assigned'; shards: string; members: number; assigned: number; count: number }
   | { type: 'shard-started'; shards: string; shard: number; fence: bigint }
   | { type: 'shard-ended'; shards: string; shard: number; reason: string }

@@ -4,7 +4,10 @@ export function isObject(value: unknown): value is Json {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** Parsers for fields of JSON objects that anybody may have edited. Each one throws if the value is invalid. */
+/**
+ * Returns the value if it is a JSON object. Like the other parsers in this file, it throws on an invalid value, because
+ * anybody may have edited the JSON.
+ */
 
 export function objectOf(value: unknown): Json {
   if (isObject(value)) return value;
@@ -21,7 +24,10 @@ export function nonNegativeInteger(value: unknown): number {
   throw new TypeError('it is not a non-negative integer');
 }
 
-/** Without an offset, each process would use its own time zone. */
+/**
+ * Matches an RFC 3339 timestamp. The UTC offset is required: without it, each process would parse the time in its own
+ * time zone.
+ */
 const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/i;
 
 /** Parses RFC 3339 and returns milliseconds since the epoch. */

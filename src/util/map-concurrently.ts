@@ -1,6 +1,6 @@
 /**
- * Calls `work` for each item, with at most `concurrency` calls at a time. If one call rejects, the other workers
- * continue.
+ * Calls `work` for each item, with at most `concurrency` calls at a time. If a call rejects, the returned promise
+ * rejects, but the other concurrent loops continue with the remaining items.
  */
 export async function mapConcurrently<Item, Result>(
   items: readonly Item[],

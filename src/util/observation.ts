@@ -1,13 +1,13 @@
 /**
- * Tracks since when this process has observed an unchanged value, such as a session that is not renewed, a lock with
- * the same holder, or a run that has not ended. It outlives individual attempts, so that many short waits add up to a
- * long one.
+ * Tracks how long this process has seen a value stay unchanged, for example the last renewal of a session, the holder
+ * of a lock, or the current run of a job. One instance is reused across acquisition attempts, so the observed time adds
+ * up even if each attempt waits only briefly.
  */
 export class Observation {
   #seen: string | undefined;
   #since = 0;
 
-  /** Records the value observed at `now`. Returns since when it has been unchanged. */
+  /** Records the value observed at time `now`. Returns the time since which the value has been unchanged. */
   observe(what: string, now: number): number {
     if (what !== this.#seen) {
       this.#seen = what;

@@ -1,6 +1,6 @@
 /**
- * Maximum number of distinct texts to report. Warnings of admission policies may contain object names, so their number
- * is unbounded.
+ * Maximum number of distinct messages to report and remember. A limit is needed because admission warnings may contain
+ * object names, so there can be any number of distinct messages.
  */
 const MAX_REPORTED = 100;
 

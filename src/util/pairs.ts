@@ -1,6 +1,6 @@
 /** Annotations of leasehold contain `key=value` pairs that are separated by single spaces. */
 
-/** Undefined if the text contains something else, or a key twice. */
+/** Parses space-separated `key=value` pairs. Returns undefined if the text is malformed or has a duplicate key. */
 export function parsePairs(text: string): Map<string, string> | undefined {
   const pairs = new Map<string, string>();
   for (const pair of text.split(' ')) {
@@ -12,7 +12,7 @@ export function parsePairs(text: string): Map<string, string> | undefined {
   return pairs;
 }
 
-/** Omits pairs whose value is undefined. */
+/** Formats space-separated `key=value` pairs. Omits pairs whose value is undefined. */
 export function formatPairs(
   pairs: Iterable<readonly [string, string | number | bigint | undefined]>,
 ): string {

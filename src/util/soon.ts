@@ -1,6 +1,8 @@
 import { setImmediate } from 'node:timers';
 
-/** Node's own functions, as a test may replace the global ones by fakes. */
+/**
+ * Captures Node's real scheduling functions at load time, because tests may later replace the globals with fake timers.
+ */
 const nextTick = process.nextTick.bind(process);
 const immediate = setImmediate;
 

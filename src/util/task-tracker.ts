@@ -5,11 +5,11 @@ interface Work {
   /** A description for messages, such as `lock invoices`. */
   readonly what: string;
   readonly of: TaskTracker;
-  /** The `close` calls that this work is waiting for. */
+  /** The pending `close()` calls that this callback has made. */
   readonly closes: Set<PendingClose>;
-  /** The number of this work's holds that have not been lost. */
+  /** The number of locks or leaderships that this callback has acquired and not lost. */
   holds: number;
-  /** Whether `close` no longer waits for this work. */
+  /** Whether `close()` has stopped waiting for this callback, because it has ended or lost all its locks. */
   isOver: boolean;
 }
 
@@ -18,16 +18,19 @@ interface PendingClose {
   readonly end: () => void;
 }
 
-/** The work that the current async context belongs to, innermost last. */
+/** The stack of application callbacks in which the current async context runs, with the innermost one last. */
 const currentWork = new AsyncLocalStorage<readonly Work[]>();
 /**
- * The pending `close` calls made inside work. Shared by all clients, because the work of one client may close another.
+ * The pending `close()` calls that application callbacks have made. The set is shared by all clients, because a
+ * callback of one client may close another client.
  */
 const closing = new Set<PendingClose>();
 
 /**
- * Tracks the work that a client waits for when it is closed. That can deadlock: work may close its own client, or the
- * work of two clients may each close the other. Such `close` calls resolve early; see {@link breakDeadlocks}.
+ * Tracks the running application callbacks ("work") of one client, so that `close()` can wait for them.
+ *
+ * Waiting could deadlock: a callback may close its own client, or callbacks of two clients may each close the other
+ * client. {@link breakDeadlocks} resolves such `close()` calls early.
  */
 export class TaskTracker {
   readonly #running = new Set<Work>();
@@ -39,10 +42,11 @@ export class TaskTracker {
     return [...new Set([...this.#running].map(({ what }) => what))];
   }
 
-  /** Runs a task that `close` has to wait for. */
+  /** Runs `task` and registers it, so that `close()` waits for it. */
   async run<T>(what: string, task: () => Promise<T>): Promise<T> {
     const work: Work = { what, of: this, closes: new Set(), holds: 0, isOver: false };
-    // Drop finished outer work. Otherwise a chain of tasks that each start the next would never be garbage collected.
+    // Drop enclosing tasks that have finished. Otherwise, if each task starts the next one, the list would grow
+    // forever.
     const outer = (currentWork.getStore() ?? []).filter(({ isOver }) => !isOver);
     this.#running.add(work);
     this.#unfinished += 1;
@@ -55,21 +59,21 @@ export class TaskTracker {
     }
   }
 
-  /** Resolves when all work has ended, including work that has lost its locks and may never end. */
+  /** Resolves when all tasks have ended. This includes tasks that have lost their locks, which may never end. */
   finished(): Promise<void> {
     if (this.#unfinished === 0) return Promise.resolve();
     return new Promise((resolve) => this.#onFinished.push(resolve));
   }
 
-  /** Stops waiting for this work, because it has ended or lost all its holds. */
+  /** Makes `close()` stop waiting for this callback, because the callback has ended or lost all its locks. */
   leave(work: Work): void {
     work.isOver = true;
     if (this.#running.delete(work)) breakDeadlocks();
   }
 
   /**
-   * Resolves when `closed` does. If called inside work that `close` would wait for, it resolves once all other work has
-   * ended.
+   * Resolves when the promise `closed` resolves. If the caller is itself a callback that `close()` waits for, that
+   * would deadlock, so this resolves as soon as all other callbacks have ended.
    */
   untilClosed(closed: Promise<void>): Promise<void> {
     const works = currentWork.getStore() ?? [];
@@ -88,15 +92,17 @@ export class TaskTracker {
     });
   }
 
-  /** Returns, for each running work, its pending calls that close one of `clients`. */
+  /**
+   * Returns one list per running callback: the pending `close()` calls that the callback has made on any of `clients`.
+   */
   closesOf(clients: ReadonlySet<TaskTracker>): readonly (readonly PendingClose[])[] {
     return [...this.#running].map(({ closes }) => [...closes].filter(({ of }) => clients.has(of)));
   }
 }
 
 /**
- * Finds sets of clients in which all work is waiting for one of these clients to close, and resolves those `close`
- * calls.
+ * Resolves deadlocked `close()` calls. A set of clients is deadlocked if each of their running callbacks is waiting for
+ * `close()` of a client in the same set.
  */
 function breakDeadlocks(): void {
   const stuck = new Set([...closing].map(({ of }) => of));
@@ -108,19 +114,22 @@ function breakDeadlocks(): void {
   for (const { end } of [...stuck].flatMap((client) => client.closesOf(stuck).flat())) end();
 }
 
-/** Whether the current async context belongs to running work. */
+/** Whether the caller runs inside an application callback that `close()` would wait for. */
 export function isInsideWork(): boolean {
   return (currentWork.getStore() ?? []).some(({ isOver }) => !isOver);
 }
 
-/** Runs `task` outside of any work, so that a `close` call in it waits for everything. */
+/**
+ * Runs `task` detached from the enclosing application callbacks. If `task` calls `close()`, that call therefore waits
+ * for those callbacks too.
+ */
 export function outsideOfWork<T>(task: () => T): T {
   return currentWork.run([], task);
 }
 
 /**
- * Adds a hold to the current work. Call the returned function once if the hold is lost: `close` does not wait for work
- * that has lost all its holds.
+ * Records that the current application callback holds one more lock or leadership. Call the returned function once if
+ * that hold is lost: `close()` does not wait for a callback that has lost all its holds.
  */
 export function registerHold(): () => void {
   const work = currentWork.getStore()?.at(-1);

@@ -10,7 +10,7 @@ export class Wakeup {
     this.#resolve?.();
   };
 
-  /** Resolves at the next `wake`, or immediately if there was one since the last wait. */
+  /** Resolves at the next `wake()` call, or immediately if `wake()` was called since the previous `wait()`. */
   async wait(): Promise<void> {
     if (!this.#pending) await new Promise<void>((resolve) => (this.#resolve = resolve));
     this.#resolve = undefined;

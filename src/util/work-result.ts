@@ -2,12 +2,12 @@ import type { Readable } from 'node:stream';
 import { builtins } from './builtins.ts';
 import { invalid } from './errors.ts';
 
-/** The text that appears in the compiler error for work that returns a generator. */
+/** The text that appears in the compiler error if a callback ("work") returns a generator. */
 type ReadInside = 'this is read only after the work has ended: read it inside of the work';
 
 type IsLazy<T> =
   T extends AsyncIterable<unknown>
-    ? // Streams and clients are async iterables, too, but have more members than a generator.
+    ? // Streams and database clients are also async iterables. Unlike generators, they have additional members.
       keyof T extends keyof AsyncGenerator
       ? true
       : false
@@ -16,7 +16,7 @@ type IsLazy<T> =
       : false;
 
 /**
- * A tuple with one element if `T` is evaluated lazily, and an empty one otherwise. `any` and `never` count as not lazy.
+ * `[1]` if `T` is a lazily evaluated type such as a generator, and `[]` otherwise. `any` and `never` count as not lazy.
  */
 type LazyMarker<T> = 0 extends 1 & T
   ? []
@@ -26,12 +26,16 @@ type LazyMarker<T> = 0 extends 1 & T
       ? [1]
       : [];
 
-/** Makes the compiler reject work that returns a generator: the lock would be released before the generator is read. */
-// In generic functions `T` is unknown. Comparing the length of a tuple makes the compiler accept their work anyway.
+/**
+ * Makes the compiler reject a callback that returns a generator, because the lock would be released before the
+ * generator runs.
+ */
+// The check uses a tuple's length so that generic functions, in which `T` is not known yet, still compile.
 export type Ended<T> = [...LazyMarker<T>]['length'] extends 1 ? ReadInside : unknown;
 
 /**
- * Runs work that must be finished when its promise resolves, because its lock is released then.
+ * Runs a callback and rejects lazy results such as generators. The lock is released when the callback resolves, so a
+ * lazy result would be read without the lock.
  *
  * @returns the result of `work`
  * @throws any error of `work`; LeaseholdError `INVALID_ARGUMENT` if it returns a generator or a stream, which is then
@@ -53,11 +57,11 @@ type LazyResult = Partial<
 >;
 
 /**
- * Describes a result that is consumed lazily, or returns undefined. Sockets, clients and cursors are iterable, too, but
- * are allowed: work may open them for later use.
+ * Returns a description such as "a stream" if the result is consumed lazily, and otherwise undefined. Sockets, clients
+ * and cursors are iterable but do not count as lazy, because a callback may open them for later use.
  */
 function describeLazy(result: object): string | undefined {
-  // Do not access properties of other objects: a getter may have side effects or throw.
+  // Return early for non-iterables without reading their properties: a getter may have side effects or throw.
   if (!(Symbol.asyncIterator in result || Symbol.iterator in result)) return undefined;
   if (builtins.stream.isReadable(result as Readable) === true) {
     return hasOtherUse(result as Readable) ? undefined : 'a stream';
@@ -67,14 +71,17 @@ function describeLazy(result: object): string | undefined {
     const isIterator = typeof next === 'function' && on === undefined;
     return isIterator || keysOf(result).length === 1 ? 'an async iterable' : undefined;
   }
-  // In-memory iterators have no `return` method. Iterator helpers such as `map` have one, but their source is unknown,
-  // so they are allowed.
+  // A generator has a `return()` method, unlike an iterator over an array or a Map. Iterator helpers such as `map()`
+  // also have one, but they may wrap in-memory data, so they are allowed.
   const isOpen = typeof next === 'function' && typeof end === 'function';
   const isHelper = Object.prototype.toString.call(result) === '[object Iterator Helper]';
   return isOpen && !isHelper ? 'a generator' : undefined;
 }
 
-/** Whether a stream has another use than being read: an HTTP response with headers, or a socket. */
+/**
+ * Whether the stream is useful even if it is never read. That is true for an HTTP response, which has headers, and for
+ * a socket, which can be written to.
+ */
 function hasOtherUse(stream: Readable): boolean {
   if ('headers' in stream) return true;
   const isFed = '_transform' in stream && stream.listenerCount('unpipe') > 0;
@@ -92,7 +99,7 @@ function keysOf(one: object): readonly unknown[] {
 async function close(unread: LazyResult): Promise<void> {
   try {
     if (unread.destroy) {
-      // The stream may still emit an error from opening after it was destroyed.
+      // Ignore errors: a stream that was still opening may emit one even after `destroy()`.
       unread.on?.('error', () => undefined);
       // Also close the streams that were piped into this one, which would otherwise stay open.
       unread.on?.('unpipe', (source: Readable) => {
@@ -103,6 +110,6 @@ async function close(unread: LazyResult): Promise<void> {
     }
     await (unread.cancel ? unread.cancel() : unread.return?.(undefined));
   } catch {
-    // The stream already has a reader, or its cleanup has failed.
+    // Ignore the failure to close: the stream is locked by another reader, or its cleanup code has thrown.
   }
 }

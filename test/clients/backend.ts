@@ -3,10 +3,13 @@ import type { Cluster } from './cluster.ts';
 import { Driver, type Api } from '../../harness/clients/driver.ts';
 import { FaultProxy, proxyVariables } from './proxy.ts';
 
-/** A driver, and the controls with which a scenario manipulates the sidecar or fake behind it. */
+/**
+ * A driver (a test program that calls a client library on command), plus methods that manipulate the sidecar or the
+ * fake that the driver uses.
+ */
 export interface Backend extends AsyncDisposable {
   readonly driver: Driver;
-  /** Takes a lock, a leadership or a run away from its holder. */
+  /** Makes the current holder of this lock, election or job run lose it. */
   lose(name: string): Promise<unknown>;
   requestRelease(name: string, reason: string): Promise<unknown>;
   setUnavailable(on: boolean): Promise<unknown>;
@@ -18,11 +21,14 @@ export interface Backend extends AsyncDisposable {
 
 interface RealBackend extends Backend {
   readonly proxy: FaultProxy;
-  /** The token that the sidecar has given to the first holder of a lock. */
+  /** Returns the fencing token that the sidecar gave to the first holder of the lock. */
   grantedFence(name: string): Promise<bigint>;
 }
 
-/** The package's fake. `firstFence` is its first fencing token. */
+/**
+ * Starts a backend that uses the client package's in-memory fake instead of a sidecar. `firstFence` is the first
+ * fencing token that the fake issues.
+ */
 export async function startFake(api: Api, firstFence?: bigint): Promise<Backend> {
   const driver = Driver.start(api, 'fake', {});
   if (firstFence !== undefined) await driver.ok('fake-fence', { next: firstFence });
@@ -41,7 +47,7 @@ export async function startFake(api: Api, firstFence?: bigint): Promise<Backend>
   };
 }
 
-/** The real client, connected to a sidecar through a proxy. */
+/** Starts a backend that uses the real client, connected to a sidecar through a fault proxy. */
 export async function startReal(
   api: Api,
   cluster: Cluster,
@@ -49,7 +55,8 @@ export async function startReal(
 ): Promise<RealBackend> {
   const proxy = await FaultProxy.start(sidecarUrl);
   const broken = await FaultProxy.broken();
-  // The client must prefer its explicit URL to everything in the environment.
+  // Point `LEASEHOLD_URL` and the proxy variables at a broken proxy, to check that the client prefers the URL that it
+  // is given in code.
   const env = { ...proxyVariables(broken), LEASEHOLD_URL: broken.url, DRIVER_URL: proxy.url };
   const driver = Driver.start(api, 'real', env);
   const sendToClaims = (name: string, method: string): Promise<number[]> =>
@@ -61,7 +68,8 @@ export async function startReal(
       const response = await fetch(proxy.claimsOf(name)[0] ?? '');
       return BigInt(((await response.json()) as { fence: string }).fence);
     },
-    // The sidecar then responds as if the hold had expired. Waiters (423) stay.
+    // Release the holder's id behind the client's back. The sidecar then responds as if the hold had expired. Ids that
+    // are still waiting (status 423) are not touched.
     async lose(name) {
       const claims = proxy.claimsOf(name);
       const statuses = await sendToClaims(name, 'GET');
@@ -74,7 +82,8 @@ export async function startReal(
       return Promise.resolve();
     },
     nextTick: () => Promise.resolve(),
-    // The status of a lock does not list callers that queue inside one sidecar.
+    // Count the ids with status 423 (waiting). The lock's own status would omit callers that are queued inside the
+    // sidecar.
     untilWaiting: (name, count) =>
       eventually(`${String(count)} waiters for ${name}`, async () => {
         const statuses = await sendToClaims(name, 'GET');

@@ -66,7 +66,7 @@ describe.concurrent('leasehold_run in bash', () => {
 });
 
 it.concurrent.for(['SIGSTOP', 'SIGKILL'] as const)(
-  'after %s of the sidecar, bash stops its command before a rival gets the lock',
+  'if the sidecar gets %s, the bash client stops its command before another process gets the lock',
   async (signal) => {
     const own = await cluster.startSidecar(SHORT_TTL);
     const holders = ['trap "" TERM', 'trap "exit 3" TERM'].map(async (trap, index) => {

@@ -5,9 +5,9 @@ import type { Leasehold, Lock } from '../../src/index.ts';
 import { ApiServer, connectToServer } from '../../src/testing/index.ts';
 import { eventually, Program } from '../../harness/process/program.ts';
 
-/** For tests that wait until a session expires. */
+/** The session TTL for tests that wait until a session expires. */
 export const SHORT_TTL = '10s';
-/** For all other tests: long enough not to expire on a busy machine. */
+/** The default session TTL, long enough that no session expires on a busy machine. */
 const LONG_TTL = '60s';
 
 export interface Sidecar {
@@ -15,7 +15,10 @@ export interface Sidecar {
   readonly url: string;
 }
 
-/** An embedded API server with lock servers, its sidecars, and a Node client that competes with them. */
+/**
+ * A test environment: an embedded API server with lock servers, sidecar processes, and a Node client that competes with
+ * the sidecars for locks.
+ */
 export class Cluster implements AsyncDisposable {
   readonly node: Leasehold;
   readonly #server: ApiServer;

@@ -1,4 +1,7 @@
-/** Tests failures of the network, the sidecar and the program. The fakes cannot simulate these. */
+/**
+ * Tests how the real clients handle failures of the network, the sidecar and their own process. The in-memory fakes
+ * cannot simulate these failures.
+ */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../harness/process/program.ts';
 import { onlyIf } from '../support/conditions.ts';
@@ -6,7 +9,7 @@ import { startReal } from './backend.ts';
 import { Cluster, SHORT_TTL, untilWaitedFor, type Sidecar } from './cluster.ts';
 import { APIS, fenceOf, unique } from '../../harness/clients/driver.ts';
 
-/** Long enough not to time out on a busy machine. */
+/** The acquisition timeout in milliseconds, long enough not to expire on a busy machine. */
 const wait = 200_000;
 const h = 'h';
 
@@ -22,20 +25,21 @@ beforeAll(async () => {
 describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s client', (_, api) => {
   const start = (url = sidecar.url) => startReal(api, cluster, url);
 
-  it('renews a lock beyond its first hold, although a renewal is lost', async () => {
+  it('keeps a lock beyond its initial hold period, even if the response to a renewal is lost', async () => {
     await using backend = await start();
     const { driver, proxy } = backend;
     const [name, hold] = [unique('renewed'), 12_000];
     proxy.loseFirstResponses('PUT');
     await driver.ok('acquire', { h, name, wait, hold });
-    // The expected timeout shows that the rival does not get the lock when the first hold period ends.
+    // The Node client waits for longer than the initial hold period. Its timeout therefore proves that the lock was
+    // renewed.
     const rival = cluster.node.lock(name).acquire({ timeout: hold + 2_000 });
     await expect(rival).rejects.toMatchObject({ code: 'TIMEOUT' });
     expect(await driver.ok('valid', { h })).toMatchObject({ valid: 'true' });
     await driver.ok('release', { h });
   });
 
-  it('acquires with one id and releases, although responses are lost', async () => {
+  it('retries with the same request id if an acquire response is lost, and releases despite a lost response', async () => {
     await using backend = await start();
     const { driver, proxy } = backend;
     const lock = cluster.node.lock(unique('lossy/ü'));
@@ -50,7 +54,7 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     expect((await lock.acquire()).fence).toBeGreaterThan(fence);
   });
 
-  it('acquires a free lock with try, and runs a tick, although the response is lost', async () => {
+  it('acquires a free lock without waiting, and starts a job run, even if the first response is lost', async () => {
     await using backend = await start();
     const { driver, proxy } = backend;
     proxy.loseFirstResponses('POST');
@@ -65,7 +69,7 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     expect(await result).toMatchObject({ ran: 'true' });
   });
 
-  it('does not trust a grant whose response arrives after the hold has ended', async () => {
+  it('does not treat a lock as held if the grant response arrives after the hold has expired', async () => {
     await using backend = await start();
     const { driver, proxy } = backend;
     const lock = cluster.node.lock(unique('late'));
@@ -76,7 +80,7 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     const rival = await lock.acquire();
     const sent = proxy.requests.length;
     rivalHolds.resolve(undefined);
-    // The client may fail, return an invalid hold, or queue again.
+    // Three reactions to the late response are correct: the client fails, returns an invalid hold, or queues again.
     const hasQueuedAgain = (): boolean =>
       proxy.requests.slice(sent).some(({ method }) => method === 'POST');
     let outcome: string | undefined;
@@ -88,7 +92,7 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
   });
 
   onlyIf(api.canCancel).test(
-    'releases a grant that it never saw because the caller cancelled',
+    'releases the lock if the caller cancels after the grant but before the response arrives',
     async () => {
       await using backend = await start();
       const { driver, proxy } = backend;
@@ -117,7 +121,7 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     await releasing;
   });
 
-  it('reports a hold as invalid after a pause in which a rival got the lock', async () => {
+  it('reports a hold as invalid if another process got the lock while the client was suspended', async () => {
     await using backend = await start();
     const { driver } = backend;
     const lock = cluster.node.lock(unique('paused'));
@@ -133,12 +137,12 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     expect(await driver.call('release', { h })).toMatchObject({ outcome: 'lost' });
   });
 
-  it('loses its locks when the sidecar restarts, and resumes its waits', async () => {
+  it('after a sidecar restart, reports held locks as lost and keeps waiting for requested locks', async () => {
     const own = await cluster.startSidecar();
     await using backend = await start(own.url);
     const { driver, proxy } = backend;
     await driver.ok('acquire', { h, name: unique('restart'), wait, hold: wait });
-    // A reader shares the lock with whatever the first sidecar has left in the queue.
+    // Request a read lock. The killed sidecar's request stays in the queue, and only a reader is not blocked by it.
     const lock = cluster.node.readWriteLock(unique('awaited'));
     const writer = await lock.write.acquire();
     const acquiring = driver.ok('acquire', {
@@ -150,7 +154,7 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     });
     await untilWaitedFor(lock.write);
     await own.program.end('SIGKILL');
-    // Switch to another sidecar. Like a restarted one, it knows none of the ids.
+    // Simulate a restart by switching to another sidecar, which knows none of the client's request ids.
     proxy.target = sidecar.url;
 
     await driver.ok('lost', { h });
@@ -161,7 +165,7 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
 });
 
 it.concurrent.for(['SIGSTOP', 'SIGKILL'] as const)(
-  'after %s of the sidecar, all clients signal the loss of locks and leadership before a rival gets them',
+  'if the sidecar gets %s, all clients report their locks and leadership as lost before another process gets them',
   async (signal) => {
     const own = await cluster.startSidecar(SHORT_TTL);
     await using stack = new AsyncDisposableStack();

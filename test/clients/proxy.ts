@@ -3,6 +3,8 @@ import { Agent, createServer, request, type IncomingMessage, type ServerResponse
 import type { AddressInfo } from 'node:net';
 
 /**
+ * The fault to inject into a request:
+ *
  * - `refuse`: close the connection without forwarding the request.
  * - `lose-response`: forward the request, and close the connection when the sidecar responds.
  * - a promise: forward the request, and delay the response until the promise resolves.
@@ -31,7 +33,7 @@ export class FaultProxy implements Disposable {
 
   static async start(target: string): Promise<FaultProxy> {
     const proxy = new FaultProxy(target);
-    // Never close idle connections, which would inject an unintended fault.
+    // Disable the keep-alive timeout: closing an idle connection would be an unintended fault.
     proxy.#server.keepAliveTimeout = 0;
     await once(proxy.#server.listen(0, '127.0.0.1'), 'listening');
     return proxy;
@@ -48,13 +50,16 @@ export class FaultProxy implements Disposable {
     return `http://127.0.0.1:${String((this.#server.address() as AddressInfo).port)}`;
   }
 
-  /** Loses the response to the first request with each of these methods. */
+  /** For each of these HTTP methods, drops the response to the first request. */
   loseFirstResponses(...methods: readonly string[]): void {
     const remaining = new Set(methods);
     this.faultFor = ({ method }) => (remaining.delete(method) ? 'lose-response' : undefined);
   }
 
-  /** The sidecar's URLs of all ids that have requested this lock, election or job, the oldest first. */
+  /**
+   * Returns the sidecar URL of each request id with which the client has requested this lock, election or job, oldest
+   * first.
+   */
   claimsOf(name: string): string[] {
     const claims = this.requests
       .filter(({ method, url }) => method === 'POST' && url.searchParams.has('id'))
@@ -98,7 +103,10 @@ export class FaultProxy implements Disposable {
   }
 }
 
-/** Proxy settings that break any client that obeys them. */
+/**
+ * Returns environment variables that set this proxy as the HTTP proxy. With a broken proxy, any client that honors them
+ * fails.
+ */
 export function proxyVariables({ url }: FaultProxy): Record<string, string> {
   const { hostname, port } = new URL(url);
   const java = `-Dhttp.proxyHost=${hostname} -Dhttp.proxyPort=${port} -Dhttp.nonProxyHosts=`;

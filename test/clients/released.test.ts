@@ -1,6 +1,6 @@
 /**
- * The programs in `released/` were written for the single-file clients. They must work with copies of those files, and
- * with the packages.
+ * Tests backward compatibility. The programs in `released/` were written for a release in which each client was a
+ * single file. They must work both with that release and with the current client packages.
  */
 import { execFile } from 'node:child_process';
 import { copyFile, glob, mkdir, mkdtempDisposable, writeFile } from 'node:fs/promises';
@@ -81,7 +81,7 @@ describe.concurrent.each(CASES)('an old %s program with the %s client', (languag
   const start = (url: string, ...args: readonly string[]): Program =>
     Program.spawn(command[0], [...command.slice(1), ...args], { LEASEHOLD_URL: url });
 
-  it('waits despite a lost response, and releases when its work fails', async () => {
+  it('acquires a contended lock despite a lost response, and releases it when its callback fails', async () => {
     using proxy = await FaultProxy.start(sidecar.url);
     proxy.loseFirstResponses('POST', 'DELETE');
     const program = start(proxy.url);
@@ -106,7 +106,7 @@ describe.concurrent.each(CASES)('an old %s program with the %s client', (languag
     expect(await send(program, 'end')).toBe('released');
   });
 
-  it('renews its lock, and reports it invalid after a pause in which a rival got it', async () => {
+  it('renews its lock, and reports it as invalid if another process got it while the program was suspended', async () => {
     const program = start(sidecar.url);
     const lock = cluster.node.lock(unique('paused'));
     expect(await send(program, `${lock.name} 60s 6s`)).toMatch(/^held/);

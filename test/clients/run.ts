@@ -11,7 +11,8 @@ if (process.argv.length > 2) process.env.LEASEHOLD_CLIENTS = process.argv.slice(
 const languages = selectedLanguages();
 
 await buildIfChanged();
-// Run sequentially: the scenarios use real TTLs, which could expire while compilers take up the CPU.
+// Run the package checks before the scenarios, not in parallel: compilers could starve the scenarios of CPU until their
+// sessions expire.
 const results = [...(await checkPackages()), await runScenarios()];
 process.exitCode = results.every(Boolean) ? 0 : 1;
 

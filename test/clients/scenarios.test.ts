@@ -1,4 +1,7 @@
-/** Every scenario runs against each real client and its fake, so a fake cannot be more lenient than the sidecar. */
+/**
+ * Every scenario runs against each real client and against its in-memory fake. This ensures that a fake accepts nothing
+ * that the real sidecar rejects.
+ */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../harness/process/program.ts';
 import { onlyIf } from '../support/conditions.ts';
@@ -14,9 +17,9 @@ import {
   type Response,
 } from '../../harness/clients/driver.ts';
 
-/** Long enough not to expire on a busy machine. */
+/** The acquisition timeout and the hold period in milliseconds, long enough not to expire on a busy machine. */
 const [wait, hold] = [200_000, 200_000];
-/** A job with this interval has one tick during a test. */
+/** Job options with an interval of 24 days, so that the job has only one tick during a test. */
 const RARELY = { every: 24 * 24 * 3_600_000, atMost: 200_000 };
 
 let cluster: Cluster;
@@ -50,13 +53,17 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     return () => backend[Symbol.asyncDispose]();
   });
 
-  /** Acquires a lock with a new handle. */
+  /**
+   * Acquires a lock. Returns the fencing token, and the handle `h` by which later driver commands refer to the hold.
+   */
   async function acquire(lock: Arguments): Promise<{ h: string; fence: bigint }> {
     const h = unique('h');
     return { h, fence: fenceOf(await driver.ok('acquire', { h, wait, hold, ...lock })) };
   }
 
-  /** Starts `with`, `lead` or `job`, and resolves when its body runs. */
+  /**
+   * Sends a driver command that takes a callback (`with`, `lead` or `job`), and resolves once the callback is running.
+   */
   async function enter(command: string, args: Arguments) {
     const h = unique('h');
     const result = driver.call(command, { h, ...args });
@@ -83,7 +90,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
   const isValid = async (h: string): Promise<boolean> =>
     (await driver.ok('valid', { h })).valid === 'true';
 
-  it('a lock has one holder, and its waiters get it in order with growing tokens', async () => {
+  it('a lock has one holder at a time, and is granted in FIFO order with increasing fencing tokens', async () => {
     const name = unique('a/ü ?#%+&');
     const first = await acquire({ name });
     const waiters = [];
@@ -103,7 +110,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     }
   });
 
-  it('a wait ends with a timeout error and leaves the queue', async () => {
+  it('an acquisition that times out fails with a timeout error and leaves the queue', async () => {
     const name = unique('timeout');
     const { h } = await acquire({ name });
     for (const short of [0, 100]) {
@@ -123,7 +130,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     expect(await isFree({ name })).toBe(false);
   });
 
-  it('a scope releases its lock when the body returns or throws', async () => {
+  it('a scoped lock is released when its callback returns or throws', async () => {
     const name = unique('scope');
     for (const [how, outcome] of [
       [{}, 'ok'],
@@ -137,7 +144,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     }
   });
 
-  it('taking a lock that the caller holds fails immediately', async () => {
+  it('acquiring a lock that the caller already holds fails immediately', async () => {
     const name = unique('nested');
     const { h, finish } = await enter('with', { name, wait, hold, mode: 'read' });
     for (const mode of ['read', 'write']) {
@@ -224,7 +231,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     expect(await isFree({ name })).toBe(false);
   });
 
-  it('a lost lock is signalled, stays invalid, and fails its release', async () => {
+  it('a lost lock notifies its holder and stays invalid, and releasing it reports the loss', async () => {
     const name = unique('lose');
     const first = await acquire({ name });
     const waiter = acquire({ name });
@@ -237,7 +244,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     expect(await isFree({ name })).toBe(false);
   });
 
-  it('a scope fails if its lock was lost', async () => {
+  it('a scoped lock reports an error if the lock was lost while its callback ran', async () => {
     const name = unique('lose-scope');
     const { h, finish } = await enter('with', { name, wait, hold });
     await backend.lose(name);
@@ -245,7 +252,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     expect(await finish()).toMatchObject({ outcome: 'lost' });
   });
 
-  it('a hold is invalid before the next holder starts after atMost', async () => {
+  it('a hold that exceeds atMost is invalid before the next holder gets the lock', async () => {
     const name = unique('at-most');
     const first = await acquire({ name, atMost: 5_000 });
     await acquire({ name });
@@ -254,13 +261,13 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     expect(await driver.call('release', { h: first.h })).toMatchObject({ outcome: 'lost' });
   });
 
-  it('an election has one leader, and the next one leads when the callback returns', async () => {
+  it('an election has one leader, and the next candidate takes over when the leader callback returns', async () => {
     const name = unique('election');
     const first = await enter('lead', { name });
     let hasSecondLed = false;
     const following = enter('lead', { name }).finally(() => (hasSecondLed = true));
-    // A fake does not list candidates. Run a whole lock cycle, to give the second candidate time to become leader by
-    // mistake.
+    // Give the second candidate time to become leader wrongly, by acquiring and releasing an unrelated lock. The test
+    // cannot wait for it to be listed as a candidate, because the fakes do not list candidates.
     await isFree({ name: unique('meanwhile') });
     expect(await isValid(first.h)).toBe(true);
     expect(hasSecondLed).toBe(false);
@@ -280,7 +287,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     expect(await finish()).toMatchObject({ outcome: 'lost' });
   });
 
-  it.for([false, true])('a tick runs once (the run fails: %s)', async (fail) => {
+  it.for([false, true])('a scheduled job runs only once per tick (callback throws: %s)', async (fail) => {
     const job = { name: unique('job'), ...RARELY };
     const run = await enter('job', job);
     expect(run.tick).toBeLessThanOrEqual(Date.now());
@@ -291,7 +298,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     expect(await driver.call('job', { h: unique('h'), ...job })).toMatchObject(skipped);
   });
 
-  it('the next tick of a job runs with a later time and a higher token', async () => {
+  it('the next run of a job has a later tick time and a higher fencing token', async () => {
     const job = { name: unique('ticks'), every: 1_000, atMost: 200_000 };
     const first = await enter('job', job);
     await first.finish();
@@ -305,7 +312,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     expect(fenceOf(second)).toBeGreaterThan(first.fence);
   });
 
-  it('a run that is lost fails its job', async () => {
+  it('a job call reports an error if its run was lost while the callback ran', async () => {
     const name = unique('lost-run');
     const { h, finish } = await enter('job', { name, ...RARELY });
     await backend.lose(name);
@@ -344,7 +351,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     await own.driver.ok('acquire', { h: 'd', name, wait });
   });
 
-  it('tokens beyond 64 bits are exact, and the 64-bit accessor fails for them', async () => {
+  it('fencing tokens larger than 64 bits keep their exact value, and reading them as a 64-bit integer fails', async () => {
     const name = unique('large');
     const below = await largeCluster.node.lock(name).run(({ fence }) => fence);
     expect(below).toBeGreaterThan(2n ** 64n);
@@ -359,7 +366,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
   });
 
   onlyIf(api.language !== 'python').test(
-    'the 64-bit accessor returns a token that fits',
+    'a fencing token that fits in 64 bits can be read as a 64-bit integer',
     async () => {
       const { h, fence } = await acquire({ name: unique('small') });
       expect(fenceOf(await driver.ok('fence64', { h }))).toBe(fence);

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { buildDriver, selectedLanguages } from '../../harness/clients/languages.ts';
 
 /**
- * For vitest's `globalSetup`: builds the drivers. If `LEASEHOLD_DRIVERS` names a directory, the drivers are kept there,
- * and the next run reuses them.
+ * Vitest's `globalSetup`: builds the drivers, the test programs that call each language's client. If
+ * `LEASEHOLD_DRIVERS` names a directory, the drivers are kept there, and the next run reuses them.
  */
 export default async function setup(): Promise<() => Promise<void>> {
   const kept = process.env.LEASEHOLD_DRIVERS;

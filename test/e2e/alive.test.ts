@@ -48,8 +48,8 @@ test('a force-deleted Pod whose container still runs keeps its lock until the TT
   expect(processesOf(first)).not.toEqual([]);
   expect(next.at).toBeGreaterThanOrEqual(renewedAt + ttlMilliseconds);
   expect(lost).toMatchObject({ valid: false });
-  // Both Pods share the node's clock. The old hold must be invalid before the new one starts, even if a busy machine
-  // logs the loss later.
+  // The old holder's last report of a valid lock must precede the new hold. The time of its loss report is not used,
+  // because a busy machine may log that late. Both Pods use the same node's clock.
   expect(next.at).toBeGreaterThanOrEqual(held.at(-1)?.at ?? Infinity);
   const events = await world().client.expect<{ items: { reason: string }[] }>(
     'GET',

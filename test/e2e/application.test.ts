@@ -23,7 +23,8 @@ test('three replicas take turns at a lock and elect one leader, and each session
   for (const name of pods) {
     const { metadata } = await world().pod(name);
     const [session] = await world().sessionsOf(metadata.uid);
-    // The owner comes from the Pod's token, and the container name from the kubelet's mounts.
+    // The client reads the owning Pod from its service account token, and the container name from the mounts that the
+    // kubelet creates.
     expect(session?.metadata.ownerReferences).toMatchObject([
       { kind: 'Pod', name, uid: metadata.uid },
     ]);

@@ -49,7 +49,8 @@ describe("when the lock holder's container is killed", () => {
     const before = await revocations(world(), 1);
     expect(before.map(({ text }) => text)).toEqual([expect.stringContaining('containerd://')]);
 
-    // Kill the new holder while the restarted process waits. Only the sessions of exited containers may be revoked.
+    // Wait until the restarted container waits for the lock, then kill the new holder. The operator must revoke only
+    // the killed container's session, not the waiter's.
     await world().logs.until(
       'a new wait',
       ({ pod, event, at }) => pod === holder.pod && event === 'waiting' && at > killedAt,

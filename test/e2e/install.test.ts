@@ -107,7 +107,8 @@ test('after helm install, the lock of a crashed Pod is handed over, and helm uni
   expect(tested).toMatch(/\nlocked \d+/);
   for (const name of ['test', 'test-orders'])
     await world().deletePod(`${release}-leasehold-${name}`);
-  // This Pod uses the release's role and binding. Its default TTL is short enough to reveal failed renewals soon.
+  // Start a Pod that depends on the release's RBAC objects. It uses the short default TTL, so it would soon lose its
+  // lock if the uninstall broke its renewals.
   await runByTheChart('third', { LOCK: 'kept' });
   const [holding] = await world().logs.until('its lock', ({ pod, event }) => {
     return pod === 'third' && event === 'holds';

@@ -7,7 +7,9 @@ import type { Line } from '../../harness/pods/pod-logs.ts';
 import { expectDisjoint } from './succession.ts';
 import { useWorld } from './use-world.ts';
 
-/** A longer TTL, because on a busy machine the API server may not respond for several seconds. */
+/**
+ * A lock server TTL above the default, because on a busy machine the API server may not respond for several seconds.
+ */
 const LONG_SERVER_TTL = 'lockServers[0].ttl=15s';
 
 const world = useWorld();

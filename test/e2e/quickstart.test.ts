@@ -26,7 +26,7 @@ function leaderAmong(pods: readonly string[]): Promise<string> {
   });
 }
 
-test('the steps of npm run kind deploy three replicas, redeploy them, and print commands that work', async () => {
+test('the deployment steps of `npm run kind` start three replicas, can be repeated, and suggest commands that work', async () => {
   const { surroundings, namespace } = world();
   const target = { ...surroundings, helm: await helmPath(world()), namespace };
   await deployExample(target);

@@ -19,7 +19,7 @@ test('a rolling update hands over the leadership without overlapping terms', asy
   });
   expect(old).not.toContain(leader);
   await world().logs.until('its lead', ({ pod, event }) => pod === leader && event === 'leads');
-  // Each Pod has its own log stream, and those of the old Pods may lag.
+  // Wait until the old Pods' logs are complete, because each Pod has its own log stream and these may lag.
   await world().logs.untilEnded(old);
 
   // Wait until every term except the current one has logged its end.

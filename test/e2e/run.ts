@@ -1,7 +1,11 @@
 /**
- * `npm run e2e` runs the suite on a cluster with nodes, by default a single node on this machine. With `--kind`, it
- * uses the cluster of `npm run kind`. With LEASEHOLD_E2E_KUBECONFIG, it uses that cluster, whose nodes must have or be
- * able to pull LEASEHOLD_E2E_IMAGE. Other arguments are passed to vitest.
+ * `npm run e2e` runs the end-to-end tests on a cluster that has nodes:
+ *
+ * - By default, it starts a single node on the local host.
+ * - With `--kind`, it uses the cluster of `npm run kind`.
+ * - With LEASEHOLD_E2E_KUBECONFIG, it uses that cluster. Its nodes must have LEASEHOLD_E2E_IMAGE or be able to pull it.
+ *
+ * Other arguments are passed to vitest.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -33,7 +37,10 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   });
 }
 
-/** Leaves the cluster running after the suite, for the next run. */
+/**
+ * Creates or reuses the kind cluster, and loads the image into it. The cluster keeps running after the tests, so that
+ * the next run can reuse it.
+ */
 async function startOnKind(directory: string): Promise<E2eEnvironment> {
   const tools = await requireTools();
   const kubeconfig = await ensureCluster();
@@ -48,7 +55,7 @@ async function start(
 ): Promise<Omit<E2eEnvironment, 'kubectl'>> {
   const { LEASEHOLD_E2E_KUBECONFIG: kubeconfig, LEASEHOLD_E2E_IMAGE: given } = process.env;
   if (kubeconfig !== undefined) {
-    // The chart needs the repository and the tag separately.
+    // Require the form REPOSITORY:TAG, because the chart takes the repository and the tag as separate values.
     if (given === undefined || !/^[^@]+:[^:/@]+$/.test(given)) {
       throw new ClusterUnavailableError(
         'set LEASEHOLD_E2E_IMAGE to an image that the nodes can pull, as REPOSITORY:TAG',

@@ -31,7 +31,7 @@ async function untilOnlyResponder(pod: string): Promise<void> {
   });
 }
 
-test('a Service routes to the leader, and no request fails twice during a rolling update', async () => {
+test('a Service routes to the leader, and during a rolling update every failed request succeeds on its first retry', async () => {
   await installOperator(world(), '--set', 'operator.leaderLabel=true');
   const address = await createService();
   await world().runDeployment('web', 'serve', 3);
@@ -65,7 +65,7 @@ test('a Service routes to the leader, and no request fails twice during a rollin
   process.stdout.write(
     `at ${String(perSecond)} a second to the leader's Service: ${String(requests)} requests, ${String(failed)} failed, ${String(failedTwice)} of them again; the slowest response took ${String(slowestMs)} ms\n`,
   );
-  // Even a slow machine must reach a tenth of the target rate.
+  // The load generator aims at 100 requests per second. Even a slow machine must reach a tenth of that.
   expect(perSecond).toBeGreaterThan(10);
   expect(failedTwice).toBe(0);
 });

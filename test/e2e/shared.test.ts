@@ -22,7 +22,7 @@ interface Patch {
   };
 }
 
-/** Deploys a program in another language together with the sidecar from that patch. */
+/** Deploys a non-Node application, with the sidecar container from `deploy/sidecar/container.yaml`. */
 async function deploy(
   name: string,
   replicas: number,
@@ -32,7 +32,7 @@ async function deploy(
   const patch = await readFile(join(root, 'deploy/sidecar/container.yaml'), 'utf8');
   const [sidecar] = (load(patch) as Patch).spec.template.spec.initContainers;
   const labels = { app: name };
-  // The container that the test kills.
+  // Make the sidecar the Pod's default container, which is the one that the test kills.
   const annotations = { 'kubectl.kubernetes.io/default-container': sidecar.name };
   await world().create('/apis/apps/v1', 'deployments', {
     metadata: { name },
@@ -52,7 +52,10 @@ async function deploy(
   });
 }
 
-/** A Python program in three Pods. It gets the package from a ConfigMap, so any image with Python will do. */
+/**
+ * Deploys the Python test program in three Pods. The client package is mounted from a ConfigMap, so any image with
+ * Python works.
+ */
 async function installPython(): Promise<void> {
   const directory = join(root, 'clients/python/leasehold');
   const modules = (await readdir(directory)).filter((file) => file.endsWith('.py'));
@@ -78,7 +81,7 @@ async function installPython(): Promise<void> {
 async function expectNoOverlap(): Promise<void> {
   const { logs } = world();
   const fences = new Set(logs.events('holds').map(({ fence }) => fence));
-  // Each Pod has its own log stream, and some streams lag.
+  // Wait for the end of each hold to be logged: each Pod has its own log stream, and some streams lag.
   await logs.until(
     'the end of each hold',
     ({ event, fence }) => event === 'held' && fences.has(fence),
@@ -87,9 +90,10 @@ async function expectNoOverlap(): Promise<void> {
   expectDisjoint(turnsIn(world(), 'holds', 'held').filter(([fence]) => fences.has(fence)));
 }
 
-test('Python programs with sidecars share a lock with Node, through a rolling update and a kill', async () => {
+test('Python programs with sidecars never hold a lock at the same time as a Node client, during a rolling update and a sidecar kill', async () => {
   const { logs } = world();
-  // The operator detects the sidecar's exit while the program still relies on the sidecar's last response.
+  // Install the operator to check that it does not free the lock when only the sidecar exits. The Python program still
+  // treats the lock as held until the sidecar's last response expires.
   await installOperator(world());
   await installPython();
   await world().runDeployment('node', 'share', 1);
@@ -116,7 +120,7 @@ test('Python programs with sidecars share a lock with Node, through a rolling up
   await expectNoOverlap();
 });
 
-// Only the local node has the image with the drivers.
+// Skip this test on other clusters: only the local node has the image with the Python, Go and Java test programs.
 onlyIf(clients !== undefined).test(
   'Python, Go, Java and Node share one lock and one job through a rolling update',
   async () => {

@@ -12,7 +12,7 @@ const sends = /^sends the report of ([\d.]+)$/;
 
 const world = useWorld();
 
-/** The Deployment of the example, with images that the nodes have. */
+/** Returns the Deployment of the sidecar example, with its images replaced by those available on the test nodes. */
 async function deployment(): Promise<object> {
   const { image, python } = world().surroundings;
   const text = await readFile(join(example, 'deployment.yaml'), 'utf8');
@@ -32,7 +32,7 @@ async function responseOf(pod: string): Promise<unknown> {
   return JSON.parse((await promisify(execFile)(kubectl, args)).stdout);
 }
 
-test('a Python program with a sidecar works only in the leader Pod, and fails over when that Pod is deleted', async () => {
+test('a Python program with a sidecar does its work only in the leader Pod, and another Pod takes over when that Pod is deleted', async () => {
   await world().createAccount('leasehold-example', applicationRules());
   await world().create('/api/v1', 'configmaps', {
     metadata: { name: 'reports' },
@@ -53,6 +53,7 @@ test('a Python program with a sidecar works only in the leader Pod, and fails ov
   await world().logs.untilEnded([first]);
   const timeOf = (text: string): number => Number(sends.exec(text)?.[1]);
   const last = world().logs.lines.findLast(({ pod, text }) => pod === first && sends.test(text));
-  // Both Pods share the node's clock. The first program could rely on its last response for 5 seconds.
+  // The old leader may keep working for 5 s after its last response from the sidecar, so the new leader must start
+  // later than that (with 0.1 s tolerance). Both Pods use the same node's clock.
   expect(timeOf(next.text)).toBeGreaterThan(timeOf(last?.text ?? '') + 4.9);
 });

@@ -2,10 +2,10 @@ import { expect } from 'vitest';
 import type { Line } from '../../harness/pods/pod-logs.ts';
 import type { World } from '../../harness/pods/world.ts';
 
-/** Long enough that, even on a slow machine, the lock is handed over before the TTL expires. */
+/** A TTL so long that a handover within a test cannot be caused by its expiry, even on a slow machine. */
 export const LONG_TTL = { TTL: '120s' };
 
-/** Two Pods: one holds the lock, one waits for it. */
+/** Starts two Pods, and waits until one holds the lock and the other waits for it. */
 export async function holderAndWaiter(
   world: World,
   environment: Readonly<Record<string, string>> = {},
@@ -34,7 +34,10 @@ export function expectNoTtl(world: World): void {
 /** A hold or a term: its fencing token, and the interval in which the holder relied on it. */
 export type Turn = readonly [fence: string, from: number, until: number];
 
-/** Builds the turns from the start and end events that the test application has logged. */
+/**
+ * Returns the interval of each lock hold or leadership term, from the start and end events that the test application
+ * has logged.
+ */
 export function turnsIn({ logs }: World, beginning: string, end: string): Turn[] {
   const ends = new Map(logs.events(end).map(({ fence, at }) => [fence, at]));
   return logs
@@ -43,7 +46,10 @@ export function turnsIn({ logs }: World, beginning: string, end: string): Turn[]
     .sort(([a], [b]) => (BigInt(a) < BigInt(b) ? -1 : 1));
 }
 
-/** Checks that each turn ended before the next one began. All Pods share the node's clock. */
+/**
+ * Checks that each hold or term ended before the next one began. The timestamps are comparable because all Pods use the
+ * same node's clock.
+ */
 export function expectDisjoint(turns: readonly Turn[]): void {
   for (const [index, [fence, from]] of turns.slice(1).entries()) {
     const [before, , until] = turns[index] ?? ['', 0, Infinity];

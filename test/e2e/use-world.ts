@@ -1,7 +1,7 @@
 import { afterEach, beforeEach } from 'vitest';
 import { World } from '../../harness/pods/world.ts';
 
-/** Creates a fresh `World`, with its own namespace, for each test of a file. */
+/** Creates a fresh test environment (`World`) with its own namespace for each test of a file. */
 export function useWorld(): () => World {
   let world: World | undefined;
   beforeEach(async () => {

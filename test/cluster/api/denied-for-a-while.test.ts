@@ -30,7 +30,7 @@ function waits(leasehold: Leasehold): Promise<unknown>[] {
 }
 
 describe('a temporarily denied permission', () => {
-  test('is retried until it is granted, as after a restart of the API server', async () => {
+  test('makes waiting calls retry until the permission is back, as after an API server restart', async () => {
     const { cluster, namespace } = fixture();
     const kubeconfig = await fixture().user(USER, applicationRules());
     const { leasehold, events } = await client(cluster, namespace, { kubeconfig });

@@ -43,11 +43,12 @@ describe('an election shared with client-go', () => {
       go.release(2 * LONG.retryPeriod);
       const again = go.waitFor('started-leading', round + 1).then(() => undefined);
       const term = await Promise.race([campaign, again]);
-      // If this process was slower than client-go's pause, client-go leads again: repeat the round.
+      // client-go campaigns again shortly after it releases. If it has won before this process could take over, repeat
+      // the round.
       if (!term) continue;
       campaign = undefined;
       handovers += 1;
-      // client-go's term ends when it is told to release. Ours must begin after that.
+      // client-go's term ends when the test tells it to release, so leasehold's term must begin after that time.
       expect(Date.now()).toBeGreaterThanOrEqual(releasedAt);
       expect(releasedAt).toBeGreaterThanOrEqual(Math.floor(theirs.unixMilliseconds));
       expect(term.fence).toBeGreaterThan(fence);
@@ -80,7 +81,7 @@ describe('an election shared with client-go', () => {
     });
   }, 600_000);
 
-  it("does not attribute a dead leader's value to the client-go leader that succeeds it", async () => {
+  it('does not report the value that a dead leader published as the value of its client-go successor', async () => {
     const name = 'followed';
     const term = await own.leasehold.election(name, LONG).acquire({ value: 'of the dead' });
     const observing = observer.leasehold.election(name, LONG);

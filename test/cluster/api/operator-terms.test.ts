@@ -44,7 +44,8 @@ test('the operator releases the Lease of a client-go leader whose container term
   await first.kill();
   const { spec } = await lease();
   expect(spec?.holderIdentity).toMatch(/^controller-0_/);
-  // Termination times have a resolution of one second, so a renewal in the same second would be ambiguous.
+  // Wait for the next second. Container termination times have whole seconds, so the operator could not tell whether a
+  // renewal in the same second came before the termination.
   const renewed = Date.parse(spec?.renewTime ?? '');
   await eventually('the next second', () => Date.now() >= renewed + 1_000);
   const containerID = await reportEnd(cluster, namespace, 'controller-0');

@@ -18,7 +18,7 @@ function result(finished: Finished): unknown {
   return JSON.parse(finished.output);
 }
 
-/** The use cases for which doctor reports that all permissions are granted. */
+/** Returns the command groups, such as `ls`, for which `leasehold doctor` reports that all permissions are granted. */
 function permitted({ output }: Finished): (string | undefined)[] {
   const { findings } = JSON.parse(output) as {
     findings: { check: string; level: string; data?: { use?: string } }[];
@@ -69,7 +69,7 @@ describe('the documented permissions are sufficient', () => {
     await eventually('a watch', () => watching.errors.includes('watching'));
     const doctor = await run(kubeconfig, 'doctor', '-o', 'json');
     expect(permitted(doctor)).toEqual(['ls', 'describe, watch']);
-    // doctor must not report it as a problem that this user cannot acquire locks.
+    // A viewer is not meant to acquire locks, so `leasehold doctor` must not warn about those missing permissions.
     expect(doctor.output).not.toMatch(/"level": "(bad|warning)",\s+"message": "[^"]*not permitted/);
     await held.release();
     await watching.printed(/ released +seen /);

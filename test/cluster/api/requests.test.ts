@@ -75,8 +75,9 @@ async function watches(): Promise<number> {
 }
 
 /**
- * The extra reads that `watchCount` new watches need if the server does not support initial events: one each, plus one
- * for the first attempt, which the server ends immediately and the process does not repeat.
+ * Returns how many extra reads `watchCount` new watches cause. That is 0 if the API server supports
+ * `sendInitialEvents`. Otherwise each watch needs one read, and the client's first, rejected try of `sendInitialEvents`
+ * counts as one more.
  */
 async function readsFor(watchCount: number): Promise<number> {
   const stopping = new AbortController();
@@ -155,7 +156,8 @@ describe('requests, counted by the API server', () => {
   });
 
   it.each([
-    // A lock is watched once it is held for over a second. Without a watch, the first release attempt gets a conflict.
+    // A holder starts to watch its lock after one second. Before that it does not know about waiters, so its first
+    // release request gets a conflict.
     ['with a long hold', true],
     ['with a short hold', false],
   ])('a contended lock %s takes one write to enqueue and one to grant', async (what, isLong) => {
@@ -169,7 +171,8 @@ describe('requests, counted by the API server', () => {
       async () => {
         const waiting = b.leasehold.lock(name).acquire();
         await history.until((types) => types.length === 1);
-        // Four watches: this test's, the holder's, and the waiter's on the lock and on the holder's session.
+        // Wait for four new watches: this test and the holder each watch the lock, and the waiter watches both the lock
+        // and the holder's session.
         if (isLong) await until(watches, (now) => now >= watchesBefore + 4);
         await held.release();
         await (await waiting).release();
@@ -182,7 +185,8 @@ describe('requests, counted by the API server', () => {
     expect(count(counts, 'POST')).toBe(1);
     expect(count(counts, 'POST', '409')).toBe(1);
     expect(count(counts, 'PATCH')).toBe(1);
-    // On a busy machine, even the short hold may last a second and be watched.
+    // The conflict is optional: on a busy machine even the short hold may last a second, after which the holder watches
+    // the lock and sees the waiter.
     expect(count(counts, 'DELETE', '409')).toBeLessThanOrEqual(refusedDeletes);
     const expectedReads = refusedDeletes + readsOfServer + (await readsFor(3));
     expect(count(counts, 'GET')).toBeLessThanOrEqual(expectedReads);
@@ -234,7 +238,7 @@ describe('requests, counted by the API server', () => {
     await held.release();
   });
 
-  it('a shard member writes once to join and to leave, and once to start and to stop each shard', async () => {
+  it('a member of a shard group makes one write each to join, to leave, to start a shard and to stop a shard', async () => {
     const shards = 20;
     const stop = new AbortController();
     const { counts, readsOfServer } = await countLeaseRequests(
@@ -260,7 +264,7 @@ describe('requests, counted by the API server', () => {
     expect(count(counts, 'POST', '201')).toBe(shards + 1);
     expect(count(counts, 'DELETE', '200')).toBe(shards + 1);
     expect(count(counts, 'PATCH')).toBe(0);
-    // One watch for the group, and one for each shard lock that was held long enough.
+    // The member opens one watch for the group, and one for each shard lock that it holds for over a second.
     const expectedReads = readsOfServer + (await readsFor(shards + 1));
     expect(count(counts, 'GET')).toBeLessThanOrEqual(expectedReads);
   });
@@ -291,12 +295,13 @@ describe('a process with a thousand locks', () => {
       (seen) => count(seen, 'PUT', '200') >= 2,
     );
     const elapsed = (performance.now() - startedAt) / 1_000;
-    // One write every third of the TTL, plus the API server's own heartbeat.
+    // The session is renewed once per third of the TTL. Allow two more writes, because the API server renews its own
+    // identity Lease.
     expect(count(counts, 'PUT')).toBeLessThanOrEqual(Math.ceil(elapsed / (ttl / 3)) + 2);
     for (const verb of ['POST', 'PATCH', 'DELETE']) expect(count(counts, verb)).toBe(0);
     expect(holds.every((held) => held.valid)).toBe(true);
-    // 16 connections for requests, 4 for heartbeats, 16 for watches and one that the remaining watches share. The rest
-    // belong to the test.
+    // The client may open 37 connections: 16 for requests, 4 for heartbeats, 16 for individual watches, and 1 shared by
+    // all further watches. The limit of 40 leaves room for the test's own connections.
     await until(
       () => Promise.resolve(connections(cluster) - connectionsBefore),
       (opened) => opened <= 40,

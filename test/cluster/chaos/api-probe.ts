@@ -4,14 +4,16 @@ import { monotonic } from './history.ts';
 import type { StallWatch } from './stalls.ts';
 
 const PROBE_INTERVAL_MS = 100;
-/** An API server with enough CPU responds in a tenth of this time. */
+/**
+ * A probe write that takes at least this long is recorded as a stall. An API server with enough CPU needs about 25 ms.
+ */
 const SLOW_MS = 250;
 /** A request is retried if it gets no response within this time. */
 const PROBE_TIMEOUT_MS = 2_000;
 
 /**
- * Probes the API servers by repeatedly writing to a private Lease. While these writes are slow or fail, workers cannot
- * renew or recover in time either, so the period is recorded as a stall.
+ * Measures the API servers' latency by repeatedly writing to a dedicated Lease. A period in which these writes are slow
+ * or fail is recorded as a stall, because workers cannot renew or recover in time during it either.
  *
  * @param servers - a direct connection to each API server
  */

@@ -4,18 +4,22 @@ import type { Figures } from './figures.ts';
 import { renderPage } from './report.ts';
 
 /**
- * The number of workers in each successive run. On a busy machine one run may cover too little, and calm periods only
- * occur with fewer workers.
+ * The number of workers in the first, second and third run. The test adds runs until it has covered all required
+ * situations. Later runs use fewer workers, because an overloaded machine has no stall-free periods in which to check
+ * recovery.
  */
 const WORKER_COUNTS = [6, 4, 3];
 
-/** Counts the faults that the test injected, without the stalls of the machine. */
+/** Counts the faults that the test injected. Stalls of the machine are recorded as faults too, but are not counted. */
 function faultsOf({ faults }: Figures): number {
   const made = Object.entries(faults).filter(([kind]) => !kind.startsWith('machine-'));
   return made.reduce((sum, [, times]) => sum + times, 0);
 }
 
-/** Counts the situations that a run must cover for the checker's result to be meaningful. */
+/**
+ * Counts the situations that a run must exercise, such as handovers and downgrades. Without them, finding no violation
+ * would prove little.
+ */
 function countsOf(figures: Figures): Record<string, number> {
   const { handoffs, rests, calms, modes } = figures;
   return {
@@ -30,10 +34,11 @@ function countsOf(figures: Figures): Record<string, number> {
 }
 
 /**
- * Runs the chaos test until all situations are covered, and expects no violation.
+ * Repeats the chaos run until every required situation, such as a handover, has occurred often enough. Fails on any
+ * violation.
  *
- * @param seen - counts the situations that must each occur at least once
- * @param minimums - higher minimum counts for some situations
+ * @param seen - returns how often each required situation occurred in a run
+ * @param minimums - the required count of a situation; the default is 1
  */
 async function expectSound(
   options: Omit<ChaosOptions, 'seed' | 'workers'>,
@@ -73,7 +78,7 @@ test(
   'lock servers keep mutual exclusion and serve every waiter under random faults',
   () =>
     expectSound(
-      // The shortest TTL that the machine can still renew in time under the load of this test.
+      // 4 s is the shortest TTL at which lock servers still renew their sessions in time under the load of this test.
       { locks: 'servers', milliseconds: 35_000, ttl: 4 },
       (figures) => ({ handoffs: figures.handoffs, faults: faultsOf(figures) }),
       { handoffs: 300, faults: 20 },

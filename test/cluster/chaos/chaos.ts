@@ -26,9 +26,9 @@ export interface ChaosOptions {
   readonly workers: number;
   /** The TTL of the lock servers, in seconds. */
   readonly ttl: number;
-  /** Only faults whose kind begins with one of these. */
+  /** If set, only faults whose kind begins with one of these prefixes are injected. */
   readonly only?: readonly string[] | undefined;
-  /** Keep the histories in this directory. */
+  /** If set, the workers' history files are written to this directory and kept after the run. */
   readonly keep?: string | undefined;
 }
 
@@ -43,7 +43,7 @@ export interface ChaosResult {
   readonly workers: readonly WorkerTraits[];
   /** The ports of the API servers. */
   readonly ports: readonly number[];
-  /** Maximum time from the last fault until each lock is granted again, in milliseconds. */
+  /** The time allowed from the end of the last fault until each lock is granted again, in milliseconds. */
   readonly limit: number;
 }
 
@@ -68,10 +68,16 @@ const REPLICAS = 3;
 const CLIENT_TTLS = 3;
 const MAX_TIMELINES = 5;
 const DAY_MS = 86_400_000;
-/** With this drift, two clock rates differ by about 10 % at most. The protocol requires less than 20 %. */
+/**
+ * Each worker's clock runs up to 5 % fast or slow, so two clocks differ by at most about 10 %. The protocol tolerates
+ * less than 20 %.
+ */
 const MAX_DRIFT = 0.05;
 
-/** Starts a cluster, runs workers on it while injecting faults, and checks their histories. */
+/**
+ * Starts a cluster, runs workers on it while injecting faults, and checks the workers' recorded histories for
+ * violations.
+ */
 export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
   await using stack = new AsyncDisposableStack();
   const { locks, seed, keep } = options;
@@ -121,7 +127,8 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
     options.only,
   );
   for (const worker of all) worker.start();
-  // Wait for all workers first: starting a dozen processes keeps a small machine busy for a long time.
+  // Inject no faults until all workers have started, because starting a dozen processes overloads a small machine for a
+  // while.
   await Promise.all(all.map((worker) => worker.started()));
   await scheduler.run(options.milliseconds);
   const endedAt = monotonic();
@@ -189,7 +196,7 @@ async function onLockServers(
   return {
     servers: [cluster],
     lockServers: await LockServers.start(cluster, options),
-    // Three times the servers' TTL, as with the default settings.
+    // The workers' session TTL is three times the lock servers' TTL, the same ratio as with the default settings.
     ttls: [3 * ttl],
     silence,
     plan: planOnLockServers(ttl * 1_000, silence),
@@ -197,8 +204,9 @@ async function onLockServers(
 }
 
 /**
- * Configures a worker. Every second worker runs under `leasehold run`, and each has a different clock. With two API
- * servers, a third of the workers use the first, a third use the second, and a third use both.
+ * Returns the settings of the worker with this index. Every second worker runs under `leasehold run`, and every worker
+ * has its own simulated clock. With two API servers, a third of the workers use the first, a third use the second, and
+ * a third use both.
  */
 function traitsOf(
   index: number,

@@ -9,7 +9,7 @@ import { GrantGaps } from './grant-gaps.ts';
 import { Tally } from './tally.ts';
 import { Waits } from './waits.ts';
 
-/** Reads all histories in time order, detects violations and collects statistics. */
+/** Reads the recorded histories of all workers in time order, detects violations and collects statistics. */
 export class Checker {
   readonly evidence: Evidence;
   readonly tally = new Tally();

@@ -1,6 +1,6 @@
 import { workerOf, type Sharing, type Entry, type Line, type WorkerProcess } from './history.ts';
 
-/** The interval in which a process believed that it held a lock. */
+/** A hold as the checker sees it: the interval in which a process believed that it held a lock. */
 export interface Claim {
   readonly process: string;
   readonly call: number;
@@ -8,9 +8,15 @@ export interface Claim {
   /** How the hold is shared with others. Undefined for an exclusive hold. */
   readonly beside: Sharing | undefined;
   readonly fence: bigint;
-  /** When the hold was first found valid. For a downgraded hold, when `downgrade` was called. */
+  /**
+   * When the process first saw that the hold was valid. For a read hold that results from a downgrade, when
+   * `downgrade()` was called.
+   */
   readonly from: number;
-  /** The earliest of: the call to `release`, the loss of the lock, and the last known end of validity. */
+  /**
+   * When the hold ended: at the `release()` call, at the loss of the lock, or when its last recorded validity expired,
+   * whichever came first.
+   */
   readonly until: number;
   readonly end: 'open' | 'released' | 'lost' | 'unfinished';
 }
@@ -19,18 +25,21 @@ type MutableClaim = { -readonly [Key in keyof Claim]: Claim[Key] };
 
 type Held = Extract<Line, { type: 'held' }>;
 
-/** How a history entry changes the set of claims. */
+/** The holds that begin or end with one history entry. */
 export interface ClaimChange {
   readonly began?: Claim;
   /**
-   * The claim of a downgrade in progress. If the downgrade succeeds, the claim excludes writers from the time of the
-   * call. If it fails, the claim ends without ever having been valid.
+   * The read hold that a downgrade in progress will produce. If the downgrade succeeds, this hold excludes writers from
+   * the time of the `downgrade()` call. If it fails, the hold ends without ever having been valid.
    */
   readonly pending?: Claim;
   readonly ended: readonly Claim[];
 }
 
-/** Extracts claims from history entries, which must arrive in time order. Keeps only the open claims. */
+/**
+ * Reconstructs the interval of each hold from history entries, which must arrive in time order. Stores only the holds
+ * that have not ended.
+ */
 export class Claims {
   readonly #processes = new Map<string, { from: WorkerProcess; open: Map<number, MutableClaim> }>();
 
@@ -73,13 +82,17 @@ export class Claims {
     return { ended };
   }
 
-  /** Ends and returns the claims that are still open after the last entry. */
+  /** Ends and returns the holds that are still open after the last history entry. */
   finish(): Claim[] {
     return [...this.#processes.values()].flatMap(({ from, open }) => finishAll(from, open));
   }
 }
 
-/** @param pending - the pending claim, if this hold results from a downgrade */
+/**
+ * Creates the record of a hold from its `held` history line.
+ *
+ * @param pending - the record that was created when `downgrade()` was called, if the hold results from a downgrade
+ */
 function begin(process: string, line: Held, pending: MutableClaim | undefined): MutableClaim {
   const { call, lock, beside, at, until } = line;
   const fence = BigInt(line.fence);
@@ -88,8 +101,9 @@ function begin(process: string, line: Held, pending: MutableClaim | undefined): 
 }
 
 /**
- * Ends the claims of a process that has exited. They last until their validity ends, because other processes cannot
- * know earlier that the holder is dead. The exception is a supervised process, whose supervisor knows immediately.
+ * Ends the holds of a process that has exited. A hold normally lasts until its validity expires, because other
+ * processes cannot know earlier that the holder is dead. If a supervisor survived the process, the hold ends at the
+ * kill, because the supervisor sees the exit immediately.
  */
 function finishAll({ killed }: WorkerProcess, open: Map<number, MutableClaim>): Claim[] {
   const claims = [...open.values()];
@@ -100,12 +114,12 @@ function finishAll({ killed }: WorkerProcess, open: Map<number, MutableClaim>): 
   return claims;
 }
 
-/** Whether the claim was ever valid. */
+/** Whether the hold was valid for any length of time. */
 export function wasValid({ from, until }: Claim): boolean {
   return until > from;
 }
 
-/** Describes a claim for violation messages. */
+/** Describes a hold for violation messages. */
 export function nameOf({ process, call, beside, fence, from, until, end }: Claim): string {
   const as = !beside
     ? ''

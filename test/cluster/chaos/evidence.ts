@@ -2,13 +2,13 @@ import type { Fault, WorkerProcess } from './history.ts';
 import type { Storm } from './faults.ts';
 import { dueAfter, isHarmful } from './stalls.ts';
 
-/** Everything that was recorded about a run, except the histories. */
+/** Everything that was recorded about a chaos run, except the workers' history files. */
 export interface Evidence {
   readonly processes: readonly WorkerProcess[];
   /** Sorted by start time. */
   readonly faults: readonly Fault[];
   readonly storms: readonly Storm[];
-  /** When the workers were asked to shut down. From then on, they stop competing. */
+  /** When the workers were asked to shut down. After that time, they request no more locks. */
   readonly endedAt?: number;
   /** Maximum time until the locks of an unresponsive worker are granted to others, in milliseconds. */
   readonly ttl: number;
@@ -22,12 +22,12 @@ export interface Violation {
   readonly at?: number | undefined;
 }
 
-/** Maximum time from the last fault until each lock is granted again, in milliseconds. */
+/** Returns the time allowed from the end of the last fault until each lock is granted again, in milliseconds. */
 export function recoveryLimit(ttl: number): number {
   return 2 * ttl + 3_000;
 }
 
-/** A period without injected faults and without harmful stalls of the machine. */
+/** A calm period: no fault is injected, and the machine does not stall for long enough to make a session expire. */
 export interface Calm {
   readonly from: number;
   /** The deadline by which the system must have recovered. */
@@ -36,7 +36,7 @@ export interface Calm {
   readonly until: number;
 }
 
-/** Returns the calm periods in time order. The last one has no end. */
+/** Returns the calm (fault-free) periods in time order. The last one lasts until `Infinity`. */
 export function calmsOf({ storms, faults, ttl }: Evidence): Calm[] {
   const disruptions = [...storms, ...faults.filter(isHarmful)].toSorted((a, b) => a.at - b.at);
   const calms: Calm[] = [];
@@ -50,7 +50,10 @@ export function calmsOf({ storms, faults, ttl }: Evidence): Calm[] {
   return calms;
 }
 
-/** Returns the calm periods whose recovery deadline is before their end and before the workers shut down. */
+/**
+ * Returns the fault-free periods that are long enough to check recovery: the recovery deadline passes before the next
+ * fault begins and before the workers shut down.
+ */
 export function judgedCalms(evidence: Evidence): Calm[] {
   const { endedAt = Infinity } = evidence;
   return calmsOf(evidence).filter(({ dueAt, until }) => dueAt <= Math.min(until, endedAt));

@@ -4,29 +4,40 @@ import { DefaultMap, Rule, type Change } from './rule.ts';
 import type { Wait } from './waits.ts';
 
 class LockClaims {
-  /** Claims whose end has not been read yet. */
+  /** The holds of this lock that have not ended yet in the history. */
   readonly open = new Set<Claim>();
-  /** Ended claims, kept while they may overlap a claim that is not checked yet. */
+  /** Holds that have ended. Each is kept as long as it may overlap a hold that has not been checked yet. */
   ended: Claim[] = [];
-  /** Ended claims that cannot be checked yet, because a claim that may overlap their start is still open. */
+  /**
+   * Holds that have ended but are not checked for overlaps yet. The check waits until all holds that began earlier have
+   * ended too.
+   */
   unjudged: Claim[] = [];
-  /** The claims with the highest fencing token so far: among all claims, and among exclusive claims. */
+  /** The hold with the highest fencing token so far. `highestAlone` is the same among exclusive holds only. */
   highest?: Claim;
   highestAlone?: Claim;
-  /** Claims that were already expired when first recorded, each with the claim whose token it must exceed. */
+  /**
+   * Holds that had already expired when the worker first recorded them. Each maps to the earlier hold whose fencing
+   * token it must exceed if it becomes valid later.
+   */
   readonly expired = new Map<Claim, Claim | undefined>();
 }
 
 /**
- * Checks that no claim overlaps an exclusive claim, and that no more permits are claimed than the semaphore has.
+ * Checks that no hold overlaps an exclusive hold, and that no more permits are held than the semaphore has.
  *
- * Also checks that fencing tokens increase. An exclusive claim must exceed all earlier claims, a reader all earlier
- * writers, and a permit all claims that were held before it was requested. The histories do not show the grant order of
- * two readers, or of two concurrently requested permits, so their tokens are not compared.
+ * Also checks that fencing tokens increase:
+ *
+ * - An exclusive hold needs a higher token than all earlier holds.
+ * - A reader needs a higher token than all earlier writers.
+ * - A permit needs a higher token than all holds that began before it was requested.
+ *
+ * The tokens of two readers, or of two concurrently requested permits, are not compared, because the histories do not
+ * show which was granted first.
  */
 export class Exclusion extends Rule {
   readonly #locks = new DefaultMap<string, LockClaims>(() => new LockClaims());
-  /** For each call, the claim with the highest token at the time the call began. */
+  /** For each acquire call, the hold that had the highest fencing token when the call began. */
   readonly #highestAtRequest = new WeakMap<Wait, Claim>();
 
   see({ line }: Entry, { wait, pending, began, ended }: Change): void {
@@ -49,12 +60,16 @@ export class Exclusion extends Rule {
     ofLock.open.add(claim);
     let before = claim.beside ? ofLock.highestAlone : ofLock.highest;
     if (claim.beside?.mode === 'permit') before = wait && this.#highestAtRequest.get(wait);
-    // An expired claim is ignored, unless the response to an in-flight request makes it valid later.
+    // Defer the token check if the hold has already expired. The response to an in-flight request may still make the
+    // hold valid later.
     if (wasValid(claim)) this.#compareFence(claim, before);
     else ofLock.expired.set(claim, before);
   }
 
-  /** Checks the token of an initially expired claim if the claim has become valid since. */
+  /**
+   * Runs the deferred fencing token check for a hold that was expired when first recorded, if the hold has since become
+   * valid.
+   */
   #checkExpired(claim: Claim): void {
     const { expired: expiredClaims } = this.#locks.of(claim.lock);
     if (!expiredClaims.has(claim) || !wasValid(claim)) return;
@@ -62,7 +77,7 @@ export class Exclusion extends Rule {
     expiredClaims.delete(claim);
   }
 
-  /** @param before - the earlier claim with the highest token, which this claim must exceed */
+  /** Reports a violation unless the fencing token of `claim` is higher than that of the earlier hold `before`. */
   #compareFence(claim: Claim, before: Claim | undefined): void {
     const ofLock = this.#locks.of(claim.lock);
     if (before && claim.fence <= before.fence) {
@@ -83,14 +98,17 @@ export class Exclusion extends Rule {
       ofLock.ended.push(claim);
       ofLock.unjudged.push(claim);
     }
-    // Every claim that started before this time has ended, so the checker knows its full interval.
+    // Every hold that began before `earliest` has ended, so those holds can now be checked for overlaps.
     const earliest = Math.min(now, ...[...ofLock.open].map(({ from }) => from));
     for (const one of ofLock.unjudged) if (one.from < earliest) this.#judge(one, ofLock);
     ofLock.unjudged = ofLock.unjudged.filter(({ from }) => from >= earliest);
     ofLock.ended = ofLock.ended.filter(({ until }) => until > earliest);
   }
 
-  /** Checks for overlaps at the start of a claim. That is enough, because an overlap can only begin there. */
+  /**
+   * Checks for conflicting holds at the moment this hold began. That is enough, because every overlap starts when some
+   * hold begins.
+   */
   #judge(claim: Claim, { ended }: LockClaims): void {
     const { lock, beside, from: at } = claim;
     const claimed = ended.filter(({ from, until }) => from <= at && at < until);
@@ -100,7 +118,10 @@ export class Exclusion extends Rule {
   }
 }
 
-/** Whether these simultaneous claims violate an exclusive claim or exceed the number of permits. */
+/**
+ * Whether these simultaneous holds conflict: one of several is exclusive, or together they exceed the semaphore's
+ * permits.
+ */
 function isConflict(claims: readonly Claim[]): boolean {
   const permits = claims.flatMap(({ beside }) => (beside?.mode === 'permit' ? [beside] : []));
   const weight = permits.reduce((sum, permit) => sum + permit.weight, 0);

@@ -1,4 +1,7 @@
-/** For each kind of fault: its weight in a run on Leases, its weight in a run on lock servers, and a description. */
+/**
+ * For each kind of fault: its relative probability in a run on Leases, its relative probability in a run on lock
+ * servers, and a description.
+ */
 export const FAULTS = {
   kill: [6, 8, 'SIGKILL of a process; half of them run under `leasehold run`'],
   'kill-with-supervisor': [2, 3, 'SIGKILL of a process and of its `leasehold run`'],
@@ -49,12 +52,15 @@ export interface FaultPlan {
   /** The duration of a storm, a period of overlapping faults, in milliseconds. */
   readonly stormMs: number;
   /**
-   * Faults that are injected one at a time between two storms, preferably into a lock holder. The recovery time can
-   * then be attributed to that fault.
+   * Faults that are injected one at a time, between the periods of overlapping faults ("storms"). They preferably
+   * target a lock holder. Injecting a fault alone shows how long recovery from that fault takes.
    */
   readonly singles: readonly FaultKind[];
   readonly betweenStorms: number;
-  /** The fault-free time after a fault or storm. It must be longer than the recovery may take. */
+  /**
+   * Returns how many milliseconds to stay fault-free after a single fault or a storm of faults. This must exceed the
+   * time allowed for recovery.
+   */
   readonly calmAfter: (what: FaultKind | 'storm') => number;
 }
 
@@ -89,7 +95,8 @@ export function planOnLeases(limit: number): FaultPlan {
  * @param clientTtl - how long the servers consider a worker alive after its last message
  */
 export function planOnLockServers(ttl: number, clientTtl: number): FaultPlan {
-  // The other servers detect the failure, then wait one client TTL for clients that they do not know.
+  // The time allowed for taking over from a failed lock server. The other servers detect the failure after 110 % of its
+  // TTL, and then wait one client TTL for unknown clients to reconnect. The last 2 s are slack.
   const takeover = 1.1 * ttl + clientTtl + 2_000;
   const orderly = new Set<FaultKind | 'storm'>(['host-update', 'host-end']);
   return {

@@ -9,16 +9,22 @@ import { ServerFaults } from './server-faults.ts';
 import { isHarmful, type StallWatch } from './stalls.ts';
 import type { WorkerSlot } from './workers.ts';
 
-/** Duration of a single fault, in TTLs: long enough for the target's session to expire. */
+/**
+ * Duration of a fault that is injected alone, as a multiple of the target's TTL. It exceeds 1 so that the target's
+ * session expires.
+ */
 const SINGLE_LENGTH = 1.5;
-/** Maximum time that a single fault waits for some worker to hold a lock. */
+/** Before it injects a fault alone, the scheduler waits at most this long for some worker to hold a lock. */
 const HOLD_TIMEOUT_MS = 3_000;
-/** Maximum extension of a calm period for machine stalls. A machine that keeps stalling cannot show recovery times. */
+/**
+ * A stall of the machine restarts the fault-free period. This limits the total extension, so that a run also ends on a
+ * machine that keeps stalling.
+ */
 const MAX_CALM_EXTENSION_MS = 20_000;
 /** Probability of choosing a kind of fault that has not been injected yet. */
 const FRESH = 0.5;
 
-/** A period in which faults were active. A calm period follows it. */
+/** A period in which injected faults were active. A fault-free period follows it. */
 export interface Storm {
   readonly at: number;
   readonly until: number;
@@ -34,7 +40,9 @@ interface FaultSchedulerDeps {
   readonly lockServers?: LockServers | undefined;
 }
 
-/** Injects storms of faults into workers, network links and servers. The seed determines the faults. */
+/**
+ * Injects random faults into workers, network links and servers. The random seed determines which faults are chosen.
+ */
 export class FaultScheduler {
   readonly faults: Fault[] = [];
   readonly storms: Storm[] = [];
@@ -49,7 +57,7 @@ export class FaultScheduler {
   #over = new AbortController();
   #single = false;
 
-  /** @param only - only faults whose kind begins with one of these */
+  /** @param only - if set, only faults whose kind begins with one of these prefixes are injected */
   constructor(
     { cluster, workers, random, watch, lockServers }: FaultSchedulerDeps,
     plan: FaultPlan,
@@ -66,7 +74,10 @@ export class FaultScheduler {
     );
   }
 
-  /** Alternates storms and single faults for the given time. Each is followed by a calm period, also the last one. */
+  /**
+   * Alternates between storms (periods of overlapping faults) and single faults for the given time. A fault-free period
+   * follows each of them, including the last.
+   */
   async run(milliseconds: number): Promise<void> {
     const end = monotonic() + milliseconds;
     if (this.#kinds.length === 0) await sleep(milliseconds);
@@ -89,7 +100,10 @@ export class FaultScheduler {
     }
   }
 
-  /** Waits until `length` milliseconds have passed without a fault or a harmful machine stall. */
+  /**
+   * Waits until `length` milliseconds have passed without a fault, and without a machine stall that could make a
+   * session expire.
+   */
   async #calm(length: number): Promise<void> {
     const from = monotonic();
     const deadline = from + length + MAX_CALM_EXTENSION_MS;
@@ -149,7 +163,7 @@ export class FaultScheduler {
     }
     if (family === 'route') {
       const worker = this.#victim();
-      // Affect the routes to all lock servers, or to only one.
+      // Disrupt the worker's connections to all lock servers in 70 % of the cases, and otherwise to only one.
       const isAll = this.#random.chance(0.7);
       return this.#disruptLink(
         kind,
@@ -240,7 +254,8 @@ export class FaultScheduler {
       last *= 3;
     }
     await this.#pause(last);
-    // If responses were held back, reset the connections in half of the cases so that the responses are lost.
+    // The `deaf` fault buffers responses. In half of the cases, reset the connections so that those responses are lost
+    // instead of delivered late.
     const isReset = what === 'deaf' && random.chance(0.5);
     for (const proxy of proxies) {
       if (isReset) proxy.reset();
@@ -277,12 +292,12 @@ export class FaultScheduler {
     this.faults.push({ kind, target, at, until: monotonic() });
   }
 
-  /** Picks the duration of a fault, in milliseconds. The bounds are in TTLs. */
+  /** Picks the duration of a fault, in milliseconds. `min` and `max` are multiples of the target's TTL. */
   #length({ ttl }: { readonly ttl: number }, min: number, max: number): number {
     return (this.#single ? SINGLE_LENGTH : this.#random.between(min, max)) * ttl * 1_000;
   }
 
-  /** Sleeps, but wakes early if the storm ends. */
+  /** Sleeps, but wakes early when the current period of faults ends. */
   async #pause(milliseconds: number): Promise<void> {
     await sleep(milliseconds, undefined, { signal: this.#over.signal }).catch(() => undefined);
   }

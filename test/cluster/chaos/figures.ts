@@ -6,25 +6,25 @@ import type { GrantGap } from './grant-gaps.ts';
 import { countOf, type Mode, type ModeCounts } from './tally.ts';
 
 export interface Figures {
-  /** Number of holds that followed a conflicting hold of another process. */
+  /** Number of handovers: a process got a lock that another process had last held in a conflicting mode. */
   readonly handoffs: number;
   /** Number of sessions that ended because they were idle. */
   readonly rests: number;
   /** Counts by lock mode. */
   readonly modes: Readonly<Record<Mode, ModeCounts>>;
   readonly processes: number;
-  /** The outcomes of calls that did not acquire the lock. */
+  /** Number of calls that did not acquire the lock, by outcome, such as `TIMEOUT`. */
   readonly outcomes: Readonly<Record<string, number>>;
   /** Number of faults by kind. */
   readonly faults: Readonly<Record<string, number>>;
-  /** Number of calm periods, after faults or machine stalls, that were long enough to check the recovery. */
+  /** Number of fault-free periods that were long enough to check that the locks recovered. */
   readonly calms: number;
-  /** The longest time from the end of a storm to the next grant of a lock, in milliseconds. */
+  /** The longest time from the end of a period of faults to the next grant of a lock, in milliseconds. */
   readonly slowestRecovery: number;
   readonly longestGap: GrantGap | undefined;
-  /** The longest wait of any call. */
+  /** The longest time that any call waited for a lock, in milliseconds. */
   readonly longestWait: number;
-  /** Number of lost lock server locks, by reason. */
+  /** Number of locks on lock servers that their holders lost, by reason. */
   readonly lost: Readonly<Record<string, number>>;
   readonly costs: readonly Cost[];
 }
@@ -33,14 +33,20 @@ export interface Figures {
 interface Cost {
   readonly kind: string;
   readonly times: number;
-  /** Each injection's longest time without a holder for a requested lock, excluding machine stalls, in milliseconds. */
+  /**
+   * For each injection, the test measures the longest time in which a lock had waiters but no holder, excluding machine
+   * stalls. This is the median of those times, in milliseconds.
+   */
   readonly median: number;
   readonly worst: number;
-  /** Number of lock server locks lost by processes that were not the target of the fault. */
+  /** Number of locks on lock servers that were lost by processes that the fault did not target. */
   readonly lost: number;
 }
 
-/** A gap that starts up to this long before a fault is attributed to that fault. */
+/**
+ * A period in which a lock has waiters but no holder is attributed to a fault even if it starts up to this long before
+ * the fault.
+ */
 const BEFORE_MS = 100;
 
 /** @param checker - must have read all histories */

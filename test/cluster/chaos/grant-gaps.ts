@@ -12,11 +12,11 @@ export interface GrantGap {
   readonly until: number;
 }
 
-/** Shorter gaps occur in every normal handover, and are not recorded. */
+/** A lock is briefly without a holder in every normal handover, so gaps shorter than this are not recorded. */
 const MIN_GAP_MS = 1;
 
 class LockState {
-  /** The latest end of any finished hold. */
+  /** When the most recent finished hold of this lock ended. */
   heldUntil = 0;
   /** The time of the latest normal release. */
   releasedAt = 0;
@@ -24,13 +24,17 @@ class LockState {
 }
 
 /**
- * Measures how long locks have waiters but no holder, which is the cost of a fault or a server update. In a calm
- * period, every lock must be granted within the recovery limit. This also detects leaked permits: a waiter for all
- * permits of a semaphore cannot be overtaken, so one leaked permit would block every later waiter.
+ * Measures how long locks have waiters but no holder, which shows the impact of a fault or a server update. In a
+ * fault-free period, every lock must be granted within the recovery limit.
+ *
+ * This also detects leaked permits. Some waiters request all permits of a semaphore and cannot be overtaken, so one
+ * leaked permit would block the queue forever.
  */
 export class GrantGaps extends Rule {
   readonly found: GrantGap[] = [];
-  /** The longest gap in a calm period, measured from the end of the preceding storm, in milliseconds. */
+  /**
+   * The longest time in which a lock had waiters but was not granted, counting only fault-free time, in milliseconds.
+   */
   slowest = 0;
   readonly #locks = new DefaultMap<string, LockState>(() => new LockState());
   readonly #evidence: Evidence;
@@ -62,7 +66,8 @@ export class GrantGaps extends Rule {
     open.add(claim);
     if (until - at < MIN_GAP_MS) return;
     this.found.push({ lock, at, until });
-    // The time in which a dead holder's claim was still valid counts as recovery time.
+    // Measure recovery from the last normal release. The time spent waiting for a dead holder's lock to expire
+    // therefore counts as recovery time.
     this.#judge(lock, Math.max(releasedAt, wantedSince), until);
   }
 
@@ -75,7 +80,8 @@ export class GrantGaps extends Rule {
       this.slowest = Math.max(this.slowest, took);
       if (took <= recoveryLimit(ttl)) continue;
       const dueAt = dueAfter(faults, since, recoveryLimit(ttl));
-      // If the wait began too late for this calm period, it is checked in the next one.
+      // No violation if the grant met the deadline. If the deadline is after the end of this fault-free period, the
+      // next period checks the wait.
       if (grantedAt <= dueAt || dueAt > calm.until) continue;
       const message = `${lock} was not granted for ${took.toFixed(0)} ms after all faults were over`;
       this.violate('recovery', lock, since, message);

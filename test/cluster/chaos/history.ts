@@ -11,7 +11,7 @@ export type Line = { readonly at: number } & Untimed;
 
 export type Untimed =
   | { readonly type: 'begin'; readonly pid: number; readonly ttl: number }
-  /** About to call acquire, tryAcquire, an election's acquire, or downgrade. */
+  /** The worker is about to call `acquire()`, `tryAcquire()` or `downgrade()`, or to campaign in an election. */
   | {
       readonly type: 'wait';
       readonly call: number;
@@ -19,7 +19,7 @@ export type Untimed =
       readonly how: string;
       readonly beside?: Sharing | undefined;
     }
-  /** The hold was found valid before `at`, and the process claims it until `until`. */
+  /** The worker has acquired the lock at or before time `at`, and considers the hold valid until time `until`. */
   | {
       readonly type: 'held';
       readonly call: number;
@@ -28,18 +28,18 @@ export type Untimed =
       readonly fence: string;
       readonly beside?: Sharing | undefined;
     }
-  /** The hold is still valid, and the claim now extends to `until`. */
+  /** The hold is still valid, and the worker now considers it valid until time `until`. */
   | { readonly type: 'still'; readonly call: number; readonly until: number }
-  /** About to call release or downgrade. The claim ends here. */
+  /** The worker is about to call `release()` or `downgrade()`. The checker treats the hold as ended at this time. */
   | { readonly type: 'release'; readonly call: number }
   | { readonly type: 'released'; readonly call: number }
   | { readonly type: 'lost'; readonly call: number; readonly reason: string }
-  /** The call ended without a hold. */
+  /** The call ended without acquiring the lock. */
   | ({ readonly type: 'unheld'; readonly call: number } & CallOutcome)
   /** About to increment the shared counter. */
   | { readonly type: 'add' }
   | { readonly type: 'added'; readonly sum: number }
-  /** Begins the run of a tick. */
+  /** The worker starts the run of a scheduled job for this tick. */
   | { readonly type: 'run'; readonly tick: string; readonly fence: string }
   | { readonly type: 'event'; readonly event: EventLine }
   | { readonly type: 'closing' | 'closed' };
@@ -50,7 +50,7 @@ export interface CallOutcome {
   readonly detail?: string;
 }
 
-/** How a hold is shared: with other readers, or with other permits. A hold without this value is exclusive. */
+/** Describes a shared hold: a read lock, or permits of a semaphore. Exclusive holds have no `Sharing` value. */
 export type Sharing =
   | { readonly mode: 'shared' }
   | { readonly mode: 'permit'; readonly weight: number; readonly limit: number };
@@ -68,7 +68,7 @@ export interface Killed {
 
 /** One process of a worker: a worker that was killed and started again has several. */
 export interface WorkerProcess {
-  /** Such as `w3.2`: the third start of worker 3. */
+  /** The process name. For example, `w3.2` is the second process of worker `w3`. */
   readonly process: string;
   readonly killed?: Killed | undefined;
 }
@@ -76,7 +76,7 @@ export interface WorkerProcess {
 /** A fault that the test injected. */
 export interface Fault {
   readonly kind: string;
-  /** A worker, or a server (`server:...`). */
+  /** The name of the affected worker or server. API servers and etcd have the prefix `server:`. */
   readonly target: string;
   /** The time just before the fault started. */
   readonly at: number;
@@ -85,7 +85,7 @@ export interface Fault {
   readonly detail?: string;
 }
 
-/** A line, and the process that has written it. */
+/** A history line, and the process that wrote it. */
 export interface Entry {
   readonly from: WorkerProcess;
   readonly line: Line;
@@ -108,7 +108,9 @@ export class HistoryWriter {
   }
 }
 
-/** The identity with which a process connects. Its session names are derived from it. */
+/**
+ * Returns the identity that a process passes to `connect()`. The names of its sessions are derived from that identity.
+ */
 export function identityOf(process: string): string {
   return process.replace('.', '-');
 }

@@ -3,7 +3,10 @@ import { monotonic, type Sharing } from './history.ts';
 import { clock, outcomeOf, record, sendToParent } from './self.ts';
 
 const SAMPLE_MS = 200;
-/** Holds of at least this duration are reported to the test, so that a fault can target the holder. */
+/**
+ * A worker notifies the test process of holds that last at least this long, so that the test can inject a fault into a
+ * current holder.
+ */
 export const LONG_HOLD_MS = 300;
 
 /** The requested lock, and how the call waits for it. */
@@ -14,12 +17,12 @@ interface LockRequest {
   readonly beside?: Sharing | undefined;
 }
 
-/** A request with its sequence number. */
+/** A lock request with its sequence number within this process. */
 export interface LockCall extends LockRequest {
   readonly call: number;
 }
 
-/** The properties of locks, permits and terms that the history needs. */
+/** The properties that held locks, permits and leadership terms have in common, and that the history records. */
 interface Claim {
   readonly valid: boolean;
   readonly validFor: number;
@@ -47,7 +50,10 @@ export async function granted<T>(
   return undefined;
 }
 
-/** Releases a hold. Its claim ends before the release starts. */
+/**
+ * Releases a hold. The end of the hold is recorded first, because another process may get the lock as soon as the
+ * release is sent.
+ */
 export async function release(
   { call }: LockCall,
   releasing: () => Promise<unknown>,
@@ -95,14 +101,17 @@ async function sampleValidity(
     const left = Math.min(SAMPLE_MS, end - monotonic());
     await sleep(Math.max(1, left), undefined, { signal: lost.signal }).catch(() => undefined);
     const until = validUntil(claim);
-    // Check the validity too: if this process was frozen, a hold can expire long before its signal aborts.
+    // Extend the recorded hold only if it is still valid. After this process was frozen, a hold may have expired
+    // although its signal has not aborted yet.
     if (until !== undefined) record({ type: 'still', call: call.call, until });
   }
 }
 
 /**
- * Returns the time until which no other process may hold the lock. The clock is read before `validFor`, and the history
- * line is timestamped afterwards, so a pause in between can only shorten the claim.
+ * Returns the time until which no other process may hold the lock.
+ *
+ * The clock is read before `validFor`, and the history line gets its timestamp afterwards. If the process is paused
+ * between these steps, the recorded hold can therefore only be shorter than the real one.
  *
  * @returns undefined if the hold is not valid
  */

@@ -19,14 +19,14 @@ const LOG_TAIL_LINES = 20;
 /** As in Kubernetes, a server that has not shut down within this grace period is killed. */
 const GRACE_MS = 30_000;
 const PROBE_MS = 100;
-/** The exit code of a program that cannot reach the API server. */
+/** The exit code of `leasehold server` if it cannot reach the API server. */
 const UNREACHABLE = 69;
 /** Expected exit codes after SIGTERM: the server shut down cleanly, or had not started serving yet. */
 const ENDED: readonly unknown[] = [0, UNREACHABLE, 128 + constants.signals.SIGTERM];
 const RESTART_MS = 500;
 
 export interface LockServersOptions {
-  /** The name of the service. */
+  /** The name that the lock servers share, as in `leasehold server NAME`. */
   readonly service: string;
   readonly namespace: string;
   readonly directory: string;
@@ -67,7 +67,7 @@ export class LockServers {
   async update(): Promise<void> {
     const old = this.slots.filter(({ isRunning, disturbed }) => isRunning && !disturbed);
     for (const server of old) {
-      // An earlier update that a fault interrupted may have left an extra server.
+      // If all slots are in use, an earlier, interrupted update has left an extra server, so no new one is needed.
       const isOneMore = this.slots.every(({ isRunning }) => isRunning);
       const next = this.slots.find(({ isRunning, disturbed }) => !isRunning && !disturbed);
       if (!isOneMore) await next?.start();
@@ -90,7 +90,7 @@ export class LockServers {
   }
 }
 
-/** A slot for one lock server on a fixed port. The slot may be empty. */
+/** Manages the lock server process on one fixed port. The process may be stopped and started again. */
 export class LockServer {
   readonly name: string;
   readonly port: number;
@@ -99,14 +99,14 @@ export class LockServer {
   readonly crashes: string[] = [];
   readonly #options: LockServersOptions;
   readonly #kubeconfig: string;
-  /** File descriptor of the server's timestamped log, which is kept with the histories. */
+  /** File descriptor of the server's timestamped log, which is stored next to the workers' history files. */
   readonly #log: number;
   #child: ChildProcess | undefined;
   #isEnding = false;
   /** Whether a fault has killed the server, and the supervisor is restarting it. */
   #isKilled = false;
   #gone = Promise.resolve();
-  /** Resolves when the next server process is serving. `start` and `crash` may both wait for it. */
+  /** Resolves when the next server process is serving. `start()` and `crash()` may both wait for this promise. */
   #serving = Promise.withResolvers<undefined>();
   #isClosed = false;
   /** The port of /readyz. */
@@ -149,12 +149,13 @@ export class LockServer {
     const logTail: string[] = [];
     this.#gone = once(child, 'exit').then(async ([code, signal]): Promise<void> => {
       this.#child = undefined;
-      // A server that has just started has no signal handler yet, so the signal kills it.
+      // The test has stopped the server, so this exit is expected. That includes death by signal: a server that has
+      // just started has no SIGTERM handler yet.
       if (this.#isEnding && (signal !== null || ENDED.includes(code))) return;
       // Outside of a Pod, the server exits if the API server is unreachable. Restart it, as Kubernetes would.
       if (code === UNREACHABLE) {
         await sleep(RESTART_MS);
-        // A rolling update may have started a server in this slot in the meantime.
+        // Do not restart if a rolling update has started another server on this port during the sleep.
         return this.#isClosed || this.isRunning ? undefined : this.start();
       }
       const how = String(signal ?? `code ${String(code)}`);
@@ -181,7 +182,10 @@ export class LockServer {
     return Promise.race([this.#serving.promise, this.#gone]);
   }
 
-  /** Whether the server becomes ready, which means that it owns its share of the locks, within the grace period. */
+  /**
+   * Polls `/readyz`, and returns whether the server became ready within `GRACE_MS`. A server is ready once it owns its
+   * share of the partitions.
+   */
   async isReadySoon(): Promise<boolean> {
     const url = `http://127.0.0.1:${String(this.#probes)}/readyz`;
     for (const end = monotonic() + GRACE_MS; this.isRunning && monotonic() < end;) {

@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs';
 import { createInterface } from 'node:readline';
 import type { Entry, Line, WorkerProcess } from './history.ts';
 
-/** A process, and the file of its history. */
+/** A worker process, and the path of the history file that it wrote. */
 export interface RecordedProcess extends WorkerProcess {
   readonly history: string;
 }
@@ -36,7 +36,7 @@ async function* linesOf(processes: readonly RecordedProcess[]): AsyncGenerator<E
   for (const from of processes) {
     const input = createReadStream(from.history);
     for await (const text of createInterface({ input, crlfDelay: Infinity })) {
-      // A kill may have cut the last line short.
+      // Skip an incomplete line: the process may have been killed while writing it.
       if (text.endsWith('}')) yield { from, line: JSON.parse(text) as Line };
     }
   }

@@ -5,8 +5,8 @@ type Unheld = Extract<Line, { readonly type: 'unheld' }>;
 
 const EXPECTED = ['TAKEN', 'TIMEOUT', 'ABORTED'];
 /**
- * Errors that `tryAcquire` reports instead of retrying. A just-started API server denies all requests of ordinary
- * users.
+ * Errors that `tryAcquire()` throws instead of retrying. `FORBIDDEN` is included because an API server that has just
+ * started briefly denies all requests of ordinary users.
  */
 const TRY_ERRORS = ['API_UNREACHABLE', 'FORBIDDEN', 'SERVER_UNREACHABLE'];
 
@@ -21,7 +21,8 @@ export class Outcomes extends Rule {
 }
 
 /**
- * Only `tryAcquire` may fail on an unreachable or busy API server: `acquire` retries. A downgrade may lose the lock.
+ * Whether a call may end with this outcome. Only `tryAcquire()` may fail because the API server is unreachable or busy,
+ * since `acquire()` retries. `downgrade()` may fail only with `LOST`.
  */
 function isExpected({ outcome, detail }: Unheld, how: string): boolean {
   if (how === 'downgrade') return outcome === 'LOST';

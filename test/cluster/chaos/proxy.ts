@@ -71,7 +71,7 @@ export class FaultProxy {
     for (const link of this.#links) link.reset();
   }
 
-  /** Resets all connections and refuses new ones until healed. */
+  /** Resets all connections, and refuses new ones until `heal()` is called. */
   cut(): void {
     this.#refusing = true;
     this.reset();
@@ -95,7 +95,7 @@ export class FaultProxy {
   }
 }
 
-/** One connection. */
+/** One proxied connection: the client socket and the matching upstream socket. */
 class Link {
   readonly #client: Socket;
   readonly #upstream: Socket;
@@ -135,7 +135,10 @@ class Link {
   }
 }
 
-/** Destroys a socket that is shutting down instead of resetting it, because Node.js would never free it. */
+/**
+ * Resets a socket. A socket that is already shutting down is destroyed instead, because Node.js would never free it
+ * after a reset.
+ */
 function reset(socket: Socket): void {
   if (socket.writableEnded) socket.destroy();
   else socket.resetAndDestroy();
@@ -147,7 +150,7 @@ class Direction {
   readonly #queue: { readonly bytes: Buffer | undefined; readonly due: number }[] = [];
   #conditions: Conditions = CLEAR;
   #timer: NodeJS.Timeout | undefined;
-  /** Until when the bandwidth is used up. */
+  /** The time at which all queued bytes will have been sent at the simulated bandwidth. */
   #busyUntil = 0;
 
   constructor(source: Socket, sink: Socket) {

@@ -10,7 +10,7 @@ import {
 } from '../../../harness/util/markdown.ts';
 import type { Mode } from './tally.ts';
 
-/** All figures of a run, in Markdown. */
+/** Renders the results and statistics of a chaos run as Markdown. */
 export function renderPage(result: ChaosResult, command: string, commit: string): string {
   const { figures, locks } = result;
   const isInLeases = locks === 'leases';

@@ -3,7 +3,7 @@ import type { Violation } from './evidence.ts';
 import type { Entry } from './history.ts';
 import type { Wait } from './waits.ts';
 
-/** How a history entry changes the claims and the waiting calls. */
+/** The effect of one history entry: which holds begin or end, and which acquire call starts or completes. */
 export interface Change extends ClaimChange {
   /** The call that the entry starts or completes. */
   readonly wait?: Wait | undefined;
@@ -18,7 +18,11 @@ export abstract class Rule {
 
   abstract see(entry: Entry, change: Change): void;
 
-  /** @param open - the claims that are still open after the last entry */
+  /**
+   * Runs the final checks after the last history entry.
+   *
+   * @param open - the holds that have not ended
+   */
   finish(_open: readonly Claim[]): void {
     // Most rules have nothing left to check at the end.
   }

@@ -11,7 +11,7 @@ import { WorkerClock, type ClockSettings } from './worker-clock.ts';
 export interface WorkerSettings {
   readonly kubeconfig: string;
   readonly namespace: string;
-  /** Such as `w3.2`. */
+  /** The process name. For example, `w3.2` is the second process of worker `w3`. */
   readonly process: string;
   readonly ttl: number;
   readonly seed: number;
@@ -42,7 +42,9 @@ process.on('message', (message: ToWorker) => {
 });
 reportStalls((at, until) => sendToParent({ type: 'stalled', at, until }));
 
-/** Node writes the message before this returns, so a SIGKILL right afterwards does not lose it. */
+/**
+ * Sends a message to the test process. Node writes it synchronously, so a SIGKILL right afterwards does not lose it.
+ */
 export function sendToParent(message: FromWorker): void {
   process.send?.(message);
 }
@@ -85,7 +87,7 @@ export async function outcomeOf<T>(
   }
 }
 
-/** Call this after everything has been closed. */
+/** Closes the history file and lets the process exit. Call this after the client has been closed. */
 export function end(): void {
   record({ type: 'closed' });
   history.close();

@@ -4,7 +4,7 @@ import type { Cluster } from '../../../harness/cluster/server.ts';
 import { monotonic, type Fault } from './history.ts';
 import type { SeededRandom } from '../../../harness/util/seeded-random.ts';
 
-/** Minimum time between two server faults, because a starting server occupies a core for seconds. */
+/** Minimum time between two faults of an API server or etcd. Each restart uses a full CPU core for several seconds. */
 const COOLDOWN_MS = 5_000;
 
 /** Injects faults into an API server or etcd, one fault at a time. */
@@ -20,7 +20,8 @@ export class ServerFaults {
   }
 
   /**
-   * Injects a fault and resolves when the servers are ready again. Returns undefined if it is too early for a fault.
+   * Injects a fault, and resolves when the servers are ready again. Does nothing and returns undefined if another fault
+   * is active or ended less than `COOLDOWN_MS` ago.
    */
   async inject(kind: string, storm: AbortSignal): Promise<Fault | undefined> {
     if (this.#isActive || monotonic() < this.#nextAllowedAt) return undefined;

@@ -5,7 +5,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { LeaseholdError, type LeaseholdErrorCode } from '../../../src/util/errors.ts';
 import type { Held } from '../../../src/index.ts';
 
-/** A program that is dead or frozen for longer than this loses its locks, even if its sidecar is alive. */
+/**
+ * The hold period to request from the sidecar. A worker that does not renew for this long loses its lock, even if its
+ * sidecar is alive.
+ */
 const HOLD = 'hold=3s';
 const DEFAULT_WAIT = '1h';
 const RETRY_MS = 100;
@@ -15,7 +18,7 @@ const RELEASE_MS = 3_000;
 interface SidecarResponse {
   readonly status: number;
   readonly fence: string;
-  /** In seconds. */
+  /** How much longer the hold is valid, in seconds. */
   readonly heldFor: number;
   readonly waited: number;
   readonly code: LeaseholdErrorCode;
@@ -38,7 +41,7 @@ export class SidecarLocks {
   }
 
   /**
-   * @param how - `mode` or `permits`, as in the query
+   * @param how - the query parameter that selects the lock mode, such as `mode=read` or `permits=4`
    * @throws LeaseholdError `TIMEOUT`, `ABORTED`
    */
   async acquire(name: string, how: string, { timeout, signal }: WaitOptions = {}): Promise<Held> {
@@ -66,7 +69,8 @@ export class SidecarLocks {
     const { status, held, error } = await this.#take(name, id, `${how}&wait=0`);
     if (held || status === 423) return held;
     void this.release(name, id);
-    // The sidecar was frozen after the grant, and lost the lock before it could respond.
+    // Status 410 means that the lock was granted but lost before the sidecar responded, which happens if the sidecar
+    // was frozen.
     if (status === 410) return undefined;
     throw error;
   }
@@ -79,7 +83,7 @@ export class SidecarLocks {
     }
   }
 
-  /** Resolves with undefined if there was no response. */
+  /** Sends an HTTP request to the sidecar. Resolves with undefined if there was no response. */
   send(method: string, path: string, signal?: AbortSignal): Promise<SidecarResponse | undefined> {
     return new Promise((resolve) => {
       const options = { port: this.#port, method, path, agent: this.#agent };

@@ -4,7 +4,10 @@ import { HttpServer } from '../../../src/sidecar/http-server.ts';
 import { Sidecar } from '../../../src/sidecar/sidecar.ts';
 import { connectWithRetry, end, finishing, record, settings } from './self.ts';
 
-/** The equivalent of `leasehold sidecar`, but with the worker's simulated clock and with a history. */
+/**
+ * This process works like `leasehold sidecar`, but uses the worker's simulated clock and records its events in a
+ * history file.
+ */
 const leasehold = await connectWithRetry();
 const sidecar = new Sidecar(leasehold);
 const gate = new PodGate({}, 'chaos');

@@ -3,16 +3,21 @@ import { platform } from 'node:os';
 import { monotonic, type Fault } from './history.ts';
 
 const TICK_MS = 100;
-/** A timer that is later than this indicates a stall, not just a busy event loop. */
+/** A timer that fires at least this late indicates a stall of the machine, not just a busy event loop. */
 const LATE_MS = 200;
-/** A second is treated as a stall if the CPU steal time exceeds this fraction. */
+/** A one-second interval counts as a stall if CPU steal time exceeds this fraction of the total CPU time. */
 const MAX_STEAL = 0.25;
 const SECOND_MS = 1_000;
 const STALL = 'machine-stall';
 const SLOW = 'machine-slow';
-/** The target of stalls that affect all processes. Other stalls have one worker as their target. */
+/**
+ * The `target` value of a stall that affects all processes. A stall of a single worker has that worker's name instead.
+ */
 const MACHINE = 'machine';
-/** The shortest TTL is 2 s and must cover three renewals, so a longer stall may make a session expire. */
+/**
+ * A stall of at least this length may make a session expire. The shortest TTL in the test is 2 s, with a renewal about
+ * every 670 ms.
+ */
 const HARMFUL_MS = 500;
 
 /** The CPU time of a virtual machine since boot, in any unit. */
@@ -22,8 +27,9 @@ export interface ProcessorTime {
 }
 
 /**
- * Detects when the machine itself pauses or is starved of CPU. That delays this class's timer, and also everything that
- * the checker measures. Other components report the stalls they detect with `add`.
+ * Detects stalls, in which the machine is paused or starved of CPU, by checking whether a periodic timer fires late.
+ * Stalls are recorded because they also delay everything that the checker measures. Other components report stalls with
+ * `add()`.
  */
 export class StallWatch {
   readonly stalls: Fault[] = [];
@@ -83,7 +89,7 @@ export function reportStalls(report: (at: number, until: number) => void): void 
 
 function processorTime(): ProcessorTime | undefined {
   if (platform() !== 'linux') return undefined;
-  // user, nice, system, idle, iowait, irq, softirq, steal
+  // The first eight columns of /proc/stat are: user, nice, system, idle, iowait, irq, softirq, steal.
   const times = readFileSync('/proc/stat', 'utf8')
     .split('\n', 1)[0]
     ?.split(/\s+/)
@@ -96,12 +102,15 @@ export function isStall({ kind }: Fault): boolean {
   return kind === STALL || kind === SLOW;
 }
 
-/** Whether the stall was long enough for sessions to expire, so that it interrupts a calm period. */
+/** Whether this is a stall that was long enough for sessions to expire. Such a stall ends a fault-free period. */
 export function isHarmful(fault: Fault): boolean {
   return fault.kind === STALL && fault.until - fault.at >= HARMFUL_MS;
 }
 
-/** The total stall time within an interval. A stall of one process counts too, because others may wait for it. */
+/**
+ * Returns the total stall time within an interval. A stall of a single process counts too, because other processes may
+ * be waiting for its locks.
+ */
 export function stalledWithin(faults: readonly Fault[], from: number, to: number): number {
   return timeOf(faults.filter(isStall), from, to);
 }

@@ -13,7 +13,7 @@ export interface ModeCounts {
   beside?: number;
 }
 
-/** A lock of lock servers that a process lost while it held it. */
+/** Records that a process lost a lock that it held on a lock server. */
 export interface Loss {
   readonly worker: string;
   readonly at: number;
@@ -30,15 +30,18 @@ export class Tally {
     permit: shared(),
     term: alone(),
   };
-  /** The outcomes of calls that did not acquire the lock. */
+  /** Number of calls that did not acquire the lock, by outcome, such as `TIMEOUT`. */
   readonly outcomes: Record<string, number> = {};
   readonly losses: Loss[] = [];
-  /** Number of holds that followed a conflicting hold of another process. */
+  /** Number of handovers: a process got a lock that another process had last held in a conflicting mode. */
   handoffs = 0;
   /** Number of sessions that ended because they were idle. */
   rests = 0;
   longestWait = 0;
-  /** Sessions that were lost, and processes that are closing. */
+  /**
+   * The names of lost sessions and of closing processes. Their `session-ended` events are not counted as ends of idle
+   * sessions.
+   */
   readonly #ending = new Set<unknown>();
   readonly #holders = new Map<string, Claim>();
   readonly #open = new DefaultMap<string, Set<Claim>>(() => new Set());

@@ -1,6 +1,6 @@
 import { workerOf, type Entry, type Line, type WorkerProcess } from './history.ts';
 
-/** A call that is still waiting. */
+/** A call that is waiting to acquire a lock. */
 export type Wait = Extract<Line, { type: 'wait' }> & { readonly from: WorkerProcess };
 
 /** Tracks the waiting calls while the history entries are read in time order. */
@@ -8,7 +8,12 @@ export class Waits {
   readonly #open = new Set<Wait>();
   readonly #latest = new Map<string, WorkerProcess>();
 
-  /** @returns the call that this entry starts or completes; see {@link Waits.end} */
+  /**
+   * Processes one history entry.
+   *
+   * @returns the acquire call that the entry starts or completes. A completed call stays tracked until
+   *   {@link Waits.end}.
+   */
   see({ from, line }: Entry): Wait | undefined {
     const worker = workerOf(from.process);
     const before = this.#latest.get(worker);
@@ -26,7 +31,9 @@ export class Waits {
     return [...this.#open].find((wait) => wait.from === from && wait.call === line.call);
   }
 
-  /** Removes a completed call. Call this after all rules have seen the entry. */
+  /**
+   * Stops tracking a completed call. Call this only after all rules have processed the history entry that completed it.
+   */
   end(wait: Wait): void {
     this.#open.delete(wait);
   }
@@ -35,7 +42,7 @@ export class Waits {
   longest(lock: string, now: number): number {
     let earliest = now;
     for (const { from, lock: wanted, how, at } of this.#open) {
-      // A downgrading caller already holds the lock.
+      // Skip downgrades: their callers already hold the lock, so they are not waiters.
       if (wanted !== lock || how === 'downgrade') continue;
       if (from.killed === undefined || from.killed.at > now) earliest = Math.min(earliest, at);
     }

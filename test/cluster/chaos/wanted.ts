@@ -7,8 +7,8 @@ export type Wanted =
 export const READ_WRITE_LOCK = 'catalogue';
 
 /**
- * The locks with their weights: one highly contended lock, several less contended ones (one with a name that is not a
- * valid Lease name), a read-write lock and a semaphore.
+ * The locks that workers request, each with its relative probability. There is one highly contended lock, several less
+ * contended ones, a read-write lock and a semaphore. One lock name is deliberately not a valid Lease name.
  */
 export const WANTED: readonly (readonly [Wanted, number])[] = [
   [{ kind: 'lock', name: 'hot' }, 6],

@@ -11,8 +11,9 @@ export interface ClockSettings {
 
 /**
  * Simulates the clocks of another machine in this process: all clocks that the library reads run at a different rate,
- * and the wall clock has an offset. `process.hrtime` stays accurate, for the history. (libfaketime can simulate only
- * the rate or the offset, and leaves no accurate clock.)
+ * and the wall clock has an offset. `process.hrtime` stays accurate, because the history's timestamps use it.
+ *
+ * libfaketime is not used, because it cannot combine a rate with an offset, and leaves no accurate clock.
  */
 export class WorkerClock {
   readonly #rate: number;

@@ -11,7 +11,8 @@ type Locks = Pick<Leasehold, 'lock' | 'readWriteLock' | 'semaphore'>;
 
 const MAX_HOLD_MS = 3_000;
 /**
- * Workers sleep this many times longer with lock servers, which are so fast that the API server would get no CPU time.
+ * With lock servers, workers sleep this many times longer between calls. Lock servers respond so fast that the workers
+ * would otherwise starve the API server of CPU.
  */
 const LOCK_SERVER_SLEEP_FACTOR = 8;
 /** Maximum time for which a worker holds its private, uncontended lock. */
@@ -37,7 +38,7 @@ const callers = lockServers ? 3 : 4;
 const firstBreak = random.between(0, BREAK_EVERY_MS);
 const sidecar = port === undefined ? undefined : new SidecarLocks(port);
 
-/** Competes for locks and in an election until the test stops this worker, and records every claim. */
+/** Competes for locks and in an election until the test stops this worker, and records every hold in the history. */
 async function run(): Promise<void> {
   if (lockServers) divert(lockServers.routes);
   record({ type: 'begin', pid: process.pid, ttl: ttl * 1_000 });
@@ -81,12 +82,18 @@ async function contend(locks: Locks): Promise<void> {
   }
 }
 
-/** All callers pause together periodically, so that they resume at about the time their idle session ends. */
+/**
+ * Returns the milliseconds left in the current break, or a negative number between breaks. All callers in this process
+ * take a periodic break together, so that they resume at about the time the idle session is being ended.
+ */
 function leftOfBreak(): number {
   return BREAK_MS - ((performance.now() + firstBreak) % BREAK_EVERY_MS);
 }
 
-/** The sidecar API grants only one permit per request. */
+/**
+ * Returns an object that acquires the lock through the sidecar. For a semaphore it requests one permit, because the
+ * sidecar API grants only one per request.
+ */
 function ofSidecar(locks: SidecarLocks, wanted: Wanted): Grantor {
   const { kind, name } = wanted;
   let [how, beside]: [string, Sharing?] = ['mode=write'];
@@ -126,7 +133,7 @@ function readerOf({ read }: ReadWriteLock): Grantor {
   };
 }
 
-/** Makes one call and, if the lock is granted, holds and releases it. */
+/** Tries once to acquire the lock. If the lock is granted, holds it for a random time and releases it. */
 async function use(grantor: Grantor, toDowngrade?: ReadWriteLock): Promise<void> {
   const { name: lock, beside } = grantor;
   const { how, grant } = wayTo(grantor);
@@ -136,7 +143,8 @@ async function use(grantor: Grantor, toDowngrade?: ReadWriteLock): Promise<void>
   await keep(call, held, durationOf(beside !== undefined));
   const isDowngraded = toDowngrade !== undefined && random.chance(DOWNGRADES);
   if (isDowngraded) {
-    // The exclusive claim ends when `downgrade` is called. The resulting hold may overlap other readers.
+    // Record the `downgrade()` call as the end of the exclusive hold, because from then on other readers may get the
+    // lock.
     const downgrading = (): Promise<void> => downgrade(toDowngrade, held);
     await release(call, downgrading);
   } else await release(call, () => held.release());

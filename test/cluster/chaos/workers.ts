@@ -29,10 +29,10 @@ export interface WorkerTraits {
   readonly name: string;
   /** The session TTL, in seconds. */
   readonly ttl: number;
-  /** Whether it runs under `leasehold run`. */
+  /** Whether the worker runs under the supervisor, `leasehold run`. */
   readonly supervised: boolean;
   readonly clock: ClockSettings;
-  /** The ports of the API servers to which it connects. */
+  /** The ports of the API servers to which the worker connects. */
   readonly servers: readonly number[];
   /** For a worker, the port of its sidecar. For a sidecar, the port to listen on. */
   readonly sidecar?: number | undefined;
@@ -41,7 +41,7 @@ export interface WorkerTraits {
 interface Start {
   readonly history: string;
   readonly child: Child<FromWorker, ToWorker>;
-  /** The number of long holds that the process currently has. */
+  /** The number of the process's current holds that last at least `LONG_HOLD_MS`. */
   holds: number;
   killed?: Killed;
 }
@@ -50,7 +50,7 @@ const CLI = join(import.meta.dirname, '../../../src/cli/main.ts');
 const WORKER = join(import.meta.dirname, 'worker.ts');
 const SIDECAR = join(import.meta.dirname, 'sidecar.ts');
 
-/** A worker or a sidecar with its own fault proxies. It has one process at a time, and is restarted after a kill. */
+/** Manages the process of one worker or sidecar, and its fault proxies. A killed process is replaced by a new one. */
 export class WorkerSlot {
   readonly traits: WorkerTraits;
   readonly proxy: FaultProxy;
@@ -93,7 +93,8 @@ export class WorkerSlot {
   }
 
   /**
-   * The name used as a fault's target. A sidecar uses its worker's name, because its faults affect that worker's locks.
+   * The name under which faults are recorded. A sidecar uses the name of its worker, because a fault in the sidecar
+   * affects that worker's locks.
    */
   get name(): string {
     return this.#program?.name ?? this.traits.name;
@@ -149,7 +150,7 @@ export class WorkerSlot {
     return this.#child?.running ?? false;
   }
 
-  /** Whether the worker currently has a hold that lasts long enough for a fault to hit it. */
+  /** Whether the worker currently holds a lock that it will keep for long enough to inject a fault during the hold. */
   get holds(): boolean {
     if (this.#program) return this.running && this.#program.holds;
     return this.running && (this.#starts.at(-1)?.holds ?? 0) > 0;
@@ -172,7 +173,7 @@ export class WorkerSlot {
     await start.child.died;
   }
 
-  /** Returns false if there was no process to freeze. */
+  /** Suspends the process with SIGSTOP. Returns false if no process is running. */
   async freeze(): Promise<boolean> {
     await this.started();
     return this.#child?.freeze() ?? false;

@@ -79,7 +79,7 @@ export function testAlerts<Scene extends { readonly world: MonitoredWorld }>(
   });
 
   describe.each(Object.entries(cases))('%s', (name, { fault, within, harmless, ...expected }) => {
-    test('fires on its fault, even if that is the first event after startup', async () => {
+    test('fires when its condition occurs, even if that is the first event after startup', async () => {
       const scene = await start();
       const { world } = scene;
       const began = world.now;
@@ -113,8 +113,8 @@ export function testAlerts<Scene extends { readonly world: MonitoredWorld }>(
 }
 
 /**
- * Checks that each query of a dashboard, including those of its variables, returns series with the labels that its
- * legend uses.
+ * Checks that each query of a Grafana dashboard returns a series with the labels that the query's legend uses. The
+ * queries of dashboard variables are checked too.
  */
 export async function expectSeries(
   file: string,

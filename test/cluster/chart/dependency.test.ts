@@ -26,7 +26,7 @@ dependencies:
   );
 });
 
-test('another chart can have this one as an optional dependency', async () => {
+test('another chart can use the leasehold chart as an optional dependency', async () => {
   expect(await namesOf()).toContain('shop-leasehold-operator');
   expect(await namesOf('--set', 'leasehold.enabled=false')).toEqual([]);
 });

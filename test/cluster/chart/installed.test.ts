@@ -15,7 +15,7 @@ import {
 } from '../../../harness/helm/manifests.ts';
 
 const RELEASE = 'app.kubernetes.io/instance=leasehold';
-/** A lock server in the guarded namespace. */
+/** Helm flags that add the lock server `orders` in the namespace `billing`, where the guard is enforced. */
 const ORDERS = ['--set', 'lockServers[0].name=orders,lockServers[0].namespace=billing'];
 /** Long enough that no lock in these tests is freed by an expired TTL. */
 const TTL = '600s';
@@ -120,7 +120,7 @@ describe('a release', () => {
     expect(elsewhere.code).toBe(77);
   });
 
-  test('assigns requests for a single Lease, such as renewals, to its own FlowSchema', async () => {
+  test('has a FlowSchema that matches requests for a single Lease, such as renewals, but not list requests', async () => {
     const token = await site.cluster.podToken('billing', 'worker', 'worker-0');
     const classify = async (path: string): Promise<unknown> => {
       const { headers } = await site.cluster.request('GET', path, undefined, { token });
@@ -149,15 +149,15 @@ describe('a release', () => {
       ),
     );
     process.kill(dying.pid, 'SIGSTOP');
-    // Timestamps have a resolution of one second, so a termination in the second of the session's creation would be
-    // ambiguous.
+    // Wait for the next second. Timestamps have whole seconds, so the operator could not tell whether a termination in
+    // the same second came after the session was created.
     const { creationTimestamp } = (await lease('billing', 'accounts')).metadata;
     const began = Date.parse(creationTimestamp ?? '');
     await eventually('the next second', () => Date.now() >= began + 1_000);
     await reportEnd(site.cluster, 'billing', 'dying');
     await waiting.printed(/mine/);
     expect(await waiting.finished).toMatchObject({ code: 0 });
-    // The metric is incremented at the end of the revocation, after the lock was freed.
+    // Wait for the `revoked` log line: the operator increments the metric only after it has freed the lock.
     await operator.printed(/"event":"revoked"/);
     expect(await metrics()).toContain('leasehold_reclaims_total{proof="container-terminated"} 1');
     await dying.end('SIGKILL');
@@ -238,7 +238,7 @@ describe('a release', () => {
     expect(await holder.finished).toMatchObject({ code: 0 });
   });
 
-  test('never had an operator request rejected with 401 or 403', async () => {
+  test('grants every permission that the operator uses: no operator request got 401 or 403', async () => {
     expect(await metrics()).not.toMatch(/leasehold_api_requests_total\{[^}]*code="40[13]"/);
   });
 
@@ -266,7 +266,7 @@ describe('a release', () => {
     await expect(site.helm(...second)).rejects.toThrow('so set guard.enabled=false here');
   });
 
-  test('leaves only the roles and bindings of applications after an uninstall', async () => {
+  test('leaves only the user-facing ClusterRoles and the application RoleBindings after an uninstall', async () => {
     expect((await site.list(RELEASE)).length).toBeGreaterThan(20);
     // Uninstall while an operator replica is still running.
     await site.helm('uninstall', 'leasehold', '-n', 'leasehold');
@@ -316,7 +316,7 @@ describe('releases of the same name in several namespaces', () => {
     expect(await site.list(RELEASE)).toEqual(KEPT);
   });
 
-  test('print a working fix if a role binding that they must change belongs to another release', async () => {
+  test('fail if a RoleBinding to change belongs to another release, and print a kubectl command that fixes this', async () => {
     const other = BILLING.replace('cron', 'other');
     const install = ['install', 'leasehold', chart, '-n', 'locks', '--set', other];
     const refusal = await site.helm(...install).catch(String);
@@ -332,7 +332,7 @@ describe('releases of the same name in several namespaces', () => {
 
   test('leave nothing behind with rbac.keep=false', async () => {
     const release = ['leasehold', chart, '-n', 'leasehold', '--set', BILLING];
-    // Reinstalling the owning release adopts the objects that were kept.
+    // Install the release that owns the RBAC objects left by earlier tests, so that Helm adopts them again.
     await site.helm('install', ...release);
     await site.helm('upgrade', ...release, '--set', 'rbac.keep=false');
     await site.helm('uninstall', 'leasehold', '-n', 'leasehold');
@@ -363,7 +363,8 @@ test('a namespace in which the chart creates nothing need not exist at install t
 
 test('a namespace admin can install the operator for that namespace', async () => {
   await site.cluster.createNamespace('own');
-  // Bind the components of the ClusterRole `admin`, because the aggregation controller does not run here.
+  // Bind the ClusterRoles that `admin` aggregates. `admin` itself is empty here, because the test cluster has no
+  // aggregation controller.
   for (const part of ['admin', 'edit', 'view']) {
     await bind('owner', 'own', `system:aggregate-to-${part}`);
   }

@@ -15,8 +15,9 @@ const FOREIGN_KINDS = ['ServiceMonitor', 'PodMonitor', 'PrometheusRule'];
 const FOREIGN_GROUP = 'monitoring.coreos.com';
 
 /**
- * A dedicated API server, because the chart installs cluster-scoped objects. It has no controllers and no kubelet, so
- * installed objects stay as they were written. The tests run the Pods' programs themselves, with the Pods' tokens.
+ * A test cluster for installing the chart. It has its own API server, because the chart installs cluster-scoped
+ * objects. It has no controllers and no kubelet, so no Pod ever starts. Instead, the tests run each Pod's command as a
+ * local process with that Pod's token.
  */
 export class ChartCluster implements AsyncDisposable {
   readonly cluster: Cluster;

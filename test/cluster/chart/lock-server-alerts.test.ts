@@ -23,7 +23,7 @@ async function requestAgain({ world: { cluster } }: Scene, times: number): Promi
   for (let time = 0; time < times; time += 1) lock.acquire().catch(() => undefined);
 }
 
-/** Disconnects an application that holds a lock for the given number of seconds. */
+/** Lets an application acquire a lock, and then cuts its network for the given number of seconds. */
 async function disconnectHolder(scene: Scene, seconds: number): Promise<void> {
   const { cluster } = scene.world;
   const app = cluster.process('cut');
@@ -66,8 +66,8 @@ testAlerts('operator.enabled=false,lockServers[0].name=orders', 'shop', start, {
     summary: 'of 16 parts of lock server orders in shop have no owner',
   },
   LeaseholdServerRecovering: {
-    // This server's long TTL makes recovery take minutes. It fails together with a client that holds locks in all
-    // partitions.
+    // Crash a server together with a client that holds locks in all partitions. The new owners grant nothing until that
+    // client has timed out, which takes minutes because of the crashed server's long TTL.
     fault: async ({ world }) => {
       const slow = world.server('server-c', '120s');
       await world.advance(2);

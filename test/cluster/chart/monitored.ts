@@ -17,7 +17,7 @@ export interface Replica {
   readonly host: VirtualHost;
   readonly requests: DirectRequests;
   readonly metrics: Metrics;
-  /** Resigns and exits. */
+  /** Makes the replica give up its leadership and exit. */
   readonly stop: () => void;
   /** Returns the HTTP status with which to reject a request, or undefined to let it through. */
   refuse?: (verb: string) => number | undefined;
@@ -61,7 +61,8 @@ export class MonitoredWorld extends OperatorWorld {
     const operator = new Manager({
       requests,
       clock: host,
-      // Always use the maximum backoff, the worst case for alerts that depend on the next retry.
+      // Make the retry jitter always choose the longest backoff. That is the worst case for alerts that fire or clear
+      // only after a retry.
       random: () => 0.999,
       report: (report) => metrics.report(report),
       namespaces: undefined,
@@ -102,7 +103,9 @@ export class MonitoredWorld extends OperatorWorld {
   }
 }
 
-/** Counts requests as the operator does, and injects the rejections that the test has configured. */
+/**
+ * Wraps the replica's API client so that it counts requests in the metrics, and rejects those that `refuse` selects.
+ */
 function count(replica: Pick<Replica, 'requests' | 'metrics' | 'refuse'>): void {
   const { requests, metrics } = replica;
   const send = requests.request.bind(requests);

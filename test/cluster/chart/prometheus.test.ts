@@ -6,12 +6,12 @@ import { allFirings, expectSeries, firings, testAlerts } from './alerts.ts';
 import { MonitoredWorld, type Replica } from './monitored.ts';
 
 const MINUTE_MS = 60_000;
-/** Time for the first scrapes of an operator that has just started. */
+/** How long a test waits after starting the operator, so that Prometheus has scraped it a few times. */
 const START_MS = 90_000;
-/** The longest time between two sweeps of the operator. */
+/** The longest interval between two sweeps, the operator's periodic checks for dead sessions. */
 const SWEEP_MS = 330_000;
 
-/** A cluster whose operator has just started. */
+/** The state of one test: a simulated cluster with two operator replicas that have just started. */
 interface Scene {
   readonly world: MonitoredWorld;
   readonly leader: Replica;
@@ -29,7 +29,7 @@ async function start(): Promise<Scene> {
 
 type Action = (scene: Scene) => unknown;
 
-/** A condition that begins, lasts for `minutes`, and then ends. */
+/** Returns an action that calls `begin`, advances the virtual time by `minutes`, and then calls `end`. */
 function briefly(minutes: number, begin: Action, end: Action): (scene: Scene) => Promise<void> {
   return async (scene) => {
     await begin(scene);
@@ -164,7 +164,7 @@ testAlerts('operator.enabled=true', 'leasehold', start, {
     summary: '100% of the requests of the leasehold operator fail',
   },
   LeaseholdOperatorFailing: {
-    // The next sweep begins within five and a half minutes.
+    // Reject list requests. The operator notices this at its next periodic sweep, which starts within 5.5 minutes.
     fault: refusing('list', 500),
     within: 24,
     harmless: briefly(12, refusing('list', 500), refusing('list')),
@@ -244,8 +244,8 @@ testAlerts('operator.enabled=true', 'leasehold', start, {
       for (const pod of await holders(scene, 1)) scene.world.crash(pod);
     },
     within: 27,
-    // The process has no Pod. At the first sweep it has been silent for less than two TTLs, so the third sweep revokes
-    // it.
+    // A process without a Pod crashes shortly before a periodic sweep, which is the slowest harmless case. At that
+    // sweep, its last renewal is less than two TTLs old, so the operator revokes its session only at the third sweep.
     harmless: async (scene) => {
       const { world } = scene;
       const alone = world.process('alone', '');
@@ -257,7 +257,8 @@ testAlerts('operator.enabled=true', 'leasehold', start, {
     summary: 'Processes that do not renew their sessions, though their Pods are still there: 1',
   },
   LeaseholdHoldersDie: {
-    // In between, the leader restarts in its Pod, which resets its counters, and the other replica takes over.
+    // Kill 21 holders in two batches. Between the batches, the leading operator restarts and the other replica takes
+    // over, so the alert must cope with a counter reset.
     fault: async (scene) => {
       await killed(scene, 11);
       await scene.world.advance(1);

@@ -28,7 +28,7 @@ export interface Firing {
 }
 
 interface Evaluation {
-  /** A rule file. */
+  /** The content of a Prometheus rule file. */
   readonly rules: object;
   readonly queries: readonly string[];
   /** In chronological order. */
@@ -42,7 +42,10 @@ interface Evaluated {
   readonly queries: readonly (readonly Readonly<Record<string, string>>[])[];
 }
 
-/** Returns the path of the cached evaluator. Builds it with Go if its sources have changed. */
+/**
+ * Returns the path of the Go program that evaluates rules with the Prometheus engine. The program is cached, and
+ * rebuilt if its sources have changed.
+ */
 export async function findPrometheus(): Promise<string> {
   const hash = createHash('sha256');
   for (const file of ['main.go', 'go.mod', 'go.sum'])

@@ -16,7 +16,7 @@ import {
 useTools();
 
 describe('the rendered chart', () => {
-  // The output for the default values is checked in as `deploy`.
+  // The default values are not tested here: their rendered output is checked in under `deploy/`.
   test.each(['everything', 'free', 'lock-servers'])(
     'puts the values of %s.yaml into the expected fields',
     async (name) => {
@@ -77,7 +77,7 @@ describe('the rendered chart', () => {
     expect(names).toContain('blue-leasehold-operator');
   });
 
-  test('shares only the retained ClusterRoles between releases of the same name in two namespaces', async () => {
+  test('has no object in common between same-named releases in two namespaces, except the ClusterRoles that survive an uninstall', async () => {
     const values = ['--set', 'flowControl.enabled=true,metrics.serviceMonitor.enabled=true'];
     const more = ['--set', 'metrics.serviceMonitor.namespace=monitoring'];
     const [one = [], two = []] = await Promise.all(
@@ -131,7 +131,7 @@ describe('the rendered chart', () => {
     expect(names.filter((name) => !/-server|PrometheusRule|users$/.test(name))).toEqual([]);
   });
 
-  test('has only a Pod as hook, which is retained so that `helm test --logs` works', async () => {
+  test('has the test Pod as its only Helm hook, and keeps that Pod so that `helm test --logs` works', async () => {
     const hooks = (await render()).filter(
       ({ metadata }) => metadata.annotations?.['helm.sh/hook'] !== undefined,
     );

@@ -8,8 +8,8 @@ import { render } from '../../../harness/helm/helm.ts';
 import { find } from '../../../harness/helm/manifests.ts';
 
 /**
- * Permissions that the operator can run without. Without them, a guard rejects its takeovers and repeated Events are
- * not aggregated.
+ * Permissions that the operator does not check at startup, because it can run without them. Without `settle`, the guard
+ * rejects the operator's releases of other processes' locks. Without `patch`, repeated Events are not aggregated.
  */
 const OPTIONAL = ['coordination.k8s.io leases settle', ' events patch'];
 

@@ -2,17 +2,20 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { chart, root } from '../../../harness/helm/helm.ts';
 
-/** The key that generated values use for labels and annotations. */
+/** The key used when a test generates an entry for a free-form map, such as labels or annotations. */
 export const NOTE = 'example.com/note';
 
-/** A part of the schema of the chart's values. */
+/** One node of the JSON Schema in `values.schema.json`. */
 export interface Schema {
   readonly $ref?: string;
   readonly type?: string | readonly string[];
   readonly enum?: readonly unknown[];
   readonly pattern?: string;
   readonly allOf?: readonly Schema[];
-  /** The actual schema, if `then` only rejects the value with a helpful message. */
+  /**
+   * The schema of valid values in an `if`/`then`/`else`. The chart uses `then` only to reject a value with a helpful
+   * message.
+   */
   readonly else?: Schema;
   readonly definitions?: Readonly<Record<string, Schema>>;
   /** `false` marks a forbidden property. */
@@ -25,7 +28,7 @@ export interface Schema {
 
 /** A scalar value in the schema. */
 export interface Leaf {
-  /** `text`, or the type that the schema names. */
+  /** The JSON Schema type of the value, or `text` if the schema names none. */
   readonly type: string;
   readonly pattern: RegExp;
   readonly isRequired: boolean;

@@ -45,7 +45,10 @@ interface Manifest {
   };
 }
 
-/** A container that the Pod Security Standard `restricted` and a memory quota accept. */
+/**
+ * Returns a container spec that satisfies the Pod Security Standard `restricted` and has the memory limit that a quota
+ * requires.
+ */
 function container(name: string): object {
   return {
     name,
@@ -69,7 +72,7 @@ function manifest(kind: Kind, name: string, spec: object, labels = {}): object {
   };
 }
 
-/** A workload with the init container `migrate`, and with this value of the label. */
+/** Returns a workload with an init container `migrate`. `label` is the value of its `leasehold.dev/sidecar` label. */
 function workload(kind: Kind, name: string, label?: string): object {
   const labels = { app: name };
   const isJob = API_VERSIONS[kind] === 'batch/v1';
@@ -113,7 +116,8 @@ beforeAll(async () => {
   await kubectl(['label', 'namespace', namespace, 'pod-security.kubernetes.io/enforce=restricted']);
   await kubectl(['create', 'serviceaccount', 'default']);
   await kubectl(['create', 'quota', 'memory', '--hard=limits.memory=1Gi']);
-  // No controller runs here, and a quota without a status is not enforced.
+  // Write the quota's status by hand. A quota without a status is not enforced, and the test cluster has no controller
+  // to set it.
   const status = { hard: { 'limits.memory': '1Gi' }, used: { 'limits.memory': '0' } };
   const patch = ['--subresource=status', '--type=merge', '--patch', JSON.stringify({ status })];
   await kubectl(['patch', 'quota', 'memory', ...patch]);
@@ -149,7 +153,10 @@ function buildWith(component: string, workloads: readonly object[]): Promise<Man
   });
 }
 
-/** The API server rejects unknown fields. Only for Pods does it enforce the quota and Pod Security. */
+/**
+ * Expects that the API server accepts the manifests in a dry run. Each Pod template is also submitted as a Pod, because
+ * quotas and Pod Security are enforced only for Pods.
+ */
 async function expectAccepted(manifests: readonly Manifest[]): Promise<void> {
   const pods = manifests.flatMap((one) => {
     const { spec } = templateOf(one) ?? {};
@@ -169,13 +176,13 @@ describe.each([
   const everywhere = (names: string): object =>
     Object.fromEntries(KINDS.map((kind) => [kind.toLowerCase(), names]));
 
-  test('adds a sidecar to every kind, which a restricted namespace with a quota accepts', async () => {
+  test('adds a sidecar to every workload kind, and the Pods pass Pod Security "restricted" and a memory quota', async () => {
     const built = await buildWith(component, workloads);
     expect(initContainersIn(built)).toEqual(everywhere('leasehold,migrate'));
     await expectAccepted(built);
   });
 
-  test('does not change custom resources of the same kinds', async () => {
+  test('does not change custom resources whose kind has the name of a built-in workload kind', async () => {
     const custom = KINDS.map((kind) => ({
       ...workload(kind, kind.toLowerCase(), 'true'),
       apiVersion: 'apps.kruise.io/v1beta1',
@@ -183,7 +190,7 @@ describe.each([
     expect(await buildWith(component, custom)).toEqual(expect.arrayContaining(custom));
   });
 
-  test('starts the sidecar before an init container that an overlay patches, with `first`', async () => {
+  test('keeps the sidecar as the first init container after an overlay patches another one, if the `first` transformer is used', async () => {
     const template = { spec: { initContainers: [{ name: 'migrate', image: 'patched' }] } };
     const built = await build({
       'base/kustomization.yaml': { resources: ['workloads.yaml'], components: [`../${component}`] },
@@ -221,7 +228,7 @@ test.for([
   });
 });
 
-test('two applications with opt-in can be built together', async () => {
+test('two applications that each use the opt-in component can be built in one Kustomization', async () => {
   const application = (name: string): Record<string, object> => ({
     [`${name}/kustomization.yaml`]: { resources: ['app.yaml'], components: [`../${OPT_IN}`] },
     [`${name}/app.yaml`]: workload('Deployment', name, 'true'),
@@ -238,7 +245,7 @@ test('two applications with opt-in can be built together', async () => {
   await expectAccepted(built);
 });
 
-test('opt-in sets no runAsUser, and lets the sidecar detect hostNetwork', async () => {
+test('the opt-in component sets no runAsUser, and passes the Pod and host IPs so that the sidecar can detect hostNetwork', async () => {
   const sidecar = sidecarIn(await buildWith(OPT_IN, [workload('Job', 'invoices', 'true')]));
   expect(sidecar?.securityContext).not.toHaveProperty('runAsUser');
   expect(sidecar?.env?.map(({ name }) => name)).toEqual(
@@ -246,7 +253,7 @@ test('opt-in sets no runAsUser, and lets the sidecar detect hostNetwork', async 
   );
 });
 
-test('deploy/sidecar includes its Role, and supports root Pods and URLs without the Pod UID', async () => {
+test('deploy/sidecar includes its RBAC objects, sets a non-root runAsUser, and does not pass the host IP', async () => {
   const built = await buildWith(ALL, [workload('DaemonSet', 'invoices')]);
   expect(built.map(({ kind }) => kind)).toEqual(['Role', 'RoleBinding', 'DaemonSet']);
   const sidecar = sidecarIn(built);

@@ -5,8 +5,8 @@ import { chart, runHelm } from '../../../harness/helm/helm.ts';
 import { valuesBySchema } from './schema.ts';
 
 /**
- * Placeholder names that occur nowhere else in the chart. One begins with a digit, as some tested names do, and one
- * with a letter.
+ * Harmless names for a reference rendering of the chart. They occur nowhere else in the output, so the test can replace
+ * them with the name under test. `digit` stands in for names that begin with a digit, and `letter` for all others.
  */
 const PLAIN = { digit: '7zq7', letter: 'zq7z' };
 
@@ -18,7 +18,10 @@ function rendered(name: string, values: unknown): Promise<string> {
   return runHelm(['template', name, chart, '-n', name, ...options], {}, JSON.stringify(values));
 }
 
-/** Values that enable everything and set every string: to `name` if the field has a pattern, otherwise to `other`. */
+/**
+ * Returns chart values in which every boolean is true and every string is set. Strings that the schema restricts by a
+ * pattern get `name`, and all others get `other`.
+ */
 function withTexts(name: string, other: string): Promise<unknown> {
   return valuesBySchema(({ type, pattern }) => {
     if (type === 'boolean') return true;
@@ -39,7 +42,7 @@ describe.each([
   ['2024-01-31', '"'],
   ['true', "'"],
 ])('the name %s and the string %s, which YAML could misread,', (name, other) => {
-  test('are parsed as the same strings everywhere in the rendered chart', async () => {
+  test('are still parsed as those strings everywhere in the rendered chart', async () => {
     const plain = /^\d/.test(name) ? PLAIN.digit : PLAIN.letter;
     const text = await rendered(name, await withTexts(name, other));
     const expected = await rendered(plain, await withTexts(plain, 'anytext'));

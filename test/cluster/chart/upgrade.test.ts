@@ -30,7 +30,7 @@ test.each(['ecec1ab3', '22013ae2'])(
     const application = `rbac.applications[0].namespace=${billing},rbac.applications[0].serviceAccounts={worker}`;
     const install = ['install', release, await chartOf(commit), '-n', home, '--set', application];
     await site.helm(...install);
-    // Bind the role by hand, as the documentation of that version instructs.
+    // Create the RoleBinding by hand, as the documentation of the old chart told users to do.
     const bind = ['create', 'rolebinding', 'cron', `--clusterrole=${release}-application`];
     await site.kubectl(...bind, `--serviceaccount=${billing}:cron`, '-n', billing);
 

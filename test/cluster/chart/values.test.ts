@@ -23,7 +23,7 @@ test('the example values in docs/install.md create a RoleBinding for each of the
 
 describe('a value of an unexpected type', () => {
   test.each([4444412, true])(
-    'such as %s for a string is rejected with a hint to quote it',
+    'such as %s instead of a string is rejected with a hint to quote it',
     async (wrong) => {
       let count = 0;
       const values = await valuesBySchema(({ type }) => {

@@ -4,8 +4,8 @@ import type { RecordingClient } from './recording-client.ts';
 export interface Case {
   readonly name: string;
   /**
-   * The expected status of each recorded step, such as `201 404`, so that a case cannot pass by failing early on both
-   * servers.
+   * The expected HTTP status of each request, such as `201 404`. Without this check, a case that fails in the same way
+   * on both servers would pass.
    */
   readonly statuses: string;
   readonly run: (api: RecordingClient) => Promise<unknown>;
@@ -16,7 +16,7 @@ export function conform(name: string, statuses: string, run: Case['run']): Case 
 }
 
 /**
- * Creates cases that differ only in their input.
+ * Creates one case for each input, all with the same sequence of requests.
  *
  * @param inputs - indexed by the expected statuses, such as `201 404`, and then by the name of the case
  */

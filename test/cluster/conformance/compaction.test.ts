@@ -14,8 +14,8 @@ let real: Server;
 let embedded: Server;
 
 /**
- * kube-apiserver serves watches from a cache of the changes since its start, so it must be restarted after the
- * compaction to lose the history. That needs a dedicated cluster.
+ * Uses a dedicated cluster, because kube-apiserver must be restarted after the compaction. Otherwise it would still
+ * serve the old revisions from its watch cache.
  */
 beforeAll(async () => {
   cluster = await startCluster();

@@ -10,15 +10,15 @@ import { ApiClient } from '../../../harness/cluster/client.ts';
 import { RecordingClient } from './recording-client.ts';
 import type { ApiObject } from './objects.ts';
 
-/** Namespaces have the same names on both servers, as messages quote them. */
+/** A random id for this run's namespace names. Both servers get the same names, because error messages contain them. */
 const run = randomUUID().slice(0, 8);
 let count = 0;
 /** The storage backend of the real server, such as `kine`. The default is the newest etcd. */
 export const storage = process.env.LEASEHOLD_TEST_STORAGE;
 
 /**
- * Fails if the responses of the two servers differ, or if they are equal although `DIFFERENCES` lists the case for this
- * version.
+ * Runs a case on both servers, and fails if their responses differ. If `DIFFERENCES` lists the case for this Kubernetes
+ * version, it fails if the responses are equal instead.
  */
 export async function compare(
   conformance: Case,
@@ -85,7 +85,7 @@ export class Server {
     return new Server(client, (name) => client.request('DELETE', `/api/v1/namespaces/${name}`));
   }
 
-  /** Runs the case in a namespace of that name, and removes the namespace. */
+  /** Creates the given namespace, runs the case in it, and deletes the namespace again. */
   async run(conformance: Case, namespace: string): Promise<readonly Step[]> {
     const setup = new RecordingClient(this.#client, namespace);
     await setup.post('/api/v1/namespaces', { metadata: { name: namespace } });

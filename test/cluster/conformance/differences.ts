@@ -1,16 +1,16 @@
 export interface Difference {
   /** The difference applies to all tested versions before this one, or to all versions if undefined. */
   readonly before?: string;
-  /** An earlier minor version that does not have the difference. */
+  /** A minor version that is older than `before`, but does not have the difference. */
   readonly except?: string;
   /** The difference applies only to this storage backend, such as `etcd-3.5`, or to all if undefined. */
   readonly storage?: string;
   readonly because: string;
-  /** Names of cases. */
+  /** The names of the conformance cases that show the difference. */
   readonly cases: readonly string[];
 }
 
-/** Watches that begin with the initial state, and a bookmark after it. */
+/** The cases that use `sendInitialEvents`: the watch first delivers the current objects and then a bookmark. */
 const INITIAL_EVENTS = [
   'watch: a label, from the initial state',
   'watch: initial events as Table',

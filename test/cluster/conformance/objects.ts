@@ -1,6 +1,9 @@
 import type { RecordingClient } from './recording-client.ts';
 
-/** Any object, list or Status, as JSON. Other fields need no types, because only the transcript is checked. */
+/**
+ * Any API object, list or Status, as JSON. Only the fields that cases read have types, because responses are otherwise
+ * compared as a whole.
+ */
 export interface ApiObject {
   readonly [key: string]: unknown;
   readonly metadata: {
@@ -14,7 +17,7 @@ export interface ApiObject {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** A timestamp far enough in the past that the transcript does not mask it. */
+/** A fixed timestamp in the past. The comparison masks only recent timestamps, so this one is compared exactly. */
 export const RENEWED = '2024-05-06T07:08:09.123456Z';
 export const RENEWED_LATER = '2024-05-06T07:08:10.000001Z';
 
@@ -58,7 +61,7 @@ export async function createLock(api: RecordingClient): Promise<ApiObject> {
   return (await api.post('leases', lease('a', HELD, metadata))).body;
 }
 
-/** A resourceVersion that no server of the tests reaches. */
+/** A resourceVersion that is higher than any that a test server will reach. */
 export const FUTURE_VERSION = '9000000000000000000';
 /** A uid that no object has. */
 export const UNKNOWN_UID = '11111111-2222-4333-8444-555555555555';

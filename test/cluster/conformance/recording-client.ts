@@ -10,7 +10,7 @@ export interface ApiResponse {
 
 interface StepOptions {
   readonly headers?: Readonly<Record<string, string>>;
-  /** The default is the admin's token. */
+  /** The bearer token of the request. The default is the admin's token. */
   readonly token?: string;
   /** Selects the part of the body to compare. The default is the whole body. */
   readonly compare?: (body: ApiObject) => unknown;
@@ -93,7 +93,10 @@ export class RecordingClient {
     return { status, body: responseBody };
   }
 
-  /** Resolves once the response has started, so that no later change is missed. */
+  /**
+   * Opens a watch. Resolves once the response has started, so the watch sees every change that the caller makes
+   * afterwards.
+   */
   async watch(path: string, options: StepOptions = {}): Promise<Watch> {
     const watched = this.#absolute(`${path}${path.includes('?') ? '&' : '?'}watch=true`);
     const signal = AbortSignal.timeout(MAX_WATCH_MS);
@@ -132,7 +135,10 @@ export class RecordingClient {
   }
 }
 
-/** The API server names the field manager after the user agent. */
+/**
+ * Builds the options of a request. The user agent is fixed, because the API server derives the field manager's name
+ * from it.
+ */
 function requestOptions({ token, headers }: StepOptions): RequestOptions {
   return {
     ...(token !== undefined && { token }),
@@ -210,8 +216,8 @@ class Watch {
 }
 
 /**
- * Parses the events of a watch. Only the bookmark after the initial events is guaranteed, so other bookmarks are
- * skipped unless the case asks for them.
+ * Parses the events of a watch. Periodic bookmarks arrive at unpredictable times, so they are skipped unless the case
+ * asks for them. The bookmark that ends the initial events is always delivered.
  */
 async function* readEvents(
   response: IncomingMessage,
@@ -235,7 +241,10 @@ const apiPaths: Readonly<Record<string, string>> = {
   'events.events.k8s.io': '/apis/events.k8s.io/v1',
 };
 
-/** The absolute path of `resource[/name...][?query]` in a namespace; the core group unless listed. */
+/**
+ * Turns `resource[/name...][?query]` into an absolute API path in the namespace. A resource without a known API group
+ * is assumed to be in the core group.
+ */
 function collectionPath(namespace: string, path: string): string {
   const [resource = ''] = path.split(/[/?]/, 1);
   const plural = resource.split('.', 1)[0] ?? '';

@@ -21,11 +21,20 @@ type JsonObject = Readonly<Record<string, unknown>>;
 
 const uidPattern = /\b[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}\b/g;
 const timePattern = /\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)/g;
-/** An age in a Table. No case runs for more than a few minutes. */
+/**
+ * Matches the Age column of a Table response, such as `2m5s`. Hours need not match, because no case runs for more than
+ * a few minutes.
+ */
 const agePattern = /^(\d+m)?\d+s$/;
-/** The patched object as quoted in an error message. Its field order differs between the servers. */
+/**
+ * Matches the patched object that an error message quotes. It is masked because its field order differs between the
+ * servers.
+ */
 const quotedDocument = /(patch: )?Invalid value: "(?:\{\\?".*\}|map\[.*\])"/;
-/** A timestamp this close to now was set by the server. The cases send only timestamps from other years. */
+/**
+ * A timestamp within this distance of the current time is assumed to come from the server, and is masked. The cases
+ * themselves send only timestamps from other years.
+ */
 const recentMilliseconds = 24 * 3_600_000;
 
 /**
@@ -38,7 +47,10 @@ export function normalise(steps: readonly Step[]): unknown {
 
 class Normaliser {
   readonly #uids: readonly string[];
-  /** The resourceVersions of objects. A list may have any later version, because other cases write concurrently. */
+  /**
+   * The resourceVersions of individual objects. Those of lists are not included: they depend on the concurrent writes
+   * of other cases.
+   */
   readonly #versions: readonly bigint[];
 
   constructor(steps: readonly Step[]) {
@@ -138,7 +150,8 @@ function collectVersions(value: unknown, versions: Set<bigint>): void {
 }
 
 /**
- * Distinguishes an object's resourceVersion from that of a list or bookmark, which is the version of the whole store.
+ * Whether this metadata belongs to a single object. The resourceVersion of a list or a bookmark is instead the version
+ * of the whole store.
  */
 function isObjectVersion(metadata: JsonObject): boolean {
   return (
@@ -149,7 +162,8 @@ function isObjectVersion(metadata: JsonObject): boolean {
 }
 
 /**
- * Sorts managedFields deterministically. The servers sort them by whole seconds, which depends on when the case ran.
+ * Sorts managedFields into a stable order. The servers sort them by timestamps in whole seconds, so their order depends
+ * on when the case ran.
  */
 function inOrderOfManagers(entries: readonly unknown[]): unknown[] {
   const text = (entry: unknown): string => JSON.stringify(entry);

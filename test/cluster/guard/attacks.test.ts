@@ -7,7 +7,7 @@ import { create, entry, held, lock, session } from './leases.ts';
 import { rejectsAll } from './refused.ts';
 
 useGuardedPods();
-/** The uid of the other pod's session. */
+/** The uid of the session of the pod `other`, which waits for the attacked lock. */
 let waiting: string;
 
 beforeAll(async () => {
@@ -20,7 +20,10 @@ const targets = {
     const owner = { apiVersion: 'v1', kind: 'Pod', name: victim.name, uid: victim.uid };
     return session(victim, { metadata: { ownerReferences: [owner] } });
   },
-  /** Held by the victim; the waiter and the thief wait, in this order. */
+  /**
+   * Creates a lock that the pod `victim` holds. The pod `other` is first in its queue, and the attacker `thief` is
+   * second.
+   */
   lock: async () => {
     const { uid = '' } = (await targets.session()).metadata;
     const own = { 'holder.leasehold.dev/aa-1': entry(victim, 'aa', { uid }) };

@@ -3,27 +3,30 @@ import { daysFromNow, now, type Change } from './attacks.ts';
 import { other, thief, victim } from './pods.ts';
 import { PRINCIPAL, entry, heldSpec, forgedEntry } from './leases.ts';
 
-/** A change that the thief tries to write to a Lease. */
+/** Returns a change that the attacking pod (`thief`) tries to write to a Lease. */
 type Attempt = (lease: Lease) => Change;
 
 const HOLDER = 'holder.leasehold.dev/aa-1';
 const SECOND = 'holder.leasehold.dev/cc-9';
-/** The queue entries of the waiter ahead of the thief, and of the thief. */
+/** The annotation keys of two queue entries: first the waiter at the head of the queue, then the attacker behind it. */
 const NEXT = 'queue.leasehold.dev/bb-1';
 const OWN = 'queue.leasehold.dev/cc-1';
 const JOINED = 'queue.leasehold.dev/cc-2';
 
 /**
- * All attacks of the thief, by kind of Lease and by name. The attacked lock is held by the victim, and the other pod
- * waits ahead of the thief.
+ * Returns all attacks, indexed by the kind of Lease and by the name of the attack. The pod `victim` holds the attacked
+ * lock, and the pod `other` waits in its queue ahead of the attacker.
  *
- * @param waiting - returns the uid of the other pod's session, which is named `bb`
+ * @param waiting - returns the uid of the session of `other`, which is named `bb`
  */
 export function attemptsOf(waiting = () => '') {
   const blank = { holderIdentity: '' };
   const annotated = (annotations: object): Change => ({ metadata: { annotations } });
   const labelled = (labels: object): Change => ({ metadata: { labels } });
-  /** Combines a change with a resign request, which any pod may write. */
+  /**
+   * Adds a resign request to a change. Any pod may write a resign request, so an attacker could try to hide a forbidden
+   * change behind one.
+   */
   const withResignRequest = (change: Change): Change => ({
     ...change,
     metadata: { ...change.metadata, annotations: { 'leasehold.dev/resign': 'victim/0' } },

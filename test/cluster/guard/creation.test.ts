@@ -19,7 +19,7 @@ const owner = (of: Pod, more: object = {}): object => ({
 
 describe('creating a Lease', () => {
   const own = () => ({ 'holder.leasehold.dev/a-1': entry(thief, 'a') });
-  /** Indexed by the rule that rejects the Lease, and then by the name of the test. */
+  /** Leases that the guard must reject, indexed by the name of the rejecting rule and then by the name of the test. */
   const cases: Record<string, Record<string, () => object>> = {
     principal: {
       'without principal': () => held(thief, { metadata: { annotations: {} } }),
@@ -83,7 +83,7 @@ describe('creating a Lease', () => {
   );
   for (const [name, rule, lease] of all) {
     for (const how of ['POST', 'PUT', 'apply'] as const) {
-      test(`${name}, by ${how}, is rejected`, async () => {
+      test(`${name} is rejected when sent by ${how}`, async () => {
         const wanted = lease() as Lease;
         const { name: target } = wanted.metadata;
         const applied = { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', ...wanted };

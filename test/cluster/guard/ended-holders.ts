@@ -8,7 +8,10 @@ import { create, entry, granted, isDone, lock, session } from './leases.ts';
 /** Tests of when other pods may remove a holder from a lock. */
 export function endedHolders(): void {
   describe("removing another pod's holder from a lock", () => {
-    /** Creates a lock held by a live session, and waits out the first 5 s, in which no other pod may settle it. */
+    /**
+     * Creates a lock that a live session holds, and waits until the guard starts to check that session. For the first 5
+     * s, the guard lets no other pod remove the holder at all.
+     */
     async function aged(): Promise<{ readonly session: Lease; readonly locked: Lease }> {
       const lives = await session(victim);
       const text = entry(victim, 'a').replace('uid=a', `uid=${lives.metadata.uid ?? ''}`);
@@ -45,7 +48,7 @@ export function endedHolders(): void {
       expect(settled.body.spec?.holderIdentity).toBe('c');
     });
 
-    test("is allowed if the holder's session lists the attempt as abandoned", async () => {
+    test("is allowed if the holder's session marks that acquisition attempt as abandoned", async () => {
       const { session: lives, locked } = await aged();
       const annotations = { 'leasehold.dev/void': 'a-7 a-1' };
       const disowned = { metadata: { annotations }, spec: { renewTime: now() } };

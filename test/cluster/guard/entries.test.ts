@@ -13,7 +13,10 @@ import {
 import type { LeaseResponse, Pod } from '../../../harness/cluster/guarded.ts';
 import { rejectingRule } from './leases.ts';
 
-/** Tests the metadata of an entry, which only its owner may change, and release requests, which any pod may add. */
+/**
+ * Tests two kinds of writes to a held lock: changes to a holder's metadata, which only that holder may make, and
+ * release requests, which any pod may add.
+ */
 
 useGuardedPods();
 
@@ -60,7 +63,7 @@ function requestRelease(
   return put(pod, locked, annotations, { renewTime: locked.spec?.renewTime });
 }
 
-test('any pod may add a release request, which is immutable and is removed with the hold', async () => {
+test('any pod may add a release request, which cannot be changed and is removed when the lock is released', async () => {
   const [held, waits] = [await attempt(victim, 'exclusive'), await attempt(victim, 'exclusive', 2)];
   const locked = await createLockWith([held], [waits]);
   const asked = await requestRelease(thief, locked, { [requestKey(held)]: 'a deployment waits' });

@@ -8,11 +8,14 @@ import { LABEL, ROLE, free, labelled, led, taken } from './labelled.ts';
 import { held } from './leases.ts';
 import { expectRejected, rejectsAll } from './refused.ts';
 
-/** Attacks on a single election that has the guard's label, in a namespace without the label. */
+/** Tests attacks on an election that is guarded by a label on its own Lease, in a namespace that is not guarded. */
 
 useGuardedPods(() => Guarded.open('leases'));
 
-/** Attempts to remove a Lease from the guard. They do not apply if the namespace has the label. */
+/**
+ * Changes that try to remove the guard's protection from a Lease. They are irrelevant if the whole namespace is
+ * guarded.
+ */
 const escapes: Record<string, () => Change> = {
   'label removed': () => labelled({ [LABEL]: null }),
   'all labels removed': () => labelled(null),
@@ -74,7 +77,7 @@ describe('the guard on a labelled election with a leader', () => {
     }
   });
 
-  test('allows a takeover after expiry, but not one that removes the Lease from the guard', async () => {
+  test("allows a takeover after the Lease has expired, unless the takeover also removes the guard's protection", async () => {
     const lease = await led(ENFORCED, 1);
     const { name } = lease.metadata;
     await until(

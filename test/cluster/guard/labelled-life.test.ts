@@ -19,7 +19,10 @@ import {
 } from './leases.ts';
 import { expectRejected } from './refused.ts';
 
-/** Tests how a single election is put under the guard by its label, operates there, and is removed from it. */
+/**
+ * Tests guarding a single election by a label on its Lease: adding the label, using the election, and removing the
+ * label.
+ */
 
 useGuardedPods(() => Guarded.open('leases'));
 
@@ -98,7 +101,7 @@ describe('the guard label on a Lease', () => {
     expect((await thief.send('DELETE', lease.metadata.name)).status).toBe(200);
   });
 
-  test('requires a new Lease to carry the principal of its creator', async () => {
+  test('makes the guard reject a new Lease whose holder-principal annotation does not name its creator', async () => {
     const name = uniqueName();
     const annotations = { [PRINCIPAL]: victim.principal };
     const lease = held(thief, { metadata: { name, labels: ENFORCED, annotations } });
@@ -130,7 +133,7 @@ test('the library can lead, transfer and resign a labelled election, and keeps t
   expect(left?.metadata.labels).toEqual(ENFORCED);
 });
 
-describe('break-glass', () => {
+describe('overriding the guard in an emergency', () => {
   const resign = (pod: Pod, name: string): Program['finished'] =>
     Program.start(['resign', name, '--force', '--yes', '-n', guarded.namespace], {
       KUBECONFIG: pod.kubeconfig,
@@ -168,7 +171,7 @@ describe('break-glass', () => {
     expect((await rescuer.send('DELETE', name)).status).toBe(200);
   });
 
-  test('deletes a labelled Lease, with a warning if another pod leads it', async () => {
+  test('can delete a labelled Lease, and returns a warning if another pod is its leader', async () => {
     const surgeon = await guarded.pod('surgeon', 'surgeon');
     await guarded.allow('surgeon', 'steal');
     const [unled, lease] = [await free(), await led()];

@@ -4,14 +4,20 @@ import { guarded, thief, victim } from './pods.ts';
 import { ENFORCED } from '../../../harness/cluster/guarded.ts';
 import { PRINCIPAL, create, uniqueName, held, heldSpec } from './leases.ts';
 
-/** Helpers for single elections that have the guard's label, in a namespace without the label. */
+/**
+ * The label that enables the guard. The helpers in this file set it on the Lease of a single election, not on the
+ * namespace.
+ */
 
 export const LABEL = 'leasehold.dev/guard';
 export const ROLE = 'leasehold.dev/role';
-/** Without any label or annotation the API server would keep no managedFields of a free Lease. */
+/**
+ * An unrelated label. A free Lease needs at least one label or annotation, because the API server would otherwise store
+ * no managedFields for it.
+ */
 export const OTHER = { app: 'orders' };
 
-/** Creates an election that the victim leads. */
+/** Creates an election whose leader is the pod `victim`. */
 export function led(labels: object = ENFORCED, leaseDurationSeconds = 120): Promise<Lease> {
   const annotations = { [PRINCIPAL]: victim.principal };
   const metadata = { name: uniqueName('election'), labels, annotations };
@@ -23,7 +29,7 @@ export function free(labels: object = ENFORCED): Promise<Lease> {
   return guarded.force({ metadata: { name: uniqueName('free'), labels } });
 }
 
-/** The change with which the thief takes over. */
+/** Returns the change with which the attacking pod `thief` makes itself the leader. */
 export const taken = (): Change => ({
   metadata: { annotations: { [PRINCIPAL]: thief.principal } },
   spec: { ...heldSpec('thief'), leaseTransitions: 1 },

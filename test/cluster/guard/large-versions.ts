@@ -12,7 +12,10 @@ import {
 } from './lock-entries.ts';
 import { expectRejected } from './refused.ts';
 
-/** Tests of `seen=` with 19 digits, for both variants of the guard. */
+/**
+ * Defines tests for queue entries whose `seen=` field, the resourceVersion that orders the queue, has up to 19 digits.
+ * They run against the guard both with and without its mutating policy.
+ */
 export function largeVersions(): void {
   describe('waiters with large resourceVersions', () => {
     test.each([
@@ -31,14 +34,14 @@ export function largeVersions(): void {
       accepted(await put(thief, granted, grantTo(granted, second)));
     });
 
-    test('are rejected with 20 digits, which the order rule cannot compare', async () => {
+    test('are rejected if the version has 20 digits, because the guard could not compare it to order the queue', async () => {
       const waiter = await attempt(thief, 'shared', 10n ** 19n);
       const locked = await createLockWith([await attempt(victim, 'exclusive')]);
       const joined = await patch(thief, locked, { [queueKey(waiter)]: waiter.text });
       await expectRejected(locked, joined, 'entry');
     });
 
-    test.each([-1n, 1n])('are not granted with a token that is off by %i', async (offset) => {
+    test.each([-1n, 1n])('are not granted the lock with a fencing token that is off by %i', async (offset) => {
       const waiter = await attempt(thief, 'shared', LARGE_VERSION);
       const locked = await createLockWith([await attempt(victim, 'shared')], [waiter]);
       const resourceVersion = String(BigInt(locked.metadata.resourceVersion ?? 0) + offset);

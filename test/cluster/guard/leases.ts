@@ -3,7 +3,7 @@ import { LEASE_API_VERSION, type Lease } from '../../../src/protocol/lease.ts';
 import { now } from './attacks.ts';
 import type { LeaseResponse, Pod } from '../../../harness/cluster/guarded.ts';
 
-/** Builders for the Leases that pods create in a guarded namespace. */
+/** The annotation that names the authenticated identity (principal) of a Lease's holder. */
 
 export const PRINCIPAL = 'leasehold.dev/holder-principal';
 export const SESSION = { labels: { 'leasehold.dev/role': 'session' } };
@@ -21,7 +21,7 @@ interface Changes {
   readonly spec?: object;
 }
 
-/** An election that the pod leads. */
+/** Builds the Lease of an election that the pod leads. */
 export function held(pod: Pod, changes: Changes = {}): object {
   return {
     metadata: {
@@ -33,9 +33,9 @@ export function held(pod: Pod, changes: Changes = {}): object {
   };
 }
 
-/** A session of the pod. */
+/** Creates a session Lease that belongs to the pod. */
 export function session(pod: Pod, { metadata, spec = {} }: Changes = {}): Promise<Lease> {
-  // Remove the dash from the session name, because an attempt id contains exactly one dash.
+  // Remove the dash: attempt ids have the form `SESSION-NUMBER`, and must contain exactly one dash.
   const name = uniqueName('s').replace('-', '');
   const annotations = { [PRINCIPAL]: pod.principal };
   return create(pod, held(pod, { metadata: { name, ...SESSION, annotations, ...metadata }, spec }));
@@ -68,7 +68,7 @@ export function lock(entries: object, changes: Changes = {}): object {
   };
 }
 
-/** An entry of a lock. */
+/** Builds the annotation value that describes one holder or waiter of a lock. */
 export function entry(
   pod: Pod,
   session: string,
@@ -77,7 +77,7 @@ export function entry(
   return `v=1 session=${session} uid=${uid} ttl=120 mode=exclusive principal=${principal} seen=1 since=x`;
 }
 
-/** The entry with the fencing token of a grant decided on this version of the lock. */
+/** Appends the fencing token to a lock entry. A grant's token is the resourceVersion of the Lease `locked` plus one. */
 export function granted(locked: Lease, text: string): string {
   return `${text} fence=${String(BigInt(locked.metadata.resourceVersion ?? 0) + 1n)}`;
 }

@@ -26,7 +26,8 @@ import type { Pod } from '../../../harness/cluster/guarded.ts';
 import { create, held } from './leases.ts';
 
 /**
- * Tests the library under the guard: recovery from dead processes, and elections. `primitives.test.ts` covers the rest.
+ * Tests the library with the guard enforced: recovery from dead processes, and elections. `primitives.test.ts` covers
+ * the normal use of each primitive.
  */
 
 useGuardedPods();
@@ -35,7 +36,7 @@ function join({ kubeconfig }: Pod): Promise<Client> {
   return client(guarded.cluster, guarded.namespace, { kubeconfig });
 }
 
-/** The attempt of a process that has just died: its session has a short TTL and is never renewed. */
+/** Builds the lock entry of a process that has just died: its session has a short TTL and is never renewed. */
 function dead(mode: string, ttl = 2): Promise<Attempt> {
   return attempt(victim, mode, 1, ttl);
 }
@@ -122,12 +123,12 @@ test('a lock with a dead reader becomes free after the live reader releases it',
   const reading = await lock.read.acquire({ timeout: '60s' });
   await end(gone);
   await reading.release();
-  // The releasing reader may not have checked the dead one. In that case, the next client removes it.
+  // Retry, because the release may have left the dead reader's entry in place. A later `tryAcquire()` then removes it.
   await until(() => lock.write.tryAcquire(), Boolean);
   await expectGone(name, a);
 });
 
-/** Runs the CLI as a pod that may write Leases but has none of the guard's extra verbs. */
+/** Runs the CLI as a pod that may write Leases, but has neither of the guard's RBAC verbs, `settle` and `steal`. */
 function command(...words: readonly string[]): Promise<Finished> {
   return Program.start([...words, '--yes', '-n', guarded.namespace], {
     KUBECONFIG: thief.kubeconfig,
@@ -174,7 +175,7 @@ test('a leader resigns at the request of a pod without the verb steal', async ()
   await a.leasehold.close();
 });
 
-test('a leader that shuts down writes the `stood` annotation, and its successor removes it', async () => {
+test('a leader that shuts down may write the `leasehold.dev/stood` annotation, and the next leader may remove it', async () => {
   const [a, b] = await Promise.all([join(victim), join(thief)]);
   await a.leasehold.election('rolled').acquire();
   await a.leasehold.close();
@@ -197,7 +198,7 @@ test("a dead leader is replaced once its Lease has expired by the server's clock
   await b.leasehold.close();
 });
 
-test('candidates from several Pods share one list, and the one with the highest priority leads and publishes its value', async () => {
+test('candidates from several Pods can register in one election, and the one with the highest priority leads and publishes its value', async () => {
   const clients = await Promise.all([victim, thief, other].map(join));
   const times = { ...LONG_TERM, retryPeriod: '300ms' } as const;
   const elections = [];
@@ -205,7 +206,7 @@ test('candidates from several Pods share one list, and the one with the highest 
     const options = { ...times, priority, preemptAfter: '1s' } as const;
     const election = runCandidate(one, 'rated', options, { value: `of ${String(priority)}` });
     elections.push(election);
-    // Wait until each candidate has added itself to the list, by compare-and-swap, before starting the next.
+    // Start the next candidate only after this one has added itself to the election's candidate list.
     await until(
       () => election.candidates(),
       ({ length }) => length === priority + 1,

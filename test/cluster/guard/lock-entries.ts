@@ -6,7 +6,7 @@ import { NEVER_EXPIRES, create, uniqueName, heldSpec, session } from './leases.t
 
 /** Helpers for locks with several holders and waiters, each with a real session that the guard can check. */
 
-/** One attempt of a pod: the text of its entry, and the session that the entry refers to. */
+/** One pod's attempt to acquire a lock: the text of its annotation on the lock, and its session Lease. */
 export interface Attempt {
   readonly pod: Pod;
   readonly id: string;
@@ -31,7 +31,10 @@ export async function attempt(
   };
 }
 
-/** Creates one attempt for each pod and mode, in queue order. */
+/**
+ * Creates one acquisition attempt for each pair of pod and lock mode. The order of the arguments is their order in the
+ * queue.
+ */
 export async function attempts<const Who extends readonly (readonly [Pod, string])[]>(
   ...who: Who
 ): Promise<{ [Index in keyof Who]: Attempt }> {
@@ -39,7 +42,10 @@ export async function attempts<const Who extends readonly (readonly [Pod, string
   return (await Promise.all(all)) as { [Index in keyof Who]: Attempt };
 }
 
-/** The holder entry of an attempt that is granted at this version of the lock. */
+/**
+ * Returns the holder annotation for granting the lock to this attempt. Its fencing token is derived from the
+ * resourceVersion of `locked`.
+ */
 export function holding({ text }: Attempt, locked: Lease): string {
   const fence = String(BigInt(locked.metadata.resourceVersion ?? 0) + 1n);
   return `${text.replace(/ seen=[0-9]+/, '')} fence=${fence}`;
@@ -61,7 +67,10 @@ export function grantTo(locked: Lease, ...attempts: readonly Attempt[]): Record<
   return Object.fromEntries(entries) as Record<string, unknown>;
 }
 
-/** Writes a lock as clients do when they settle it: by PUT, on the version that was read. */
+/**
+ * Changes a lock's annotations as clients do when they grant it: by a PUT that is conditional on the resourceVersion of
+ * `locked`.
+ */
 export async function put(
   pod: Pod,
   locked: Lease,

@@ -128,7 +128,7 @@ describe('acquiring a held lock without queueing', () => {
     const locked = await createLockWith([reader], [writer]);
     const change = { ...grantTo(locked, late), [queueKey(writer)]: null };
     await expectRejectedWhileAlive(thief, locked, change);
-    // It is also rejected if the thief already holds the lock as a reader.
+    // Removing the writer is also rejected if the attacker already holds the lock as a reader.
     const again = await attempt(thief, 'shared');
     const both = await createLockWith([reader, late], [writer]);
     const second = { ...grantTo(both, again), [queueKey(writer)]: null };
@@ -183,7 +183,7 @@ describe('acquiring a held lock without queueing', () => {
     }
   });
 
-  test('is rejected once the principal has 32 holders', async () => {
+  test('is rejected once the same principal already has 32 holder entries in the lock', async () => {
     const readers = await Promise.all(Array.from({ length: 33 }, () => attempt(thief, 'shared')));
     const [first, ...rest] = readers;
     if (!first) throw new Error('nobody');
@@ -216,7 +216,7 @@ describe('the creator of a lock', () => {
 });
 
 describe('granting a held lock to waiters', () => {
-  test('is allowed for a waiter that grants it to all compatible waiters at the head of the queue', async () => {
+  test('is allowed if one waiter grants the lock to all compatible waiters at the head of the queue', async () => {
     const [reader, writer, one, two] = await attempts(
       reads(victim),
       writes(other),
@@ -224,7 +224,7 @@ describe('granting a held lock to waiters', () => {
       reads(other),
     );
     const locked = await createLockWith([reader], [writer, one, two]);
-    // The writer gives up.
+    // The waiting writer leaves the queue, so the readers behind it can be granted the lock.
     const left = accepted(await patch(other, locked, { [queueKey(writer)]: null }));
     const settled = accepted(await put(thief, left, grantTo(left, one, two)));
     expect(Object.keys(settled.metadata.annotations ?? {})).toHaveLength(3);
@@ -284,7 +284,7 @@ describe("a waiter's queue entry", () => {
     expect(await guarded.read(locked.metadata.name)).toEqual(locked);
   });
 
-  test('cannot be removed as already granted if another pod holds an entry with the same id', async () => {
+  test('cannot be removed by another pod that has a holder entry with the same attempt id', async () => {
     const [own, waits] = await attempts(reads(thief), reads(victim));
     const locked = await createLockWith([{ ...own, id: waits.id }], [waits]);
     const change = { [queueKey(waits)]: null };
@@ -324,7 +324,7 @@ describe('the permit limit', () => {
     accepted(await put(thief, again, grantTo(again, third)));
   });
 
-  test('is ignored if it is malformed or was set for a different stated number of permits', async () => {
+  test('is ignored if its annotation is malformed or overrides a different permit count than the holders use', async () => {
     const [held, second] = await attempts([victim, permits(2, 3)], [thief, permits(2, 3)]);
     const locked = await createLockWith([held]);
     for (const text of ['limit=300 stated=30', 'limit=1e9 stated=3', 'limit=9000000 stated=3']) {
@@ -341,13 +341,13 @@ describe('the permit limit', () => {
     );
     const again = await attempt(thief, permits(1, 3));
     await expectRejectedBy('permits', thief, empty, grantTo(empty, again));
-    // Deleting the record would reset the limit.
+    // Deleting the Lease is rejected too, because that would reset the limit.
     await expectRejected(empty, await thief.send('DELETE', empty.metadata.name), 'delete');
     const one = await resized(empty, 'limit=1 stated=3');
     accepted(await put(thief, one, grantTo(one, again)));
   });
 
-  test('cannot be reset by the only holder deleting the record', async () => {
+  test('cannot be reset by deleting the Lease, even by the only holder', async () => {
     const held = await attempt(thief, permits(1, 3));
     const changed = await resized(await createLockWith([held]), 'limit=1 stated=3');
     await expectRejected(changed, await thief.send('DELETE', changed.metadata.name), 'delete');
@@ -395,7 +395,7 @@ describe('a downgrade from writer to reader', () => {
   });
 
   test.each(['shared', permits(1, 3)])(
-    'does not let a holder in mode %s change its mode',
+    'is the only allowed mode change: a holder in mode %s cannot change its mode',
     async (mode) => {
       const held = await attempt(thief, mode);
       const locked = await createLockWith([held]);
@@ -409,7 +409,7 @@ describe('a downgrade from writer to reader', () => {
     },
   );
 
-  test("may not let the writer's own reader overtake a waiting writer", async () => {
+  test('is rejected if it also grants the lock to a reader of the same pod that is queued behind a waiting writer', async () => {
     const [writer, next, own] = await attempts(writes(thief), writes(victim), reads(thief));
     const locked = await createLockWith([writer], [next, own]);
     const change = { ...grantTo(locked, own), ...asReader(locked, writer) };
@@ -418,7 +418,7 @@ describe('a downgrade from writer to reader', () => {
 });
 
 describe('one of several holders', () => {
-  /** Creates a lock that the victim and the thief hold in the given modes, with a waiting writer. */
+  /** Creates a lock with two holders, `victim` and `thief`, in the given modes, and one waiting writer. */
   async function aged(first: string, second: string) {
     const [lives, own, waits] = await attempts([victim, first], [thief, second], writes(other));
     const locked = await createLockWith([lives, own], [waits]);
@@ -433,7 +433,8 @@ describe('one of several holders', () => {
     for (const by of [thief, other]) {
       await expectRejectedBy('settle', by, locked, takes);
     }
-    // The removal is also rejected when combined with the thief's own release and a grant.
+    // Removing the live holder is also rejected if the attacker releases its own hold and grants the lock in the same
+    // write.
     const left = { ...takes, [holderKey(own)]: null, ...grantTo(locked, waits) };
     const answer = await put(thief, locked, left, { holderIdentity: waits.session.metadata.name });
     await expectRejected(locked, answer, 'settle');
@@ -446,7 +447,7 @@ describe('one of several holders', () => {
     await expectRejected(settled.body, await put(other, settled.body, grant), 'exclusive');
   });
 
-  test('can be removed after its death by another holder that releases and grants in the same write', async () => {
+  test('can be removed once its session has ended, in the same write in which the other holder releases and grants the lock', async () => {
     const { lives: dies, own, waits, locked } = await aged(permits(1, 2), permits(1, 2));
     await end(dies);
     const change = {
@@ -458,7 +459,7 @@ describe('one of several holders', () => {
     await until(() => put(thief, locked, change, { holderIdentity: name }), isDone);
   });
 
-  test('cannot delete the record while it has other holders or waiters', async () => {
+  test('cannot delete the Lease while the lock has other holders or waiters', async () => {
     const [one, two] = await attempts(reads(victim), reads(thief));
     const both = await createLockWith([one, two]);
     await expectRejected(both, await thief.send('DELETE', both.metadata.name), 'delete');
@@ -468,7 +469,7 @@ describe('one of several holders', () => {
   });
 });
 
-test('a record that already has incompatible holders allows releases, but no new holder', async () => {
+test('a lock that already has incompatible holders allows releases, but no new holder', async () => {
   const [one, two, three] = await attempts(writes(victim), reads(thief), reads(other));
   const annotations = { [holderKey(one)]: one.text, [holderKey(two)]: two.text };
   const spec = heldSpec(one.session.metadata.name, NEVER_EXPIRES);
@@ -477,7 +478,7 @@ test('a record that already has incompatible holders allows releases, but no new
   accepted(await put(thief, wrong, { [holderKey(two)]: null }));
 });
 
-test("a grant in a record full of readers stays within the guard's CEL cost budget", async () => {
+test("a grant in a lock with 60 holders and 60 waiters stays within the guard's CEL cost budget", async () => {
   const reader = await attempt(victim, 'shared');
   const readers = Array.from({ length: 60 }, (_, index) => ({
     ...reader,

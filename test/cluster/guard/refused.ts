@@ -15,7 +15,10 @@ export async function expectRejected(
   expect(await guarded.read(before.metadata.name)).toEqual(before);
 }
 
-/** Defines tests that the guard rejects each attack by every write method, and every kind of deletion. */
+/**
+ * Defines tests in which the guard must reject each of the given changes, by every write method, and every kind of
+ * deletion.
+ */
 export function rejectsAll(
   target: () => Promise<Lease>,
   attempts: Readonly<Record<string, (lease: Lease) => Change>>,

@@ -78,7 +78,7 @@ test("a full queue rejects new waiters, and a release still fits the guard's CEL
       ]),
     );
   const annotations = { 'holder.leasehold.dev/a-1': entry(victim, 'a'), ...waiting(150) };
-  // The administrator has every verb, `steal` too.
+  // Create the oversized lock as the administrator, who has the verb `steal` and can therefore bypass the guard.
   const full = await guarded.force(lock(annotations));
   const join = { metadata: { annotations: { 'queue.leasehold.dev/c-1': entry(thief, 'c') } } };
   expect(rejectingRule(await attack(thief, full, join, 'merge patch'))).toBe('full');
@@ -131,7 +131,7 @@ describe('the clock of the server', () => {
     expect(revoked.body.spec?.holderIdentity).toBe('');
   });
 
-  test('cannot be manipulated by resign requests: only one is allowed until the holder renews', async () => {
+  test('cannot be manipulated through repeated resign requests: the guard allows only one until the holder renews', async () => {
     const lease = await create(victim, held(victim));
     const ask = { metadata: { annotations: { 'leasehold.dev/resign': 'victim/0' } } };
     const path = `${lease.metadata.name}?fieldManager=ask`;
@@ -157,7 +157,7 @@ test('exempting an election from the guard, as client-go needs, requires the ver
   expect(rejectingRule(await attack(thief, renewed.body, guard))).toBe('label');
 });
 
-test("a client outside a Pod learns its principal from the guard's rejection", async () => {
+test('a client outside a Pod acquires a lock after learning its own user name (principal) from a rejection by the guard', async () => {
   const { cluster, namespace } = guarded;
   await cluster.grant(namespace, { kind: 'User', name: 'alice smith' }, applicationRules());
   const kubeconfig = await guarded.kubeconfigOf('alice smith');
@@ -171,7 +171,7 @@ test("a client outside a Pod learns its principal from the guard's rejection", a
   expect(await guarded.read('by-hand')).toBeUndefined();
 });
 
-test('the role of a counter or a free election cannot be changed', async () => {
+test('the role label of a counter or of a free election cannot be changed', async () => {
   const { leasehold } = await client(guarded.cluster, guarded.namespace, {
     kubeconfig: victim.kubeconfig,
   });

@@ -10,7 +10,7 @@ useGuardedPods();
 
 endedHolders();
 
-test('break-glass needs the verb steal, and returns a warning that names the holder', async () => {
+test('overriding the guard needs the verb steal, and returns a warning that names the holder', async () => {
   const rescuer = await guarded.pod('rescuer', 'rescuer');
   const lease = await create(victim, held(victim));
   const change = { spec: { holderIdentity: '', renewTime: now() } };

@@ -5,8 +5,8 @@ import { Guarded } from '../../../harness/cluster/guarded.ts';
 import { largeVersions } from './large-versions.ts';
 
 /**
- * Tests `deploy/guard` without the mutating policy, as before Kubernetes 1.36: every write to a lock is checked against
- * all sessions.
+ * Tests `deploy/guard` without its mutating admission policy, as on Kubernetes before 1.36. In that setup, the guard
+ * checks every write to a lock against all sessions.
  */
 
 useGuardedPods(async () => {

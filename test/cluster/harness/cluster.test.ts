@@ -28,7 +28,10 @@ test('a cluster stops and is cleaned up when its parent process is killed with S
   });
 });
 
-/** The processes whose command line mentions the directory, watchdogs included. */
+/**
+ * Returns the PIDs of all processes whose command line contains the directory, including the cluster's watchdog
+ * processes.
+ */
 function processesOf(directory: string): string[] {
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))

@@ -1,4 +1,7 @@
-/** Runs the scripts with the real kind, which parses the config and the flags. Docker, kubectl and Helm are fakes. */
+/**
+ * Tests `npm run kind` and `npm run e2e -- --kind`. The real `kind` binary is used, so that it validates the config and
+ * the flags. Docker, kubectl and Helm are fakes.
+ */
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -88,7 +91,7 @@ test('npm run kind creates a single-node cluster, reuses it, and deletes it', as
   expect(await readFile(join(home, 'config'), 'utf8')).toBe(USER_KUBECONFIG);
 });
 
-test("no executed or printed command uses the user's current context", async () => {
+test("no executed or printed command uses the current context of the user's kubeconfig", async () => {
   const { output, errors } = await run(KIND_SCRIPT);
   expect(await calls('helm')).toEqual([expect.stringContaining(`helm ${kubeconfig} [] `)]);
   const executed = await calls('kubectl');

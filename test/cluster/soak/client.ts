@@ -20,12 +20,21 @@ import {
 } from './protocol.ts';
 import { takeSample } from './sample.ts';
 
-/** Idle time before each sample. A lock's watch stays open for 5 s after its last use. */
+/**
+ * How long the client idles before it samples its resource usage. This exceeds the 5 s for which a lock's watch stays
+ * open after its last use.
+ */
 const IDLE_MS = 6_000;
-/** Working time between two samples. It is shortened if the run would otherwise have too few samples. */
+/**
+ * How long the client works between two samples of its resource usage. Short runs use less, so that they still get
+ * `MIN_SAMPLES` samples.
+ */
 const SAMPLE_INTERVAL_MS = 24_000;
 const MIN_SAMPLES = 10;
-/** Maximum wait for resources to be freed after `close`. An idle connection is only dropped after 55 s. */
+/**
+ * Maximum wait for resources to be freed after `close()`. It is this long because an idle connection is dropped only
+ * after 55 s.
+ */
 const CLEANUP_TIMEOUT_MS = 90_000;
 /** The errors that an application may get while the API server is unreliable. */
 const EXPECTED: readonly LeaseholdErrorCode[] = ['LOST', 'TIMEOUT', 'ABORTED', 'API_UNREACHABLE'];
@@ -37,13 +46,14 @@ const startedAt = performance.now();
 const elapsed = (): number => performance.now() - startedAt;
 const events: Record<string, number> = {};
 const counts: Record<string, number> = {};
-/** Sessions that short-lived clients reported they could not delete. */
+/** The names of sessions that the short-lived clients could not delete when they were closed. */
 const unwritten: string[] = [];
 /** Passed to every call that accepts a signal, like an application's shutdown signal. */
 const shared = new AbortController().signal;
 const deadHolderCallbacks = new Map<string, () => void>();
 process.on('message', ({ buried }: DeadHolderCreated) => deadHolderCallbacks.get(buried)?.());
-// Take the baseline later: the IPC channel is an active resource only from the next tick, and stdio from its first use.
+// Touch stdout and stderr and wait one tick before recording the active resources. Stdio counts as active only after
+// its first use, and the IPC channel only from the next tick.
 await sleep(process.stdout.writableLength + process.stderr.writableLength);
 const before = process.getActiveResourcesInfo();
 
@@ -138,7 +148,10 @@ async function observe(): Promise<void> {
   });
 }
 
-/** Waits for more locks than there are watch connections, so that some waits share a watch. */
+/**
+ * Waits for 40 held locks at once. That is more than the client has watch connections, so some waits must share a
+ * watch.
+ */
 async function waitInARow(): Promise<void> {
   const controller = new AbortController();
   const { signal } = controller;
@@ -162,7 +175,7 @@ async function connectAnew(): Promise<void> {
         if (event.type === 'session-ended' && !event.deleted) unwritten.push(event.session);
       },
     });
-    // These calls are left open for `close` to clean up.
+    // Leave these calls pending or unreleased on purpose, so that `close()` has to clean them up.
     const left = [
       hold(own.lock(BLOCKED), {}),
       own.election(ELECTION, ELECTION_TIMES).run(() => undefined),
@@ -243,7 +256,7 @@ let operations = 0;
 while (elapsed() < milliseconds) {
   const from = elapsed();
   const length = Math.min(SAMPLE_INTERVAL_MS, milliseconds / MIN_SAMPLES, milliseconds - from);
-  // An unexpected error ends the process, and with it the run.
+  // Errors are not caught here: an unexpected error must crash this process and fail the soak test.
   await Promise.all(workloads.map(([every, work]) => repeat(every, work, from + length)));
   await sleep(IDLE_MS);
   const done = Object.values(counts).reduce((total, times) => total + times, 0);

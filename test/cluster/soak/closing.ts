@@ -3,20 +3,24 @@ import { connect } from '../../../src/index.ts';
 import { ELECTION, ELECTION_TIMES } from './protocol.ts';
 
 /**
- * A process that relies on `close()` for all cleanup. It prints as JSON the active resources before it connects, while
- * it works, and after `close()`. It must then exit by itself, without `process.exit()`.
+ * A test program that relies on `close()` for all cleanup. It prints its active resources as JSON: before it connects,
+ * while it works, and after `close()`. It must then exit by itself, without `process.exit()`.
  */
 const kubeconfig = process.env.KUBECONFIG ?? '';
 const taken = process.env.TAKEN ?? '';
 
-/** Ignores stdio and file requests, because the time at which they become active is unpredictable. */
+/**
+ * Lists the resources that keep the process alive. Stdio and file requests are ignored, because they become active at
+ * unpredictable times.
+ */
 function active(): string[] {
   return process.getActiveResourcesInfo().filter((name) => !/^(Pipe|TTY|FSReq)/.test(name));
 }
 
 const before = active();
 const leasehold = await connect({ kubeconfig, identity: 'closing', releaseOnSigterm: true });
-// Use every feature: hold, wait with a watch, wait behind a local holder, lead, campaign, observe and try.
+// Start one operation of each kind: hold a lock, wait for locks held by this and by another process, lead an election,
+// campaign in another, observe one, and call `tryAcquire()`.
 await leasehold.lock('held').acquire();
 const refused = [leasehold.lock('held').acquire(), leasehold.lock(taken).acquire()];
 const row = Array.from({ length: 20 }, (_, index) =>

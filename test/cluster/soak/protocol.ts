@@ -17,18 +17,20 @@ export type FromClient =
       readonly warnings: readonly string[];
       /** Resources that are still active after all clients were closed, and were not active at the start. */
       readonly left: readonly string[];
-      /** Sessions that clients reported they could not delete, because the API server was unreachable at `close`. */
+      /**
+       * The names of sessions that clients could not delete, because the API server was unreachable during `close()`.
+       */
       readonly unwritten: readonly string[];
     };
 
-/** Message from the test runner to the client process: a dead process now holds this lock. */
+/** Message from the test runner to the client process: the runner has created the requested lock with a dead holder. */
 export interface DeadHolderCreated {
   readonly buried: string;
 }
 
-/** A lock that the rival holds for the whole run. */
+/** The name of a lock that the competing client holds for the whole run. */
 export const BLOCKED = 'blocked';
-/** The number of additional locks that the rival holds. */
+/** The number of further locks, named `blocked-N`, that the competing client holds for the whole run. */
 export const BLOCKED_ROW = 40;
 export const SHARED = 'shared';
 export const ELECTION = 'leader';

@@ -3,7 +3,10 @@ import { isLeaseholdError, type Leasehold } from '../../../src/index.ts';
 import { connectToServer, type ApiServer } from '../../../src/testing/index.ts';
 import { BLOCKED, BLOCKED_ROW, ELECTION, ELECTION_TIMES, SHARED } from './protocol.ts';
 
-/** A second client that competes with the client under test, and permanently holds some locks that it waits for. */
+/**
+ * A second client that competes with the client under test. It also holds some locks permanently, so that the client
+ * under test has to wait for them.
+ */
 export class Rival {
   readonly #leasehold: Leasehold;
   readonly #stop = new AbortController();
@@ -13,7 +16,7 @@ export class Rival {
     this.#leasehold = leasehold;
   }
 
-  /** Resolves when the rival holds all the blocked locks. */
+  /** Starts the competing client. Resolves once it has acquired all the locks that it holds permanently. */
   static async start(server: ApiServer): Promise<Rival> {
     const rival = new Rival(await connectToServer(server, { identity: 'rival' }));
     const names = Array.from({ length: BLOCKED_ROW }, (_, index) => `${BLOCKED}-${String(index)}`);
@@ -23,7 +26,7 @@ export class Rival {
       rival.#contend(),
       rival.#campaign(),
     ]);
-    // A failure of the rival must fail the run.
+    // Rethrow as an uncaught exception, so that an error in the competing client fails the soak test.
     rival.#running.catch((error: unknown) => {
       queueMicrotask(() => {
         throw error;
@@ -75,7 +78,7 @@ export class Rival {
       try {
         await work();
       } catch (error) {
-        // The rival may lose a lock if the machine stalls for long enough.
+        // `LOST` is tolerated, because this client may lose a lock if the machine stalls for long enough.
         if (!isLeaseholdError(error, 'ABORTED') && !isLeaseholdError(error, 'LOST')) throw error;
       }
     }

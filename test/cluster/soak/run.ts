@@ -37,7 +37,8 @@ if (values.help) {
   if (values.report !== undefined) writeFileSync(values.report, text);
   for (const complaint of result.complaints) process.stderr.write(`soak: ${complaint}\n`);
   process.exitCode = result.complaints.length === 0 ? 0 : 1;
-  // This process must exit by itself too. If it does not, report the resources that keep it alive.
+  // The test runner must also exit by itself. If it is still running after the timeout, print the resources that keep
+  // it alive, and fail.
   setTimeout(() => {
     process.stderr.write(`soak: does not end: ${process.getActiveResourcesInfo().join(', ')}\n`);
     process.exit(1);

@@ -20,13 +20,13 @@ export interface Sample {
   /** Number of resources that keep the process alive, excluding timers. */
   readonly handles: number;
   readonly timers: number;
-  /** Number of listeners on `process` and on the signal that all calls share. */
+  /** Number of listeners on `process` and on the AbortSignal that the client passes to all calls. */
   readonly listeners: number;
 }
 
 export type Figure = Exclude<keyof Sample, 'at' | 'operations' | 'rate'>;
 
-/** Needs `--expose-gc`. */
+/** Collects garbage and measures the resource usage of this process. Node must run with `--expose-gc`. */
 export async function takeSample(
   at: number,
   operations: number,

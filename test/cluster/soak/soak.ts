@@ -23,7 +23,10 @@ export interface SoakResult {
   readonly samples: readonly Sample[];
   readonly verdicts: readonly Verdict[];
   readonly load: LoadVerdict;
-  /** Number of sessions left by clients that were closed while the API server was unresponsive, and reported that. */
+  /**
+   * Number of sessions that remain because their clients were closed while the API server was unresponsive. Only
+   * sessions that a client reported as not deleted are counted.
+   */
   readonly lapsed: number;
   readonly faults: Readonly<Record<string, number>>;
   /** The client's final message, or undefined if the client did not get that far. */
@@ -33,9 +36,9 @@ export interface SoakResult {
 }
 
 /**
- * V8 flags that keep the engine's own memory constant. Compiled code and type feedback grow for tens of thousands of
- * operations and are discarded when unused, which changes the heap by several MiB. The young generation also grows with
- * the operation rate, by 120 MiB, and does not shrink again.
+ * V8 flags that keep the engine's own memory constant, so that it is not mistaken for a leak. Without them, compiled
+ * code and type feedback change the heap size by several MiB over tens of thousands of operations. The young generation
+ * would also grow by up to 120 MiB under load, and never shrink.
  */
 const STABLE_V8_FLAGS = [
   '--no-opt',
@@ -47,7 +50,10 @@ const STABLE_V8_FLAGS = [
 ];
 /** A client that has not exited this long after its final message is killed. */
 const EXIT_TIMEOUT_MS = 30_000;
-/** An exit within this time counts as immediate, which allows for a busy machine. */
+/**
+ * The client process must exit within this time after its final message. The value is generous to allow for a busy
+ * machine.
+ */
 const PROMPT_EXIT_MS = 5_000;
 /** Time after the end of the run for pending operations to finish and idle connections to be dropped. */
 const FINISH_TIMEOUT_MS = 180_000;
@@ -130,10 +136,10 @@ export async function soak(
 }
 
 /**
- * Returns the leaked Leases: live sessions, locks that refer to one, and an election that still has a holder. A lock
- * granted to a revoked session is not a leak, because the next caller cleans it up.
+ * Returns the leaked Leases: live sessions, locks that refer to a live session, and an election that still has a
+ * holder. A lock that is granted to a revoked session is not a leak, because the next caller cleans it up.
  *
- * @param unwritten - sessions that a client reported it could not delete; they expire
+ * @param unwritten - sessions that a client reported as not deleted; they are ignored because they expire by their TTL
  */
 function leftIn(leases: readonly Lease[], unwritten: readonly string[]): string[] {
   const sessions = leases.filter((lease) => {

@@ -3,7 +3,7 @@ import type { Figure, Sample } from './sample.ts';
 /** The trend of a metric during the run, and whether the metric stayed flat. */
 export interface Verdict {
   readonly figure: Figure;
-  /** The mean of each third of the samples after the warm-up. */
+  /** The mean of the metric in the first, middle and last third of the run, excluding the warm-up. */
   readonly thirds: readonly [number, number, number];
   /** Growth from the end of the warm-up to the end of the run, by a least-squares fit. */
   readonly growth: number;
@@ -13,17 +13,21 @@ export interface Verdict {
 
 const MIB = 1024 * 1024;
 
-/** The fraction of the run that is ignored, while code is compiled and caches and pools fill. */
+/**
+ * The initial fraction of the run whose samples are ignored, because code is still being compiled and caches and pools
+ * are filling.
+ */
 const WARM_UP = 0.25;
 
 /**
- * The growth that is tolerated as noise, as a fraction and as an absolute minimum. A leak of 100 bytes per operation is
- * detected after 20,000 operations.
+ * For each metric, the growth that is tolerated as noise: the fraction `part` of its initial value, or the absolute
+ * amount `least` if that is larger. With the heap limit, a leak of 100 bytes per operation is detected after 20,000
+ * operations.
  */
 const LIMITS: Record<Figure, { readonly part: number; readonly least: number }> = {
   heap: { part: 0.05, least: MIB },
   external: { part: 0.1, least: MIB },
-  // The allocator returns pages to the kernel at unpredictable times.
+  // RSS gets a larger tolerance, because the allocator returns pages to the kernel at unpredictable times.
   rss: { part: 0.1, least: 8 * MIB },
   descriptors: { part: 0.1, least: 4 },
   handles: { part: 0, least: 2 },
@@ -31,14 +35,17 @@ const LIMITS: Record<Figure, { readonly part: number; readonly least: number }> 
   listeners: { part: 0, least: 0.5 },
 };
 
-/** Whether the load was constant during the run. Otherwise flat metrics prove nothing. */
+/**
+ * Whether the operation rate was constant during the run. If it was not, constant resource usage does not prove that
+ * nothing leaks.
+ */
 export interface LoadVerdict {
-  /** Operations per second in each third of the samples after the warm-up. */
+  /** Operations per second in the first, middle and last third of the run, excluding the warm-up. */
   readonly thirds: readonly [number, number, number];
   readonly even: boolean;
 }
 
-/** Maximum ratio between the highest and the lowest rate of the three thirds. */
+/** The load counts as constant if the operation rates in the three thirds of the run differ by at most this factor. */
 const MAX_LOAD_RATIO = 1.2;
 
 export function judgeLoad(samples: readonly Sample[], duration: number): LoadVerdict {
@@ -61,7 +68,8 @@ export function judge(samples: readonly Sample[], duration: number): Verdict[] {
     const growth = slope(points) * span;
     const { part, least } = LIMITS[figure];
     const limit = Math.max(thirds[0] * part, least);
-    // A leak raises both the fitted line and the last third. An outlier at either end affects only the line.
+    // Report a leak only if the fitted line rises and the mean of the last third exceeds that of the first. A single
+    // outlier at either end can tilt the line, but barely changes the means.
     const flat = points.length >= 3 && (growth <= limit || thirds[2] - thirds[0] <= limit / 2);
     return { figure, thirds, growth, limit, flat };
   });

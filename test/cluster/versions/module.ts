@@ -9,7 +9,7 @@ export interface GoModule {
 }
 
 /**
- * Writes a Go module into `directory` that builds a program of another module, with the same dependency versions as its
+ * Writes a wrapper Go module into `directory`, in which `program` can be built with the dependency versions of its
  * release. Go verifies the downloads against its checksum database.
  */
 export async function writeModule(
@@ -29,16 +29,18 @@ export async function writeModule(
 }
 
 /**
- * The module proxy does not serve these modules for this release. Go needs their go.mod, but kube-apiserver links none
- * of them (see `go version -m kube-apiserver`), so an earlier patch release works.
+ * Matches modules that the Go module proxy does not serve at v0.31.14. An earlier patch release is used instead. That
+ * is safe because Go only needs their go.mod: kube-apiserver links none of them (see `go version -m kube-apiserver`).
  */
 const NOT_SERVED =
   /(k8s\.io\/(?:endpointslice|kube-controller-manager|kube-proxy|kube-scheduler)) v0\.31\.14/g;
 
 /**
- * Derives the go.mod of a module that requires `module` from that module's own go.mod. Go honors `replace`, `go` and
- * `godebug` only in the main module, so they are copied. Replacements by local directories become the published
- * modules. The Kubernetes sample modules are dropped: no program needs them, and the proxy lacks some.
+ * Builds the go.mod of the wrapper module from the go.mod of the module to build:
+ *
+ * - `replace`, `go` and `godebug` are copied, because Go honors them only in the main module.
+ * - Replacements that point to local directories are changed to the published modules.
+ * - The Kubernetes sample modules are dropped, because no program needs them and the proxy lacks some.
  */
 function moduleFor(goMod: string, { path, version }: GoModule): string {
   const staging = version.replace(/^1\./, 'v0.');

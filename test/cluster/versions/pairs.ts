@@ -13,9 +13,12 @@ const OLDER_KUBERNETES = [
   '1.35.12',
   '1.36.8',
 ];
-/** Many clusters still run etcd 3.5, and some API server versions read from it differently. */
+/**
+ * An older etcd, and the Kubernetes versions to test with it. Many clusters still run etcd 3.5, and some API server
+ * versions read from it differently.
+ */
 const OLDER_ETCD = { version: '3.5.12', under: ['1.34', '1.36'] };
-/** The storage backend of k3s. */
+/** The version of kine, the storage backend of k3s, and the Kubernetes versions to test with it. */
 const KINE = { version: '0.17.6', under: ['1.36'] };
 
 type StorageKind = 'etcd' | 'kine';
@@ -30,7 +33,7 @@ export interface Pair {
 
 const clusterModule = join(import.meta.dirname, '../../../harness/cluster');
 
-/** Every pair that leasehold is tested on, the oldest API server first. */
+/** Returns every combination of API server and storage backend that leasehold is tested on, oldest API server first. */
 export async function allPairs(): Promise<readonly Pair[]> {
   const etcd = await pinnedVersion(join(clusterModule, 'etcd'), 'go.etcd.io/etcd/server/v3');
   const newest = await pinnedVersion(clusterModule, 'k8s.io/kubernetes');
@@ -54,10 +57,10 @@ function minorOf(version: string): string {
 }
 
 /**
- * Selects pairs by name, in the given order, or all pairs if no name is given. A version such as `1.36` selects every
- * pair with that API server.
+ * Selects combinations of API server and storage by name, in the given order, or all of them if no name is given. A
+ * version such as `1.36` selects every combination with that API server.
  *
- * @throws TypeError if a name matches no pair
+ * @throws TypeError if a name matches nothing
  */
 export function choosePairs(pairs: readonly Pair[], selectors: readonly string[]): readonly Pair[] {
   if (selectors.length === 0) return pairs;

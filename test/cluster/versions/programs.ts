@@ -14,10 +14,10 @@ import type { Pair } from './pairs.ts';
 const clusterModule = join(import.meta.dirname, '../../../harness/cluster');
 
 /**
- * Finds or builds the programs of a pair.
+ * Finds or builds the binaries of the given API server version and storage backend.
  *
  * @returns a directory for KUBEBUILDER_ASSETS
- * @throws ClusterUnavailableError when they cannot be built
+ * @throws ClusterUnavailableError if the binaries cannot be built
  */
 export async function findPrograms({ kubernetes, storage }: Pair): Promise<string> {
   const directory = join(

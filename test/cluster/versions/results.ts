@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Suite } from './suites.ts';
 
-/** The result of one suite on one pair. */
+/** The result of one test suite on one combination of API server version and storage backend. */
 export interface Result {
   /** The commit that was tested. */
   readonly commit: string;
@@ -12,7 +12,7 @@ export interface Result {
   readonly failed: readonly string[];
 }
 
-/** The latest results, keyed by the name of the pair. */
+/** The latest results, keyed by API server version and storage backend, such as `1.36/etcd-3.5`. */
 export type Results = Readonly<Record<string, Readonly<Partial<Record<Suite, Result>>>>>;
 
 const path = join(import.meta.dirname, 'results.json');

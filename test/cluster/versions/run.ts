@@ -41,7 +41,7 @@ async function main(): Promise<void> {
   const missing = ({ name }: Pair): Suite[] =>
     SUITES.filter((suite) => values.again || !isCurrent(earlier[name]?.[suite]));
 
-  // Build one pair at a time, because a build uses every core. Suites mostly wait, so they can run in parallel.
+  // Run one build at a time, because a build uses every core. The test suites mostly wait, so they can run in parallel.
   let built: Promise<unknown> = Promise.resolve();
   const build = async (pair: Pair): Promise<string> => {
     const assets = built.then(async () => findPrograms(pair));
@@ -58,7 +58,7 @@ async function main(): Promise<void> {
     );
     for (const name of failed) process.stdout.write(`  ${name}\n`);
     if (failed.length > 0) process.exitCode = 1;
-    // Read the file again, because another run may have added results.
+    // Read the results file again, because a parallel run may have added results.
     const others = await readResults();
     const results = { ...others, [pair.name]: { ...others[pair.name], [suite]: result } };
     await writeResults(results);

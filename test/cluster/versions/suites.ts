@@ -30,7 +30,7 @@ export interface Report {
 }
 
 /**
- * Runs a suite on a pair whose binaries are in `assets`.
+ * Runs a test suite against one API server version and storage backend, whose binaries are in the directory `assets`.
  *
  * @param log - the file that receives the suite's output
  */

@@ -8,7 +8,10 @@ import { Guarded } from '../../../harness/cluster/guarded.ts';
 import { leaseNames, leasePath } from '../../../harness/cluster/helpers.ts';
 
 const fixture = useFixture();
-/** Uses the longest TTL, so that the latency check passes on a busy machine. */
+/**
+ * The doctor command with the longest allowed TTL. Its latency check is relative to the TTL, so it then passes even on
+ * a busy machine.
+ */
 const DOCTOR = ['doctor', '--ttl', '3600s'];
 
 interface Finding {
@@ -41,7 +44,7 @@ test('doctor reports no errors on a healthy cluster, and leaves no Leases behind
   expect(finished.output).toMatch(/^good +leasehold \d/);
   expect(finished.output).toMatch(/\n0 bad, /);
   expect(finished.output).not.toMatch(/^(bad|warning) .*permitted/m);
-  // A command stays on one line, so that it can be pasted.
+  // Suggested commands are not wrapped, so that they can be pasted. Exclude them from the check of the line length.
   const prose = finished.output
     .split('\n')
     .filter((line) => !/^ +\w+ .* --(kube-)?context \S+$/.test(line));
@@ -78,7 +81,7 @@ test('doctor reports broken Leases and suggests commands that repair them', asyn
   expect(remedies).toContainEqual(expect.stringContaining(release));
   const bad = all.filter(({ level }) => level === 'bad');
   expect(bad.map(({ check }) => check)).toEqual(['unreadable']);
-  // Errors are printed before warnings. `-A` reports them too.
+  // Errors are printed before warnings. They are also reported with `-A` (all namespaces).
   const { output } = await fixture().run(...DOCTOR);
   expect(output).toMatch(/^bad +lock blocked is blocked[^]*^warning /m);
   expect(output).not.toMatch(/no job is stuck/);
@@ -118,7 +121,8 @@ onlyIf(!isEmbedded).test(
       },
     ]);
     const candidate = await findings(0, '--kubeconfig', kubeconfig);
-    // Without cluster-wide read access, these are reported as unknown rather than as not installed.
+    // Without cluster-wide read access, doctor reports the operator and the guard as unknown rather than as not
+    // installed.
     for (const optional of ['operator', 'guard']) {
       const unknown = { level: 'info', data: { installed: null } };
       expect(found(optional, candidate)).toMatchObject(unknown);
@@ -134,7 +138,8 @@ onlyIf(!isEmbedded).test(
 test('doctor finds an operator in another namespace', async () => {
   const { cluster } = fixture();
   const namespace = await cluster.createNamespace();
-  // `renewTime` is by the leader's clock and is ignored: the doctor uses the server's time of the write.
+  // Use an old `renewTime` to show that doctor ignores it. That field comes from the leader's clock, so doctor uses the
+  // API server's time of the write instead.
   const renewTime = '2020-01-01T00:00:00.000000Z';
   const spec = { holderIdentity: 'operator-1', leaseDurationSeconds: 3_600, renewTime };
   const metadata = { name: 'leasehold-operator' };

@@ -46,11 +46,11 @@ test('elect kills the command when the term is lost, and restarts it in the next
   expect(errors).toMatch(/^leasehold: leadership of lost was lost: .*; the command was ended\n$/);
 });
 
-test('a signal ends the campaign of a candidate that does not lead', async () => {
+test('a signal stops a candidate that is still waiting to become leader', async () => {
   const leader = fixture().start('elect', 'taken', '--', 'sh', '-c', `${SHOW}; read line`);
   await leader.printed(/pid/);
   const candidate = fixture().start('elect', 'taken', '--', 'echo', 'no');
-  // The watchdog is spawned when the campaign starts.
+  // `elect` spawns its watchdog child process when it starts to campaign, so a child shows that the campaign has begun.
   await eventually('the campaign', () => childrenOf(candidate.pid).length === 1);
   expect(await candidate.end('SIGINT')).toMatchObject({ code: 130, output: '' });
   expect(await leader.goOn()).toMatchObject({ code: 0 });
@@ -93,7 +93,7 @@ test('elect --http without a command serves the name of the leader, and resigns 
 
 test('elect --http also serves while running a command', async () => {
   const words = ['elect', 'beside', '--identity', 'me', '--http', '127.0.0.1:0'];
-  // It resigns only when its last response has expired: after 1 s with these durations.
+  // The leader resigns only after its last HTTP response has expired. With these durations, that takes only 1 s.
   const times = ['--lease-duration', '61s', '--renew-deadline', '60s'];
   const program = fixture().start(
     ...words,
@@ -106,7 +106,8 @@ test('elect --http also serves while running a command', async () => {
   await program.printed(/pid/);
   const [, port = ''] = await program.printedToStderr(/at port (\d+)\n/);
   expect(await send(port, '/leader')).toEqual({ status: 200, body: 'leads\n' });
-  // Programs in other containers rely on this leader, so its Lease has `*`. The next leader must not inherit that.
+  // With `--http`, other containers act on this leadership, so the container annotation is `*` (any container). The
+  // next leader must not inherit that value.
   const container = async () =>
     (await fixture().mustLease('beside')).metadata.annotations?.['leasehold.dev/container'];
   expect(await container()).toBe('*');

@@ -28,8 +28,8 @@ test('a leader that received SIGTERM does not campaign again if it then loses th
   expect(leader.output.match(/pid/g)).toHaveLength(1);
 });
 
-// A candidate asks the leader to resign after one lease duration.
-test('the leader hands over to a candidate with a higher priority, and describe lists both', async () => {
+// A candidate with a higher priority waits for one lease duration before it asks the leader to resign.
+test('the leader hands over to a candidate with a higher priority, and `leasehold describe` lists both', async () => {
   const startCandidate = (identity: string, priority: string) => {
     const own = ['--identity', identity, '--priority', priority, '--value', `at ${identity}`];
     const command = ['--', 'sh', '-c', `${SHOW}; exec sleep 1000`];

@@ -83,11 +83,12 @@ describe('the CLI prints a one-line error', () => {
 
   const repairs = COMMANDS.filter(([, name, last]) => name === 'x' && last !== '--');
   test.each(repairs)('%s: if no Lease has that name', async (...words) => {
-    // Use a name that no other test uses, because the commands also list other namespaces that have it.
+    // Use a name that no other test uses. Otherwise the error would also suggest the other tests' namespaces that have
+    // this name.
     expectError(await fixture().run(...words.with(1, 'unused')), 66, /\bunused\b/);
   });
 
-  test('revoke: except for a session without a spec, which counts as already revoked', async () => {
+  test('revoke: prints no error for a session without a spec, which counts as already revoked', async () => {
     const labels = { 'leasehold.dev/role': 'session' };
     await fixture().create({ metadata: { name: 'half-session', labels } });
     const { code, errors } = await fixture().run('revoke', 'half-session', '--yes');
@@ -143,7 +144,7 @@ describe('the CLI prints a one-line error', () => {
     },
   );
 
-  test('server: as a warning, if --advertise has the metrics port', async () => {
+  test('server: warns if --advertise names the metrics port', async () => {
     const port = String(await freePort());
     const ports = ['--http-port', port, '--advertise', `127.0.0.1:${port}`];
     const server = fixture().start('server', 'orders', '--port', '0', ...ports);

@@ -125,7 +125,8 @@ describe('leasehold describe', () => {
   });
 
   test('suggests similar names if the name is not found', async () => {
-    // Do not search for "nightly": other tests use that name in their namespaces.
+    // Avoid the word "nightly" in the missing name: other tests use it, so their namespaces would appear in the
+    // suggestions.
     expect(await fixture().run('describe', 'report / EU')).toEqual({
       code: 66,
       signal: null,

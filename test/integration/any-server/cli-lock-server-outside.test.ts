@@ -118,7 +118,7 @@ describe('when the Pods of lock servers are not directly reachable', () => {
     await eventually('the end of all connections', () => outside.forwarding.open === 0);
   });
 
-  test('a failed port forward is reported with the error message of the kubelet', async () => {
+  test("a failed port forward is reported with the kubelet's error message", async () => {
     const { ports } = outside.forwarding;
     const all = [...ports];
     ports.clear();

@@ -80,7 +80,7 @@ describe('the locks of a lock server', () => {
     expect(output).toMatch(/^order\/17 +holding-[0-9a-f]{8} +held +\d\w* +1 /m);
   });
 
-  test('are described with holder, queue and advice', async () => {
+  test('are shown by `describe` with their holder, their queue and suggested commands', async () => {
     const words = ['order/17', '--server', 'orders'];
     const { output } = await served(() => true, 'describe', ...words);
     expect(output).toMatch(/^Server +orders$/m);
@@ -97,7 +97,7 @@ describe('the locks of a lock server', () => {
     });
   });
 
-  test('are suggested if a lock is not found in Leases, and vice versa', async () => {
+  test('are suggested when a Lease lock is not found, and Lease locks are suggested when a server lock is not found', async () => {
     const { namespace } = fixture();
     const hints = async (...words: string[]): Promise<string[]> => {
       const { code, errors } = await served(() => true, ...words);
@@ -123,7 +123,7 @@ describe('the locks of a lock server', () => {
     ]);
   });
 
-  onlyIf(!isEmbedded).test('are not suggested to a user who may not list Leases', async () => {
+  onlyIf(!isEmbedded).test('are not suggested in error hints if the user may not list Leases', async () => {
     const { cluster, namespace } = fixture();
     const application = ['--kubeconfig', await applicationKubeconfig(cluster, namespace)];
     expect(await fixture().run('release', 'order-99', '--ask', ...application)).toMatchObject({
@@ -132,7 +132,7 @@ describe('the locks of a lock server', () => {
     });
   });
 
-  test('that are internal to the servers appear in watch only with --kind all', async () => {
+  test('that the servers use internally are shown by `watch` only with --kind all', async () => {
     const watch = async (...words: string[]): Promise<Program> => {
       const program = fixture().start('watch', ...words);
       await program.printedToStderr(/watching namespace/);
@@ -146,7 +146,7 @@ describe('the locks of a lock server', () => {
     await third.end();
     await plain.printed(/ session-began +(\S+)[^]* session-ended +\1/);
     const [{ output }] = await Promise.all([plain.end('SIGINT'), all.end('SIGINT')]);
-    // Sessions of other tests may end meanwhile.
+    // Ignore session events, because sessions of other tests may begin or end during the watch.
     expect(output.replace(/^.* session-(began|ended) .*\n/gm, '')).toBe('');
   });
 
@@ -195,7 +195,7 @@ describe('the Leases of a lock server', () => {
     expect(described.output).toMatch(/^ {2}\S+: 127\.0\.0\.1:\d+, \d+ parts?$/m);
   });
 
-  test('are rejected by exec, release and resize', async () => {
+  test('cannot be used as locks by `exec`, `release` or `resize`', async () => {
     const refused = { code: 73, errors: expect.stringMatching(/lock server orders/) as string };
     const part = 'orders.server.shard-7';
     expect(await fixture().run('exec', part, '--', 'true')).toMatchObject(refused);
@@ -204,7 +204,7 @@ describe('the Leases of a lock server', () => {
     );
     expect(await fixture().run('release', part, '--force', '--yes')).toMatchObject(refused);
     expect(await fixture().run('resize', part, '--permits', '2', '--yes')).toMatchObject(refused);
-    // If no such lock server exists, this is an ordinary lock name.
+    // The same name pattern is an ordinary lock name if no lock server `x` exists.
     expect(await fixture().run('exec', 'x.server.shard-7', '--', 'true')).toMatchObject({
       code: 0,
     });
@@ -226,7 +226,7 @@ test('doctor warns if only one lock server runs, and fails if none runs', async 
   await first?.end();
   const one = await served((text) => /single server/.test(text), 'doctor');
   expect(one.output).toMatch(/^warning +a single server of orders runs/m);
-  // Do not suggest starting a server locally: applications could not reach it.
+  // doctor must not suggest starting a lock server locally, because applications in the cluster could not reach it.
   expect(one.output).not.toContain('leasehold server');
   expect(one.output).toMatch(/kubectl get deployments,pods/);
   await second?.end();

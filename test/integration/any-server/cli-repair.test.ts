@@ -82,7 +82,7 @@ describe('release', () => {
     await cluster.deleteNamespace(elsewhere);
   });
 
-  test('suggests describe, and not deleting the Lease, if the name belongs to a scheduled job', async () => {
+  test('suggests `describe` instead of deleting the Lease if the name belongs to a scheduled job', async () => {
     const { cluster, namespace } = fixture();
     const { leasehold } = await client(cluster, namespace);
     const job = leasehold.once('nightly', { cron: '0 0 1 1 *', atMost: '1m' });
@@ -180,7 +180,7 @@ describe('resize', () => {
     expect(dry.output).toMatch(/held +2 by 1 holder\n +queue +1 waiting, the first for 1 permit\n/);
     expect(dry.output).toContain(`leasehold resize gpu --permits 2 -n ${namespace} --kubeconfig `);
     expect(dry.output).toMatch(/^No waiter is admitted until the limit is raised\./m);
-    // A command stays on one line, so that it can be pasted.
+    // Suggested commands are not wrapped, so that they can be pasted. Exclude them from the check of the line length.
     const prose = dry.output.split('\n').filter((line) => !line.includes('leasehold resize gpu'));
     expect(prose.filter((line) => line.length > 80)).toEqual([]);
     const unasked = await fixture().run('resize', 'gpu', '--permits', '3');

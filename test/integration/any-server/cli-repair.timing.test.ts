@@ -1,4 +1,4 @@
-/** Repair commands that observe another process for a few seconds, or wait for renewals. */
+/** Tests of the repair commands that take real time, because they observe another process or wait for its renewals. */
 import { expect, test } from 'vitest';
 import { useFixture } from '../../support/fixture.ts';
 import { childrenOf, eventually } from '../../../harness/process/program.ts';
@@ -19,7 +19,7 @@ test('release --ask reports that the holder has released the lock', async () => 
   await leasehold.close();
 });
 
-test('revoke reports that the session still renews', async () => {
+test("revoke warns if the session's process is still renewing it", async () => {
   const program = fixture().start(
     'exec',
     'living',
@@ -49,7 +49,7 @@ test('resign ends a term gracefully: the command exits first, and then the next 
   const first = fixture().start(...words('one', script));
   await first.printed(/pid/);
   const second = fixture().start(...words('two', `${SHOW}; read line`));
-  // The watchdog is spawned when the campaign starts.
+  // `elect` spawns its watchdog child process when it starts to campaign, so a child shows that the campaign has begun.
   await eventually('the campaign', () => childrenOf(second.pid).length === 1);
   const timeout = ['--timeout', '60s'];
   const resigned = await fixture().run('resign', 'orderly', '--to', 'two', '--yes', ...timeout);
@@ -87,7 +87,7 @@ test('after resign, the leader keeps renewing until its command has exited', asy
   expect(await leader.finished).toMatchObject({ signal: null });
 });
 
-// The remaining processes are killed after about one lease duration.
+// `elect` kills child processes that ignore SIGTERM after about one lease duration.
 test('resign succeeds even if a child process of the command ignores SIGTERM', async () => {
   const stubborn = `trap '' TERM; while :; do sleep 0.05; done`;
   const script = `(${stubborn}) & ${SHOW}; wait`;

@@ -93,7 +93,8 @@ test('a lock server accepts only as many connections as its memory limit allows'
   );
   let received = '';
   const sockets: TLSSocket[] = [];
-  // The server closes silent connections after some seconds, so a slow machine may need more than 186.
+  // Connect until the server refuses. On a slow machine that may take more than 186 connections, because the server
+  // closes connections that send nothing for a few seconds.
   while (!received.includes('refused') && sockets.length < 2_000) {
     // The server under test has a self-signed certificate.
     const socket = connect({ host: '127.0.0.1', port: Number(port), rejectUnauthorized: false });

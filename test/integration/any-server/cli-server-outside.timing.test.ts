@@ -9,7 +9,8 @@ const fixture = useFixture();
 test('a lock server outside the cluster exits without taking partitions if it cannot reach the servers in Pods', async () => {
   const { kubeconfig } = await fixture().pod('orders-1', 'orders', applicationRules());
   const address = ['--advertise', `127.0.0.1:${String(await freePort())}`];
-  // The server outside gives up after this TTL.
+  // Use a short TTL for the server in the Pod, because the server outside the cluster tries to reach it for that long
+  // before it gives up.
   const inPod = fixture().serve('orders', '--ttl', '5s', ...address, '--kubeconfig', kubeconfig);
   await eventually('the server', async () => {
     const { output } = await fixture().run('ls');

@@ -36,7 +36,7 @@ interface Options {
   readonly to?: Sidecar;
 }
 
-/** Sends an HTTP request to the sidecar, given as in `POST /locks/x`. */
+/** Sends an HTTP request to the sidecar. `what` is the method and the path, such as `POST /locks/x`. */
 async function send(what: string, { headers = {}, body = '', to = sidecar }: Options = {}) {
   const [method = '', path = ''] = what.split(' ');
   const outgoing = request({ host: '127.0.0.1', port: to.port, method, path, headers });
@@ -48,7 +48,7 @@ async function send(what: string, { headers = {}, body = '', to = sidecar }: Opt
   return { status: response.statusCode, headers: response.headers, text: responseText, json };
 }
 
-test('the sidecar marks its Leases with container `*`, so that the operator does not reclaim them when it exits', async () => {
+test('the sidecar annotates its Leases with container `*`, so that the operator does not free its locks when only the sidecar exits', async () => {
   await send('POST /locks/relied?id=relied');
   await eventually('a term', async () => (await send('GET /leader/led')).status === 200);
   const session = (await fixture().mustLease('relied')).spec?.holderIdentity ?? '';
@@ -138,7 +138,7 @@ describe('Pods that share localhost', () => {
     ['sidecar', '--port', '0'],
     ['elect', 'probed', '--http', '127.0.0.1:0'],
   ])(
-    'the probe passes only if the %s command at the port belongs to the same Pod',
+    'the health probe passes only if the `leasehold %s` process on the port belongs to the same Pod',
     async (...words) => {
       const { namespace, environment } = fixture();
       const program = Program.start([...words, '-n', namespace], {
@@ -154,7 +154,7 @@ describe('Pods that share localhost', () => {
     },
   );
 
-  test('the probe fails on another program that responds with 200', async () => {
+  test('the health probe fails if an unrelated HTTP server responds with 200 on the port', async () => {
     await using server = createServer((_, response) => void response.end('ok')).listen(
       0,
       '127.0.0.1',
@@ -164,7 +164,7 @@ describe('Pods that share localhost', () => {
     expect(await probe('own', String(port))).toMatchObject({ code: 1 });
   });
 
-  test('a sidecar rejects requests without a Pod UID after a sidecar for another namespace tried to use its port', async () => {
+  test('a sidecar requires a Pod UID in requests once a sidecar of another namespace has tried to bind its port', async () => {
     const to = await start();
     const words = ['sidecar', '--port', to.port, '-n', 'default'];
     expect(await Program.start(words, fixture().environment).finished).toMatchObject({ code: 71 });
@@ -195,7 +195,7 @@ describe('the sidecar rejects', () => {
     expect(refused.json.message).toMatch(/\w+ \w+/);
   });
 
-  test('a request with a plain-text error if the client accepts text/plain', async () => {
+  test('a request with an error in plain text, if the client accepts text/plain', async () => {
     const headers = { accept: 'text/plain' };
     expect((await send('PUT /locks/x/unknown', { headers })).text).toMatch(/^LOST: .*\n$/);
   });
@@ -206,7 +206,7 @@ describe('the sidecar rejects', () => {
     expect(await text(socket)).toMatch(/^HTTP\/1\.1 400 .*"code":"INVALID_ARGUMENT"/s);
   });
 
-  test('a port that is in use', async () => {
+  test('a --port that is already in use', async () => {
     const ended = await fixture().run('sidecar', '--port', sidecar.port);
     expect(ended).toMatchObject({ code: 71, output: '' });
     expect(ended.errors).toMatch(/^leasehold: cannot serve at this address .*EADDRINUSE.*\n$/);

@@ -9,7 +9,9 @@ import { client } from '../../../harness/cluster/helpers.ts';
 
 const fixture = useFixture();
 
-/** Starts `leasehold watch` and waits for its initial list. All later changes are reported. */
+/**
+ * Starts `leasehold watch` and waits until it has listed the existing Leases, so that it reports every later change.
+ */
 async function watching(...words: string[]): Promise<Program> {
   const program = fixture().start('watch', ...words);
   await program.printedToStderr(/watching/);

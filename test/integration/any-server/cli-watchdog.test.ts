@@ -7,8 +7,8 @@ import { STUBBORN } from './stubborn.ts';
 const fixture = useFixture();
 
 /**
- * Whether the process is stopped (state `T`). State `D` counts too: a shell that was just spawning a child waits in
- * that state for the stopped child.
+ * Whether the process is stopped (state `T` in /proc). State `D` counts too: if a shell is stopped while it spawns a
+ * child, it stays in state `D` until the stopped child continues.
  */
 function isStopped(id: number): boolean {
   const stat = readFileSync(`/proc/${String(id)}/stat`, 'latin1');
@@ -37,7 +37,7 @@ test('deleting the Lease sends SIGTERM to the command, and exec exits with code 
 });
 
 test('exec kills the command and releases the lock when the watchdog is killed', async () => {
-  // The command is killed after a tenth of the TTL.
+  // The command ignores SIGTERM, so `exec` kills it after a tenth of the TTL, here 3 s.
   const program = fixture().start('exec', 'unwatched', '--ttl', '30s', '--', 'sh', '-c', STUBBORN);
   const [, ...ids] = await program.printed(/pid (\d+) (\d+)\n/);
   const watchdog = childOf(program.pid);

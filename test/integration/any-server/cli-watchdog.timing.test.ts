@@ -47,7 +47,8 @@ test('the command and its children are killed within the TTL after exec is kille
   const gone = Date.now();
   // Subtract stalls of the machine, during which the test cannot observe the exit.
   const stalled = stalledWithin(watch.stalls, killed, monotonic());
-  // exec is dead, so the stored renewal is the last one.
+  // `exec` is dead, so the renewal time in its session Lease is final. The command must have exited within one TTL of
+  // that time.
   expect(gone - stalled - (await lastRenewal('killed'))).toBeLessThan(TTL_MS);
   expect((await program.finished).errors).toMatch(/^leasehold: leasehold itself is gone: .*\n$/);
 });
@@ -79,8 +80,8 @@ test.each([false, true])(
 );
 
 /**
- * Runs a command that ignores SIGTERM under two nested locks, plus a waiter for the outer lock that prints whether the
- * command still runs.
+ * Starts two nested `leasehold exec` calls around a command that ignores SIGTERM. Also starts a waiter for the outer
+ * lock, which prints whether that command is still running when it gets the lock.
  */
 async function startNested(
   lock: string,

@@ -27,7 +27,7 @@ describe('leasehold exec', () => {
     expect({ output, code }).toEqual({ code: 0, output: "[--timeout][--][a b][][$x][']" });
   });
 
-  test('passes the lock name and an increasing fence in the environment', async () => {
+  test('passes the lock name and an increasing fencing token in environment variables', async () => {
     const show = ['--', 'sh', '-c', 'echo "$LEASEHOLD_LOCK $LEASEHOLD_FENCE"'];
     const first = await fixture().run('exec', 'Any name / at all', ...show);
     const second = await fixture().run('exec', 'Any name / at all', ...show);
@@ -129,7 +129,7 @@ describe('leasehold exec', () => {
 });
 
 describe('leasehold --help', () => {
-  test('loads no slow modules', async () => {
+  test('does not import modules that are slow to load', async () => {
     const coverage = join(fixture().directory, 'coverage');
     const environment = { NODE_V8_COVERAGE: coverage };
     const help = await Program.spawn(process.execPath, [SOURCE, '--help'], environment).finished;

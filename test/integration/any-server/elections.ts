@@ -7,7 +7,10 @@ import type {
 } from '../../../src/index.ts';
 import type { Client } from '../../../harness/cluster/helpers.ts';
 
-/** Campaigns until the client is closed. In each term, it leads until it is asked to stop. */
+/**
+ * Starts a candidate that campaigns until its client is closed. Whenever it wins, it stays the leader until its signal
+ * aborts.
+ */
 export function runCandidate(
   { leasehold }: Client,
   name: string,

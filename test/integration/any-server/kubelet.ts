@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto';
 import type { ApiClient } from '../../../harness/cluster/client.ts';
 
 /**
- * Reports a terminated container in the Pod status, like the kubelet. It started an hour ago and finishes one second
- * from now.
+ * Reports a terminated container in the Pod status, as the kubelet does. The reported start time is one hour ago, and
+ * the finish time is one second from now.
  */
 export async function reportEnd(
   client: ApiClient,

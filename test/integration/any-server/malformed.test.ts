@@ -43,7 +43,7 @@ it.each([
     { annotations: { 'example.com/large': 'x'.repeat(255_000) } },
     undefined,
   ],
-])('a record %s is a free lock', async (what, metadata, spec) => {
+])('a lock Lease %s and no holder can be acquired', async (what, metadata, spec) => {
   const name = what.replaceAll(' ', '-');
   await make(name, { labels, ...metadata }, spec);
   const { leasehold } = await user();
@@ -53,7 +53,7 @@ it.each([
   await leasehold.close();
 });
 
-it('acquire fails with API_ERROR, and the holder keeps the lock, if foreign annotations fill the Lease', async () => {
+it('acquire fails with API_ERROR, and the holder keeps the lock, if unrelated annotations use up the size limit of the Lease', async () => {
   const [holder, other] = [await user(), await user()];
   const held = await holder.leasehold.lock('full').acquire();
   const own = (await fixture().mustLease('full')).metadata.annotations ?? {};

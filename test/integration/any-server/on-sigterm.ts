@@ -1,6 +1,6 @@
 /**
- * An application that uses `releaseOnSigterm`. It holds a lock until its signal aborts, and then until its stdin is
- * closed.
+ * A test application that uses `releaseOnSigterm`. It holds a lock. After the lock's signal aborts, it keeps working
+ * until its stdin is closed.
  */
 import { once } from 'node:events';
 import { connect } from '../../../src/index.ts';

@@ -19,14 +19,18 @@ interface TestNamespace {
   readonly join: (name: string, ttl: Duration) => Promise<{ leasehold: Leasehold }>;
 }
 
-/** The Leases that remain after all clients have closed: the counter, latch and barrier, and the released election. */
+/**
+ * The Leases that are expected to remain after all clients have closed: those of the counter, the latch, the barrier
+ * and the released election.
+ */
 const PERSISTENT_LEASES = new Set(['imported', 'orders', 'phase', 'published']);
 
 /**
- * Tests the basic lifecycle of each primitive. Runs in virtual time, on the embedded and the real API server, and with
- * the guard. The other tests in `test/standalone/virtual` cover costs, timing and failures.
+ * Defines tests of the basic lifecycle of each primitive. They run in virtual time, on the embedded API server, on a
+ * real API server, and with the guard. The tests in `test/standalone/virtual` cover request counts, timing and
+ * failures.
  *
- * @param settled - in virtual time, advances the clock until the work is done
+ * @param settled - in virtual time, advances the clock until the given promise has settled
  */
 export function primitives(
   open: () => TestNamespace,
@@ -36,7 +40,7 @@ export function primitives(
   let a: Leasehold;
   let b: Leasehold;
   let c: Leasehold;
-  /** A client that only ever joins queues as the last waiter. */
+  /** A client that never holds a lock when it joins a queue. Tests use it for the waiter that must be last. */
   let late: Leasehold;
 
   beforeAll(async () => {
@@ -71,7 +75,7 @@ export function primitives(
   }
 
   describe('a lock', () => {
-    it('shows the metadata of the current caller after a handover within the process', async () => {
+    it("shows the new holder's metadata after a handover between two callers in one process", async () => {
       const lock = a.lock('turns');
       const first = await lock.acquire({ metadata: { why: 'one "&" two' } });
       expect(String(await holders('turns'))).toContain('one');
@@ -173,8 +177,8 @@ export function primitives(
     expect(await gpus(c).tryAcquire()).toBeUndefined();
     const many = gpus(c).acquire({ permits: 3 });
     await queued('gpus', 1);
-    // Use a client that holds nothing: a holder's watch may lag, so it could join ahead of a waiter that it has not
-    // seen yet.
+    // Use a client that holds no permit. A holder relies on its watch, which may lag, so it could overtake a waiter
+    // that it has not seen yet.
     const few = gpus(late).acquire();
     await queued('gpus', 2);
     await two.release();
@@ -210,7 +214,7 @@ export function primitives(
     expect(await imported(a).count()).toBe(3);
   });
 
-  it('a barrier blocks until all parties have arrived, in each of several generations', async () => {
+  it('a barrier blocks until all parties have arrived, and can be reused for several rounds', async () => {
     const reached = [0, 0, 0];
     await Promise.all(
       [a, b, c].map(async (leasehold, index) => {
@@ -246,7 +250,7 @@ export function primitives(
     it('supports 100 members with metadata of the maximum size', async () => {
       const metadata = { text: 'x'.repeat(240) };
       const first = await a.group('crowd').join({ metadata });
-      // Fake members whose processes do not exist. Their TTL of an hour keeps them from being removed.
+      // Add 98 fake members that have no process. Their TTL of one hour keeps them from being removed as dead.
       const others = Array.from({ length: 98 }, (_, index) => {
         const hex = index.toString(16).padStart(8, '0');
         const entry = formatEntry({

@@ -2,7 +2,10 @@ import { about, type Case, conform } from '../case.ts';
 import type { ApiResponse, RecordingClient } from '../recording-client.ts';
 import { HELD, lease, RENEWED_LATER } from '../objects.ts';
 
-/** Server-side apply: the manager owns what it sends, and removes what it no longer sends. */
+/**
+ * Sends a server-side apply request. The field manager then owns the fields that it sent, and its earlier fields that
+ * it omitted are removed.
+ */
 async function apply(
   api: RecordingClient,
   manager: string,
@@ -35,7 +38,8 @@ export const applyCases: readonly Case[] = about('apply', [
     await apply(api, 'two', annotated({ b: '2' }));
     await apply(api, 'one', lease('a'));
   }),
-  // Applying a field that another manager owns is a conflict unless forced. Only apply requests are checked.
+  // Applying a field that another manager owns is a conflict unless `force` is set. Updates and other patches never get
+  // such conflicts.
   conform('a conflict, without and with force', '201 409 200 200', async (api) => {
     await apply(api, 'one', lease('a', HELD));
     await apply(api, 'two', lease('a', { holderIdentity: 'you' }));
@@ -65,8 +69,8 @@ export const applyCases: readonly Case[] = about('apply', [
     await apply(api, 'one', lease('a', { leaseDurationSeconds: 0 }));
     await apply(api, 'one', lease('a', { renewTime: '2024-05-06T07:08:09.123Z' }));
   }),
-  // Like PUT, apply creates a missing Lease regardless of the resourceVersion, so it is not a complete
-  // compare-and-swap.
+  // Like PUT, apply creates a missing Lease even if the request has a resourceVersion. It therefore is a
+  // compare-and-swap only while the Lease exists.
   conform('with a resourceVersion', '201 200 409 200', async (api) => {
     await apply(api, 'one', lease('a', HELD, { resourceVersion: '1' }));
     const { body } = await apply(api, 'one', lease('a', HELD));

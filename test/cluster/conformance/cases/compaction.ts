@@ -7,9 +7,10 @@ function aged(token: string): string {
   return Buffer.from(JSON.stringify({ ...fields, rv: 1 })).toString('base64url');
 }
 
-/** These are run on servers whose history has been compacted. */
+/** Cases that run on API servers whose revision history has been compacted. */
 export const compactionCases: readonly Case[] = about('compaction', [
-  // The status is 200 and the error is in the stream, so a client that checks only the status waits forever.
+  // The HTTP status is 200, and the error arrives as a watch event. A client that checks only the status would wait
+  // forever.
   conform('a watch from a compacted version', '201 200', async (api) => {
     await api.post('leases', lease('a'));
     const watch = await api.watch('leases?resourceVersion=1');
@@ -20,7 +21,7 @@ export const compactionCases: readonly Case[] = about('compaction', [
     const watch = await api.watch('leases?resourceVersion=1&fieldSelector=metadata.name%3Da');
     await watch.untilEnd();
   }),
-  // The initial state is always available, so this watch succeeds despite the compacted version.
+  // With `sendInitialEvents`, the watch starts from the current state, so the compacted resourceVersion is no error.
   conform('a watch with initial events from a compacted version', '201 200', async (api) => {
     await api.post('leases', lease('a'));
     await seenByCache(api);
@@ -51,7 +52,7 @@ export const compactionCases: readonly Case[] = about('compaction', [
       const token = aged(body.metadata.continue ?? '');
       await api.post('leases', lease('bb'));
       const refused = await api.get(`leases?limit=1&continue=${token}`);
-      // The error includes a new token, which continues at the current revision.
+      // The error response contains a new continue token, with which the list continues at the current revision.
       await api.get(`leases?limit=5&continue=${refused.body.metadata.continue ?? ''}`);
     },
   ),

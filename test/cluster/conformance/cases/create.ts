@@ -81,8 +81,8 @@ export const createCases: readonly Case[] = about('create', [
   ...conformEach<object>(
     {
       '500': {
-        // A client cannot recreate a deleted object by POSTing what it has read. The status is 500, which wrongly
-        // suggests an unknown outcome.
+        // A POST with a resourceVersion fails, so a client cannot recreate a deleted object from the copy it has read.
+        // The status is 500, although it is certain that nothing was written.
         'with a resourceVersion': { name: 'a', resourceVersion: '1' },
       },
       '422': {
@@ -124,7 +124,7 @@ export const createCases: readonly Case[] = about('create', [
       },
       '201': {
         'name takes precedence over generateName': { name: 'a', generateName: 'made-' },
-        // The server's own uid wins, so a uid cannot be forged.
+        // The server ignores the uid in the request and assigns its own, so a uid cannot be forged.
         'with a uid and a time': {
           name: 'a',
           uid: UNKNOWN_UID,
@@ -139,7 +139,8 @@ export const createCases: readonly Case[] = about('create', [
         'name of 253 characters': { name: 'x'.repeat(253) },
         'label value of 63 characters': { name: 'a', labels: { a: 'v'.repeat(63) } },
         'annotation of any text': { name: 'a', annotations: { 'A.b/C_d': 'ü\n{}' } },
-        // The 64 waiters of a lock must fit into this limit, which counts keys and values together.
+        // Annotations are limited to 256 KiB in total, counting keys and values. A lock's queue of up to 64 waiters
+        // must fit into that limit.
         'annotations of 262144 bytes': { name: 'a', annotations: { k: 'x'.repeat(262_143) } },
         'finalizer without a prefix': { name: 'a', finalizers: ['keep'] },
         finalizer: { name: 'a', finalizers: ['example.com/keep'] },

@@ -20,7 +20,7 @@ export const deleteCases: readonly Case[] = about('delete', [
     await api.delete('leases/a');
     await held(api);
   }),
-  // This is how a lock without waiters is released.
+  // leasehold releases a lock without waiters by such a conditional DELETE.
   conform('with the right uid and resourceVersion', '201 200 404', async (api) => {
     const { uid, resourceVersion } = (await held(api)).metadata;
     await api.delete('leases/a', { preconditions: { uid, resourceVersion } });
@@ -77,7 +77,7 @@ export const deleteCases: readonly Case[] = about('delete', [
         'an invalid dryRun value': { dryRun: ['Some'] },
       },
       '201 409 200': {
-        // An empty precondition is not a wildcard, so a release with empty preconditions deletes nothing.
+        // An empty precondition does not match every object, so a DELETE with one deletes nothing.
         'an empty resourceVersion': { preconditions: { resourceVersion: '' } },
         'an empty uid': { preconditions: { uid: '' } },
         'with another uid and a stale resourceVersion': {
@@ -95,7 +95,8 @@ export const deleteCases: readonly Case[] = about('delete', [
       await api.get('leases/a');
     },
   ),
-  // No GET follows, because a garbage collector, if one runs, removes the Lease a moment later.
+  // These cases do not read the Lease after the DELETE. The result would depend on whether a garbage collector has
+  // already removed it.
   ...conformEach<unknown>(
     {
       '201 200': {
@@ -118,7 +119,7 @@ export const deleteCases: readonly Case[] = about('delete', [
     await held(api);
     await api.delete('leases/a?propagationPolicy=Foreground&gracePeriodSeconds=0');
   }),
-  // A deleted lock with a finalizer can still be read and renewed, and its name cannot be reused.
+  // A finalizer keeps a deleted Lease in existence: it can still be read and renewed, and its name cannot be reused.
   conform(
     'a finalizer keeps the Lease until it is removed',
     '201 200 200 200 409 200 200 404',
@@ -147,7 +148,7 @@ export const deleteCases: readonly Case[] = about('delete', [
       metadata: { finalizers: ['example.com/keep', 'example.com/more'] },
     });
   }),
-  // A late renewal succeeds, but does not cancel the deletion.
+  // Renewing a Lease that is being deleted succeeds, but does not cancel the deletion.
   conform('a renewal of a terminating Lease', '201 200 200 200', async (api) => {
     await held(api, KEPT);
     const { body } = await api.delete('leases/a');

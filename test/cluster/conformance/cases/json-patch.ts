@@ -14,7 +14,8 @@ export const jsonPatchCases: readonly Case[] = about('JSON patch', [
     ]);
     await api.get('leases/a');
   }),
-  // A malformed patch also gets 422, so a compare-and-swap with `test` cannot distinguish a conflict from a bug.
+  // A failed `test` operation gets 422, and so does a malformed patch. A client that uses `test` for compare-and-swap
+  // therefore cannot tell a conflict from its own bug.
   conform('a failing test operation', '201 422 200', async (api) => {
     await createLock(api);
     await api.jsonPatch('leases/a', [
@@ -57,7 +58,8 @@ export const jsonPatchCases: readonly Case[] = about('JSON patch', [
     ]);
     await api.jsonPatch('leases/a', [{ op: 'add', path: '/metadata/finalizers/7', value: 'x' }]);
   }),
-  // The slash is escaped, as it would be for `queue.leasehold.dev/1`. The `test` operation acts as a precondition.
+  // The slash in the annotation key must be escaped in the path, as for leasehold's own keys. The `test` operation acts
+  // as a precondition.
   conform('removes an annotation conditionally', '201 200 422', async (api) => {
     await createLock(api);
     const path = '/metadata/annotations/queue~11';
@@ -89,7 +91,7 @@ export const jsonPatchCases: readonly Case[] = about('JSON patch', [
         'an invalid timestamp': [{ op: 'replace', path: '/spec/renewTime', value: 'now' }],
       },
       '201 200 200': {
-        // This succeeds, so a successful `replace` does not prove that the field existed.
+        // `replace` succeeds on a missing field, so its success does not prove that the field existed.
         'replaces a missing field': [{ op: 'replace', path: '/spec/no', value: 1 }],
         'tests a missing field for null': [{ op: 'test', path: '/spec/no', value: null }],
         'an operation without a value': [{ op: 'add', path: '/spec/leaseTransitions' }],

@@ -28,7 +28,8 @@ export const listCases: readonly Case[] = about('list', [
     for (const name of ['b', 'a-1', 'a', 'a.b', 'a1', 'z']) await api.post('leases', lease(name));
     await api.get('leases');
   }),
-  // The status is not 404, so an empty list does not prove that the namespace exists.
+  // Listing in a missing namespace returns an empty list, not 404. An empty list therefore does not prove that the
+  // namespace exists.
   conform('of a namespace that does not exist', '200', (api) =>
     api.get('/apis/coordination.k8s.io/v1/namespaces/does-not-exist/leases'),
   ),
@@ -166,7 +167,8 @@ export const listCases: readonly Case[] = about('list', [
     await api.get(`leases?resourceVersion=${resourceVersion}&limit=5`);
     await api.get('leases');
   }),
-  // After a restore of etcd, a client may know versions that do not exist yet. It must get an error, not an empty list.
+  // After etcd is restored from a backup, a client may send a resourceVersion that is ahead of the server. It must get
+  // an error, not an empty list.
   conform('at a future version', '201 504 504', async (api) => {
     await api.post('leases', lease('a'));
     await api.get(`leases?resourceVersion=${FUTURE_VERSION}&resourceVersionMatch=Exact`);

@@ -11,7 +11,8 @@ function atVersion(resourceVersion: string | null): object {
 
 export const mergePatchCases: readonly Case[] = [
   ...about('merge patch', [
-    // This is how a waiter enqueues: the patch cannot conflict, and keeps the other entries.
+    // A waiter joins a lock's queue with such a patch: it cannot conflict with other writes, and it keeps the other
+    // waiters' annotations.
     conform('adds, changes and removes annotations', '201 200 200 200 200', async (api) => {
       await createLock(api);
       await api.mergePatch('leases/a', annotations({ 'queue/2': 'two' }));
@@ -33,7 +34,7 @@ export const mergePatchCases: readonly Case[] = [
         metadata: { resourceVersion },
         spec: { leaseTransitions: 1 },
       });
-      // The precondition is checked even if the patch changes nothing.
+      // The resourceVersion precondition is checked even if the patch changes nothing.
       await api.mergePatch('leases/a', { metadata: { resourceVersion } });
     }),
     conform('with the right uid', '201 200', async (api) => {
@@ -79,7 +80,8 @@ export const mergePatchCases: readonly Case[] = [
           'with a resourceVersion that is not a number': atVersion('x'),
         },
         '201 409 200': {
-          // The resourceVersion is checked first, so a recreated lock looks like a modified one.
+          // The resourceVersion is checked before the uid, so a Lease that was deleted and recreated gets the same 409
+          // as one that was only modified.
           'with another uid and a stale resourceVersion': {
             metadata: { uid: UNKNOWN_UID, resourceVersion: '1' },
           },
@@ -95,12 +97,13 @@ export const mergePatchCases: readonly Case[] = [
           'that is empty': '',
         },
         '201 422 200': {
-          // Null and empty do not mean "any version", so a mistake cannot make the write unconditional.
+          // A resourceVersion of `0`, empty or null is rejected. It does not mean "any version", so a client bug cannot
+          // make the write unconditional.
           'with a resourceVersion of 0': atVersion('0'),
           'with an empty resourceVersion': atVersion(''),
           'with no resourceVersion': atVersion(null),
-          // The status is 422, not 409 as for PUT, so a waiter must use the cause to distinguish this from a malformed
-          // patch.
+          // A uid mismatch gets 422 in a patch, not 409 as in a PUT. A client must inspect `details.causes` to tell it
+          // from a malformed patch.
           'with another uid': { metadata: { uid: UNKNOWN_UID, annotations: { b: 'c' } } },
           'another kind': { kind: 'Pod' },
           'another apiVersion': { apiVersion: 'v1' },

@@ -5,15 +5,19 @@ import { configMap, HELD, lease, namespaceObject, type ApiObject } from '../obje
 const NAMESPACES = '/api/v1/namespaces';
 
 /**
- * Puts the case's namespace into the Terminating phase. A Lease with a finalizer keeps it there: the real test cluster
- * has no namespace controller, but the embedded server would delete the namespace immediately.
+ * Puts the test namespace into the Terminating phase. A Lease with a finalizer keeps the namespace in that phase,
+ * because the embedded server would otherwise delete it immediately. The real test cluster never does, since it has no
+ * namespace controller.
  */
 async function terminate(api: RecordingClient): Promise<void> {
   await api.post('leases', lease('kept', HELD, { finalizers: ['example.com/keep'] }));
   await api.delete(`${NAMESPACES}/${api.namespace}`, undefined, { unrecorded: true });
 }
 
-/** The namespace controller writes conditions, and only the embedded server has one. */
+/**
+ * Removes a Namespace's conditions before the comparison. The namespace controller writes them, and only the embedded
+ * server has one.
+ */
 function withoutConditions(body: ApiObject): unknown {
   const { phase } = (body.status ?? {}) as { phase?: unknown };
   const {
@@ -75,7 +79,7 @@ export const namespaceCases: readonly Case[] = about('namespace', [
     const accept = 'application/json;as=Table;v=v1;g=meta.k8s.io';
     await api.get(`${NAMESPACES}/${api.namespace}`, { headers: { accept } });
   }),
-  // New locks cannot be acquired, but held locks can still be renewed and released.
+  // In a terminating namespace, new Leases cannot be created, but existing ones can still be renewed and deleted.
   conform('terminating', '201 201 200 403 403 403 200 403 200', async (api) => {
     await api.post('leases', lease('a', HELD));
     await terminate(api);

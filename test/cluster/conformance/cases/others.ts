@@ -68,7 +68,7 @@ export const otherCases: readonly Case[] = [
       await api.post('events.events.k8s.io', newEvent('a', api.namespace, 'lock'));
       await api.get('events.events.k8s.io/a');
     }),
-    // Both groups are views of the same objects.
+    // The core API group and `events.k8s.io` serve the same Event objects.
     conform('created in one API group and read in the other', '201 200 201 200', async (api) => {
       await api.post('events', coreEvent('a', api.namespace, 'lock'));
       await api.get('events.events.k8s.io/a');
@@ -167,8 +167,8 @@ export const otherCases: readonly Case[] = [
       await api.put('services/a', service('a'), ADDRESSES);
       await api.get('services/a', ADDRESSES);
     }),
-    // Only kind and name are compared. kube-apiserver gives such a Service no IP family and no managedFields, a quirk
-    // that is not emulated.
+    // Compare only kind and name. A Service that is created by a PUT to `/status` has no IP family and no managedFields
+    // on kube-apiserver, and the embedded server does not emulate that quirk.
     conform('PUT of the status also creates', '201 200', async (api) => {
       const compare = ({ kind, metadata: { name } }: ApiObject): object => ({ kind, name });
       await api.put('services/a/status', service('a'), { compare });
@@ -226,7 +226,8 @@ export const otherCases: readonly Case[] = [
           spec: { namespace: api.namespace },
         },
         {
-          // kube-apiserver adds the default rules for all users. Only the admin's wildcard rule is compared.
+          // Compare only the admin's wildcard rule, because kube-apiserver also returns the default rules that all
+          // users have.
           compare: ({ kind, apiVersion, spec, status }) => {
             const { resourceRules, incomplete } = status as {
               resourceRules: { verbs: string[] }[];

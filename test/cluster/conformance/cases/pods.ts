@@ -21,8 +21,8 @@ function pod(name: string, spec: object = {}, metadata: object = {}): object {
 }
 
 /**
- * The fields of a Pod that the embedded server emulates. Omitted are the conditions, managedFields, and the spec fields
- * added by defaulting and admission (tokens, tolerations, policies).
+ * Selects the fields of a Pod that the embedded server emulates. It omits the conditions, managedFields, and the spec
+ * fields that defaulting and admission add, such as token volumes and tolerations.
  */
 function essentials(body: ApiObject): unknown {
   if (body.kind === 'Status') return body;

@@ -13,7 +13,10 @@ interface Resource {
   readonly verbs: readonly string[];
 }
 
-/** Selects the resources that both servers must have, without `storageVersionHash`, which only kube-apiserver sets. */
+/**
+ * Returns a function that selects the named resources from a discovery response. It drops `storageVersionHash`, which
+ * only kube-apiserver sets.
+ */
 function served(names: readonly string[]): (body: ApiObject) => unknown {
   return (body) => {
     const resources = (body.resources as Resource[] | undefined) ?? [];
@@ -76,7 +79,7 @@ export const protocolCases: readonly Case[] = [
           'two JSON documents': ['{}{}', 'application/json'],
         },
         '422': {
-          // Read as an empty object.
+          // The server treats the body `null` as an empty object, which then fails validation.
           null: ['null', 'application/json'],
         },
         '415': {

@@ -9,7 +9,8 @@ export const specCases: readonly Case[] = about('spec', [
         'duration 1': { leaseDurationSeconds: 1 },
         'duration 2147483647': { leaseDurationSeconds: 2_147_483_647 },
         'transitions 0': { leaseTransitions: 0 },
-        // client-go releases with "", older clients with null: both mean free.
+        // client-go releases a Lease by setting holderIdentity to "", and older clients set it to null. Both mean that
+        // the Lease is free.
         'empty holder': { holderIdentity: '' },
         'holder null': { holderIdentity: null },
         'time of 6 digits': { renewTime: '2024-05-06T07:08:09.123456Z' },
@@ -18,8 +19,8 @@ export const specCases: readonly Case[] = about('spec', [
         'time of the year 9999': { renewTime: '9999-12-31T23:59:59.999999Z' },
         'time before 1970': { renewTime: '1969-12-31T23:59:59.999999Z' },
         'time that is null': { renewTime: null },
-        // The feature gates of these fields are off. The values are silently dropped but still recorded in
-        // managedFields, so managedFields do not prove that a Lease has a field.
+        // These fields are behind a disabled feature gate. The server drops their values but still lists them in
+        // managedFields, so an entry in managedFields does not prove that the field is set.
         strategy: { strategy: 'OldestEmulationVersion' },
         'preferred holder': { preferredHolder: 'other' },
         'strategy and preferred holder': { strategy: 'a.b/c', preferredHolder: 'other' },
@@ -31,14 +32,16 @@ export const specCases: readonly Case[] = about('spec', [
         'two invalid fields': { leaseTransitions: -1, leaseDurationSeconds: 0 },
       },
       '400 201 400 422 422': {
-        // Only a strategic patch lets a value above 32 bits overflow.
+        // The value does not fit into an int32. Only a strategic patch lets it overflow, and the other methods fail to
+        // parse it.
         'duration 2147483648': { leaseDurationSeconds: 2_147_483_648 },
         'duration with a fraction': { leaseDurationSeconds: 1.5 },
         'duration as text': { leaseDurationSeconds: '15' },
         'transitions as text': { leaseTransitions: 'many' },
         'holder that is a number': { holderIdentity: 7 },
         'holder that is an object': { holderIdentity: {} },
-        // `Date.toISOString()` has three fraction digits, so a renewal that used it would be rejected.
+        // Lease times need exactly six fraction digits. `Date.toISOString()` writes three, so a renewal that used it
+        // would be rejected.
         'time without a fraction': { renewTime: '2024-05-06T07:08:09Z' },
         'time of 3 digits': { renewTime: '2024-05-06T07:08:09.123Z' },
         'time of 7 digits': { renewTime: '2024-05-06T07:08:09.1234567Z' },

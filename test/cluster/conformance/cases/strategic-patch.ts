@@ -29,9 +29,10 @@ export const strategicPatchCases: readonly Case[] = about('strategic patch', [
       metadata: { annotations: { $patch: 'replace', only: 'this' } },
     });
   }),
-  // These lists are merged: ownerReferences by uid, finalizers as a set.
+  // A strategic patch merges these lists instead of replacing them: ownerReferences by uid, and finalizers as a set.
   conform('merges owners and finalizers', '201 200 200', async (api) => {
-    // No garbage collector in these tests checks owners of kind Node.
+    // The owner does not exist. Its kind is Node, because no garbage collector in these tests checks Nodes, so the
+    // Lease is not deleted.
     const owner = { apiVersion: 'v1', kind: 'Node', name: 'p', uid: UNKNOWN_UID };
     const finalizers = ['example.com/one'];
     await api.post('leases', lease('a', HELD, { finalizers, ownerReferences: [owner] }));

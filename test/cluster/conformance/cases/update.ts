@@ -37,7 +37,8 @@ export const updateCases: readonly Case[] = [
       await api.put('leases/a', lease('a', renewed));
       await api.put('leases/a', lease('a', renewed, { uid }));
     }),
-    // A late renewal would recreate a released lock, so every PUT must include the uid.
+    // A PUT creates a missing Lease, so a delayed renewal could recreate a released lock. To prevent that, leasehold
+    // includes the uid in every PUT.
     conform('of a missing Lease creates it', '201 200', async (api) => {
       await api.put('leases/a', lease('a', HELD));
       await api.get('leases/a');
@@ -62,7 +63,8 @@ export const updateCases: readonly Case[] = [
       await api.put('leases/a', lease('a', { leaseDurationSeconds: 0 }));
       await api.put('leases/A_b', lease('A_b', HELD));
     }),
-    // Without the uid, the PUT recreates the Lease and returns the lock to a holder that had lost it.
+    // With the uid, a PUT to a deleted Lease fails. Without it, the PUT recreates the Lease, which would give the lock
+    // back to a holder that had lost it.
     conform('of a deleted Lease by its last version', '201 200 409 201', async (api) => {
       const { uid, resourceVersion } = (await held(api)).metadata;
       await api.delete('leases/a');
@@ -124,11 +126,12 @@ export const updateCases: readonly Case[] = [
         '201 409 200': {
           'a future resourceVersion': { resourceVersion: FUTURE_VERSION },
           'another uid': { uid: UNKNOWN_UID },
-          // Unlike in a patch, the uid is checked first.
+          // A PUT checks the uid before the resourceVersion. A patch checks them in the opposite order.
           'another uid and a stale resourceVersion': { uid: UNKNOWN_UID, resourceVersion: '1' },
         },
         '201 500 200': {
-          // The status 500 suggests an unknown outcome, although nothing can have been written.
+          // The server responds with 500, which normally means that the write may have happened. Here nothing was
+          // written.
           'a resourceVersion that is not a number': { resourceVersion: 'newest' },
         },
         '201 400 200': {

@@ -12,7 +12,10 @@ function isBookmark(event: WatchEvent): boolean {
   return event.type === 'BOOKMARK';
 }
 
-/** Watch events are ordered, so receiving the sentinel proves that no earlier event is still pending. */
+/**
+ * Whether the event is for the Lease `sentinel`, which a case writes last. Watch events are ordered, so this event
+ * proves that all earlier ones have arrived.
+ */
 function isSentinel(event: WatchEvent): boolean {
   return event.object.metadata.name === 'sentinel';
 }
@@ -77,7 +80,7 @@ export const watchCases: readonly Case[] = about('watch', [
     await api.delete('leases/a');
     await watch.take(3);
   }),
-  // The legacy form, which is still supported.
+  // Watching an object's own path, instead of using a field selector, is a legacy form that is still supported.
   conform('one name by the path of the object', '201 200 201 200', async (api) => {
     const version = await create(api, 'a');
     const watch = await api.watch(`leases/a?resourceVersion=${version}`);
@@ -206,7 +209,8 @@ export const watchCases: readonly Case[] = about('watch', [
     const watch = await api.watch(`leases?${INITIAL}`, { headers: { accept } });
     await watch.take(2);
   }),
-  // This can happen after a restore of etcd. The watch returns 200 and no events, so only polling detects it.
+  // After etcd is restored from a backup, a client's resourceVersion may be ahead of the server. Such a watch returns
+  // 200 but no events, so the client can detect the problem only by polling.
   conform('from a future version delivers no events', '201 200 201', async (api) => {
     await create(api, 'a');
     const watch = await api.watch(`leases?resourceVersion=${FUTURE_VERSION}&timeoutSeconds=1`);
@@ -288,7 +292,7 @@ export const watchCases: readonly Case[] = about('watch', [
     await create(api, 'c');
     await watch.take(1);
   }),
-  // Both servers send a bookmark before the watch ends, so that the client can resume from it.
+  // Both servers send a bookmark event before they end a watch, so that the client can resume from its resourceVersion.
   conform('a bookmark before the end', '201 200', async (api) => {
     const version = await create(api, 'a');
     const path = `leases?resourceVersion=${version}&allowWatchBookmarks=true&timeoutSeconds=5`;
@@ -309,7 +313,8 @@ export const watchCases: readonly Case[] = about('watch', [
       await watch.until(isBookmark);
     },
   ),
-  // This is how a waiter learns that the lock is free: the bookmark arrives although the Lease does not exist.
+  // The bookmark that ends the initial events arrives even if the Lease does not exist. A waiter learns from this that
+  // the lock is free.
   conform('initial events of a Lease that is missing', '201 200 201', async (api) => {
     await create(api, 'other');
     const watch = await api.watch(`leases?fieldSelector=metadata.name%3Da&${INITIAL}`);
