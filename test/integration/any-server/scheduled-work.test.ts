@@ -4,7 +4,10 @@ import { useSharedFixture } from '../../support/fixture.ts';
 import { client, leaseNames, type Client } from '../../../harness/cluster/helpers.ts';
 
 const fixture = useSharedFixture();
-/** Ticks every second to keep the tests short. `atMost` is long, so that no run times out on a busy machine. */
+/**
+ * Schedules a job every second, to keep the tests short. The time limit `atMost` is long, so that no run times out on a
+ * busy machine.
+ */
 const OFTEN: OnceOptions = { every: '1s', atMost: '5m' };
 let clients: Client[];
 
@@ -36,7 +39,7 @@ async function annotation(name: string, part: string): Promise<object | undefine
   return text === undefined ? undefined : (JSON.parse(text) as object);
 }
 
-test('each tick runs in exactly one process, with an increasing fence', async () => {
+test('each scheduled run happens in exactly one process, with an increasing fencing token', async () => {
   const seen = await runs('each-second', OFTEN, 4);
   const ticks = seen.map(({ tick }) => tick.getTime());
   expect(new Set(ticks).size).toBe(ticks.length);
@@ -49,7 +52,7 @@ test('each tick runs in exactly one process, with an increasing fence', async ()
   expect(await annotation('each-second', 'last')).toMatchObject({ v: 1 });
 });
 
-test('a run that throws is recorded as failed, and describe and ls show the failure', async () => {
+test('a run that throws is recorded as failed, and `leasehold describe` and `leasehold ls` show the failure', async () => {
   const failing = clients[0]?.leasehold.once('failing', OFTEN).tryRun(() => {
     throw new Error('no paper');
   });

@@ -1,6 +1,6 @@
 /**
- * An application for tests of `leasehold run`. It acquires the locks named in its arguments and prints its state. Its
- * first argument selects how it exits; by default it waits to be killed.
+ * An application for tests of `leasehold run`. The first argument selects how it exits; by default it waits to be
+ * killed. It acquires the locks named in the other arguments, and prints its state.
  */
 import { connect } from '../../../src/index.ts';
 

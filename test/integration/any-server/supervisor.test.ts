@@ -10,7 +10,10 @@ import { Program, childOf, eventually, isAlive } from '../../../harness/process/
 import { client, leaseNames, readLease, type Client } from '../../../harness/cluster/helpers.ts';
 
 const APPLICATION = fileURLToPath(new URL('supervised.ts', import.meta.url));
-/** Shorter than the TTL, so a lock that is acquired within this timeout was not freed by expiry. */
+/**
+ * Shorter than the application's TTL of 600 s. A lock that is acquired within this timeout was therefore released, and
+ * did not expire.
+ */
 const timeout = '50s';
 
 const directory = useDirectory();
@@ -58,7 +61,7 @@ async function holding(program: Program): Promise<{ pid: number; fence: bigint }
   return { pid: Number(pid), fence: BigInt(fence ?? 0) };
 }
 
-/** Checks that the waiter did not revoke the session. Only the supervisor may have done so. */
+/** Checks that the waiting client did not revoke the dead application's session. That is the job of `leasehold run`. */
 function expectNobodyRevoked(): void {
   expect(next.events.filter(({ type }) => type === 'session-revoked')).toEqual([]);
 }
@@ -68,7 +71,7 @@ async function sessions(inNamespace = namespace): Promise<string[]> {
 }
 
 describe('when the application dies, leasehold run', () => {
-  test('hands its lock to a waiter that has just queued', async () => {
+  test("hands the application's lock to a waiter that has just queued", async () => {
     const program = run(application('live', 'killed'));
     const { pid, fence } = await holding(program);
     const waiting = next.leasehold.lock('killed').acquire({ timeout });
@@ -84,14 +87,14 @@ describe('when the application dies, leasehold run', () => {
     expect(await sessions()).toEqual([]);
   });
 
-  test('releases its leadership, so that another candidate leads', async () => {
+  test("releases the application's leadership, so that another candidate leads", async () => {
     const program = run(application('live', 'led'), { ELECTION: 'led-election' });
     const { pid } = await holding(program);
     const campaign = next.leasehold.election('led-election').acquire();
     const lease = await readLease(cluster, namespace, 'led-election');
     process.kill(pid, 'SIGKILL');
     const term = await campaign;
-    // The supervisor released the term. Had it expired, the Lease would have kept the old holder until the takeover.
+    // This message shows that `leasehold run` released the leadership, and that it did not just expire.
     expect((await program.finished).errors).toMatch(/gave up 1 leadership\(s\)/);
     const after = await readLease(cluster, namespace, 'led-election');
     expect(lease?.spec?.leaseTransitions).toBe(0);
@@ -102,14 +105,14 @@ describe('when the application dies, leasehold run', () => {
   test.each([
     ['abort', 134],
     ['exit', 3],
-  ])('frees its lock after process.%s()', async (ending, code) => {
+  ])("frees the application's lock after process.%s()", async (ending, code) => {
     const program = run(application(ending, `ended-by-${ending}`));
     expect(await program.finished).toMatchObject({ code });
     expect(await leaseNames(cluster, namespace)).not.toContain(`ended-by-${ending}`);
     expect(await sessions()).toEqual([]);
   });
 
-  test('removes it from the queue that it was waiting in', async () => {
+  test('removes the application from the queue of the lock that it was waiting for', async () => {
     const held = await next.leasehold.lock('queue').acquire();
     const program = run(application('live', 'queue'));
     await program.printed(/waiting queue/);
@@ -140,7 +143,7 @@ describe('when the application dies, leasehold run', () => {
     await cluster.deleteNamespace(second);
   });
 
-  test('frees its lock even if the application used a different kubeconfig', async () => {
+  test("frees the application's lock even if the application used a different kubeconfig", async () => {
     const program = run(application('live', 'own-kubeconfig'), {
       KUBECONFIG: '/nonexistent/kubeconfig',
       OWN_KUBECONFIG: kubeconfig,
@@ -151,7 +154,7 @@ describe('when the application dies, leasehold run', () => {
     expect(await readLease(cluster, namespace, 'own-kubeconfig')).toBeUndefined();
   });
 
-  test('frees its lock only once the program that replaced it by execve has exited', async () => {
+  test('keeps the lock after the application calls execve, and frees it when the new program exits', async () => {
     const program = run(application('exec', 'replaced'));
     const { pid } = await holding(program);
     await program.printed(/replaced/);
@@ -182,7 +185,7 @@ describe('leasehold run revokes nothing', () => {
     expect(await readLease(cluster, namespace, 'wrapped')).toBeDefined();
   });
 
-  test('if it is killed itself, and the application keeps running', async () => {
+  test('if `leasehold run` is killed while the application keeps running', async () => {
     const program = run(application('live', 'orphaned'));
     const { pid } = await holding(program);
     const environment = await readFile(`/proc/${String(pid)}/environ`, 'utf8').catch(() => '');
@@ -191,7 +194,7 @@ describe('leasehold run revokes nothing', () => {
     expect(isAlive(pid)).toBe(true);
     process.kill(pid, 'SIGKILL');
     expect(await readLease(cluster, namespace, 'orphaned')).toBeDefined();
-    // The killed supervisor could not remove its temporary directory.
+    // Remove the temporary directory of `leasehold run`, which was killed before it could do so.
     const left = /LEASEHOLD_SUPERVISOR=\d+:([^\0]+)/.exec(environment)?.[1];
     if (left !== undefined) await rm(left, { recursive: true });
   });

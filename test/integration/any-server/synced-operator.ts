@@ -13,8 +13,8 @@ export const OPERATOR_RULES = [
 ];
 
 /**
- * Starts an operator replica for one namespace, and waits until it has synced. The operator acts immediately on a
- * container's termination only if it was already watching when the kubelet reported it.
+ * Starts an operator replica for one namespace, and waits until its informers have synced. Tests must wait for that:
+ * the operator frees a terminated container's locks immediately only if it sees the termination in its watch.
  *
  * @returns the process, and the base URL of its probes and metrics
  */

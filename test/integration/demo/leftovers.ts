@@ -15,8 +15,8 @@ export function isOpen(port: number): Promise<boolean> {
 }
 
 /**
- * Waits until the demo's processes and files are gone, which takes a moment if it was killed, and checks that its port
- * is closed.
+ * Waits until the demo's processes and files are gone, and then checks that the port of its API server is closed. The
+ * cleanup takes a moment if the demo was killed.
  */
 export async function expectNoLeftovers(
   directory: string,

@@ -31,7 +31,8 @@ needs(TERMINAL).describe('npm run demo in a terminal', () => {
     await demo.printed(/HOLDS THE LOCK/);
     const port = await portInFiles();
     expect(await isOpen(port)).toBe(true);
-    // The demo is a child of the process that provides the terminal.
+    // `demo.pid` is the wrapper that provides the pseudo-terminal. The demo is its child, and the workers are its
+    // grandchildren.
     const pids = childrenOf(demo.pid).flatMap((pid) => [pid, ...childrenOf(pid)]);
     expect(pids.length).toBeGreaterThanOrEqual(6);
     demo.write('\u0003');

@@ -8,7 +8,9 @@ import { Program, childrenOf, eventually, isAlive } from '../../../harness/proce
 import { expectNoLeftovers } from './leftovers.ts';
 
 const RUN = fileURLToPath(new URL('../../../demo/run.ts', import.meta.url));
-/** Longer than any test. Each test stops the demo once it has seen the expected output. */
+/**
+ * Arguments that make the demo run longer than any test. Each test stops the demo once it has seen the expected output.
+ */
 const LONG = ['--seconds', '3600', '--seed', '7'];
 
 let directory: string;
@@ -76,7 +78,8 @@ describe('npm run demo', () => {
       const port = await portOf(demo);
       await demo.printed(moment);
       const pids = childrenOf(demo.pid);
-      // The count includes the caretaker, and may lack a worker that was just killed.
+      // The children are the workers and a cleanup process. Only require a minimum, because a worker may just have been
+      // killed.
       expect(pids.length).toBeGreaterThanOrEqual(5);
       for (let time = 0; time < times; time += 1) demo.child.kill(signal);
       const { code, errors } = await demo.finished;
@@ -99,7 +102,7 @@ describe('npm run demo', () => {
     const demo = start(...LONG);
     const [, kubeconfig = ''] = await demo.printed(/--kubeconfig (\S+) get leases/);
     const port = await portOf(demo);
-    // Pick the leader, because the first two faults never affect it.
+    // Stop the leader's Pod. The first two faults that the demo injects never hit the leader, so they cannot interfere.
     const [, leader = ''] = await demo.printed(/(worker-\d+) leads/);
     const { transport, namespace } = await openCluster({ kubeconfig });
     await transport.request({

@@ -17,7 +17,10 @@ beforeAll(async () => {
   return () => server.stop();
 });
 
-/** Resolves with the AsyncLocalStorage store that was active when each of the next requests was written. */
+/**
+ * Intercepts the next `REQUEST_COUNT` HTTP requests. Resolves with the AsyncLocalStorage store that was active when
+ * each was written to its socket.
+ */
 function nextRequests(): Promise<readonly unknown[]> {
   const stores: unknown[] = [];
   const write = Reflect.get<Socket, 'write'>(Socket.prototype, 'write');
@@ -37,7 +40,8 @@ function nextRequests(): Promise<readonly unknown[]> {
 
 const once = { cron: '* * * * * *', atMost: '10s' } as const;
 
-// A web service makes these calls while it handles one request, and then keeps running for a long time.
+// A web service makes these calls while it handles an HTTP request. The client outlives that request, and must not keep
+// its context in memory.
 it.for<[string, (client: Leasehold) => Promise<unknown>]>([
   ['a lock', (client) => client.lock('a').acquire()],
   ['lock.run', (client) => client.lock('a').run(() => undefined)],
@@ -67,12 +71,14 @@ it.for<[string, (client: Leasehold) => Promise<unknown>]>([
       ttl: TTL,
       onEvent: ({ type }) => {
         if (isOver && request.getStore()) leakedEvents.push(type);
-        // A stalled process loses its session. Start a new one, or no more renewals would be sent.
+        // On a busy machine the session can expire. Acquire a lock to start a new session, because the test needs its
+        // renewal requests.
         if (type === 'session-lost') client.lock('next').acquire().catch(String);
       },
     });
     onTestFinished(() => client.close());
-    // Counters and jobs need no session, so also acquire a lock to keep background requests going.
+    // Counters and jobs need no session. Also acquire a lock, so that a session keeps sending renewals in the
+    // background.
     const store = new WeakRef({});
     const use = async (): Promise<unknown> => {
       const result = await call(client);
@@ -84,7 +90,7 @@ it.for<[string, (client: Leasehold) => Promise<unknown>]>([
     expect(await nextRequests()).toEqual(Array.from({ length: REQUEST_COUNT }, () => undefined));
     expect(leakedEvents).toEqual([]);
     expect(await isCollected(store)).toBe(true);
-    // Keep the call's result referenced until here.
+    // Use the result here, so that it is still alive during the garbage collection check above.
     expect([result]).toHaveLength(1);
   },
 );

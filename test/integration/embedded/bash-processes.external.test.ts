@@ -8,9 +8,11 @@ import { client } from '../../../harness/cluster/helpers.ts';
 
 const CLIENT = join(import.meta.dirname, '../../../clients/bash/leasehold.sh');
 const PRELUDE = `set -euf -o pipefail; IFS=$'\\n\\t'; source '${CLIENT}'`;
-/** Prints its process id, and runs until SIGKILL. */
+/** A shell command that prints its pid, ignores SIGTERM and runs until SIGKILL. */
 const STUBBORN = `sh -c 'trap "" TERM; echo "pid $$"; while :; do sleep 1; done'`;
-/** Reports a signal, and then needs a line of input to shut down. */
+/**
+ * A shell command that prints the name of a signal that it receives. It then waits for a line on stdin before it exits.
+ */
 const GRACEFUL = `sh -c '
   for name in HUP INT TERM; do trap "echo got $name; read _; exit 7" $name; done
   echo started; while :; do sleep 0.1; done'`;
@@ -43,7 +45,7 @@ needs(installed('bash'), installed('curl')).describe('leasehold_run in bash', ()
   ] as const;
   const asFunction = (child: string): string => `work() { ${child} read -r _; return 7; }`;
 
-  it.for(children)('releases only after killing a child %s', async ([name, child]) => {
+  it.for(children)('releases the lock only after killing a leftover child process %s', async ([name, child]) => {
     const script = start(`${asFunction(child)}; leasehold_run '${name}' work`);
     const pid = await pidIn(script);
     script.write('end\n');
@@ -56,9 +58,10 @@ needs(installed('bash'), installed('curl')).describe('leasehold_run in bash', ()
     });
   });
 
-  it.for(children)('kills a child %s when the lock is lost', async ([name, child]) => {
+  it.for(children)('kills a child process %s when the lock is lost', async ([name, child]) => {
     const lock = `lost ${name}`;
-    // The hold's id is only available in the client's internal variable.
+    // Simulate a lost lock by deleting it in the sidecar. The URL needs `lh_lock` and `lh_id`, which are internal
+    // variables of the bash client.
     const lose = 'curl -qs --noproxy "*" -X DELETE "$lh_lock/$lh_id"';
     const work = `work() { ${child} read -r _; ${lose}; read -r _; }`;
     const script = start(`${work}; leasehold_run --hold 15s '${lock}' work`);
@@ -104,7 +107,7 @@ needs(installed('bash'), installed('curl')).describe('leasehold_run in bash', ()
     expect((await script.goOn()).output).toBe('started\ngot TERM\ntrapped\ncode 7\n');
   });
 
-  it('forwards a signal to a background call without running the trap of its parent', async () => {
+  it('forwards a signal when it runs in the background, without running the trap of the parent script', async () => {
     const script = start(`trap 'echo trapped' TERM
       leasehold_run background ${GRACEFUL} <&0 &
       echo "pid $!"; wait $! || echo "code $?"`);

@@ -38,7 +38,8 @@ it('resign --force takes the Lease from a client-go leader that ignores resign r
     await candidate.printed(/pid/);
     await elector.waitFor('stopped-leading');
   } else {
-    // The old leader renewed before the candidate's watch delivered the change.
+    // A tolerated race: the old leader took the freed Lease back before the new candidate's watch reported that it was
+    // free.
     expect(forced).toMatchObject({ code: 76 });
     expect(forced.errors).toMatch(/go took election foreign-leader right back/);
   }

@@ -11,7 +11,7 @@ import { LONG_TERM } from '../../../harness/util/durations.ts';
 const folder = useDirectory();
 
 onlyIf(process.platform === 'linux').test(
-  'reports a browser that fails to open, and a namespace that does not exist',
+  'leasehold dashboard reports a browser that fails to open, and a namespace that does not exist',
   async () => {
     await using server = await ApiServer.start();
     await writeFile(folder('kubeconfig'), server.kubeconfig());

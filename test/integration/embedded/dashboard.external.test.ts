@@ -61,7 +61,7 @@ async function send(method: 'POST' | 'DELETE', path: string, body?: object): Pro
   return sent.body.metadata.uid ?? '';
 }
 
-/** Creates a state lock like that of a crashed Terraform run. Returns the lock's id. */
+/** Creates the Lease that a crashed Terraform run leaves on its state. Returns Terraform's lock id. */
 async function lockState(): Promise<string> {
   const id = '1f9a3c21-7c0e-4a55-9d53-2b1c8f7e6a10';
   const info = JSON.stringify({ ID: id, Who: 'anna@ci-7', Created: '2026-01-01T03:00:00Z' });
@@ -78,8 +78,8 @@ function minutesAgo(minutes: number): string {
 }
 
 /**
- * Creates a Pod with a live session that makes no progress. Returns a function that builds its lock entry with a given
- * age.
+ * Creates a Pod and a live session Lease for it, without a real process. Returns a function that builds the annotation
+ * value by which this Pod has held or awaited a lock for `minutes`.
  */
 async function hangingPod(
   name: string,
@@ -105,7 +105,11 @@ async function hangingPod(
     `v=1 session=${session} uid=${sessionUid} ttl=3600 mode=exclusive since=${minutesAgo(minutes)}${more}`;
 }
 
-/** @param annotations - lock entries, keyed by `holder.PROCESS` or `queue.PROCESS` */
+/**
+ * Creates the Lease of a lock.
+ *
+ * @param annotations - the annotation value of each holder and waiter, keyed by `holder.PROCESS` or `queue.PROCESS`
+ */
 async function writeLock(name: string, annotations: Readonly<Record<string, string>>) {
   const entries = Object.entries(annotations).map(([key, entry]) => {
     const [role = '', process = ''] = key.split('.');
@@ -121,7 +125,7 @@ async function writeLock(name: string, annotations: Readonly<Record<string, stri
   });
 }
 
-/** Creates locks that each have one holder and one waiter, both `minutes` old. */
+/** Creates locks that each have one holder and one waiter. Both have been there for `minutes`. */
 async function contend(minutes: number, locks: Record<string, [string, string]>): Promise<void> {
   const entries = new Map<string, string>();
   for (const name of new Set(Object.values(locks).flat())) {
@@ -176,7 +180,7 @@ needs(BROWSER).describe('the dashboard', () => {
     expect(cookie).toMatchObject({ httpOnly: true, sameSite: 'Strict' });
   });
 
-  it('names the context and the user, and puts the context into each command', async () => {
+  it('shows the kubeconfig context and user, and adds the context to each suggested command', async () => {
     await writeLock('invoices', { 'holder.billing': (await hangingPod('billing'))(0) });
     await open('invoices');
     await page.locator('header').getByText('leasehold-dev as kubernetes-admin').waitFor();
@@ -248,7 +252,7 @@ needs(BROWSER).describe('the dashboard', () => {
     expect(await page.getByText('Nothing is stuck').count()).toBe(0);
   });
 
-  it('prompts to log in again when the credentials expire, and disables repairs meanwhile', async () => {
+  it('prompts to log in again when the credentials expire, and disables the action buttons meanwhile', async () => {
     await writeLock('invoices', { 'holder.billing': (await hangingPod('billing'))(0) });
     await open('invoices');
     const { port } = server;
@@ -324,7 +328,7 @@ needs(BROWSER).describe('the dashboard', () => {
     await page.locator('.spans li').getByText('its Pod was deleted from this dashboard').waitFor();
   });
 
-  it('warns about removing an unreadable entry only while its probable holder may be alive', async () => {
+  it('warns before removing a malformed holder annotation only while the process that it seems to name may be alive', async () => {
     await writeLock('rebuild', { 'holder.billing': 'sesion=billing' });
     await open('rebuild');
     const dialog = page.getByRole('dialog');
@@ -398,7 +402,7 @@ needs(BROWSER).describe('the dashboard', () => {
     await page.getByText(`terraform force-unlock ${id}`).waitFor();
   });
 
-  it('mentions a lock with a slow waiter before it counts as stuck', async () => {
+  it('mentions a lock that has had a waiter for some seconds, without reporting it as stuck', async () => {
     await contend(0.4, { invoices: ['first', 'second'] });
     await page.getByText(/^Nothing is stuck\. invoices: 1 waiting for [2-5]\ds\./).waitFor();
   });
@@ -498,7 +502,7 @@ needs(BROWSER).describe('the dashboard', () => {
     expect((await get('/', link)).body).not.toContain(own?.value);
   });
 
-  it('offers and accepts no repairs in read-only mode', async () => {
+  it('shows no action buttons and rejects action requests in read-only mode', async () => {
     await (await client('first')).lock('invoices').acquire();
     const reader = await start(true);
     await page.goto(reader.address);
@@ -550,7 +554,7 @@ needs(BROWSER).test(
     });
     await page.goto(await started.promise);
 
-    // After the first button click, the demo stops injecting faults itself.
+    // Click any button first: that stops the demo from injecting faults by itself.
     await page
       .getByRole('button', { name: /^Kill lock-server/ })
       .first()

@@ -17,11 +17,14 @@ interface Application {
 
 interface Fixture {
   readonly server: () => ApiServer;
-  /** Starts `ending.ts`, and resolves once it holds one lock and waits for another. */
+  /** Starts the test application `ending.ts`, and resolves once it holds one lock and waits for another. */
   readonly working: (option: string, start?: (args: string[]) => Program) => Promise<Application>;
 }
 
-/** An API server for all tests of a file, on which another client holds a lock and leads an election. */
+/**
+ * Starts an API server for all tests of a file. Another client holds the lock `busy` and leads `busy-election` there,
+ * so that the test application has to wait.
+ */
 export function useShutdownFixture(): Fixture {
   const directory = useDirectory();
   let server: ApiServer;

@@ -1,6 +1,7 @@
 /**
- * An application that is terminated by a signal, and catches none of the resulting errors. It has two clients: one
- * works under a lock and is slow to stop; the other waits for a lock, a latch and an election that are unavailable.
+ * A test application that is terminated by a signal, and catches none of the resulting errors. One of its two clients
+ * works under a lock and is slow to stop. The other waits for a lock, a latch and an election that never become
+ * available.
  */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';

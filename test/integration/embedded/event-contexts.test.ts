@@ -25,7 +25,7 @@ beforeAll(async () => {
   };
 });
 
-// Applications use the async context to find the trace to which a span belongs.
+// Tracing libraries read the async context in the event handler, to attach the event to the caller's trace.
 it.for([
   ['a lock', () => leasehold.lock('a').acquire()],
   ['a read lock', () => leasehold.readWriteLock('b').read.acquire()],

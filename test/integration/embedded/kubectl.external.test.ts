@@ -37,7 +37,7 @@ async function field(name: string, path: string): Promise<string> {
   return kubectl.expect(`get lease ${name} -o jsonpath={${path}}`);
 }
 
-/** Returns a PATH that has the CLI, run from source, as the plugin `kubectl-leasehold`. */
+/** Installs the CLI, run from source, as the plugin `kubectl-leasehold`. Returns a PATH in which kubectl finds it. */
 async function pathWithPlugin(): Promise<string> {
   const link = directory('kubectl-leasehold.ts');
   await symlink(MAIN, link);

@@ -8,8 +8,8 @@ import { LONG_TTL } from '../../../harness/util/durations.ts';
 let server: ApiServer;
 let leasehold: Leasehold;
 
-// Use one API server per test. Lock servers run until their API server stops, and too many would starve each other on a
-// busy machine.
+// Start a new API server for each test, because its embedded lock servers run until it stops. If they accumulated, they
+// would compete for CPU on a busy machine.
 beforeEach(async () => {
   server = await ApiServer.start({ lockServers: true });
   leasehold = await connectToServer(server, { identity: 'application', ttl: LONG_TTL });
@@ -19,7 +19,10 @@ beforeEach(async () => {
   };
 });
 
-/** Resolves when all servers of this service have process names that start with `prefix`. */
+/**
+ * Resolves when the lock service `service` has at least one server, and all its servers have names that start with
+ * `prefix`.
+ */
 async function servedOnlyBy(service: string, prefix: string): Promise<void> {
   for await (const { members } of leasehold.group(membersOf(service)).observe()) {
     if (members.length > 0 && members.every(({ session }) => session.startsWith(prefix))) return;

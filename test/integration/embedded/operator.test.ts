@@ -18,11 +18,14 @@ import {
 } from '../../../harness/cluster/population.ts';
 
 /**
- * The built program must stay below 150 MiB, which `npm run bench -- operator` checks. This test runs the sources, for
- * which Node's TypeScript support takes up to 40 MiB more.
+ * The memory limit for the operator in this test, which runs the TypeScript sources. Node's TypeScript support needs up
+ * to 40 MiB. The compiled operator must stay below 150 MiB, which `npm run bench -- operator` checks.
  */
 const MAX_MEBIBYTES = 170;
-/** As in the chart's Deployment: Node takes the second value from the Pod's memory limit. */
+/**
+ * The heap limits that the operator has in the chart's Deployment. There, Node derives the old-space size from the
+ * Pod's memory limit.
+ */
 const NODE_OPTIONS = '--max-semi-space-size=4 --max-old-space-size=256';
 
 const directory = useDirectory();
@@ -71,8 +74,8 @@ describe('leasehold operator', () => {
         store.list('leases').filter(({ metadata }) => metadata.name?.startsWith('lock-')).length;
       await eventually('the locks of that Pod to go', () => locks() === left);
       await eventually('the Events', () => store.list('events').length === 10);
-      // Expect one list, a write per session, a read and a write per lock, the Events, and a read and a list for
-      // third-party elections. Requests for the operator's own election are not counted.
+      // The expected requests are 1 list, 1 write for each of 5 sessions, 2 requests for each of 10 locks, 10 Events,
+      // and 2 reads for third-party elections. Requests for the operator's own election are not counted.
       const isOwn = (request: string): boolean => request.includes('leases/leasehold-operator');
       const needed = (): string[] => served.slice(before).filter((request) => !isOwn(request));
       const count = 1 + 5 + 2 * 10 + 10 + 2;
@@ -88,7 +91,8 @@ describe('leasehold operator', () => {
         ];
         const total = (rows: typeof counts): number => sum(rows.map(([, , some]) => Number(some)));
         const answered = total(counts.filter(([, code]) => code !== 'none'));
-        // A request without a response may never have reached the server.
+        // The server's count may be lower than the operator's total, because a request without a response may never
+        // have reached the server.
         const { length } = served.filter(isOver);
         return answered <= length && length <= total(counts);
       });

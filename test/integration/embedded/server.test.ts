@@ -26,7 +26,7 @@ async function kubeconfigFor(name: string): Promise<{ token: string; kubeconfig:
 }
 
 describe('the library on the embedded API server', () => {
-  it('loses a lock when its requests stall, and another client acquires it', async () => {
+  it('a client loses its lock when its requests stall, and another client acquires the lock', async () => {
     const unlucky = await kubeconfigFor('unlucky');
     const lucky = await kubeconfigFor('lucky');
     const events: LeaseholdEvent[] = [];

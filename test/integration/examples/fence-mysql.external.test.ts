@@ -122,7 +122,7 @@ function defineTests(installation: Installation): void {
     sql('update prices set price = 5; delete from account;');
   });
 
-  it('requires a token from a connection that reuses an id after a restart', async () => {
+  it('a new connection does not inherit the fencing token of an old one with the same id after a server restart', async () => {
     install(await script('mysql', '--table', 'prices'));
     const id = Number(sql("call leasehold_fence('prices', 7); select connection_id()"));
     await restart();
@@ -162,7 +162,7 @@ function defineTests(installation: Installation): void {
       expect(() => writePrice(LARGE.current)).toThrow(/Out of range|does not fit/);
     });
 
-    it('names the lock of a binary key in hex, even if the bytes happen to be text', async () => {
+    it('uses hex for a binary primary key in the lock name, even if the bytes are valid text', async () => {
       sql('alter table account modify id binary(16)');
       install(await script('mysql', '--table', 'account', '--lock', 'account-{id}'));
       const keys = ['ff'.repeat(16), 'fe'.repeat(16), '41'.repeat(16), '41'.padEnd(32, '0')];
@@ -177,7 +177,7 @@ function defineTests(installation: Installation): void {
       }
     });
 
-    it('upgrades the released script, and keeps its tokens, triggers and grants', async () => {
+    it("upgrades a database that has the last release's SQL script, and keeps its tokens, triggers and grants", async () => {
       install(releasedScript('mysql'));
       sql(`drop user if exists app; create user app; grant select, update on shop.* to app;
         grant execute on procedure leasehold_fence to app; insert into account values (1, 1)`);
@@ -198,14 +198,14 @@ function defineTests(installation: Installation): void {
       writePrice('81252', 'app');
       writePrice(LARGE.current, 'app');
 
-      // A rollback of the application may run the released script again.
+      // Install the old script again, as an application would after a rollback.
       install(releasedScript('mysql'));
       writePrice(LARGE.current, 'app');
       expect(() => writePrice(LARGE.stale, 'app')).toThrow('stale fencing token');
     });
   });
 
-  it('reports tokens that the released script has clamped, and replaces them', async () => {
+  it("reports and replaces fencing tokens that the last release's SQL script has clamped to 64 bits", async () => {
     sql(`set global sql_mode = '${NOT_STRICT}'`);
     install(releasedScript('mysql'));
     writePrice(LARGE.current);
@@ -217,7 +217,7 @@ function defineTests(installation: Installation): void {
     expect(install(text)).toBe('');
   });
 
-  it('keeps the lock names of text in a binary column after an upgrade', async () => {
+  it('an upgrade does not change the lock names of rows whose binary key column contains text', async () => {
     sql("alter table account modify id varbinary(16); insert into account values ('josé', 1)");
     const update = 'update account set balance = balance + 1; select balance from account';
     const transaction = `begin; call leasehold_fence('account-josé', 7); ${update}; commit`;
@@ -235,7 +235,7 @@ function defineTests(installation: Installation): void {
     writePrice(LARGE.current, 'migrator');
   });
 
-  it('compares exactly in the documented recipe for a column', () => {
+  it('the token column and UPDATE statement in the docs reject a large token that is too low by one', () => {
     const { definition, update } = columnRecipe('MySQL');
     const write = (token: string): string =>
       sql(`set @token = '${token}'; prepare recipe from '${update}';

@@ -115,7 +115,8 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
     await client.query("select leasehold.fence('o''clock', 7)");
     await expect(client.query(writes.join(';'))).rejects.toThrow(NO_TOKEN);
 
-    // Run the script again through a driver, and use a role that may only write to the table.
+    // Install the script a second time, through the driver instead of psql. Then write as a role that has privileges
+    // only on the table.
     await client.query(text);
     await client.query(
       `create role app; grant usage on schema s to app; grant all on s.${table} to app`,
@@ -162,7 +163,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
     }
   });
 
-  it('rejects values that are not integers, which could block a lock forever', async () => {
+  it('rejects tokens that are not integers, such as Infinity, which no later token could exceed', async () => {
     const client = await connect();
     psql(await script('postgres'));
     for (const token of ['NaN', 'Infinity', '1.5', null]) {
@@ -172,7 +173,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
     }
   });
 
-  it('compares exactly in the documented recipe for a column', async () => {
+  it('the token column and UPDATE statement in the docs reject a large token that is too low by one', async () => {
     const client = await connect();
     const { definition, update } = columnRecipe('PostgreSQL');
     await client.query(`create table account (id int, balance int, ${definition});
@@ -221,7 +222,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
       await client.query(`${writesTo('leaf').join(';')}; truncate prices`);
     });
 
-    it('protects the rows of a new partition immediately, and TRUNCATE after the script is run again', async () => {
+    it('protects the rows of a new table partition immediately, and protects it from TRUNCATE once the script is run again', async () => {
       const client = await connect();
       await client.query('create table prices (id int, price int) partition by range (id)');
       const text = await script('postgres', '--table', 'prices', '--lock', lock);
@@ -236,7 +237,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
     });
   });
 
-  describe('when upgrading a database that has the released script', () => {
+  describe("when upgrading a database that has the last release's SQL script", () => {
     beforeEach(() => {
       psql(`create table prices (id int, price int) partition by range (id);
         create table prices_1 partition of prices default; insert into prices values (1, 1);
@@ -273,7 +274,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
       await expect(show(LARGE.stale)).rejects.toThrow(/^stale/);
     });
 
-    it('protects the partitions, including one that was protected separately', async () => {
+    it('protects all partitions of a table, including one that already had its own triggers', async () => {
       const client = await connect();
       psql(`create table prices_2 partition of prices for values from (10) to (20);
         insert into prices_2 values (10, 1);
@@ -286,7 +287,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
       await client.query("select leasehold.fence('prices', $1)", [7]);
     });
 
-    it('keeps the owner and the privileges of the function', async () => {
+    it('keeps the owner and the privileges of the function leasehold.fence', async () => {
       const client = await connect();
       await client.query(`create role "The Owner"; create role "The Shop";
         alter function leasehold.fence owner to "The Owner";

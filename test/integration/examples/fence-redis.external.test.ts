@@ -21,7 +21,7 @@ async function startRedisCluster(): Promise<number[]> {
     ]);
     onTestFinished(() => server[Symbol.asyncDispose]());
     const redis = new Redis(port, '127.0.0.1', { maxRetriesPerRequest: null });
-    // The client retries until the server listens.
+    // Ignore connection errors: the client retries until the server listens.
     redis.on('error', () => undefined);
     onTestFinished(() => {
       redis.disconnect();
@@ -44,7 +44,7 @@ needs(REDIS).describe('leasehold fence redis', () => {
     const server = await startRedis();
     onTestFinished(() => server[Symbol.asyncDispose]());
     const redis = new Redis(server.port);
-    // The client retries until the server listens.
+    // Ignore connection errors: the client retries until the server listens.
     redis.on('error', () => undefined);
     onTestFinished(() => {
       redis.disconnect();
@@ -56,7 +56,7 @@ needs(REDIS).describe('leasehold fence redis', () => {
       redis.fcall('leasehold_fence', 2, 'fence:prices', 'prices', token, ...command);
 
     expect(await write('9007199254740992', 'SET', 'prices', '17')).toBe('OK');
-    // These two tokens would be equal as doubles.
+    // 2^53 and 2^53 + 1 are equal as doubles, so they show whether tokens are compared exactly.
     expect(await write('9007199254740993', 'SET', 'prices', '18')).toBe('OK');
     await expect(write('9007199254740992', 'SET', 'prices', '19')).rejects.toThrow(
       'STALE fencing token 9007199254740992: 9007199254740993 has been used since (fence:prices)',

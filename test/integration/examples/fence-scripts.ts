@@ -3,7 +3,10 @@ import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import { Program } from '../../../harness/process/program.ts';
 
-/** Consecutive tokens at a 19-digit resourceVersion, as on GKE. A double cannot tell them apart. */
+/**
+ * Two consecutive fencing tokens from a cluster with 19-digit resourceVersions, such as GKE. They are equal when
+ * converted to a double.
+ */
 export const LARGE = {
   stale: '115579056352643713662976',
   current: '115579056352643713662977',
@@ -23,8 +26,8 @@ export async function script(...args: readonly string[]): Promise<string> {
 }
 
 /**
- * What the released commit b5bcb804 prints for `--table prices`, followed by what it prints for
- * `--table account --lock 'account-{id}'`. Never edit these files.
+ * Returns the SQL that `leasehold fence` printed in the released commit b5bcb804: the output for `--table prices`,
+ * followed by that for `--table account --lock 'account-{id}'`. Never edit the files in `released/`.
  */
 export function releasedScript(database: 'postgres' | 'mysql'): string {
   return readFileSync(new URL(`released/fence-${database}.sql`, import.meta.url), 'utf8');
@@ -44,7 +47,10 @@ export function pipe(command: string, args: readonly string[], input: string): s
   return stdout.trim();
 }
 
-/** The column and the statement for this database in docs/concepts.md. */
+/**
+ * Extracts the fencing example for this database from docs/concepts.md: the definition of the token column, and the
+ * UPDATE statement.
+ */
 export function columnRecipe(database: 'PostgreSQL' | 'MySQL'): {
   definition: string;
   update: string;

@@ -5,13 +5,13 @@ import { delimiter, dirname, join } from 'node:path';
 import { PeerServer, peerDirectory } from '../../../harness/databases/peer-server.ts';
 import { freePort } from '../../../harness/process/ports.ts';
 
-/** The programs of MySQL or MariaDB. */
+/** The executables and options of a local MySQL or MariaDB installation. */
 export interface Installation {
   readonly server: string;
   readonly client: string;
-  /** Creates a data directory in which `root` has no password. */
+  /** The command that creates a data directory in which `root` has no password. */
   readonly initialize: { readonly command: string; readonly options: readonly string[] };
-  /** Options that only this server has. */
+  /** Server options that are specific to this product, MySQL or MariaDB. */
   readonly options: readonly string[];
 }
 
@@ -48,7 +48,7 @@ export function findMysql(): Installation | undefined {
   };
 }
 
-/** MariaDB installs a `mysqld`, too. */
+/** Whether the executable is MySQL's server. The name is not enough, because MariaDB also installs a `mysqld`. */
 function isMysql(file: string): boolean {
   const { status, stdout } = spawnSync(file, ['--version'], { encoding: 'utf8' });
   return status === 0 && !stdout.includes('MariaDB');

@@ -2,7 +2,7 @@ import { describe, expect } from 'vitest';
 import { installed, needs, POSTGRES, REDIS, type Requirement } from '../../support/conditions.ts';
 import { played } from './playing.ts';
 
-/** @param check - receives the example's output */
+/** Defines a test that runs the example and passes its output to `check`. */
 function plays(example: string, requirement: Requirement, check: (output: string) => void): void {
   describe.concurrent(example, () => {
     needs(requirement).test(
@@ -41,7 +41,7 @@ plays('cache', REDIS, (output) => {
   );
 });
 
-// One replica migrates, and another one continues when the first dies.
+// One replica runs the database migrations, and another one continues them when the first dies.
 plays('migration', POSTGRES, (output) => {
   expect(output).toMatch(/^replica-1 {2}IS KILLED in the middle$/m);
   const migrating = [...output.matchAll(/^(replica-\d) {2}version (\d): /gm)];
@@ -124,7 +124,7 @@ plays('prisma', POSTGRES, (output) => {
   expect(output).toMatch(/^2 migrations were applied$/m);
 });
 
-// A program in another language works in one Pod, and then fails over to the next.
+// A Python program uses the sidecar to work in one Pod at a time. The work fails over to a second Pod.
 plays('sidecar', installed('python3'), (output) => {
   const reports = [...output.matchAll(/^(reports-\d) program: sends the report of ([\d.]+)$/gm)];
   const times = (name: string): number[] =>
@@ -132,6 +132,7 @@ plays('sidecar', installed('python3'), (output) => {
   const [first, second] = [times('reports-1'), times('reports-2')];
   expect(first.length).toBeGreaterThan(0);
   expect(second.length).toBeGreaterThan(0);
-  // The first program could rely on its last response for 5 seconds.
+  // The second Pod must start about 5 s after the first Pod's last report. The first Pod may consider its last sidecar
+  // response valid for that long.
   expect(Math.min(...second)).toBeGreaterThan(Math.max(...first) + 4.9);
 });

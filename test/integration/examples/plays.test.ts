@@ -16,7 +16,8 @@ test.concurrent(
         'sends an invoice',
         'has sent the invoice',
         'ends',
-        // In the second run, the work would take a minute and is aborted.
+        // The example starts the server a second time, with work that would take a minute. The shutdown aborts that
+        // work.
         expect.stringMatching(/^serves /),
         'sends an invoice',
         'accepts no more requests',

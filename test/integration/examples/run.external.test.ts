@@ -3,7 +3,8 @@ import { startDatabase } from '../../../examples/stage/database.ts';
 import { Stage } from '../../../examples/stage/stage.ts';
 import { needs, POSTGRES } from '../../support/conditions.ts';
 
-// SIGTERM rejects the waiting calls. That must not end the process while another call still holds the lock.
+// On SIGTERM, the calls that wait for the lock are rejected. Those errors must not end the process while another call
+// still holds the lock.
 needs(POSTGRES).test(
   'on SIGTERM, the coupons example still gives a coupon to every buyer it has charged',
   async () => {

@@ -1,6 +1,6 @@
 /**
- * An application process that uses only the released API. It loads the given version of the library and runs the
- * commands that the test sends through the class `Application`.
+ * A test application that uses only the API of released versions. It loads the given version of the library, and runs
+ * the commands that a test sends with `Application.call()`.
  */
 import { once } from 'node:events';
 import type * as Library from '../../../src/index.ts';
@@ -17,9 +17,12 @@ export interface ApplicationSettings {
   readonly ttlSeconds: number;
   /** The service name of the lock servers to use. By default, locks are stored in Leases. */
   readonly lockServers?: string;
-  /** For tests in which no leader dies: makes terms so long that no stall can end them. */
+  /**
+   * Whether elections use a very long lease duration, so that a stall cannot end a leadership. For tests in which no
+   * leader dies.
+   */
   readonly hasLongTerms?: boolean;
-  /** The first two releases do not have this option. */
+  /** How long an idle session lives before it is deleted. The first two releases do not have this option. */
   readonly restAfter?: string;
   /** The schedule of the daily jobs. */
   readonly cron: string;
@@ -27,7 +30,10 @@ export interface ApplicationSettings {
   readonly history: string;
 }
 
-/** Short enough that a dead leader is replaced soon, but long enough to survive the stalls of a busy machine. */
+/**
+ * Election timings. They are short enough that a dead leader is replaced soon, and long enough to survive the stalls of
+ * a busy machine.
+ */
 const TERM = { leaseDuration: '10s', renewDeadline: '7s', retryPeriod: '400ms' } as const;
 const LONG_TERM = { leaseDuration: '600s', renewDeadline: '400s', retryPeriod: '1s' } as const;
 
@@ -39,7 +45,7 @@ const waited = new Set<string>();
 let endedSessions = 0;
 const listeners = new Set<() => void>();
 
-/** Resolves when the condition is true. It is checked now and after each change. */
+/** Resolves when `isMet` returns true. It is called now, and again on each call of `changed()`. */
 function until(isMet: () => boolean): Promise<void> {
   return new Promise((resolve) => {
     const check = (): void => {
@@ -79,7 +85,7 @@ const shards = new Set<number>();
 const tries: number[] = [];
 let term: Leadership | undefined;
 
-/** The commands that a test can call. Holds are kept by lock name until they are released. */
+/** The commands that a test can call. An acquired lock stays held until the test calls `release` with its name. */
 const work = {
   /** Resolves when this process has connected. */
   begin: (): Promise<void> => Promise.resolve(),
@@ -95,7 +101,7 @@ const work = {
   },
   /** Resolves when `count` sessions of this process have ended. */
   rests: (count: number): Promise<void> => until(() => endedSessions >= count),
-  /** Resolves with the reason when the release of a lock that this process holds is requested. */
+  /** Waits until another process asks this one to release the lock, and returns the reason of that request. */
   releaseRequested: async (name: string): Promise<string> => {
     const signal = held.get(name)?.releaseRequested;
     if (signal && !signal.aborted) await once(signal, 'abort');
@@ -184,7 +190,7 @@ const work = {
   manage: async (name: string, what: 'pause' | 'resume' | 'trigger'): Promise<void> => {
     await client.once(name, DAILY)[what]();
   },
-  /** Runs a daily job that fails on its first try, until the process is closed. */
+  /** Schedules a daily job that fails on its first try and succeeds on the retry. It stays scheduled until `close`. */
   runFailing: (name: string): Promise<void> => {
     const { signal } = ending;
     const job = client.once(name, { ...DAILY, retries: 1, backoff: 0 });
@@ -198,7 +204,7 @@ const work = {
     );
     return Promise.resolve();
   },
-  /** Waits until this process has made `count` tries, and returns their numbers. */
+  /** Waits until this process has tried the failing job `count` times, and returns the `tryNumber` of each try. */
   tries: async (count: number): Promise<number[]> => {
     await until(() => tries.length >= count);
     return tries;
@@ -218,7 +224,7 @@ const work = {
   arrive: async (name: string, parties: number): Promise<void> => {
     await client.barrier(name, { parties }).arrive({ timeout: '10m' });
   },
-  /** Runs shards until the process is closed. */
+  /** Starts to compete for shards, and keeps those that it gets until it loses them or `close` is called. */
   runShards: (name: string, count: number): Promise<void> => {
     const { signal } = ending;
     void client.shards(name, { count }).run(

@@ -11,7 +11,7 @@ const run = promisify(execFile);
 
 const ROOT = join(import.meta.dirname, '../../..');
 
-/** The released commit to test against. Each one has its own vitest project. */
+/** The released commit to test against. Each released commit has its own vitest project, which sets the variable. */
 export const RELEASE = (process.env.LEASEHOLD_RELEASE ?? COMMITS[0]) as Release;
 
 /** Two versions of the package, each in a directory as `npm install` would leave it. */
@@ -23,7 +23,7 @@ export const PACKAGES = {
 export type Version = keyof typeof PACKAGES;
 
 export const VERSIONS = ['released', 'current'] as const satisfies readonly Version[];
-/** Both orders of the two versions. */
+/** Both orders of the released and the current version, for tests in which two processes have different roles. */
 export const BOTH_WAYS = [
   ['released', 'current'],
   ['current', 'released'],
@@ -32,10 +32,10 @@ export const BOTH_WAYS = [
 /** A released version cannot be built. The message explains what is missing and how to fix it. */
 export class ReleasedUnavailableError extends Error {}
 
-/** For vitest's `globalSetup`: builds the checkout, and once per machine the released commits. */
+/** For vitest's `globalSetup`: builds the current checkout, and each released commit that is not cached yet. */
 export default async function setup(): Promise<void> {
-  // Each vitest project loads its own copy of this module in the same process, so an environment variable marks the
-  // build as done.
+  // Build only once. The flag is an environment variable, because each vitest project loads its own copy of this module
+  // in the same process.
   if (process.env.LEASEHOLD_BUILT !== undefined) return;
   process.env.LEASEHOLD_BUILT = PACKAGES.current;
   await Promise.all([buildCurrent(), findReleased()]);
@@ -79,7 +79,7 @@ async function buildReleased(commit: Release): Promise<void> {
     await node(directory, ...RELEASES[commit].build);
     await npm(directory, 'prune', '--omit=dev');
     await rename(directory, final).catch((error: unknown) => {
-      // Another test run may have been faster.
+      // Ignore the error if a concurrent test run has already created the target directory.
       if (!existsSync(final)) throw error;
     });
   } finally {

@@ -12,7 +12,7 @@ const MIN_KEYWORDS = ['minimum', 'minLength', 'minItems'];
 const MAX_KEYWORDS = ['maximum', 'maxLength', 'maxItems'];
 /** Schema keywords that a later version must keep unchanged or drop. */
 const FIXED_KEYWORDS = ['pattern', 'uniqueItems'];
-/** Maps a released pattern to a newer one that is known to match a superset. */
+/** Maps a regular expression in the released schema to a newer one that accepts at least the same strings. */
 const WIDER: Readonly<Record<string, string>> = {
   '^[0-9]+(ms|s|m|h)$': '^([0-9]+h)?([0-9]+m)?([0-9]+s)?([0-9]+ms)?$',
 };
@@ -25,7 +25,7 @@ function schemaOf(project: string): Schema {
   ) as Schema;
 }
 
-/** Resolves the references of a schema and merges them into it. */
+/** Returns the schema with its `$ref`, `allOf` and `else` subschemas merged into it. */
 function resolveRefs(part: unknown, definitions: Readonly<Record<string, Schema>>): unknown {
   if (typeof part !== 'object' || part === null || Array.isArray(part)) return part;
   const { $ref, allOf = [], else: otherwise, ...own } = part as Schema;
@@ -59,7 +59,7 @@ function incompatibilities(
     if (isTighter) found.push(`${at} has the ${name} ${String(now[name])}`);
   }
   const needed = (now.required ?? []).filter((name) => !before.required?.includes(name));
-  // Only list items matter: other newly required values get their default from values.yaml.
+  // A newly required field breaks old values only inside a list item. Elsewhere it gets its default from values.yaml.
   if (needed.length > 0 && at.includes('[]')) found.push(`${at} needs ${needed.join()}`);
   for (const [name, value] of Object.entries(before.properties ?? {})) {
     if (value === false) continue;
@@ -72,13 +72,16 @@ function incompatibilities(
 
 describe('the chart, compared with the released one,', () => {
   const root = join(import.meta.dirname, '../../..');
-  /** The files with which the release tested its own chart. */
+  /** The values files with which the released version tested its own chart. */
   const files = globSync(join(PACKAGES.released, 'test/chart/*.yaml'));
   const values: [string, string[]][] = [
     ['no values', []],
     ...files.map((file): [string, string[]] => [basename(file), ['-f', file]]),
   ];
-  /** Emulates `helm upgrade --reuse-values`: new templates, without the defaults of new values. */
+  /**
+   * A chart with the current templates and the released values.yaml. It emulates `helm upgrade --reuse-values`, which
+   * ignores the defaults of new values.
+   */
   const reused = useDirectory();
 
   beforeAll(async () => {
@@ -89,8 +92,8 @@ describe('the chart, compared with the released one,', () => {
   }, 900_000);
 
   async function rendered(path: string, options: readonly string[]): Promise<Manifest[]> {
-    // In other namespaces, the names of cluster-scoped objects end with the namespace: see
-    // test/cluster/chart/upgrade.test.ts.
+    // Render in the namespace `leasehold`. In any other, the namespace is appended to the names of cluster-scoped
+    // objects, which test/cluster/chart/upgrade.test.ts covers.
     return byName(await template('leasehold', path, ['-n', 'leasehold', ...options]));
   }
 

@@ -14,7 +14,10 @@ async function helpOf(version: Version, ...command: readonly string[]): Promise<
   return output;
 }
 
-/** Parses the help text. Options look like `-o, --output <format>`, with one more entry for each of their choices. */
+/**
+ * Extracts the options and exit codes from a help text. An option is listed as `-o, --output <format>`, and once more
+ * for each value that it allows.
+ */
 function manualOf(help: string): Manual {
   const options = [
     ...help.matchAll(/^ {2}(-\S+(?: --\S+)?(?: [<[]\S+)?)(?: {2,}|\n)((?:.*\n {6,})*.*)/gm),

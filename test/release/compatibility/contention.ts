@@ -5,11 +5,11 @@ import { monotonic, type Sharing, type HistoryWriter } from '../../cluster/chaos
 /** The counter that all processes increment. */
 export const COUNTER = 'orders';
 const ROUNDS = 3;
-/** A wait that takes this long is stuck. The timeout error names the lock. */
+/** A lock that is not granted within this timeout counts as stuck. The timeout error names the lock. */
 const WAIT_OPTIONS = { timeout: '4m' } as const;
 const PRINTERS = 3;
 
-/** The client itself, or lock servers. */
+/** The lock API, provided either by the client (locks in Leases) or by `client.server()` (locks on lock servers). */
 export type Locks = Pick<Leasehold, 'lock' | 'readWriteLock' | 'semaphore'>;
 
 type Hold = Pick<Held, 'fence' | 'valid' | 'validFor'>;
@@ -19,7 +19,10 @@ interface ContentionDeps {
   readonly locks: Locks;
 }
 
-/** The workload with which processes of both versions compete: a few rounds on each primitive, all concurrently. */
+/**
+ * The workload with which processes of both versions compete. It concurrently uses each kind of lock, an election and a
+ * counter, `ROUNDS` times each.
+ */
 export class Contention {
   readonly #client: Leasehold;
   readonly #locks: Locks;
@@ -46,7 +49,7 @@ export class Contention {
       ),
       rounds(() => books.write.run((held) => this.#visit('books', held), WAIT_OPTIONS)),
       rounds((round) => this.#print(printers, 1 + (round % 2))),
-      // Lock servers do not support the remaining primitives.
+      // Use `lockAll()`, the election and the counter only with Leases, because lock servers do not support them.
       ...(locks === this.#client
         ? [() => this.#transfer(), () => this.#lead(), () => this.#add()]
         : []
@@ -59,7 +62,7 @@ export class Contention {
     await this.#visit('printers', held, { mode: 'permit', weight: permits, limit: PRINTERS });
   }
 
-  /** Acquires two locks at once, one of which is also acquired on its own. */
+  /** Acquires `stock` and `ledger` together. That competes with the calls that acquire only `stock`. */
   async #transfer(): Promise<void> {
     await this.#client.lockAll(['stock', 'ledger']).run(async (held) => {
       const { valid, validFor, fences } = held;
@@ -95,7 +98,10 @@ export class Contention {
   }
 }
 
-/** Runs the rounds. A round is repeated if the process loses its lock, which a stall on a busy machine can cause. */
+/**
+ * Calls `use` `ROUNDS` times. A call is repeated if the process loses its lock, which a stall on a busy machine can
+ * cause.
+ */
 async function rounds(use: (round: number) => Promise<unknown>): Promise<void> {
   for (let round = 0; round < ROUNDS; round += 1) {
     try {

@@ -3,7 +3,10 @@ import { dirname, join, relative } from 'node:path';
 import ts from 'typescript';
 import { PACKAGES, RELEASE, type Version } from './builds.ts';
 
-/** Inside the work tree, so that the imports of the generated programs can be resolved. */
+/**
+ * The directory for generated TypeScript files. It is inside the checkout, so that their imports resolve to its
+ * `node_modules`.
+ */
 const DIRECTORY = join(PACKAGES.current, 'written', RELEASE);
 
 const OPTIONS: ts.CompilerOptions = {
@@ -52,8 +55,8 @@ export function exportsOf(files: readonly string[]): string[][] {
 }
 
 /**
- * Shortens a compiler message, which lists the whole path from the module to the error, to the lines that give the
- * location and the cause.
+ * Shortens a compiler message to the lines that give the location and the cause. The full message lists every nested
+ * type from the module down to the mismatch.
  */
 function shortened(text: string): string {
   const modules = /import\("[^"]*\/(released|current)\/[^"]*"(?:, \{ with: [^}]*\} \})?\)\.?/g;
@@ -63,9 +66,9 @@ function shortened(text: string): string {
 }
 
 /**
- * Copies the declarations of a version in a form that the compiler compares structurally. Private and internal members
- * are removed, because they make classes incompatible. Methods become function properties, whose parameters are
- * compared strictly.
+ * Copies the `.d.ts` files of a version, changed so that the compiler can compare two versions structurally. Private
+ * and internal members are removed, because they would make all classes incompatible. Methods become function
+ * properties, because the compiler checks only the parameters of those strictly.
  */
 export function openDeclarations(version: Version, directory: string): void {
   const from = join(PACKAGES[version], 'dist');
@@ -110,7 +113,11 @@ function opened(context: ts.TransformationContext): ts.Transformer<ts.SourceFile
 
 type Method = ts.MethodDeclaration | ts.MethodSignature;
 
-/** @param originals - the same members before the transformation, which still have their JSDoc tags */
+/**
+ * Removes the private and internal members, and turns methods into function properties.
+ *
+ * @param originals - the same members before the transformation, which still have their JSDoc tags
+ */
 function publicMembers<Member extends ts.ClassElement | ts.TypeElement>(
   originals: readonly ts.Node[],
   members: readonly Member[],

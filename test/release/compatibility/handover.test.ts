@@ -22,7 +22,7 @@ describe.for(BOTH_WAYS)(
       return JSON.parse(output) as T;
     }
 
-    it('the last term of an election is kept by the next leader, and read by both', async () => {
+    it('the record of the previous leader survives a takeover, and both CLI versions show it', async () => {
       const [first, second] = await Promise.all([
         cluster.join(from, 'first', TTL_SECONDS),
         cluster.join(to, 'second', TTL_SECONDS),
@@ -38,7 +38,7 @@ describe.for(BOTH_WAYS)(
       }
     });
 
-    it('the client list of a crashed lock server tells its successor which clients to wait for', async () => {
+    it('a new lock server waits for the clients that its crashed predecessor listed in the Lease', async () => {
       const ttl = ['--ttl', `${String(TTL_SECONDS)}s`];
       const crashing = await cluster.serveLocks(from, ...ttl);
       const [holder, waiter] = await Promise.all([
@@ -52,12 +52,14 @@ describe.for(BOTH_WAYS)(
         'orders.server.members',
       );
 
-      // Only the list tells the next server that the paused holder exists.
+      // Pause the holder, so that it cannot reconnect. The next server can then learn about it only from the client
+      // list in the Lease.
       holder.signal('SIGSTOP');
       for (const pid of [crashing.pid, ...childrenOf(crashing.pid)]) process.kill(pid, 'SIGKILL');
       await json(to, 'revoke', holders[0].session, '--now', '--yes');
       await cluster.serveLocks(to, ...ttl);
-      // Without a list, the server would grant nothing for three TTLs.
+      // An unrelated lock is granted immediately. Without the stored client list, the new server would grant no lock
+      // for three TTLs.
       await waiter.call('lock', 'unrelated');
       const next = waiter.call('lock', 'till');
       const first = await Promise.race([

@@ -40,17 +40,23 @@ export class Application {
   }
 }
 
-/** Runs the contention workload in all of these processes, and resolves when each has finished. */
+/** Makes all these processes compete for the same locks (see `Contention`), and resolves when each has finished. */
 export async function contend(...applications: readonly Application[]): Promise<void> {
   await Promise.all(applications.map((one) => one.call('contend')));
 }
 
-/** The default, which outlasts any test. A process with this TTL also has long terms in elections. */
+/**
+ * The default session TTL, which is longer than any test. A process with this TTL also uses a long lease duration in
+ * elections.
+ */
 const LONG_TTL_SECONDS = 300;
-/** For a process that a test kills. It survives a stall of ten seconds. */
+/**
+ * The session TTL for a process that a test kills. It is still long enough for the process to survive a stall of ten
+ * seconds.
+ */
 export const SHORT_TTL_SECONDS = 30;
 
-/** The name of all lock servers here. */
+/** The service name that all lock servers in these tests share. */
 const LOCK_SERVERS = 'orders';
 
 /** An API server of one version, with applications and lock servers of both versions. */
@@ -99,7 +105,7 @@ export class MixedCluster implements AsyncDisposable {
     return application;
   }
 
-  /** An application whose locks are on the lock servers. */
+  /** Starts an application that takes its locks from the lock servers instead of Leases. */
   joinServed(
     version: Version,
     identity: string,
@@ -108,7 +114,7 @@ export class MixedCluster implements AsyncDisposable {
     return this.join(version, identity, ttlSeconds, { lockServers: LOCK_SERVERS });
   }
 
-  /** Starts one of the lock servers, and resolves when it serves. */
+  /** Starts a lock server of this version, and resolves when it is ready. */
   async serveLocks(version: Version, ...options: readonly string[]): Promise<Program> {
     const ports = ['--port', '0', '--http-port', '0', '--advertise', '127.0.0.1'];
     const server = this.start(version, 'server', LOCK_SERVERS, ...ports, ...options);
@@ -146,7 +152,8 @@ export class MixedCluster implements AsyncDisposable {
       if (line.type === 'run') runs.push([line.tick, BigInt(line.fence)]);
     }
     expect(new Set(sums).size).toBe(sums.length);
-    // A killed process may have incremented the counter without receiving the response.
+    // The counter may exceed the highest confirmed value, because a killed process may have incremented it without
+    // receiving the response.
     expect(counter).toBeGreaterThanOrEqual(Math.max(...sums));
     expect(counter).toBeLessThanOrEqual(begun);
     expect(runs.length).toBeGreaterThan(0);

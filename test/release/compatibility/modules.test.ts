@@ -24,7 +24,10 @@ beforeAll(async () => {
   return () => cluster[Symbol.asyncDispose]();
 });
 
-/** Loads a module from a copy inside the work tree, so that it can resolve the NestJS packages. */
+/**
+ * Imports a module of the given leasehold version. The version is first copied into the checkout, so that its imports
+ * of NestJS resolve.
+ */
 async function load(version: Version, name: string): Promise<unknown> {
   const directory = emptyDirectory(`${version}-${name.replace('/', '-')}`);
   cpSync(join(PACKAGES[version], 'dist'), directory, { recursive: true });

@@ -8,7 +8,7 @@ type Document = Readonly<Record<string, unknown>>;
 let cluster: MixedCluster;
 let older: Application;
 
-/** Lets both versions write records of every kind. */
+/** Lets both versions create Leases of every kind: locks, semaphores, elections, groups, jobs, counters and latches. */
 beforeAll(async () => {
   cluster = await MixedCluster.begin('released');
   const all = await Promise.all(VERSIONS.map((version) => cluster.join(version, version)));
@@ -24,7 +24,7 @@ beforeAll(async () => {
   }
   for (const [one, other] of [all, all.toReversed()]) {
     if (!one || !other) continue;
-    // This wait lasts until the end of the tests.
+    // Each process waits for the other's lock. These calls never succeed, so they are not awaited.
     one.call('lock', `lock-${other.name}`).catch(() => undefined);
     await one.call('waits', `lock-${other.name}`);
   }
@@ -59,8 +59,8 @@ describe('the current CLI reports everything that the released CLI reports for',
       VERSIONS.map(async (version) => (await json(version, 'doctor')).findings as Document[]),
     );
     for (const finding of released ?? []) {
-      // Both processes wait for each other's lock. The current version reports that as a deadlock instead of a stuck
-      // queue.
+      // The two test processes wait for each other's lock. The released version may report that as a stuck queue, and
+      // the current one as a deadlock.
       if (finding.check === 'stuck' && current?.some(({ check }) => check === 'deadlock')) continue;
       expect(current).toContainEqual(expect.objectContaining({ check: finding.check }));
     }
@@ -84,13 +84,13 @@ describe('the current CLI reports everything that the released CLI reports for',
   });
 });
 
-it('the repair commands have the results and JSON fields of the released version', async () => {
+it('`release`, `resize` and `resign` have the results and JSON fields of the released version', async () => {
   for (const command of [
     (version: Version) => `release --ask lock-${version}`,
     (version: Version) => `resize desks --permits ${version === 'released' ? '4' : '5'}`,
     (version: Version) => `resign election-${version} --timeout 10m`,
   ]) {
-    // Run them sequentially, because each changes what the other one reads.
+    // Run the two versions one after the other, because each changes Leases that the other one reads.
     const released = await json('released', ...command('released').split(' '), '--yes');
     const current = await json('current', ...command('current').split(' '), '--yes');
     expect(Object.keys(current)).toEqual(expect.arrayContaining(Object.keys(released)));
@@ -104,7 +104,7 @@ it('the operator has all metrics and labels of the released one', async () => {
   expect(released.filter((metric) => !current.includes(metric))).toEqual([]);
 });
 
-/** The type of each metric, and each of its labels. */
+/** Starts the operator of this version, and returns the type and the label names of each metric that it exports. */
 async function metricsOf(version: Version): Promise<string[]> {
   const operator = cluster.start(version, 'operator', '--port', '0');
   const [, port = ''] = await operator.printed(/"port":(\d+)/);

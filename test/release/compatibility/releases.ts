@@ -9,12 +9,14 @@ interface Released {
 export const RELEASES = {
   ecec1ab33d83: {
     build: ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json'],
-    // This release lacks these features, and the latest release already covers all of its commands.
+    // This release lacks the features that most of these files test. `command-line` is skipped because the latest
+    // release has all commands of this one.
     without: ['served', 'jobs', 'modules', 'command-line', 'sidecar', 'handover'],
   },
   '22013ae2d0fb': {
     build: ['scripts/build.ts'],
-    // This release has no sidecar, and stores neither the last term nor the client list for crash recovery.
+    // This release has no sidecar. It also does not store what `handover` tests: the previous leader of an election,
+    // and the clients of a lock server.
     without: ['sidecar', 'handover'],
   },
   b5bcb80423be: {

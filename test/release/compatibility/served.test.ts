@@ -10,7 +10,7 @@ import {
 } from './mixed-cluster.ts';
 import { itSharesLocks } from './shared-locks.ts';
 
-/** For tests in which a process dies. The clients' TTL is three times the servers'. */
+/** The lock server's TTL for tests in which a process dies. The clients' TTL is three times as long. */
 const SHORT_TTL = ['--ttl', '10s'];
 
 describe.for(VERSIONS)('on a %s lock server', (server) => {
@@ -64,7 +64,7 @@ describe.for(VERSIONS)('on a %s lock server', (server) => {
 });
 
 it.concurrent.for(BOTH_WAYS)(
-  'a %s lock server passes the lock of a dead client to a %s one',
+  'a %s lock server passes the lock of a dead client to a client of the %s version',
   async ([server, other]) => {
     await using cluster = await MixedCluster.begin('current');
     await cluster.serveLocks(server, ...SHORT_TTL);
@@ -110,7 +110,8 @@ it('a rolling update and a rollback of lock servers and their clients are safe',
   b = await cluster.joinServed('current', 'b-current', SHORT_TTL_SECONDS);
   await Promise.all([next, contend(a, b)]);
 
-  // During the rollback, one server crashes. The remaining server recovers the holders from the clients.
+  // Finish the update, roll one server back, and crash the other. The remaining server learns from the clients which
+  // locks they hold.
   const newY = await replace(y, 'current');
   await replace(newX, 'released');
   const c = await cluster.joinServed('released', 'c-released', SHORT_TTL_SECONDS);

@@ -1,7 +1,9 @@
 import { expect, it } from 'vitest';
 import type { Application } from './mixed-cluster.ts';
 
-/** Tests for two processes that apply both to locks in Leases and to locks on lock servers. */
+/**
+ * Defines tests in which two processes share locks. They apply both to locks in Leases and to locks on lock servers.
+ */
 export function itSharesLocks(
   both: () => readonly [Application, Application],
   named: (name: string) => string,

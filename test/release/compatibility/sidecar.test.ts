@@ -60,10 +60,13 @@ async function exchange(version: Version, request: string, init?: RequestInit): 
   };
 }
 
-/** Requests with the status that the release documents for them. They leave no lock held. */
+/**
+ * Returns a sequence of sidecar requests, each with the status that the released version documents. The sequence
+ * releases every lock that it acquires.
+ */
 function script(locks: string): readonly (readonly [number, string, RequestInit?])[] {
   const lock = `${locks}/a%2Fb`;
-  // A sidecar does not accept the id of a released lock again.
+  // Use different ids for each path prefix, because a sidecar rejects an id whose lock was already released.
   const id = (name: string): string => name + locks.replaceAll('/', '-');
   const [one, two, reader, clerk] = [id('one'), id('two'), id('reader'), id('clerk')];
   const text = { headers: { Accept: 'text/plain' } };
@@ -130,7 +133,7 @@ it('the sidecar reports a leader and a follower with the fields of the release',
     const untilStatus = (version: Version, status: number): Promise<Exchange> =>
       eventually(`${String(status)} from the ${version} sidecar`, async () => {
         const one = await exchange(version, request);
-        // Until it has read the Lease, a sidecar names no leader.
+        // Retry until the response names a leader. A sidecar names none until it has read the Lease.
         const isKnown = JSON.stringify(one.body).includes(hostname());
         return one.status === status && isKnown ? one : undefined;
       });

@@ -11,7 +11,7 @@ beforeAll(async () => {
   return () => cluster[Symbol.asyncDispose]();
 });
 
-it('a process whose idle sessions end can alternate on locks with one of the released version', async () => {
+it('a current process that deletes its idle sessions can take turns on locks with a process of the released version', async () => {
   const [resting, old] = await Promise.all([
     cluster.join('current', 'resting', SHORT_TTL_SECONDS, { restAfter: '1s' }),
     cluster.join('released', 'awake'),
@@ -35,10 +35,10 @@ describe.for(BOTH_WAYS)(
   ([first, second]) => {
     let a: Application;
     let b: Application;
-    /** Each order of the versions uses its own Leases. */
+    /** Adds the first process's version to a name, so that the two runs of this suite use different Leases. */
     const named = (name: string): string => `${name}-${first}`;
     const [older, younger] = [named('older'), named('younger')];
-    /** Version 0.1.0 has no retries. */
+    /** Whether both versions retry failed jobs. Version 0.1.0 (commit ecec1ab33d83) does not. */
     const bothRetry = RELEASE !== 'ecec1ab33d83';
 
     beforeAll(async () => {
@@ -108,7 +108,7 @@ describe.for(BOTH_WAYS)(
       await open;
     });
 
-    it('meet at a barrier for several generations', async () => {
+    it('pass a barrier together three times in a row', async () => {
       const barrier = named('barrier');
       for (let generation = 0; generation < 3; generation += 1) {
         await Promise.all([a.call('arrive', barrier, 2), b.call('arrive', barrier, 2)]);

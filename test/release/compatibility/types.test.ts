@@ -30,7 +30,8 @@ it('the type declarations are compatible with the released ones and have all the
     writeFileSync(file, lines.join('\n'));
     return file;
   };
-  // Programs pass a client of the current version to these modules. The client's own compatibility is checked below.
+  // Make the released `redlock` and `nestjs` types refer to the current client, which applications pass to them. The
+  // client's own compatibility is checked below.
   for (const name of ['redlock', 'nestjs']) {
     const path = join(old, name, 'index.d.ts');
     if (!existsSync(path)) continue;
@@ -76,14 +77,14 @@ it('the programs in the docs and the examples of the released version compile', 
   const surroundings = readFileSync(join(released, 'scripts/examples.d.ts'), 'utf8');
   const given = join(directory, 'given.d.ts');
   writeFileSync(given, surroundings.replace('../src/index.ts', 'leasehold'));
-  // The reference pages contain signatures, not programs.
+  // Skip the reference pages: their code blocks are signatures, which do not compile on their own.
   const exclude = ['docs/reference*.md'];
   const pages = globSync(['README.md', 'docs/**/*.md'], { cwd: released, exclude });
   const files = pages.flatMap((page) => {
     const text = readFileSync(join(released, page), 'utf8');
     return [...text.matchAll(/^```ts\n([\s\S]*?)^```$/gm)].map(([, block = ''], at) => {
       const file = join(directory, `${page.replace(/\W+/g, '-')}-${String(at)}.ts`);
-      // The export turns the file into a module, so that equal names do not clash.
+      // The export turns the file into a module, so that its names do not clash with those of other code blocks.
       writeFileSync(file, `${block}\nexport {};\n`);
       return file;
     });

@@ -42,7 +42,8 @@ const bytes = globSync('node_modules/**', { cwd: project, withFileTypes: true })
   .filter((one) => one.isFile())
   .reduce((sum, { parentPath, name }) => sum + statSync(join(parentPath, name)).size, 0);
 if (bytes > MAX_BYTES) throw new Error(`${String(bytes)} bytes installed`);
-// jsep is bundled into a package that leasehold bundles.
+// Check that the license list and the SBOM include indirect dependencies. jsep is an example: one of leasehold's
+// bundled dependencies bundles it.
 for (const file of ['LICENSES.txt', 'sbom.cyclonedx.json']) {
   const text = readFileSync(join(project, 'node_modules/leasehold/dist', file), 'utf8');
   if (!text.includes('@jsep-plugin/regex')) throw new Error(`${file} lacks the plugins of jsep`);
@@ -164,7 +165,8 @@ async function runNest(name: string, major: string, ...options: string[]): Promi
     await second.printed(/waiting for invoice-7/);
     await eventually('three runs of the job', () => ticksOf(first, second).length >= 3);
 
-    // During shutdown, NestJS finishes the request in flight, which keeps its lock until then.
+    // After SIGTERM, NestJS finishes the HTTP request in flight. The lock must stay held until that request has
+    // finished.
     first.child.kill('SIGTERM');
     await first.printed(/shutting down/);
     if (second.output.includes('paying 7')) throw new Error('two processes have the lock');
@@ -182,7 +184,10 @@ async function runNest(name: string, major: string, ...options: string[]): Promi
   if (new Set(ticks).size < ticks.length) throw new Error(`a tick ran twice: ${ticks.join(', ')}`);
 }
 
-/** Requests the payment of an invoice. The request blocks until the test writes to the program's standard input. */
+/**
+ * Sends an HTTP request that takes a lock in the NestJS application. The request stays open until the test writes to
+ * the application's stdin.
+ */
 async function startToPay(program: Program): Promise<{ readonly answer: Promise<string> }> {
   const [, url = ''] = await program.printed(/listening on (.+)/);
   const answer = fetch(`${url}/pay/7`).then((response) => response.text());

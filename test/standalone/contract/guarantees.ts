@@ -1,13 +1,16 @@
-/** The guarantees of docs/locks.md, stated once. Each backend and entry point provides an {@link Environment} for them. */
+/**
+ * Tests for the guarantees in docs/locks.md. Each combination of a backend and a locking API runs them by providing an
+ * {@link Environment}.
+ */
 import { expect, it } from 'vitest';
 
 /** Faults after which the holder has lost its lock, although its process is alive. */
 const LOSSES = [
-  /** The process is paused until just after its hold has expired. */
+  /** The holder's process is paused until just after its lock has expired. */
   'a stall',
   /** The network is down until the work is aborted. */
   'a network outage',
-  /** A network outage, and the process starts to shut down when the work is aborted. */
+  /** The network is down until the work is aborted. At that moment the process also starts to shut down. */
   'a network outage and a shutdown',
   /** The garbage collector deletes the sessions of the process. */
   'a forced Pod deletion',
@@ -16,17 +19,22 @@ const LOSSES = [
 export type Fault = (typeof LOSSES)[number] | 'a shutdown' | 'a crash';
 
 export interface ProgramOptions {
-  /** Whether the test waits for the TTL of this program, which should then be short. */
+  /** Whether the test waits for this program's session to expire. If so, the environment should give it a short TTL. */
   readonly expires?: boolean;
-  /** Whether the work continues forever after its abort signal. Otherwise it needs most of the margin to stop. */
+  /**
+   * Whether the work continues forever after its abort signal. Otherwise it stops shortly before another process may
+   * take the lock.
+   */
   readonly ignoresAbort?: boolean;
 }
 
-/** A process that waits for the lock, and then works until it is finished or aborted. */
+/** A test process that waits for the lock, and then works until the test calls `finish()` or the work is aborted. */
 export interface Program {
-  /** Resolves when the work starts. `overlaps` says whether other work was still running. */
+  /**
+   * Resolves when the program starts to work under the lock. `overlaps` is true if another program was still working.
+   */
   readonly started: Promise<{ readonly fence: bigint | undefined; readonly overlaps: boolean }>;
-  /** Resolves with what the entry point reports when the work has ended. */
+  /** Resolves when the work has ended, with the result that the locking API reports to its caller. */
   readonly outcome: Promise<'done' | 'lost' | 'failed'>;
   finish(): void;
   inject(fault: Fault): Promise<void>;
@@ -34,13 +42,16 @@ export interface Program {
 
 /** One lock, and the programs that compete for it. */
 export interface Environment {
-  /** Resolves when the program holds the lock or is in its queue. */
+  /** Starts a program. Resolves when the program holds the lock or is in the lock's queue. */
   start(options?: ProgramOptions): Promise<Program>;
   /** Lets time pass until the promise settles. */
   until<T>(promise: Promise<T>): Promise<T>;
 }
 
-/** A token is undefined before the first holder, and where the entry point has none. */
+/**
+ * Expects the later fencing token to be greater. Checks nothing if `earlier` is undefined: there was no earlier holder,
+ * or the API under test has no tokens.
+ */
 function expectGrowth(earlier: bigint | undefined, later: bigint | undefined): void {
   if (earlier !== undefined) expect(later).toBeGreaterThan(earlier);
 }
@@ -74,7 +85,7 @@ export function testGuarantees(create: () => Promise<Environment>): void {
   }
 
   it.each(LOSSES)(
-    'lets the work stop before the next holder starts, and reports the loss, after %s',
+    'after %s, the holder reports the lost lock, and its work stops before the next holder starts',
     async (fault) => {
       const { overlaps, outcome } = await takeOver(fault, { expires: true });
       expect(overlaps).toBe(false);
@@ -91,7 +102,7 @@ export function testGuarantees(create: () => Promise<Environment>): void {
   });
 
   it.each(['a network outage', 'a forced Pod deletion'] as const)(
-    'does not wait forever for work that ignores its abort signal after %s',
+    'after %s, the next waiter gets the lock even if the old work ignores its abort signal',
     async (fault) => {
       await takeOver(fault, { expires: true, ignoresAbort: true });
     },

@@ -8,12 +8,12 @@ import type { Environment, Fault, Program, ProgramOptions } from './guarantees.t
 
 export const LOCK = 'invoices';
 export const SERVICE = 'orders';
-/** How long aborted work takes to stop: just under the margin, which is 3 s with the default TTL. */
+/** How long aborted work takes to stop. With the default TTL, it has 3 s until another process may take the lock. */
 const STOP_MS = 2_800;
-/** How long a stall lasts beyond the validity of the hold. */
+/** How long the holder stays paused after its lock has expired. */
 const OVERSHOOT_MS = 50;
 
-/** The view of a hold that is passed to the work. */
+/** The properties of a held lock that the work callback receives. */
 export interface Protection {
   readonly fence: bigint | undefined;
   readonly signal: AbortSignal;
@@ -25,16 +25,19 @@ export type Work = (protection: Protection) => Promise<void>;
 /** One API through which a program can run work under the lock. */
 export type EntryPoint = (
   leasehold: Leasehold,
-  /** The clock of a program that runs beside the process, and is not paused with it. */
+  /**
+   * A clock that keeps running while the client's process is paused. It is for code that would run in a separate
+   * process.
+   */
   outside: Leasehold['clock'],
 ) => Promise<{
   /** Rejects with `LOST`, or with an error that has it as its cause, if the lock was lost. */
   readonly run: (work: Work) => Promise<unknown>;
-  /** What happens on SIGTERM; by default the client closes. */
+  /** The SIGTERM handler. By default it calls `close()` on the client. */
   readonly shutDown?: () => Promise<void>;
 }>;
 
-/** Runs an entry point on a {@link TestCluster}, in virtual time. */
+/** Runs the guarantee tests for one locking API on a {@link TestCluster}, in virtual time. */
 export class VirtualEnvironment implements Environment {
   readonly #cluster = new TestCluster();
   readonly #clock = this.#cluster.process('clock').leasehold.clock;

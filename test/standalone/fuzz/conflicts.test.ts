@@ -4,7 +4,7 @@ import { World } from '../virtual/world/world.ts';
 
 const TIMES = { leaseDuration: '15s', renewDeadline: '10s', retryPeriod: '2s' } as const;
 const PHASE_MS = 3_000;
-/** 50 requests per second; without backoff there would be several times as many. */
+/** Allows 50 requests per second during `PHASE_MS`. A client without backoff would send several times as many. */
 const MAX_REQUESTS = 150;
 
 type Scenario = (one: VirtualProcess, other: VirtualProcess) => Promise<() => Promise<unknown>>;
@@ -32,7 +32,7 @@ const scenarios: [string, Scenario][] = [
     'joins a queue',
     async (one, other) => {
       await other.lock('lock').acquire();
-      // Create the session first.
+      // Use another lock once, so that the session exists before the faults start.
       await one.lock('early').run(() => undefined);
       return () => one.lock('lock').run(() => undefined);
     },

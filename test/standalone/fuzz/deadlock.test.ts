@@ -14,7 +14,10 @@ const LOCKS = 4;
 const ATTEMPTS = 8;
 const SESSIONS = 3;
 
-/** An attempt id determines its session. The generated records may list it in any lock, any number of times. */
+/**
+ * Returns the id of a lock attempt, which starts with its session's number. The generated locks may list one id any
+ * number of times.
+ */
 const idOf = (attempt: number): string => `0${String(attempt % SESSIONS)}-${String(attempt + 1)}`;
 
 const entry: fc.Arbitrary<Entry> = fc
@@ -72,7 +75,7 @@ function expectCycle(cycle: Cycle): void {
   expect(new Set(cycle.map((member) => member.wait)).size).toBe(cycle.length);
   for (const [index, { wait: one, holds, waitsFor }] of cycle.entries()) {
     expect(`${one.namespace}/${one.lock}`).toBe(`${waitsFor.namespace}/${waitsFor.lease}`);
-    // The awaited lock is held by the next member of the cycle, which keeps it while it waits.
+    // The next member of the cycle holds the lock that this member waits for.
     expect(cycle[(index + 1) % cycle.length]?.holds).toBe(waitsFor);
     expect(holds.holders.some(({ id }) => one.keeps.includes(id))).toBe(true);
     const everybody = [...waitsFor.holders, ...waitsFor.queue];

@@ -18,10 +18,10 @@ const text = fc.string({ unit: fc.nat({ max: 0xffff }).map((unit) => String.from
 const mangled = (whole: string, how: Parameters<typeof mangle>[1]): string =>
   mangle(Buffer.from(whole), how).toString();
 
-describe('the candidate fields of an entry', () => {
+describe('the identity and priority of a candidate in a lock entry', () => {
   const priority = fc.integer({ min: -1_000_000, max: 1_000_000 });
 
-  it('survive a round trip', () =>
+  it('are unchanged after formatting and parsing', () =>
     forAll(1_000, [text, priority], (identity, wanted) => {
       fc.pre(identity !== '');
       const entry = entryWith(candidateFields({ identity, priority: wanted }));
@@ -41,7 +41,7 @@ describe('the candidate fields of an entry', () => {
     }));
 });
 
-describe('the metadata of an entry', () => {
+describe('the user metadata in a lock entry', () => {
   const value = fc.oneof(text, fc.double({ noNaN: true, noDefaultInfinity: true }), fc.boolean());
   const metadata = fc.dictionary(text, value, { maxKeys: 4 });
   const fits = (all: Parameters<typeof formatMetadata>[0]): string | undefined => {
@@ -52,7 +52,7 @@ describe('the metadata of an entry', () => {
     }
   };
 
-  it('survives a round trip', () =>
+  it('is unchanged after formatting and parsing', () =>
     forAll(1_000, [metadata], (all) => {
       const data = fits(all);
       fc.pre(data !== undefined);
@@ -68,7 +68,7 @@ describe('the metadata of an entry', () => {
     }));
 });
 
-it('a permit count survives a round trip, and is ignored or in range after corruption', async () => {
+it('a permit count is unchanged after formatting and parsing, and a corrupted one is ignored or valid', async () => {
   const number = fc.integer({ min: -1, max: 1_000_001 });
   await forAll(2_000, [number, number, mangling], (limit, stated, how) => {
     const written = formatResizing({ limit, stated });
@@ -79,7 +79,7 @@ it('a permit count survives a round trip, and is ignored or in range after corru
   });
 });
 
-describe('the waits annotation of a session', () => {
+describe('the session annotation that lists awaited locks', () => {
   const name = fc.stringMatching(/^[a-z0-9][a-z0-9.-]{0,20}$/);
   const attempt = fc.stringMatching(/^[0-9a-f]{8}-[1-9][0-9]{0,3}$/);
   const wait = fc.record<Wait>({
@@ -93,7 +93,7 @@ describe('the waits annotation of a session', () => {
   const read = (annotation: string): readonly Wait[] =>
     waitsOf({ metadata: { name: 's', annotations: { [WAITS_ANNOTATION]: annotation } } });
 
-  it('survives a round trip, and parses to a stable value after corruption', () =>
+  it('is unchanged after formatting and parsing, as is the part that still parses after corruption', () =>
     forAll(2_000, [fc.array(wait, { maxLength: 20 }), mangling], (all, how) => {
       expect(read(formatWaits(all))).toEqual(all);
       const left = read(mangled(formatWaits(all), how));

@@ -13,13 +13,13 @@ import { GarbledRequests, corruptions, type Corruption } from './garbled-request
 
 const PHASE_MS = 30_000;
 /**
- * A watch that resumes from a corrupted, future resourceVersion delivers nothing. The operator detects that within this
- * time.
+ * The maximum time that the operator needs to detect a watch that delivers no events. A watch behaves like that if it
+ * resumes from a corrupted resourceVersion that is in the future.
  */
 const SILENCE_MS = 100_000;
 const MAX_REQUESTS_PER_SECOND = 60;
 
-/** Creates a cluster, and a user whose responses are corrupted. */
+/** Creates a simulated cluster, and an API client for `user` whose responses are corrupted. */
 function garbledWorld(user: string, choices: Corruption[]) {
   const world = new OperatorWorld();
   const host = new VirtualHost(world.time);
@@ -65,7 +65,7 @@ describe('with corrupted API responses,', () => {
       await world.die(second);
       const crashedAt = time.now;
       await time.settled(next3);
-      // Much faster than the TTL of 15 s.
+      // The operator must free the lock. Without the operator, the waiter would wait for the TTL of 15 s.
       expect(time.now - crashedAt).toBeLessThan(5_000);
       stopping.abort();
       requests.close();

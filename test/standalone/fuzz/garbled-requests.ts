@@ -44,7 +44,8 @@ export class GarbledRequests implements Requests {
     const { status, bytes } = written(outcome);
     const garbled = mangle(bytes, choice.mangling);
     if (outcome.kind === 'done' && choice.status === 0 && isCredible(garbled)) return outcome;
-    // Never turn a success into a rejection: a client has to trust rejections.
+    // Never give a successful response a 4xx status. A client must be able to trust that a rejected request was not
+    // applied.
     const kept = outcome.kind === 'refused' || choice.status === 0;
     return parseResponse<T>(kept ? status : choice.status, {}, garbled);
   }

@@ -19,7 +19,7 @@ const TIMES = { leaseDuration: '4s', renewDeadline: '3s', retryPeriod: '500ms' }
  */
 const MAX_REQUESTS_PER_SECOND = 120;
 
-/** One process in virtual time. */
+/** A simulated process that uses a lock and an election, and whose API responses can be corrupted. */
 class Fuzzed {
   readonly host: VirtualHost;
   readonly requests: GarbledRequests;

@@ -9,7 +9,7 @@ export type Mangling =
 
 const at = fc.double({ min: 0, max: 1, noNaN: true });
 
-/** Values that are invalid for all fields of a Lease, or for some of them. */
+/** Replacement values for corrupting a Lease. Each one is invalid in at least some of its fields. */
 const odd = fc.constantFrom<unknown>(
   null,
   true,

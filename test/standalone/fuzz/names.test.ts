@@ -24,12 +24,13 @@ describe('generated names', () => {
       for (const lease of leases) {
         expect(lease).toMatch(SUBDOMAIN);
         expect(lease.length).toBeLessThanOrEqual(253);
-        // A Lease name maps to itself, because users copy names from the cluster.
+        // A valid Lease name, used as a lock name, must map to the same Lease. Users copy Lease names from the cluster
+        // into commands.
         expect(leaseName(lease).lease).toBe(lease);
       }
     }));
 
-  it('session names leave room for their suffix, and leader labels are valid label values', () =>
+  it('session names fit into 253 characters with their suffix, and leader labels are valid label values', () =>
     forAll(2_000, [name], (original) => {
       const session = `${sessionPrefix(original)}-1f9a3c21`;
       expect(session).toMatch(SUBDOMAIN);

@@ -65,8 +65,8 @@ const stored = (lease: Lease): ScheduleRecord =>
   parseSchedule(JSON.parse(JSON.stringify(lease)) as Lease);
 const made = (its: Plan): ScheduleRecord => stored(newSchedule(leaseName('Job'), 'ns', its, 0));
 
-describe('a schedule record', () => {
-  it('survives a round trip', () =>
+describe('the Lease of a scheduled job', () => {
+  it('keeps its plan and runs through serializing and parsing', () =>
     forAll(300, [plan, run, run, last], (its, first, second, end) => {
       const begun = stored(withRun(made(its), its, first, 0));
       expect(begun).toMatchObject({ plan: its, run: first, last: undefined, isNewer: false });
@@ -80,7 +80,7 @@ describe('a schedule record', () => {
       expect(over).toMatchObject({ run: first, last: lost, earlier: [end] });
     }));
 
-  it('is rejected after corruption, or still has its last tick', () =>
+  it('either fails to parse after corruption, or still names the last tick that ran', () =>
     forAll(
       1_000,
       [plan, run, last, fc.nat({ max: 2 }), mangling],
@@ -99,7 +99,7 @@ describe('a schedule record', () => {
           return;
         }
         if (!record.isNewer) expect(lastTick(record)).toBeTypeOf('number');
-        // A record that parses must survive another round trip.
+        // If the corrupted Lease parses, writing and parsing it again must give the same runs.
         const { run: read, last: over } = record;
         if (read) expect(stored(withRun(record, its, read, 0)).run).toEqual(read);
         if (over) expect(stored(withEnd(record, over, 0)).last).toEqual(over);

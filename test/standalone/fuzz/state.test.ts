@@ -21,7 +21,10 @@ import {
 import { forAll } from './budget.ts';
 import { mangle, mangling } from './mangling.ts';
 
-/** One kind of shared state: its definitions in several programs, which may disagree, and its operations. */
+/**
+ * The test input for a counter, latch or barrier. `kinds` has one definition per process, and their sizes may differ.
+ * `operation` generates random operations.
+ */
 interface Case<State, Operation, Result> {
   readonly kinds: readonly StateKind<State, Operation, Result>[];
   readonly operation: fc.Arbitrary<Operation>;
@@ -44,7 +47,7 @@ const latch = {
 };
 const idOf = (attempt: number): string => `0a-${String(attempt)}`;
 const id = fc.integer({ min: 1, max: 200 }).map(idOf);
-/** All parties count as alive. */
+/** The ids of all generated barrier parties. The test treats all of them as alive. */
 const living = new Set(Array.from({ length: 201 }, (_, attempt) => idOf(attempt)));
 const joined = { id, era: id, generation: fc.integer({ min: 1, max: 3 }) };
 const barrier = {
@@ -61,8 +64,8 @@ const barrier = {
 };
 
 /**
- * Returns the result of an operation, or its error message. For a barrier, only the era and the generation are
- * compared.
+ * Returns the result of an operation, or its error message. A barrier's result is reduced to `era` and `generation`,
+ * which identify one round of the barrier.
  */
 function outcomeOf(apply: () => { readonly result: unknown }): unknown {
   try {
@@ -80,7 +83,7 @@ describe.each([
   ['a counter', counter],
   ['a latch', latch],
   ['a barrier', barrier],
-] as [string, Case<unknown, unknown, unknown>][])('the record of %s', (_, { kinds, operation }) => {
+] as [string, Case<unknown, unknown, unknown>][])('the Lease of %s', (_, { kinds, operation }) => {
   const first = kinds[0] as StateKind<unknown, unknown, unknown>;
   const steps = fc.array(
     fc.record({ by: fc.nat({ max: kinds.length - 1 }), operation, writer: fc.nat({ max: 70 }) }),
@@ -107,13 +110,14 @@ describe.each([
         expect(reading.state).toEqual(state);
         const { applied, writes, forgotten } = reading.record;
         expect(applied.get(name)).toEqual({ ...write, at: writes });
-        // Only 64 writers are remembered, and all of them wrote after the last forgotten write.
+        // The Lease lists the last write of at most 64 writers. Each listed write is newer than `forgotten`, the last
+        // write that was dropped from the list.
         expect(applied.size).toBeLessThanOrEqual(64);
         for (const { at } of applied.values()) expect(at).toBeGreaterThan(forgotten);
       }
     }));
 
-  it('is rejected after corruption, or can be written again unchanged', () =>
+  it('either fails to parse after corruption, or can be written back with the same state', () =>
     forAll(1_000, [steps, fc.nat(), mangling], (all, which, how) => {
       let reading = made();
       for (const { operation: operated, writer } of all.slice(0, 5)) {

@@ -4,7 +4,7 @@ import { ticksOf, type Ticks } from '../../../src/protocol/ticks.ts';
 import { forAll } from './budget.ts';
 
 const HOUR_MS = 3_600_000;
-/** The resolution of a double that holds milliseconds since 1970, until 2039. */
+/** The smallest step between two timestamps, in ms. It is the precision of a double for dates until 2039. */
 const INSTANT_MS = 2 ** -12;
 
 /** Asserts that `next` and `latest` give the same ticks, regardless of the time at which they are called. */

@@ -139,7 +139,7 @@ function play(one: Script, socket: Socket): void {
 describe('a malformed HTTP response', () => {
   expectNoCrash();
 
-  it('yields an outcome within the deadline, and does not affect later requests', async () => {
+  it('ends the request within its deadline, and does not affect later requests', async () => {
     const server = await hostileServer();
     await forAll(40, [fc.array(anyScript, { minLength: 1, maxLength: 12 })], async (scripts) => {
       const transport = transportTo(server.port);
@@ -169,7 +169,7 @@ describe('a malformed HTTP response', () => {
       for (let tries = 0; tries < 20 && after.kind !== 'done'; tries += 1) {
         after = await api.get('lock');
       }
-      // A busy machine can miss the short deadline every time.
+      // On a busy machine, every retry can exceed the short deadline. Try once more with a long deadline.
       if (after.kind !== 'done')
         after = await leaseApi(transport, 'default', MAX_DURATION_MS).get('lock');
       expect(after).toMatchObject({ kind: 'done', body: LEASE });

@@ -44,7 +44,10 @@ function* pieces(bytes: Buffer, sizes: readonly number[]): Generator<Buffer> {
   }
 }
 
-/** Starts a view on a server that responds to each watch with the next script, and then repeats the last one. */
+/**
+ * Starts watching a Lease on a fake server. Each script writes the response to one watch request, in order; the last
+ * script is repeated.
+ */
 function watched(
   server: Awaited<ReturnType<typeof hostileServer>>,
   scripts: readonly ((socket: Socket) => void)[],
@@ -84,7 +87,7 @@ async function until(view: LeaseView, holds: () => boolean): Promise<void> {
   });
 }
 
-/** Returns a script that sends this object as the initial state of a watch. */
+/** Returns a response writer that sends this object as the initial state of a watch. */
 function sending(object: object): (socket: Socket) => void {
   const bytes = Buffer.concat([event('ADDED', object), endOfInitialState(8)]);
   return (socket) => socket.write(CHUNKED + chunk(bytes).toString('latin1'), 'latin1');
@@ -159,7 +162,8 @@ describe('a watch', () => {
           socket.write(chunk('\n'));
           socket.write(chunk(endOfInitialState(3)));
           if (step.ends) socket.write('0\r\n\r\n');
-          // A corrupted event may still be valid, and the watch would then stay connected.
+          // The corrupted event may still be valid, and the client would then stay connected. Close the socket to force
+          // a reconnect.
           else setTimeout(() => socket.destroy(), 20);
         });
         using one = watched(server, [...garbled, good]);
@@ -167,7 +171,7 @@ describe('a watch', () => {
         // Parse every reported state, as a waiter does.
         const stop = view.subscribe(() => void view.state());
         await until(view, () => view.state()?.lease?.metadata.annotations?.note === 'good');
-        // After each failure, the client may try one other watch mode.
+        // Allow two watch requests per failure, because the client may also retry with other watch parameters.
         expect(one.opened()).toBeLessThanOrEqual(2 * steps.length + 1);
         stop();
       },
@@ -210,7 +214,7 @@ describe('a watch', () => {
 
   it.each(refused)('reconnects with growing backoff if the response %s', async (_, script) => {
     const server = await hostileServer();
-    // With no jitter: 10, 20, 40, 80 ms.
+    // Four responses fail. Jitter is disabled, so the client backs off for 10, 20, 40 and 80 ms.
     using one = watched(server, [script, script, script, script, good]);
     const { view } = one;
     const stop = view.subscribe(() => void view.state());

@@ -5,7 +5,7 @@ import { World } from './world/world.ts';
 const TTL_MS = 15_000;
 const RENEWALS_PER_TTL = 3;
 
-/** Counts the requests of the process since index `from`, by verb. */
+/** Counts the requests of the process by verb, starting at index `from` of the request log. */
 function sent(world: World, from: number, process: VirtualProcess): Record<string, number> {
   const counts: Record<string, number> = {};
   for (const request of world.requests.slice(from)) {
@@ -15,20 +15,25 @@ function sent(world: World, from: number, process: VirtualProcess): Record<strin
   return counts;
 }
 
-/** `test/cluster/api/requests.test.ts` covers the requests of single operations. */
+/**
+ * This test covers only long holds and waits. `test/cluster/api/requests.test.ts` counts the requests of single
+ * operations.
+ */
 it('long-running holders and waiters send only renewals and occasional polls', async () => {
   const world = new World();
   const [a, b] = [world.process('a'), world.process('b')];
   await world.time.settled(a.acquire('x'));
   void b.acquire('x');
-  // Skip past the waiter's challenge, which is sent after two TTLs.
+  // After two TTLs, the waiter asks the holder to confirm that it still holds the lock. Start counting after that
+  // request.
   await world.time.advance(5 * TTL_MS);
   const from = world.requests.length;
   await world.time.advance(20 * TTL_MS);
   const renewals = 20 * RENEWALS_PER_TTL;
   const { replace = 0, ...others } = sent(world, from, a);
   expect(replace).toBeGreaterThanOrEqual(renewals - 2);
-  // A renewal that conflicts with a challenge is retried.
+  // Allow extra renewals. The waiter sometimes annotates the holder's session, so a renewal gets a conflict and is
+  // retried.
   expect(replace).toBeLessThanOrEqual(renewals + 10);
   expect(Object.values(others).reduce((sum, count) => sum + count, 0)).toBeLessThanOrEqual(20);
   const waiter = sent(world, from, b);

@@ -5,7 +5,7 @@ import { simulate, traceTimers, type Failure, type Run } from './simulate.ts';
 export interface CampaignOptions {
   readonly first: number;
   readonly seeds: number;
-  /** The campaign stops after this many operations. */
+  /** No new seed starts once the finished seeds have simulated this many operations in total. */
   readonly operations: number;
   readonly minutes: number;
   readonly scenario: string | undefined;

@@ -7,7 +7,10 @@ export class FaultFreeChecker {
   /** When the fault-free period started; undefined while faults are injected. */
   since: number | undefined;
 
-  /** @param check - called with the time from which the invariants apply, when all delayed requests have arrived */
+  /**
+   * @param check - checks the invariants. `since` is the start of the fault-free period, or the arrival of the last
+   *   delayed request if that is later
+   */
   constructor(world: World, check: (now: number, since: number) => void) {
     const again = (): void => {
       const { since } = this;

@@ -7,7 +7,7 @@ import { timelineOf } from './timeline.ts';
 
 /** Few seeds are enough here: CI also runs a million operations of these scenarios with `npm run sim`. */
 const SEEDS = 2;
-/** `npm run sim` does not run these scenarios unless they are named. */
+/** The number of seeds for each scenario that `npm run sim` runs only with `--scenario`. */
 const NAMED = {
   operator: 4,
   jobs: 4,

@@ -5,7 +5,7 @@ import { ETCD, PARTIAL_OUTAGES, SERVERS } from './faults/servers.ts';
 import type { Tally } from './scenario.ts';
 import type { Failure } from './simulate.ts';
 
-/** All kinds of faults, so that those that never occurred are reported with a count of 0. */
+/** All kinds of faults. The report lists each of them, with a count of 0 if it never occurred. */
 const FAULT_KINDS = [
   MACHINES,
   CONNECTIONS,

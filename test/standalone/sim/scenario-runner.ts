@@ -19,9 +19,9 @@ export interface ScenarioConfig extends Omit<FaultOptions, 'crashed'>, Omit<Spaw
   readonly reads?: number;
   /** How many permits there are, if the locks are semaphores. */
   readonly permits?: number;
-  /** The probability that a hold is limited by `atMost`. */
+  /** The probability that a lock is acquired with the `atMost` option, which limits how long it is held. */
   readonly limits?: number;
-  /** For each round: its duration with faults, and then without, in ms. */
+  /** The rounds of the scenario. Each injects faults for `trouble` ms, and then runs without faults for `calm` ms. */
   readonly rounds: readonly { readonly trouble: number; readonly calm: number }[];
   /** How long a lock with a waiter may have no holder while no faults are injected, in ms. */
   readonly maxIdleMs: number;
@@ -33,7 +33,10 @@ const TTLS = [3, 5, 8];
 const DRAIN_TIMEOUT_MS = 240_000;
 /** Time for requests that were in flight at shutdown to finish or time out. */
 const AFTERMATH_MS = 60_000;
-/** Without faults, a holder must notice a stolen lock within three of the longest TTLs, plus clock drift. */
+/**
+ * The time in which a holder must notice that an administrator took its lock away, while no faults are injected. It is
+ * three times the longest TTL of 8 s, plus 3 s for clock drift.
+ */
 const MAX_UNAWARE_MS = 3 * 8_000 + 3_000;
 
 /** Runs a scenario: processes work in rounds with and without faults, and finally shut down. */
@@ -59,7 +62,8 @@ export class ScenarioRunner {
       if (this.#dice.chance(0.3)) server.skew = this.#dice.between(-300_000, 300_000);
     }
     for (let index = 0; index < this.#config.processes; index += 1) this.#startProcess();
-    // Without faults, every waiter must be served, and every holder of a stolen lock must notice.
+    // Without faults, every waiter must get its lock, and every holder must notice if an administrator took its lock
+    // away.
     const calm = new FaultFreeChecker(world, (now, since) => {
       world.progress.check(now, since, this.#config.maxIdleMs);
       world.invariants.checkStolen(now, since, MAX_UNAWARE_MS);
@@ -113,18 +117,22 @@ export class ScenarioRunner {
     const { store, registry } = this.#world;
     for (const lease of store.names().filter((left) => left.startsWith(`${name}-`))) {
       const { metadata, spec } = store.peek(lease) ?? {};
-      // A revoked session may stay, because a delayed request may still add one of its entries.
+      // A revoked session may remain. It marks as dead any lock entry that a delayed request still adds for it.
       if (spec?.holderIdentity === '') continue;
-      // The session was created by a request that timed out, so its process could not know of it.
+      // A session may remain if the request that created it timed out, because its process does not know that it
+      // exists.
       const began = registry.beganAt(metadata?.uid ?? '');
       if (began === undefined) continue;
-      // The session was deleted, and an etcd restore brought it back.
+      // A session may remain if an etcd restore could have undone its deletion.
       if (began < this.#world.restoredAt) continue;
       throw new Violation('left-behind', `the session ${lease}`);
     }
   }
 
-  /** Checks that a new process can acquire the locks that crashed processes left, and that no lock record remains. */
+  /**
+   * Checks that a new process can acquire the locks that crashed processes left, and that each lock's Lease is deleted
+   * after the release.
+   */
   async #last(): Promise<void> {
     const world = this.#world;
     const last = world.process('last', { ttl: 3 });

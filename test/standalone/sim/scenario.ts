@@ -3,9 +3,9 @@ import type { World, WorldOptions } from './world/world.ts';
 /** The statistics of one run of a scenario, or the sum of several runs. */
 export interface Tally {
   readonly seeds: number;
-  /** Number of acquisitions, tries and campaigns, successful or not. */
+  /** Number of calls that acquire a lock or campaign in an election, successful or not. */
   readonly operations: number;
-  /** Milliseconds of virtual time. */
+  /** The simulated time, in ms. */
   readonly simulated: number;
   /** Number of injected faults by kind. */
   readonly faults: Readonly<Record<string, number>>;

@@ -11,7 +11,7 @@ const SCENARIOS = [
   'shared',
 ];
 
-// One seed of each. `replay.test.ts` and `npm run sim` run more.
+// Runs one seed of each scenario. `replay.test.ts` and `npm run sim` run more seeds.
 it.each(SCENARIOS)('%s: keeps all invariants under faults', async (scenario) => {
   const { failure } = await simulate(1, scenario);
   expect(failure && renderFailure(failure, 200)).toBeUndefined();

@@ -15,7 +15,7 @@ export interface Failure {
   /** The violated invariant; undefined if an unexpected error was thrown. */
   readonly invariant: Invariant | undefined;
   readonly message: string;
-  /** What happened, in order. */
+  /** The requests, events and faults of the run, one per line, in time order. */
   readonly timeline: readonly string[];
 }
 
@@ -78,14 +78,15 @@ function serversOf(seed: number): WorldOptions {
   };
 }
 
-/** Records where timers were set, which is slow: for the replay of one seed. */
+/** Makes each timer record where it was set. This is slow, so it is only used when a single seed is replayed. */
 export function traceTimers(): void {
   VirtualHost.tracing = true;
 }
 
 function invariantOf(error: unknown): Invariant | undefined {
   if (error instanceof Violation) return error.invariant;
-  // All processes have the permissions that they need, so `FORBIDDEN` means that one gave up on a temporary 403.
+  // All simulated processes have the permissions that they need. `FORBIDDEN` therefore means that a process stopped
+  // retrying after a temporary 403.
   if (isLeaseholdError(error, 'FORBIDDEN')) return 'gave-up';
   return error instanceof NotInTime ? 'stuck' : undefined;
 }

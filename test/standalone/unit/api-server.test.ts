@@ -9,7 +9,7 @@ beforeEach(() => {
   server = new TestApiServer();
 });
 
-it('a watch sends a bookmark every minute once there is a newer version, and a last one before its timeout', async () => {
+it('a watch sends a bookmark every minute if the resourceVersion has advanced, and a final bookmark before its timeout', async () => {
   const from = server.create('before').metadata.resourceVersion;
   const query = `resourceVersion=${from}&allowWatchBookmarks=true&timeoutSeconds=150`;
   const watch = server.watch(query);
@@ -25,7 +25,7 @@ it('a watch sends a bookmark every minute once there is a newer version, and a l
   expect(watch.ended).toBe(true);
 });
 
-it('a watch from a version beyond the history limit gets a 410', () => {
+it('a watch from a resourceVersion older than the stored history gets a 410', () => {
   server = new TestApiServer({ history: 10 });
   const { resourceVersion } = server.create('a').metadata;
   for (let count = 0; count < 30; count += 1) {
@@ -98,7 +98,7 @@ it('a token is rejected if it was modified or its Pod was deleted', () => {
   expect(server.send('GET', LEASES).status).toBe(401);
 });
 
-it('a handler restored from a saved state has its objects and versions, but no history', () => {
+it('an API server restored from a saved state has its objects and resourceVersions, but no watch history', () => {
   const before = server.create('a').metadata;
   const state = JSON.parse(JSON.stringify(server.handler.store.state())) as NonNullable<
     ApiHandlerOptions['state']

@@ -5,7 +5,10 @@ import { HOLDER_PREFIX, QUEUE_PREFIX } from '../../../src/protocol/record.ts';
 
 const SESSIONS = ['0a', '0b', '0c', '0d', '0e'];
 
-/** The annotation of an entry. Sessions and counters come from small sets, so that ids collide. */
+/**
+ * Generates the id and the annotation value of one holder or waiter. The ids come from a small set, so that they often
+ * collide.
+ */
 const line = fc
   .record({
     session: fc.constantFrom(...SESSIONS),
@@ -52,7 +55,7 @@ export function lockLeases(holders = 1): fc.Arbitrary<Lease> {
     }));
 }
 
-/** A predicate that marks a random subset of the sessions as dead. */
+/** Generates a predicate that says whether a lock entry's session is dead. A random subset of the sessions is dead. */
 export const deadSessions = fc.subarray(SESSIONS).map((dead) => {
   const names = new Set(dead.map((session) => `pod-${session}`));
   return (entry: Entry): boolean => names.has(entry.session);

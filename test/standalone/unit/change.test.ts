@@ -12,7 +12,7 @@ function sight(known: Lease | undefined, read: () => ReturnType<LeaseSource['rea
   return { name: 'x', version: 1n, changes: 1, state: () => ({ lease: known }), read };
 }
 
-it('the write of a change starts synchronously after the decision', async () => {
+it('change() sends the write synchronously after its callback has decided on it', async () => {
   const happened: string[] = [];
   const view = sight(lease, () => Promise.reject(new Error('not read')));
   await change<undefined>({ view, clock, backoff }, () => {
@@ -28,7 +28,7 @@ it('the write of a change starts synchronously after the decision', async () => 
   expect(happened).toEqual(['written', 'something else']);
 });
 
-it('a Lease from the watch cache is not fresh after a read returned 404', async () => {
+it('change() does not mark a cached Lease as up to date after a read has returned 404', async () => {
   const view = sight(lease, () => Promise.resolve(notFound('x')));
   const looks: boolean[] = [];
   await change<undefined>({ view, clock, backoff }, (_, { isFresh }) => {

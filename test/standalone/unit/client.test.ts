@@ -20,7 +20,7 @@ describe('identity', () => {
     ['https://kubernetes.default.svc', 'is the owner', true],
     ['https://10.0.0.1', 'is not the owner, because it is in another cluster', false],
   ])(
-    'is taken from the environment, and with the API server at %s the Pod %s',
+    'comes from the POD_* variables, and with the API server at %s the Pod %s',
     (server, _, isOwner) => {
       const pod = { POD_NAME: 'p', POD_UID: 'u', POD_NAMESPACE: 'billing' };
       const env = { ...pod, KUBERNETES_SERVICE_HOST: 'fd00::1', KUBERNETES_SERVICE_PORT: '443' };
@@ -40,14 +40,14 @@ describe('identity', () => {
   });
 
   it.each([undefined, 'Bearer opaque', 'Basic eA==', 'Bearer a.b.c', bearer({ sub: 'me' })])(
-    'has no Pod claims for the authorization header %s',
+    'finds no Pod in the token of the authorization header %s',
     (authorization) => {
       expect(podClaims(authorization)).toBeUndefined();
     },
   );
 });
 
-it('systemClock never fires a timer early, which could leave a caller that checks the time waiting forever', async () => {
+it('systemClock never fires a timer early, because a caller that then checks the time could wait forever', async () => {
   const clock = systemClock();
   for (let round = 0; round < 50; round += 1) {
     const from = clock.now();

@@ -13,7 +13,7 @@ const untilOver = async (observed: AsyncIterable<unknown>): Promise<void> => {
   for await (const _ of observed);
 };
 
-/** All calls that can block on another process, which holds or leads the `busy` resources. */
+/** The calls that can block. Most of them wait for a lock or election named `busy…`, which another process holds. */
 const WAITS: Record<string, Wait> = {
   'a lock': (client) => client.lock('busy').acquire(),
   'a lock with run()': (client) => client.lock('busy').run(() => undefined),
@@ -29,7 +29,7 @@ const WAITS: Record<string, Wait> = {
   'shards with run()': (client) => client.shards('orders', { count: 2 }).run(untilAborted),
 };
 
-/** Observation loops, which end when the client is closed. */
+/** Calls that loop over `observe()` until the client is closed. */
 const LOOPS: Record<string, Wait> = {
   'the next leader': (client) => untilOver(client.election('busy-election').observe()),
   'a change of a group': (client) => untilOver(client.group('workers').observe()),
@@ -50,7 +50,8 @@ const CALLS: Record<string, Wait> = {
 };
 
 /**
- * Starts a process that holds the `busy` resources, and returns a second one that holds a lock and is about to close.
+ * Starts two processes. The first holds the locks and the election named `busy…`. The second, which is returned, holds
+ * the lock `own` and will be closed by the test.
  */
 async function startTwoProcesses(cluster: TestCluster): Promise<TestProcess> {
   const { leasehold } = cluster.process('other');
@@ -72,7 +73,7 @@ function unreleased(cluster: TestCluster, { name, events }: TestProcess): string
   return [...named, ...(hasSession ? ['its session'] : [])];
 }
 
-describe('a call settles only after cleanup, so that the program can exit safely', () => {
+describe('a pending call resolves or rejects only after the client has cleaned up, so that the program can then exit', () => {
   it.each(Object.entries({ ...WAITS, ...LOOPS }))(
     'when the client is closed while waiting for %s',
     async (_, wait) => {
@@ -150,7 +151,7 @@ describe('a call settles only after cleanup, so that the program can exit safely
 it.each([
   ['inside the work', '1s'],
   ['outside the work', '6s'],
-])('close() does not deadlock with work that awaits a lock requested %s', async (where, within) => {
+])('close() does not deadlock if work under a lock awaits a second lock that was requested %s', async (where, within) => {
   await using cluster = new TestCluster();
   const { leasehold } = await startTwoProcesses(cluster);
   const wait = (): Promise<unknown> => leasehold.lock('busy').acquire();

@@ -133,7 +133,8 @@ describe('the sources', () => {
     .join('|');
   const COMMAND = new RegExp(String.raw`\b(?:leasehold (?:${names}|\$)|(?:kubectl|helm) [a-z$])`);
   /**
-   * Matches a mere mention of a command without arguments, such as "by leasehold revoke" or "see leasehold release".
+   * Matches text that only names a command and does not suggest running it, such as "by leasehold revoke" or "see
+   * leasehold release".
    */
   const MENTION =
     /(?:\bby|\bsee) '?leasehold [a-z]+(?: --force| --help)?(?:$|[',:;])|\bby leasehold \$/g;
@@ -145,14 +146,17 @@ describe('the sources', () => {
     "ask 'leasehold operator --leader-label' to",
   ];
 
-  /** The string literals of a file that are not built by `cmd` or `helmCmd`, with `$` for each placeholder. */
+  /**
+   * Returns the string literals of a source file, except for templates tagged with `cmd` or `helmCmd`. Each
+   * interpolated value is replaced by `$`.
+   */
   function plainTexts(file: string): string[] {
     const code = readFileSync(join(ROOT, file), 'utf8');
     if (!/leasehold |kubectl |helm /.test(code)) return [];
     const texts: string[] = [];
     const visit = (node: ts.Node): void => {
       if (ts.isTaggedTemplateExpression(node) && /^(cmd|helmCmd)$/.test(node.tag.getText())) return;
-      // Help texts do not refer to a specific cluster.
+      // Skip help texts. Their commands need no connection flags, because they do not refer to a specific cluster.
       if (ts.isVariableDeclaration(node) && /^[A-Z_]*MANUAL$/.test(node.name.getText())) return;
       if (ts.isStringLiteralLike(node) || ts.isJsxText(node)) texts.push(node.text);
       if (ts.isTemplateExpression(node)) {
@@ -180,7 +184,7 @@ describe('the sources', () => {
     expect(offending).toEqual([]);
   });
 
-  it('of the library suggest a command only where withConnectionFlags finds it', () => {
+  it('of the library suggest commands only in a form to which withConnectionFlags() can add the flags', () => {
     setInvocation({ connection: { context: 'prod' } });
     const suggestions = textsIn('src/**/*.ts', [PROGRAMS]).filter((text) =>
       /: (?:leasehold|kubectl|helm) [a-z]+ [^;]*\$/.test(text),

@@ -28,7 +28,7 @@ async function blockingCredentials(first: ObtainedCredentials, interactive = fal
 }
 
 describe('credentials from a plugin', () => {
-  it('a hanging plugin is left running, and further runs start at growing intervals', async () => {
+  it('a hanging plugin is left running, and is started again at growing intervals', async () => {
     const { credentials, answers: resolvers } = await blockingCredentials(given('one'));
     const refusedAfter = async (seconds: number): Promise<string | undefined> => {
       now += seconds * 1_000;
@@ -40,7 +40,7 @@ describe('credentials from a plugin', () => {
     expect(resolvers).toHaveLength(2);
     resolvers[0]?.(given('late'));
     expect(await first).toBe('late');
-    // The second run is still pending.
+    // The plugin's second run is still pending, so this rejection must not start a third.
     void refusedAfter(0);
     expect(resolvers).toHaveLength(2);
     for (let count = 0; count < 10; count += 1) void refusedAfter(31);
@@ -63,7 +63,7 @@ describe('credentials from a plugin', () => {
 });
 
 describe('the backoff of a credential plugin', () => {
-  /** A plugin whose first credentials are rejected, with a client that retries every 250 ms. */
+  /** Sets up a credential plugin whose first credentials are rejected, and a client that retries every 250 ms. */
   async function rejected(result: () => Promise<ObtainedCredentials>) {
     const runs: number[] = [];
     const obtain = (refused: boolean): Promise<ObtainedCredentials> => {
@@ -95,7 +95,7 @@ describe('the backoff of a credential plugin', () => {
     expect(await retryFor(1_200)).toEqual([0, 1, 3, 7, 15, 31, 63, 127, 255, 511, 811, 1_111]);
   });
 
-  it('reports the last failure until the plugin runs again', async () => {
+  it("rethrows the plugin's last error during the backoff", async () => {
     let result = fail;
     const { credentials, retryFor } = await rejected(() => result());
     await retryFor(10);

@@ -27,7 +27,7 @@ it.each([
   ['Mon..Fri *-*-* 10:00:00', "cron: '0 10 * * MON-FRI'"],
   ['Mon,Thu 08:30', "cron: '30 8 * * MON,THU'"],
   ['*-*-01 04:00:30', "cron: '30 0 4 1 * *'"],
-])('the foreign schedule %s is rejected with the suggestion %s', (cron, options) => {
+])('the schedule %s, in the syntax of another scheduler, is rejected with the suggestion %s', (cron, options) => {
   const job = (): unknown => planOf('report', { cron, atMost: '1m' }, 0);
   expect(job).toThrow(failure('INVALID_ARGUMENT', options));
   const line = /^cron: '(.*?)'/.exec(options)?.[1];
@@ -55,7 +55,7 @@ describe('a cron expression', () => {
     );
   });
 
-  it('in our own syntax is not reported as foreign, with or without seconds and `?`', () => {
+  it("in leasehold's syntax is not mistaken for another scheduler's, with or without seconds and `?`", () => {
     const day = fc.constantFrom('*', '?', 'L', 'LW', '15W', '1,15', '*/2');
     const weekday = fc.constantFrom('*', '?', 'MON-FRI', '5L', '5#2', '0', '7');
     fc.assert(
@@ -76,7 +76,7 @@ describe('a cron expression', () => {
     ['0 0 10 ? * MON-FRI', false],
     ['0 0 10 * * 2-6', false],
     ['0 10 ? * 2-6', false],
-  ])('%s may mean other days in Quartz: %s', (cron, isDoubtful) => {
+  ])('%s has weekday numbers that Quartz would read differently: %s', (cron, isDoubtful) => {
     expect(hasAmbiguousWeekdays(cron)).toBe(isDoubtful);
   });
 });

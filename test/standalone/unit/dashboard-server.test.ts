@@ -20,7 +20,7 @@ const LOCK = {
 };
 const FORBIDDEN = { kind: 'Status', reason: 'Forbidden', message: 'it is forbidden', code: 403 };
 
-/** An API server on which the user may only read, and only the namespace `default`. */
+/** Responds like an API server on which the user has only read access, and only in the namespace `default`. */
 async function respond(asked: IncomingMessage): Promise<[status: number, body: object]> {
   const { pathname } = new URL(asked.url ?? '', 'http://localhost');
   if (pathname === `${LEASES}/namespaces/default/leases`) {
@@ -60,7 +60,7 @@ async function clusterWith(onRequest: (url: string) => boolean): Promise<Cluster
   return { access, transport: transportTo(port), namespace: 'default', clock };
 }
 
-/** Returns a function that sends requests with the page's cookie. */
+/** Logs in at the dashboard's URL, and returns a function that sends requests with the resulting cookie. */
 async function pageAt(
   address: string,
 ): Promise<(path: string, body?: string) => Promise<Response>> {
@@ -77,7 +77,7 @@ async function firstMessage({ body }: Response): Promise<Message> {
   return JSON.parse(line.replace('data: ', '')) as Message;
 }
 
-it('the dashboard falls back to the readable namespace, and names the role that a forbidden action needs', async () => {
+it('the dashboard shows only the namespace that the user may read, and names the role that a forbidden action needs', async () => {
   const dashboard = await serveDashboard(await clusterWith(() => false));
   onTestFinished(() => dashboard[Symbol.asyncDispose]());
   const { port, host } = new URL(dashboard.address);

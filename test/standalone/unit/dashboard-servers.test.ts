@@ -143,7 +143,7 @@ describe('a lock on a lock server', () => {
     });
   });
 
-  it('is queried at most once a second for all pages, over a connection that closes when idle', async () => {
+  it('is queried at most once a second however many browser tabs show it, over a connection that closes when idle', async () => {
     const { servers, asked: queries, state, time } = setUp();
     const look = () => servers.page(servedSubject('ns', 'orders', 'order-17'));
     await Promise.all([look(), look()]);

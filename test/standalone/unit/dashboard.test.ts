@@ -157,7 +157,7 @@ describe("the dashboard's problem list", () => {
     expect(JSON.stringify(found)).not.toMatch(/restart/i);
   });
 
-  it('reports for ten minutes that a leader was replaced because it stopped renewing', () => {
+  it('reports a leader that stopped renewing and was replaced, for ten minutes after the takeover', () => {
     const election = (seconds: number): Lease => {
       const last = { v: 1, term: 3, leader: 'ingest-0', ended: ago(seconds), reason: 'silent' };
       const annotations = { 'leasehold.dev/last-term': JSON.stringify(last) };
@@ -233,7 +233,7 @@ it("a lock's row is cached until its Lease or the state of its sessions changes"
   expect(rowIn(NOW, factsOf(lock('x', ['b', 1])), a, b)).toMatchObject({ who: 'b' });
 });
 
-describe('the dialog for removing an unreadable entry', () => {
+describe('the dialog for removing a malformed holder annotation', () => {
   const edited = lockLease('rebuild', { 'holder/0a-1': 'sesion=a' });
   const preview = (status: number, ...sessions: Lease[]) => {
     const request = () =>
@@ -245,7 +245,7 @@ describe('the dialog for removing an unreadable entry', () => {
     return previewAction(action, snapshotOf([edited, ...sessions]), transport);
   };
 
-  it('warns that two processes may work at once while the probable holder may be alive', async () => {
+  it('warns that two processes may work at once if the process that the annotation seems to name may be alive', async () => {
     const alive = {
       risk: { tone: 'bad' },
       first: { repair: 'delete-pod', target: 'a' },
@@ -258,7 +258,7 @@ describe('the dialog for removing an unreadable entry', () => {
     expect(await preview(403, session('a'))).toMatchObject(alive);
   });
 
-  it('shows no warning if the probable holder has exited or stopped renewing', async () => {
+  it('shows no warning if the process that the annotation seems to name has exited or stopped renewing', async () => {
     const calm = (text: string) => ({ risk: { tone: 'quiet', text }, first: undefined });
     expect(await preview(404, session('a'))).toMatchObject(calm('Pod a is gone.'));
     const silent =
@@ -360,7 +360,7 @@ describe('the list', () => {
     expect(slowest(all, NOW).map(({ name }) => name)).toEqual(['longer', 'long']);
   });
 
-  it('applies updates, and keeps its rows in place under the pointer', () => {
+  it('applies updates without moving the rows while the mouse pointer is over them', () => {
     const before = mapOf(row('a'), row('b'), row('c'));
     const news: LeaseUpdate = {
       at: NOW,
@@ -412,7 +412,7 @@ describe('the list', () => {
     expect(routeOf('')).toBeUndefined();
   });
 
-  it('rejects a route that could put anything but a valid name into an API server path', () => {
+  it('rejects a dashboard URL whose namespace or name is not safe to use in an API request path', () => {
     expect(() => parseSubject(['lock', 'ns', '../pods'])).toThrow('has to name');
     expect(() => parseSubject(['served', 'ns', 'orders'])).toThrow('has to name');
     expect(() => parseSubject(['lock', 'a/b', 'x'])).toThrow('namespace');

@@ -14,7 +14,7 @@ interface LockMode {
   readonly of?: number;
 }
 
-/** The entry of a task in a lock. */
+/** Builds the entry by which task number `task` holds or awaits a lock. */
 function entry(task: number, lock: string, ask: LockMode): Entry {
   const id = `${lock}-${String(task)}`;
   const words = { uid: `uid-${String(task)}`, since: ago(8), ...ask };
@@ -27,7 +27,10 @@ function lock(name: string, holders: readonly Entry[], queue: readonly Entry[]):
   return { namespace: 'ns', lease: name, name, holders, queue, resized: undefined };
 }
 
-/** The report that a task waits for the lock `name` while it holds the locks in `keeps`. */
+/**
+ * Builds the record that a session publishes when its task waits for the lock `name` while it holds the locks in
+ * `keeps`.
+ */
 function waits(task: number, name: string, keeps: readonly string[]): SessionWait {
   const tag = `-${String(task)}`;
   return {
@@ -42,7 +45,7 @@ function waits(task: number, name: string, keeps: readonly string[]): SessionWai
 }
 
 describe('deadlock detection', () => {
-  it('finds no cycle between two tasks of one process if only the process is known', () => {
+  it('finds no cycle within one process if it is unknown which of its tasks holds which lock', () => {
     const locks = [
       lock('x', [entry(1, 'x', { mode: 'shared' })], [entry(1, 'x', EXCLUSIVE)]),
       lock('y', [entry(2, 'y', EXCLUSIVE)], [entry(1, 'y', EXCLUSIVE)]),
@@ -54,7 +57,7 @@ describe('deadlock detection', () => {
     expect([...new WaitGraph(locks, all).cycles()]).toEqual([]);
   });
 
-  it('finds no cycle through an entry of an unknown newer version', () => {
+  it('finds no cycle through a holder that was written in an unknown, newer format', () => {
     const newer = { ...entry(1, 'x', EXCLUSIVE), version: 2 };
     const all = [waits(1, 'y', ['x']), waits(2, 'x', ['y'])];
     for (const holder of [newer, entry(1, 'x', EXCLUSIVE)]) {
@@ -94,7 +97,7 @@ interface Task {
 }
 
 const LOCKS = ['a', 'b', 'c', 'd'];
-/** The permits of the last lock, which is a semaphore. */
+/** The number of permits of the last lock in `LOCKS`, which is a semaphore. */
 const PERMITS = 3;
 
 function arbitraryTasks(): fc.Arbitrary<readonly Task[]> {
@@ -116,7 +119,10 @@ function arbitraryTasks(): fc.Arbitrary<readonly Task[]> {
     .map((tasks) => tasks.map((task, number) => ({ number, ...task })));
 }
 
-/** Builds the locks that these tasks hold and wait for. Holds that conflict with earlier ones are dropped. */
+/**
+ * Builds the locks that these tasks hold and wait for. A task does not get a lock if that would conflict with an
+ * earlier task.
+ */
 function stateOf(tasks: readonly Task[]) {
   const locks = LOCKS.map((name, index) => {
     const holders: Entry[] = [];
@@ -175,11 +181,11 @@ function stuckSessions(
   return new Set(now.flatMap(({ queue }) => queue.map(({ session }) => session)));
 }
 
-describe('the waits annotation of a session', () => {
+describe('the session annotation that lists awaited locks', () => {
   const read = (text: string): readonly Wait[] =>
     waitsOf({ metadata: { name: 's', annotations: { [WAITS_ANNOTATION]: text } } });
 
-  it('skips malformed waits when read, and is truncated to its size limit when written', () => {
+  it('skips malformed items when read, and is truncated to its size limit when written', () => {
     const known = '1:inside:ns/x:0a-1:0a-2';
     expect(read(`2:guessed:ns/x:0a-1:0a-2 ${known} x 3:inside:ns/x:0a-1:`)).toHaveLength(1);
     expect(read(`${known},,0a-3`)).toEqual([]);

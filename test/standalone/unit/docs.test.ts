@@ -33,7 +33,7 @@ describe('the docs', () => {
     expect(new Set(documented)).toEqual(new Set([...reasons].map(([, reason]) => reason)));
   });
 
-  it('list every rule of the guard', () => {
+  it('list every rule of the admission policies in deploy/guard', () => {
     const documented = rows('docs/guard.md', 'rule').flatMap(([, names = '']) =>
       names.split(', ').map(unquoted),
     );

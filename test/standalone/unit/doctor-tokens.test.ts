@@ -18,7 +18,7 @@ async function largeCluster() {
   return { server, cluster, denyLists };
 }
 
-it('doctor warns from the first resourceVersion whose fencing tokens exceed an int64', () => {
+it('doctor warns once the resourceVersion is so high that fencing tokens exceed an int64', () => {
   expect(judgeTokens(2n ** 47n - 1n)).toMatchObject({ level: 'good', data: { fitsInt64: true } });
   expect(judgeTokens(2n ** 47n)).toMatchObject({ level: 'warning', data: { fitsInt64: false } });
 });
@@ -39,7 +39,7 @@ it.each([true, false])(
 );
 
 it.each(['no-watch-list', 'no-watch-progress'] as const)(
-  'doctor does not claim that tokens fit if it cannot read the version: %s',
+  'doctor does not say that fencing tokens fit into an int64 if it cannot read the resourceVersion: %s',
   async (dialect) => {
     const { server, cluster, denyLists } = await largeCluster();
     denyLists();

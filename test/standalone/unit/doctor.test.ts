@@ -100,12 +100,12 @@ describe('the permission check', () => {
   const levels = (allowed: Parameters<typeof judgePermissions>[0]) =>
     judgePermissions(allowed, 'billing').map(({ level }) => level);
 
-  it('reports good if everything is allowed, and info if access reviews fail', () => {
+  it('reports level `good` if everything is allowed, and `info` if access reviews fail', () => {
     expect(new Set(levels(() => true))).toEqual(new Set(['good']));
     expect(new Set(levels(() => undefined))).toEqual(new Set(['info']));
   });
 
-  it('reports bad if neither locks nor elections can be used', () => {
+  it('reports level `bad` if neither locks nor elections can be used', () => {
     const findings = judgePermissions((_, verb) => verb !== 'create', 'billing');
     expect(findings[0]).toMatchObject({
       level: 'bad',
@@ -126,7 +126,7 @@ describe('the permission check', () => {
     expect(new Set(works)).toEqual(new Set(['good', 'info']));
   });
 
-  it('only warns about locks if elections are permitted', () => {
+  it('reports missing lock permissions only as a warning if elections are permitted', () => {
     const needed = new Set(['get', 'watch', 'create', 'update']);
     const [locks, elections] = levels(
       (rule, verb) => rule.resource === 'leases' && needed.has(verb),
@@ -203,7 +203,7 @@ describe('the Lease check', () => {
     ]);
   });
 
-  it('suggests first stopping the probable holder of an unreadable entry', () => {
+  it('suggests stopping the process that a malformed holder annotation seems to name before removing the annotation', () => {
     const blocked = (silentFor: number) =>
       check(session('web-1-0a', silentFor), unreadable).find(({ level }) => level === 'bad');
     expect(blocked(1)).toMatchObject({
@@ -225,7 +225,7 @@ describe('the Lease check', () => {
 describe('the check for stuck objects', () => {
   const stuck = (...leases: readonly Lease[]) => checkStuck('billing', snapshotOf(...leases));
   const HEALTHY = [{ level: 'good' }];
-  /** A lock that `holder` has held for `held` seconds, and that `waiter` has waited for during `waits` seconds. */
+  /** Builds a lock that `holder` has held for `held` seconds, and for which `waiter` has waited `waits` seconds. */
   const waited = (held: number, waits: number, name = 'x', holder = 'a-1', waiter = 'b-1') =>
     lock(name, {
       'holder/1-1': entry(holder, { since: ago(held) }),
@@ -270,7 +270,7 @@ describe('the check for stuck objects', () => {
     ]);
   });
 
-  it('reports an election whose leader is overdue', () => {
+  it('reports an election whose leader has not renewed within the lease duration', () => {
     const election = (renewed: number): Lease => {
       const times = { leaseDurationSeconds: 15, renewTime: ago(renewed) };
       return lease('controller', {}, { holderIdentity: 'pod-1', leaseTransitions: 3, ...times });
@@ -349,7 +349,7 @@ describe('the check for stuck objects', () => {
     ]);
   });
 
-  it('reports a possible deadlock after two TTLs if that is sooner', () => {
+  it('reports a possible deadlock after two TTLs if those are shorter than 30 seconds', () => {
     const sessions = ['a-1', 'b-1'].map((name) =>
       session(name, 1, {}, { leaseDurationSeconds: 3 }),
     );
@@ -361,7 +361,7 @@ describe('the check for stuck objects', () => {
     expect(found(7)).toMatchObject([{ level: 'warning', data: { proof: 'possible' } }]);
   });
 
-  it('does not report good if another check has found a blocked lock', () => {
+  it('does not report level `good` if another check has found a blocked lock', () => {
     expect(stuck(lock('x'))).toMatchObject(HEALTHY);
     expect(checkStuck('billing', snapshotOf(lock('x')), true)).toEqual([]);
   });
@@ -379,7 +379,7 @@ describe('the lock server check', () => {
     limits,
   };
 
-  it('reports bad if the only server was killed', async () => {
+  it('reports level `bad` if the only server was killed', async () => {
     const labels = { 'leasehold.dev/role': 'server' };
     const annotations = { 'leasehold.dev/name': 'orders' };
     const snapshot = snapshotOf(
@@ -422,7 +422,7 @@ describe('the operator check', () => {
   const judged = (leases: readonly Lease[], namespaces?: readonly string[]) =>
     judgeOperator({ leases, namespaces, at: AT }, 'billing');
 
-  it('reports good if its election is held and renewed in any namespace', () => {
+  it("reports level `good` if the operator's election Lease is held and renewed, in any namespace", () => {
     expect(judged([election('old', 60), election('leasehold', 8)])).toMatchObject({
       level: 'good',
       data: { installed: true, running: true, namespace: 'leasehold' },
@@ -441,7 +441,7 @@ describe('the operator check', () => {
     expect(judged([{ metadata }]).level).toBe('warning');
   });
 
-  it('reports it as not installed only if all namespaces were searched', () => {
+  it('reports the operator as not installed only if all namespaces were searched', () => {
     expect(judged([])).toMatchObject({ level: 'info', data: { installed: false } });
     expect(judged([], ['billing', 'leasehold'])).toMatchObject({
       level: 'info',
@@ -455,7 +455,7 @@ describe('the guard check', () => {
   const PART = 'validatingadmissionpolicies/leasehold-guard-locks';
   const all = Array.from({ length: 6 }, () => PART);
 
-  it('reports good only if the guard is enforced in the namespace', () => {
+  it('reports level `good` only if the admission policies are enforced in the namespace', () => {
     const judged = (missing: readonly string[] | undefined, label: string | undefined) =>
       judgeGuard({ missing, label }, 'billing');
     expect(judged([], 'enforced').level).toBe('good');

@@ -15,7 +15,7 @@ describe('the options of an election', () => {
     return () => cluster[Symbol.asyncDispose]();
   });
 
-  it('take effect even if the election was first requested without them', async () => {
+  it('take effect even if an earlier election() call for the same name had no options', async () => {
     const named = leasehold.election('web');
     const { identity } = named;
     let asked = 0;
@@ -52,7 +52,7 @@ describe('the options of an election', () => {
     },
   );
 
-  it('are rejected once the election has campaigned without them', async () => {
+  it('are rejected if the process has already campaigned in that election without options', async () => {
     await (await leasehold.election('web').acquire()).resign();
     expect(() => leasehold.election('web', chosen)).toThrow('before it campaigns');
   });

@@ -33,7 +33,7 @@ const held: Lease = {
 };
 
 describe('an election Lease in the format of client-go', () => {
-  it('increments leaseTransitions on a takeover, even if it was free', () => {
+  it('increments leaseTransitions on a takeover, even if the Lease had no holder', () => {
     const expected = {
       holderIdentity: 'me',
       leaseDurationSeconds: 10,
@@ -59,7 +59,7 @@ describe('an election Lease in the format of client-go', () => {
     expect(transferTarget({ ...note, spec: { holderIdentity: 'x' } })).toBeUndefined();
   });
 
-  it('keeps the `stood` annotation of the departed leader until the next takeover', () => {
+  it('keeps the annotation that says how long the last leader was a candidate, until the next takeover', () => {
     const free = withCandidacyAge(released(held, T1, 'resigned'), 61_999);
     expect(notesOf(free)).toEqual({ note: 'kept', 'leasehold.dev/stood': '61' });
     expect(lastCandidacyAge(free)).toBe(61_000);
@@ -84,7 +84,7 @@ describe('an election Lease in the format of client-go', () => {
     expect([stated(7), stated(null), stated(0), stated(-5)]).toEqual([7_000, 15_000, 1_000, 1_000]);
   });
 
-  it('is left first to the transfer target, or to candidates much younger than the last leader', () => {
+  it('is taken first by the transfer target, or else by candidates that started much later than the last leader', () => {
     const free = released(held, T1, 'resigned');
     const wait = (lease: Lease, stood: number): number =>
       takeoverDelay(lease, { identity: 'pod-1_ab12', stood, retryPeriod: 2_000 });
@@ -106,7 +106,7 @@ describe('an election Lease in the format of client-go', () => {
 describe('the annotations that a leader publishes', () => {
   const told = withPublished(held, { value: 'v', priority: -3 });
 
-  it('yield no priority if it is malformed', () => {
+  it('are parsed without a priority if the priority annotation is malformed', () => {
     for (const priority of ['', 'high', '1.5', '1e3', ' 1', '99999999']) {
       const annotations = { ...told.metadata.annotations, 'leasehold.dev/priority': priority };
       expect(publishedIn({ ...told, metadata: { ...told.metadata, annotations } })).toEqual({
@@ -147,7 +147,7 @@ function byOthers(lease: Lease, spec: Lease['spec']): Lease {
   return { ...lease, spec: { ...lease.spec, ...spec } };
 }
 
-describe('the last term', () => {
+describe("the record of the previous leader's term", () => {
   it('ends at the last renewal if the leader stopped renewing', () => {
     const ended = Date.parse(T1);
     const silent = { leader: 'a', since: Date.parse(T0), ended, reason: 'silent' };

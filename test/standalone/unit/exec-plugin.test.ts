@@ -27,7 +27,11 @@ beforeEach(() => {
   vi.mocked(isatty).mockReturnValue(false);
 });
 
-/** @param user - further fields of the user, besides `exec` */
+/**
+ * Writes a kubeconfig with this exec plugin, and returns its path.
+ *
+ * @param user - fields of the kubeconfig user other than `exec`
+ */
 function write(exec: object, user: object = {}, cluster: object = {}): string {
   const server = { server: 'https://127.0.0.1:1', ...cluster };
   return files.write('config', kubeconfigOf(server, { exec, ...user }));
@@ -42,7 +46,7 @@ function script(text: string, fields: object = {}): object {
   return { apiVersion: API_VERSION, command: 'sh', args: ['-c', text], ...fields };
 }
 
-/** Returns the output of a plugin with this status. */
+/** Returns the ExecCredential JSON that a plugin prints for this status. */
 function credential(status: object): string {
   return JSON.stringify({ apiVersion: API_VERSION, kind: 'ExecCredential', status });
 }
@@ -114,13 +118,14 @@ describe('an exec plugin', () => {
     expect(runWith(kubeconfig)).toBe('open the browser\n');
   });
 
-  it('does not keep the process alive if a later run hangs', async () => {
+  it('does not keep the process alive if it hangs while refreshing the credentials', async () => {
     const hang = `echo $$ >${files.path('pid')}; exec sleep 60 2>&1`;
     const text = `[ -e ${files.path('ran')} ] && { ${hang}; }; touch ${files.path('ran')}; ${printed({ token: 't' })}`;
     runWith(write(script(text)), 'void access.authorization(true);');
     const pid = (): string => (existsSync(files.path('pid')) ? files.read('pid') : '');
     await expect.poll(pid).toMatch(/\n$/);
-    // This throws if the plugin has already exited, which would mean that the process waited for it.
+    // The plugin must still be running, or `kill()` throws. If it had exited, the parent process would have waited for
+    // it.
     process.kill(Number(pid()));
   });
 

@@ -3,7 +3,7 @@ import type { LeaseholdEvent } from '../../../src/index.ts';
 import { ApiServer, connectToServer } from '../../../src/testing/index.ts';
 import { processWarnings } from './diagnostics.ts';
 
-/** Collects the process warnings until a job of this client has failed twice. */
+/** Runs a job that always throws, and returns the process warnings of its first two failures. */
 async function warningsOfFailures(hasHandler: boolean): Promise<string[]> {
   const warnings = processWarnings();
   await using server = await ApiServer.start();

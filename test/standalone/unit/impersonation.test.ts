@@ -6,7 +6,10 @@ import { createServingCertificate } from '../../../src/util/certificates.ts';
 import { listen, transportTo } from './local-server.ts';
 import { openWatch } from './named-server.ts';
 
-/** More than the watches that get a connection of their own, so that some use HTTP/2. */
+/**
+ * The transport gives only a limited number of watches their own connection. Open more than that, so that some use
+ * HTTP/2.
+ */
 const WATCHES = 17;
 
 it.each([

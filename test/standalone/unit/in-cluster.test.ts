@@ -25,7 +25,7 @@ describe('the service account of a Pod', () => {
     return inClusterAccess(env, clock, files.path());
   }
 
-  it('works without a ca.crt, and mentions that in its source', () => {
+  it('works without a ca.crt, and says so in the description of the credentials', () => {
     const account = access();
     expect(account.tls).toEqual({});
     expect(account.source).toBe('the service account of this Pod (it has no ca.crt)');
@@ -34,7 +34,7 @@ describe('the service account of a Pod', () => {
     expect(access().tls).toEqual({ ca: 'CA' });
   });
 
-  it('uses the namespace default if the namespace file is missing or empty', () => {
+  it('uses the namespace `default` if the namespace file is missing or empty', () => {
     expect(access().namespace).toBe('default');
     files.write('namespace', '\n');
     expect(access().namespace).toBe('default');

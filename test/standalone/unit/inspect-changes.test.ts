@@ -6,7 +6,10 @@ import { factsOf } from '../../../src/inspect/facts.ts';
 import type { Change } from '../../../src/inspect/views.ts';
 import { AT, ago, entry, lease, lock as lockLease, session as sessionLease } from './leases.ts';
 
-/** Creates a tracker with a manual clock, and helpers that return the changes reported since their last call. */
+/**
+ * Creates a `ChangeTracker` with a manual clock. Also returns helpers that feed it Leases and read the changes that it
+ * reports.
+ */
 function setUp() {
   let now = 0;
   const changes: Change[] = [];
@@ -19,10 +22,12 @@ function setUp() {
     list: (...leases: Lease[]) => tracker.listed({ facts: leases.map(factsOf), at: AT + now }),
     write: (one: Lease) => tracker.written(factsOf(one)),
     remove: (one: Lease) => tracker.deleted(factsOf(one)),
-    /** The session of process `a` is `a-0`. */
+    /** Builds the session Lease of a process, renewed just now. For the process `a` it is named `a-0`. */
     session: (process: string, holderIdentity = process) =>
       sessionLease(`${process}-0`, -now / 1_000, {}, { holderIdentity }),
-    /** Returns the new changes, without common fields and null values. */
+    /**
+     * Returns the changes reported since the last call, without `kind`, `time`, `namespace`, `lease` and null values.
+     */
     told: () =>
       taken().map(({ kind: _, time: _time, namespace: _namespace, lease: _lease, ...rest }) =>
         Object.fromEntries(Object.entries(rest).filter(([, value]) => value !== null)),
@@ -79,7 +84,7 @@ describe('for a lock, the change tracker', () => {
     ]);
   });
 
-  it('reports a loss with its reason', () => {
+  it('reports a lost lock with the reason for the loss', () => {
     const { list, write, remove, session, told: reported } = setUp();
     list(session('a'), session('b'), lock('a', 'b'));
     write(session('a', ''));
@@ -119,7 +124,7 @@ describe('for a lock, the change tracker', () => {
     ]);
   });
 
-  it('reports an unreadable holder once', () => {
+  it('reports a malformed holder annotation once', () => {
     const { list, write, told: reported } = setUp();
     list();
     write(lockLease('lock', { 'holder/x-1': '?' }));
@@ -127,7 +132,7 @@ describe('for a lock, the change tracker', () => {
     expect(reported()).toMatchObject([{ type: 'unreadable', attempt: 'x-1' }]);
   });
 
-  it('reports the permits of each holder, and resizes', () => {
+  it('reports the permits of each semaphore holder, and changes of the permit limit', () => {
     const { list, write, session, lines } = setUp();
     list(session('a'), session('b'), session('c'));
     const permits = (of: string, weight: number) => entry(of, { mode: 'permit', weight, of: 5 });
@@ -172,7 +177,7 @@ describe('for a session, the change tracker', () => {
     ]);
   });
 
-  it('reports once that it is overdue, and then a late renewal', () => {
+  it('reports a missed renewal once, and reports when the renewal arrives late', () => {
     const { tracker, list, write, session, wait, told: reported } = setUp();
     list();
     write(session('a'));
@@ -188,7 +193,7 @@ describe('for a session, the change tracker', () => {
     expect(reported()).toMatchObject([{ type: 'session-renewed', session: 'a-0' }]);
   });
 
-  it('does not report it as overdue if it already was at startup, or if no read has confirmed it', () => {
+  it('does not report a missed renewal that predates its start, or that no read has confirmed', () => {
     const { tracker, list, session, wait, told: reported } = setUp();
     const stale = session('stale');
     wait(20);
@@ -220,7 +225,7 @@ describe('for an election, the change tracker', () => {
     ]);
   });
 
-  it('reports an overdue leader', () => {
+  it('reports a leader that has not renewed in time', () => {
     const { tracker, list, wait, told: reported } = setUp();
     list(election('a'));
     wait(16);

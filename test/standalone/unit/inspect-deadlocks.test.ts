@@ -5,7 +5,7 @@ import { formatWaits, type WaitKind } from '../../../src/protocol/waits.ts';
 import { deadlocksIn } from '../../../src/inspect/deadlocks.ts';
 import { ago, entry, lease, snapshotOf, session as sessionLease } from './leases.ts';
 
-/** A wait that a session publishes. Locks are written as `namespace/name`. */
+/** States that a session waits for `lock` while it holds `holds`. Both are written as `namespace/name`. */
 interface PublishedWait {
   readonly kind: WaitKind;
   readonly lock: string;
@@ -15,7 +15,7 @@ interface PublishedWait {
 const attemptOf = (process: string, lock: string): string =>
   `${process}-${String(lock.charCodeAt(lock.length - 1))}`;
 
-/** The session `<process>-0`, with these waits in its annotation. */
+/** Builds the session Lease `<process>-0`, with an annotation that lists the locks for which the process waits. */
 function session(
   process: string,
   namespace = 'ns',

@@ -9,11 +9,16 @@ import { VirtualStream } from '../../../src/testing/virtual/stream.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 import { done, refused, unknown } from '../sim/world/responses.ts';
 
-/** A scripted response to a list or a watch, or a watch stream that sends these lines and then ends, fails or hangs. */
+/**
+ * What the fake server does for one list or watch request. It either returns a response, or streams `lines` and then
+ * ends, fails or hangs.
+ */
 type Step =
   Outcome<never> | { readonly lines: readonly object[]; readonly end?: Error | 'silence' };
 
-/** Follows Leases on a fake server that plays these steps in order, and stops when they run out. */
+/**
+ * Runs `followLeases()` against a fake server that handles each request with the next step. Stops when no step is left.
+ */
 async function follow(...steps: Step[]): Promise<{ requests: string[]; reported: string[] }> {
   const time = new VirtualTime();
   const requests: string[] = [];

@@ -209,7 +209,8 @@ describe('a lock, semaphore or group', () => {
       permits: null,
       holders: [{ mode: 'shared', permits: null, statedPermits: null }],
     });
-    // The resize does not apply, because it was made for programs that are configured with a different total.
+    // The semaphore was resized from 5 to 9 permits. This holder is configured with 4, so the resize does not apply to
+    // it.
     const of4 = lock('gpu', [['a', 8, 'permit', { weight: '3', of: '4' }]], [], '9');
     expect(viewOf(of4)).toMatchObject({ permits: { limit: 4, stated: 4, resized: false } });
   });

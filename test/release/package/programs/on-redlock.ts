@@ -1,5 +1,5 @@
-// A program for the redlock package. `test/standalone/unit/redlock-types.test.ts` also compiles it against the original
-// types.
+// A program written for the `redlock` npm package, to test leasehold's drop-in replacement.
+// `test/standalone/unit/redlock-types.test.ts` also compiles it against the types of the original package.
 import {
   ExecutionError,
   Lock,
@@ -21,7 +21,10 @@ const all: Settings = {
   db: 0,
 };
 
-/** Uses explicit type annotations, to cover all the types that programs refer to by name. */
+/**
+ * Exercises the Redlock API. The explicit type annotations check that every type that an application may import is
+ * exported.
+ */
 export async function transfer(redlock: Redlock): Promise<string> {
   const errors: string[] = [];
   redlock.on('error', (error) => {

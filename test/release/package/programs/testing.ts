@@ -14,7 +14,10 @@ async function takeOver(): Promise<void> {
   await cluster[Symbol.asyncDispose]();
 }
 
-/** OIDC credentials are handled by `@kubernetes/client-node`, which the package bundles only in part. */
+/**
+ * Checks that OIDC credentials work. They need code from `@kubernetes/client-node`, of which the package bundles only a
+ * part.
+ */
 async function connectWithOidc(): Promise<void> {
   const server = await ApiServer.start();
   const kubeconfig = JSON.parse(server.kubeconfig()) as { users: { user: object }[] };

@@ -16,7 +16,10 @@ export interface FaultOptions {
 
 const ALL_REQUEST_FAULTS = Object.keys(REQUEST_FAULTS) as RequestFault[];
 
-/** Injects random faults for `during` ms, or until the function `during` has finished. */
+/**
+ * Injects random faults. If `during` is a number, it is the duration in ms. If it is a function, the faults last until
+ * it has finished.
+ */
 export async function withFaults(
   world: World,
   dice: Dice,

@@ -12,7 +12,7 @@ export interface FaultContext {
   readonly duration: number;
   /** Must be called if the fault crashes the victim. */
   readonly crashed: (victim: VirtualProcess) => void;
-  /** Schedules the undoing of a fault. It runs after `delay`, or earlier if fault injection ends. */
+  /** Schedules `undo`, which ends the fault. It runs after `delay` ms, or earlier if fault injection ends. */
   readonly later: (delay: number, undo: () => void) => void;
 }
 

@@ -26,7 +26,10 @@ export const MACHINES = {
       return victim.name;
     },
   },
-  /** All requests are slow for a while, and then the network is cut, so the last renewal was confirmed late. */
+  /**
+   * The process's requests are slow for a while, and then its network is cut. Its last session renewal is therefore
+   * confirmed long after it was sent.
+   */
   'slow, then cut': {
     weight: 1,
     inject: ({ victim, duration, dice, later }) => {

@@ -56,7 +56,10 @@ export const MANUAL_EDITS = {
       return name;
     },
   },
-  /** Challenges the session with the attempt id of a random holder, which may belong to another session. */
+  /**
+   * Writes the challenge annotation, which asks a session to confirm that it still holds a lock. The annotation names a
+   * random holder, which may belong to another session.
+   */
   challenge: {
     weight: 1.2,
     inject: (context) => {
@@ -72,7 +75,7 @@ export const MANUAL_EDITS = {
       return name;
     },
   },
-  /** Requests a resignation for the current term or for a past one. */
+  /** Asks a leader to resign. Some requests name a past term instead of the current one. */
   'asked to resign': {
     weight: 1,
     inject: (context) => {

@@ -48,8 +48,8 @@ export const REQUEST_FAULTS = {
 export type RequestFault = keyof typeof REQUEST_FAULTS;
 
 /**
- * Relative fault rates by verb. Writes change state, so they fail most often; `replace` is lower because renewals are
- * so frequent.
+ * Relative fault rates by verb. Writes get the most faults, because they change state. `replace` gets fewer than other
+ * writes, because the frequent session renewals use it.
  */
 const RATE: Record<Verb, number> = {
   get: 0.7,

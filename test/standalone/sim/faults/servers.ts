@@ -124,10 +124,16 @@ function failAll({ world, duration, later }: FaultContext, fails: (verb: Verb) =
   return 'everybody';
 }
 
-/** Maximum time for which a restarted API server responds with 403. It also stops when fault injection ends. */
+/**
+ * Maximum time for which a restarted API server responds with 403. The 403 responses also end when fault injection
+ * ends.
+ */
 const MAX_FORBIDDEN_MS = 60_000;
 
-/** Stops an API server and starts it again later. It responds with 403 at first. */
+/**
+ * Stops an API server and starts it again later. After the start it responds with 403 for a while, as if it had not
+ * loaded its RBAC rules yet.
+ */
 function restart({ world, dice, duration, later }: FaultContext, server: ApiServer): void {
   server.stop();
   const forbidden = dice.mostlyShort(MAX_FORBIDDEN_MS);

@@ -6,17 +6,25 @@ export interface Claim {
   readonly name: string;
   readonly who: string;
   readonly fence: bigint;
-  /** Whether the process relies on the grant at this moment of simulated time. Has no side effects. */
+  /**
+   * Whether the process believes that it still holds the lock, at this moment of simulated time. Has no side effects.
+   */
   isRelied(): boolean;
   /** How the grant may be shared with other holders; exclusive if undefined. */
   readonly beside?: SharedMode;
-  /** Whether a manual action took the grant away. Until the process notices, only the fencing token protects. */
+  /**
+   * Whether an administrator took the lock away from this holder. Until the holder notices, only the fencing token
+   * protects the resource.
+   */
   readonly isStolen: boolean;
-  /** Whether the grant counts as stolen only because an etcd restore has revived its session. */
+  /**
+   * Whether an etcd restore has undone the revocation of the holder's session. `isStolen` is then true, although the
+   * holder has no loss to notice.
+   */
   readonly isRevived?: boolean;
   /**
-   * Whether the entry was removed by hand and then restored by a delayed request. Other processes may have been granted
-   * the lock in between, with higher fences.
+   * Whether an administrator removed the holder from the Lease, and a delayed request then added it again. Other
+   * processes may have been granted the lock in between, with higher fences.
    */
   readonly isBroughtBack?: boolean;
 }
@@ -31,7 +39,7 @@ interface SharedMode {
 
 /** The most recent holders of a lock: one exclusive holder, or a group that shares it. */
 interface LatestHolders {
-  /** The last of these holders. */
+  /** The name of the holder that was granted the lock last. */
   who: string;
   /** The mode that the holders share; undefined for an exclusive holder. */
   readonly mode: SharedMode['mode'] | undefined;
@@ -44,8 +52,8 @@ interface LatestHolders {
 }
 
 /**
- * Checks mutual exclusion, and that fences strictly increase. A grant must never be relied on after a conflicting later
- * grant, so it is enough to check the grants that have been superseded.
+ * Checks mutual exclusion, and that fences strictly increase. A grant is superseded once a conflicting later grant is
+ * made. Mutual exclusion holds if no process still considers a superseded grant valid.
  */
 export class Claims {
   readonly #latest = new Map<string, LatestHolders>();
@@ -53,16 +61,27 @@ export class Claims {
   /** Grants that a manual action has taken away, even if only temporarily. */
   readonly #taken = new WeakSet<Claim>();
   readonly #orders = new WeakMap<Claim, number>();
-  /** For each grant: how many etcd restores had completed their grace period when it was made. */
+  /**
+   * For each grant: the number of etcd restores that were over when it was made. A restore is over when its grace
+   * period, which allows two holders, has ended.
+   */
   readonly #eras = new WeakMap<Claim, number>();
-  /** For each stolen grant: since when its process has been seen to still rely on it. */
+  /**
+   * For each grant that an administrator took away: the time of the first check at which its holder had not noticed.
+   */
   readonly #unaware = new Map<Claim, number>();
-  /** Number of etcd restores whose grace period has not ended. Until then, two holders are allowed. */
+  /**
+   * Number of recent etcd restores that are still in their grace period. While it is above 0, two holders are allowed.
+   */
   #restores = 0;
   #era = 0;
   grants = 0;
 
-  /** @throws Violation `fence`, `overlap` */
+  /**
+   * Records a new grant, and checks its fence and mutual exclusion.
+   *
+   * @throws Violation `fence`, `overlap`
+   */
   granted(claim: Claim): void {
     this.grants += 1;
     const { name, fence, who } = claim;
@@ -71,7 +90,8 @@ export class Claims {
     const joins = last !== undefined && mode !== undefined && last.mode === mode;
     const count = (last?.count ?? 0) + (joins ? 0 : 1);
     this.#eras.set(claim, this.#era);
-    // The grant was stolen before its process learned of it, so the lock may have later grants already.
+    // An administrator took the lock away before the process learned of its grant. Skip the checks, because later
+    // grants may exist already.
     if (claim.isStolen) {
       this.#superseded.add(claim);
       this.#taken.add(claim);
@@ -83,8 +103,11 @@ export class Claims {
       const before = `${String(highest)} of ${last.who}`;
       throw new Violation('fence', `${name}: ${String(fence)} of ${who} after ${before}`);
     }
-    // A grant made before a restore but reported after it has a higher fence than the grants that follow.
+    // A holder that a delayed request added again may have an old, low fence. Keep the higher fence as the bound for
+    // later grants.
     const own = claim.isBroughtBack && last && last.fence > fence ? last.fence : fence;
+    // Record no bound shortly after an etcd restore. A grant made before the restore may be reported only now, with a
+    // higher fence than the grants that follow.
     const least = this.#restores > 0 ? -1n : own;
     if (joins) {
       last.newest.add(claim);
@@ -106,7 +129,7 @@ export class Claims {
   }
 
   /**
-   * Called when the process has found its grant valid and works under it.
+   * Called when a process has checked that it holds the lock, and does work under it.
    *
    * @throws Violation `overlap` if there was a later conflicting grant
    */
@@ -118,20 +141,23 @@ export class Claims {
     throw new Violation('overlap', `${claim.name}: ${claim.who} works, after ${last.who}`);
   }
 
-  /** The sequence number of the grant for its lock, from 1. Undefined if the grant was ever stolen. */
+  /**
+   * The sequence number of the grant among the grants of its lock, from 1. Undefined if an administrator ever took the
+   * grant away.
+   */
   orderOf(claim: Claim): number | undefined {
     return claim.isBroughtBack || this.#taken.has(claim) ? undefined : this.#orders.get(claim);
   }
 
   /**
-   * Whether the grant predates the end of an etcd restore's grace period, so that its fence may be higher than later
-   * ones.
+   * Whether the grant was made before an etcd restore or during the grace period after it. Such a grant is exempt from
+   * checks, because later grants may have lower fences.
    */
   isForgiven(claim: Claim): boolean {
     return this.#restores > 0 || this.#eras.get(claim) !== this.#era;
   }
 
-  /** Whether any process relies on a grant of this lock or election at this moment. */
+  /** Whether any process currently believes that it holds this lock or leads this election. */
   isRelied(name: string): boolean {
     return [...(this.#latest.get(name)?.newest ?? [])].some((claim) => claim.isRelied());
   }
@@ -154,7 +180,7 @@ export class Claims {
   }
 
   /**
-   * Periodic check that processes notice when their grant was stolen.
+   * Checks that each holder notices when an administrator has taken its lock away. Called periodically.
    *
    * @param since - time before this moment is not counted
    * @throws Violation `steal-unnoticed` if a process has not noticed for longer than `maxMs`
@@ -176,8 +202,8 @@ export class Claims {
   }
 
   /**
-   * Whether a delayed request has restored a stolen grant while the lock had no other holder. If so, the grant becomes
-   * the most recent one.
+   * Handles a grant that an administrator removed and a delayed request restored. If the lock has no other holder,
+   * records it as the latest grant and returns true.
    */
   #isBack(claim: Claim): boolean {
     if (!this.#taken.has(claim)) return false;
@@ -197,7 +223,11 @@ export class Claims {
     return true;
   }
 
-  /** @throws Violation `overlap` */
+  /**
+   * Checks mutual exclusion for all locks, and the permit limit for all semaphores.
+   *
+   * @throws Violation `overlap`
+   */
   check(): void {
     if (this.#restores > 0) return;
     for (const claim of this.#superseded) {
@@ -213,8 +243,8 @@ export class Claims {
 }
 
 /**
- * Checks that the holders do not exceed the number of permits. Stolen grants do not count, even if they are still
- * relied on.
+ * Checks that the holders do not exceed the number of permits. Permits that an administrator took away do not count,
+ * even if their holder has not noticed.
  */
 function checkPermits(name: string, claims: readonly Claim[]): void {
   const relied = claims.filter((claim) => !claim.isStolen && claim.isRelied());

@@ -3,16 +3,16 @@ import { Violation } from './violation.ts';
 interface Account {
   /** The amount that the process has added to the counter, according to etcd. */
   written: number;
-  /** The amount for which the process received a success response. */
+  /** The sum of the additions for which the process received a success response. */
   acknowledged: number;
-  /** The amount whose outcome is unknown to the process. */
+  /** The sum of the additions for which the process does not know whether they were applied. */
   possible: number;
 }
 
 /**
- * Checks that each addition to a counter is applied exactly once. The ranges of acknowledged additions must not
- * overlap, and each process must have written at least its acknowledged amount, and at most that plus its amount with
- * unknown outcome.
+ * Checks that each addition to a counter is applied exactly once. Each acknowledged addition covers a range of counter
+ * values, and no two ranges may overlap. The total that a process has written must include all its acknowledged
+ * additions. Beyond those, it may include only additions with an unknown outcome.
  */
 export class CounterChecker {
   readonly #name: string;
@@ -38,7 +38,11 @@ export class CounterChecker {
     this.#accountOf(who).written += n;
   }
 
-  /** @throws Violation */
+  /**
+   * Checks all recorded additions against the final value of the counter.
+   *
+   * @throws Violation
+   */
   judge(value: number): void {
     let reached = 0;
     for (const { from, to, who } of [...this.#ranges].sort((a, b) => a.from - b.from)) {

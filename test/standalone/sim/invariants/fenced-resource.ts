@@ -14,10 +14,10 @@ export class FencedResource {
   }
 
   /**
-   * Applies a write, and checks that the fencing token gave the correct decision.
+   * Accepts or rejects a write by its fencing token, and checks that only writes of outdated holders are rejected.
    *
-   * @param order - the true sequence number of the writer's grant, which a real resource would not know; undefined if
-   *   only the fence can decide
+   * @param order - the true sequence number of the writer's grant, which a real resource would not know; undefined
+   *   skips the check
    * @throws Violation `stale-write`
    */
   write(fence: bigint, order: number | undefined): void {

@@ -1,6 +1,6 @@
 import { Violation } from './violation.ts';
 
-/** Higher than the rate of legitimate retries, and far lower than that of a loop without backoff. */
+/** The request limit per `WITHIN_MS`. Retries with backoff stay below it, and a hot loop far exceeds it. */
 const MAX_REQUESTS = 150;
 const WITHIN_MS = 5_000;
 

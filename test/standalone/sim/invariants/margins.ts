@@ -2,12 +2,16 @@ import type { Claim, Claims } from './claims.ts';
 import { Violation } from './violation.ts';
 
 /**
- * Checks that work that stops within the safety margin never overlaps the next holder. {@link Claims} checks only the
- * time in which a hold is valid; this also covers the time after it, in which the work reacts to the abort signal.
+ * Checks that aborted work has time to stop before the next holder starts. That time is the safety margin: it lasts
+ * from the end of the lock's validity to the end of its TTL. `GrantChecker` checks only the time in which the lock is
+ * valid.
  */
 export class Margins {
   readonly #claims: Claims;
-  /** By lock name: each hold whose work has not ended, and whether that work is still protected. */
+  /**
+   * For each lock name: the holders that are still working. Each has a function that returns whether other processes
+   * must still wait for it.
+   */
   readonly #working = new Map<string, Map<Claim, () => boolean>>();
 
   constructor(claims: Claims) {
@@ -15,9 +19,9 @@ export class Margins {
   }
 
   /**
-   * Work starts under a new hold.
+   * Records that a new holder starts to work, and checks that no conflicting work is still running.
    *
-   * @param isProtected - whether the hold is valid or within its margin at this moment; once false, it stays false
+   * @param isProtected - whether other processes must still wait for this holder; once false, it stays false
    * @throws Violation `margin`
    */
   started(claim: Claim, isProtected: () => boolean): void {
@@ -39,7 +43,10 @@ export class Margins {
     this.#working.get(claim.name)?.delete(claim);
   }
 
-  /** Manual actions and etcd restores are exempt: only the fencing token protects against them. */
+  /**
+   * Whether the grant was affected by a manual action or an etcd restore. Overlaps are then allowed, and only the
+   * fencing token protects the resource.
+   */
   #isExcused(claim: Claim): boolean {
     const claims = this.#claims;
     return claim.isStolen || claims.orderOf(claim) === undefined || claims.isForgiven(claim);

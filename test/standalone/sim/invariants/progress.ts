@@ -26,10 +26,10 @@ export class Progress {
   }
 
   /**
-   * Periodic check that no lock with a waiter stays idle for too long.
+   * Checks that no lock has a waiter but no holder for too long. Called periodically.
    *
    * @param since - time before this moment is not counted
-   * @returns the longest current idle time, in ms
+   * @returns the longest time for which a lock has currently been in that state, in ms
    * @throws Violation `stuck` if that exceeds `maxMs`
    */
   check(now: number, since: number, maxMs: number): number {

@@ -7,9 +7,9 @@ import { Violation } from './violation.ts';
 /** One write of a Lease, as etcd sees it. */
 export interface Write {
   readonly before: Lease | undefined;
-  /** Undefined when it was deleted. */
+  /** The Lease after the write; undefined if the write deleted it. */
   readonly after: Lease | undefined;
-  /** The process that wrote it. */
+  /** The name of the process that sent the write; undefined for a manual edit. */
   readonly process: string | undefined;
 }
 
@@ -17,17 +17,17 @@ export interface Write {
 export interface GroundTruth {
   /** The process that owns the session; undefined if its creation was never confirmed. */
   ownerOf(sessionUid: string): string | undefined;
-  /** Whether the session's process relies on it at this moment. */
+  /** Whether the process that owns the session currently considers it valid. */
   isRelied(sessionUid: string): boolean;
-  /** Whether the entry is a current attempt of a process whose session is valid. */
+  /** Whether the process that wrote this lock entry still holds or awaits the lock, and has a valid session. */
   isEntryCurrent(entry: Entry): boolean;
 }
 
 const RECORDS = new WeakMap<Lease, LockRecord>();
 
 /**
- * Checks the invariants that every write by a process must keep, including writes by repair commands. Manual edits are
- * not checked.
+ * Checks the invariants for one write of a Lease. It applies to all writes by leasehold, including commands such as
+ * `leasehold revoke`, but not to manual edits.
  *
  * @throws Violation
  */
@@ -75,7 +75,10 @@ function checkRecord(
   }
 }
 
-/** Deliberately reimplemented here, so that the check does not depend on the code under test. */
+/**
+ * Whether the modes and permits of these holders allow them to hold the lock together. Deliberately reimplemented here,
+ * so that the check does not depend on the code under test.
+ */
 function mayHoldTogether(holders: readonly Entry[], resized: LockRecord['resized']): boolean {
   const [first] = holders;
   if (!first || holders.length === 1) return true;
@@ -86,7 +89,10 @@ function mayHoldTogether(holders: readonly Entry[], resized: LockRecord['resized
   return first.mode === 'permit' && sum <= limit;
 }
 
-/** The queue order: by `seen`, then by id. */
+/**
+ * Whether `a` is before `b` in the queue. Waiters are sorted by `seen`, the resourceVersion that they saw when they
+ * joined, and then by id.
+ */
 function isBefore(a: Entry, b: Entry): boolean {
   const [left, right] = [a.seen ?? 0n, b.seen ?? 0n];
   return left === right ? a.id < b.id : left < right;
@@ -107,7 +113,7 @@ function checkSession(before: Lease, { after, process }: Write, truth: GroundTru
 function checkElection(before: Lease | undefined, { metadata, spec }: Lease): void {
   const last = before?.spec;
   const isCounted = typeof spec?.leaseTransitions === 'number';
-  // A Lease without `leaseTransitions` is a heartbeat, not an election.
+  // Skip a Lease without `leaseTransitions`: it is not used for leader election.
   if (!isCounted && typeof last?.leaseTransitions !== 'number') return;
   const isAnother =
     spec?.holderIdentity !== last?.holderIdentity || spec?.acquireTime !== last?.acquireTime;
@@ -136,7 +142,8 @@ function recordOf(lease: Lease | undefined): LockRecord | undefined {
   if (known) return known;
   try {
     const record = parseRecord(lease);
-    // Cache the result: the `after` of one write is the `before` of the next.
+    // Cache the parsed Lease. Each version is needed twice: as the result of one write, and as the state before the
+    // next write.
     if (Object.isFrozen(lease)) RECORDS.set(lease, record);
     return record;
   } catch {

@@ -1,10 +1,13 @@
 import { Violation } from './violation.ts';
 
 interface Tries {
-  /** Number of the last try. */
+  /** The number of the latest try to run this tick, from 1. */
   number: number;
   by: string;
-  /** Undefined while the run is in progress, or if its end may not have been stored. */
+  /**
+   * The result of the latest try. Undefined while it is running, or if a fault may have kept its result from being
+   * stored.
+   */
   end: 'done' | 'failed' | undefined;
 }
 
@@ -34,7 +37,7 @@ export class Ticks {
   }
 
   /**
-   * The work of a tick begins.
+   * Records that the job starts to run for a tick. `number` counts the tries for this tick, from 1.
    *
    * @throws Violation `tick-twice`, `tick-unasked`
    */
@@ -55,14 +58,17 @@ export class Ticks {
     this.#last = tick;
   }
 
-  /** Records the end of a run in a fault-free period, in which the end is certain to be stored. */
+  /**
+   * Records the result of a run. Call it only while no faults are injected, when the result is certain to be stored in
+   * the Lease.
+   */
   end(tick: number, end: 'done' | 'failed'): void {
     const tries = this.#begun.get(tick);
     if (tries) tries.end = end;
   }
 
   /**
-   * Checks a period without injected faults, in which only the work itself may have failed.
+   * Checks that every tick in a fault-free period has run, and that failed runs were retried if retries are enabled.
    *
    * @throws Violation `tick-missed`, `tick-given-up`
    */
@@ -71,7 +77,7 @@ export class Ticks {
     for (let tick = first; tick <= to; tick += this.#every) {
       const tries = this.#begun.get(tick);
       if (!tries) this.#violate('tick-missed', tick, 'by nobody');
-      // Require only the first retry: the tick may have no time left for later ones.
+      // Require only the first retry. The next tick may be due before further retries can start.
       if (tries.end === 'failed' && tries.number === 1 && this.#retries > 0) {
         this.#violate('tick-given-up', tick, `by ${tries.by}`);
       }

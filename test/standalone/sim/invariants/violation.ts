@@ -1,34 +1,34 @@
 /** The names of the invariants that the simulator checks. */
 export type Invariant =
-  /** No process relies on a lock or on its leadership after another process was granted it. */
+  /** No process considers itself holder or leader after another process was granted the lock or the leadership. */
   | 'overlap'
-  /** Work that stops within the safety margin after a loss never overlaps the next holder. */
+  /** After a lock is lost, work that stops before the TTL has fully passed never overlaps the next holder. */
   | 'margin'
-  /** Each grant of one name has a greater fencing token than all before it. */
+  /** Each grant of a lock or election has a greater fencing token than all earlier grants of it. */
   | 'fence'
   /** A resource that checks fences rejects exactly the writes that arrive after a write of a later holder. */
   | 'stale-write'
-  /** A record never contains holders that exclude each other. */
+  /** The Lease of a lock never lists holders that exclude each other. */
   | 'two-holders'
   /** A lock is granted to the first of the waiters that remain in the queue. */
   | 'queue-order'
-  /** No process removes a current entry of another live process. */
+  /** No process removes another live process from a lock that the other process still holds or awaits. */
   | 'dropped'
-  /** No process revokes a session on which its owner still relies. */
+  /** No process revokes a session that its owner still considers valid. */
   | 'revoked'
   /** Third-party labels and annotations on a Lease are preserved. */
   | 'kept'
-  /** An entry names a session whose creation was confirmed to its process. */
+  /** A process adds itself to a lock only after the API server has confirmed the creation of its session. */
   | 'unconfirmed'
   /** An election counts each change of leader exactly once. */
   | 'transitions'
-  /** No hold on a lock server is lost while no faults are injected. */
+  /** No client of a lock server loses a lock while no faults are injected. */
   | 'lost'
   /** Every waiter is served once the faults have stopped. */
   | 'stuck'
   /** No operation fails permanently because a restarted API server briefly responds with 403. */
   | 'gave-up'
-  /** A holder notices when its lock is taken by hand. */
+  /** A holder notices when an administrator takes its lock away. */
   | 'steal-unnoticed'
   /** A graceful shutdown never makes other processes wait for a TTL. */
   | 'slow-recovery'

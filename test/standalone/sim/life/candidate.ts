@@ -17,7 +17,8 @@ export async function runCandidate(
       const term = await process.lead(election);
       world.operations += 1;
       await work(actor, term, dice.mostlyShort(30_000));
-      // A leader that was asked to resign does so now that its work has ended.
+      // Always resign if the term's signal has aborted, as it does after a request to resign. Otherwise resign or
+      // transfer at random.
       if (term.signal.aborted || dice.chance(0.6)) await term.resign();
       else await term.transfer(dice.pick(world.processes)?.name ?? '');
     } catch (error) {

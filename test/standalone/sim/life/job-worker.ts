@@ -9,7 +9,7 @@ export interface JobSpec {
   readonly name: string;
   readonly options: OnceOptions;
   readonly ticks: Ticks;
-  /** Whether faults have stopped. The work is then kept short, and respects its validity. */
+  /** Whether fault injection has stopped. If so, each run is short, and stops as soon as it is no longer valid. */
   readonly isCalm: () => boolean;
 }
 

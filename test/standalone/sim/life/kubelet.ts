@@ -14,7 +14,7 @@ export interface Pod {
 /** One run of the container. */
 export interface Run {
   readonly id: string;
-  /** By the node's clock. */
+  /** When the container started, by the node's clock. */
   readonly startedAt: string;
 }
 

@@ -10,7 +10,7 @@ interface LockWorkload extends Workload {
   readonly reads: number;
   /** How many permits there are, if the locks are semaphores. */
   readonly permits: number;
-  /** The probability that a hold is limited by `atMost`. */
+  /** The probability that a lock is acquired with the `atMost` option, which limits how long it is held. */
   readonly limits: number;
 }
 
@@ -75,7 +75,10 @@ function randomSpec({ reads, permits }: LockWorkload, dice: Dice): HoldSpec | un
   return reads > 0 && dice.chance(reads) ? { mode: 'shared' } : undefined;
 }
 
-/** Tolerates `FORBIDDEN`: a call with limited waiting reports the 403 of an API server that has just restarted. */
+/**
+ * Returns undefined if the acquisition fails with `FORBIDDEN`. A restarted API server briefly responds with 403, and
+ * `tryAcquire` or a wait with a timeout may report that error.
+ */
 async function orRefused(taking: Promise<Held | undefined>): Promise<Held | undefined> {
   try {
     return await taking;

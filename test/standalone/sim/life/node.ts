@@ -28,8 +28,8 @@ export class Node {
   }
 
   /**
-   * Starts an operator that acts as leader without an election, and checks that it never revokes a session that is
-   * relied on.
+   * Starts an operator without leader election. The run fails if the operator revokes a session that its owner still
+   * considers valid.
    *
    * @returns a function that crashes the operator
    */
@@ -74,8 +74,8 @@ export class Node {
 }
 
 /**
- * Creates an embedded API server, which also stores Pods. Its Lease writes are checked like those of the simulator's
- * own store.
+ * Creates an embedded API server, which unlike `LeaseStore` also stores Pods. Every write of a Lease is checked against
+ * the invariants.
  */
 function embeddedServer(world: World, dice: Dice): ApiHandler {
   const handler = new ApiHandler({

@@ -16,11 +16,14 @@ import type { World } from '../world/world.ts';
 
 interface Administrator {
   readonly context: CasContext;
-  /** Declares the attempt id or session uid that the administrator will remove, even if its process is alive. */
+  /**
+   * Tells the invariant checkers which holder (attempt id) or session (uid) the administrator is about to remove. They
+   * then allow the removal even if the affected process is alive.
+   */
   readonly declareTarget: (target: string) => void;
 }
 
-/** Simulates an administrator who runs repair commands, each in a new process. */
+/** Simulates an administrator who runs commands such as `leasehold revoke`, each in a new process. */
 export class OnCall {
   readonly #world: World;
 

@@ -77,7 +77,8 @@ export class ProcessSpawner {
 }
 
 /**
- * Runs rolling updates until the returned function is called: a new member starts, and then the oldest one shuts down.
+ * Runs rolling updates until the returned function is called. In each update a new process starts, and then the oldest
+ * one shuts down.
  *
  * @param pause - the minimum and maximum time between two updates, in ms
  */

@@ -10,10 +10,13 @@ export const TTL_SECONDS = 15;
 /** The maximum time that work takes to stop after its abort signal. */
 const MAX_STOP_MS = 1_000;
 
-/** One task that a program runs until it exits. Its errors are not caught. */
+/** One task of a simulated application, such as working under a lock. The application does not catch its errors. */
 type Task = (program: Program) => Promise<unknown>;
 
-/** Depending on the start order, each task holds, waits, or alternates between both. */
+/**
+ * The tasks from which each simulated application picks a random subset. Whether a task holds its lock or waits depends
+ * on which application started first.
+ */
 const TASKS: readonly Task[] = [
   ({ leasehold, work }) => leasehold.lock('deploy').run(work),
   async ({ leasehold, work }) => {
@@ -36,12 +39,13 @@ const TASKS: readonly Task[] = [
   ({ leasehold, pause }) =>
     leasehold.once('report', { every: '5s', atMost: '4s' }).run(() => pause(3_000)),
   ({ leasehold }) => leasehold.latch('ready', { count: 1 }).wait(),
-  // Each program has its own barrier, because a party that leaves breaks the barrier for the others.
+  // Give each application its own barrier. With a shared barrier, one application's exit would make the others fail.
   ({ leasehold }) => leasehold.barrier(`start of ${leasehold.identity}`, { parties: 2 }).arrive(),
 ];
 
 /**
- * Runs as a program's only task, because its timeout would crash the process and leave the other tasks' locks behind.
+ * A task that waits for a lock with a timeout. It is never combined with other tasks: the timeout error crashes the
+ * process, which would leave their locks held.
  */
 const withTimeout: Task = ({ leasehold, work }) =>
   leasehold.lock('deploy').run(work, { timeout: '4s' });
@@ -58,7 +62,8 @@ export class Program {
 
   constructor(world: World, name: string, dice: Dice) {
     const process = world.process(name, { ttl: TTL_SECONDS });
-    // Exempt this process from the write checks, because the registry does not know its sessions.
+    // Exempt this process from the invariant checks on Lease writes. Those checks need to know its sessions, which the
+    // public client does not register with the simulator.
     world.registry.markAdministrator(name);
     this.#world = world;
     this.#process = process;

@@ -82,7 +82,10 @@ async function workOnce(actor: Actor, workload: ClientWorkload): Promise<void> {
   await held.release();
 }
 
-/** Works as under `run`, where the client knows when the work has ended. After a loss the work needs a while to stop. */
+/**
+ * Runs the task as `lock.run()` does, so that the client knows when the task has ended, and then releases the lock. If
+ * the lock is lost, the task takes a while to stop.
+ */
 async function runAndRelease(
   { process, dice }: Actor,
   held: Held,
@@ -124,9 +127,9 @@ function take(
 }
 
 /**
- * Registers the hold with the invariant checkers.
+ * Registers the held lock with the invariant checkers.
  *
- * @param granted - the hold's fence before any downgrade
+ * @param granted - the fence of the original grant, before any downgrade to a read lock
  */
 function tracked(
   { world, process }: Actor,
@@ -143,7 +146,7 @@ function tracked(
     name,
     who: `${process.name} (${attempt}, ${String(held.fence)})`,
     fence: held.fence,
-    // Computed here, because reading `held.valid` has side effects in the process.
+    // Compute the validity here instead of reading `held.valid`, whose side effects would change the simulated process.
     isRelied: () =>
       process.alive &&
       lockAttempt.hold === held &&

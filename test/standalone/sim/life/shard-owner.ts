@@ -8,7 +8,10 @@ import { sleep, type Actor } from './work.ts';
 /** How long work may take to stop. */
 const MAX_STOP_MS = 3_000;
 
-/** One process's ownership of a shard, until it is released or lost. The work may fail and restart within it. */
+/**
+ * The period in which one process owns a shard, until it releases or loses the shard. The work callback may fail and
+ * restart during this period.
+ */
 interface Ownership {
   readonly claim: Claim;
   isWorking: boolean;
@@ -18,7 +21,7 @@ interface Ownership {
 export class ShardOwners {
   readonly #world: World;
   readonly #owners = new Map<number, Set<Ownership>>();
-  /** The ownerships by their abort signal, which stays the same when the work restarts. */
+  /** Maps the abort signal of a work callback to its `Ownership`. A restarted callback receives the same signal. */
   readonly #bySignal = new WeakMap<AbortSignal, Ownership>();
 
   constructor(world: World) {
@@ -39,7 +42,8 @@ export class ShardOwners {
       name,
       who: `${process.name} (${String(fence)})`,
       fence,
-      // Check for a `lost` event: the shard may be lost after the signal has already aborted for another reason.
+      // Detect a loss by the `lost` event. The abort signal cannot show it if the signal has already aborted for
+      // another reason.
       isRelied: () =>
         process.alive && registry.isAttemptRelied(attempt) && !hasLost(process, attempt),
       get isStolen() {
@@ -52,7 +56,8 @@ export class ShardOwners {
     this.#owners.set(shard, owners.add(ownership));
     this.#world.check(() => invariants.granted(claim));
     signal.addEventListener('abort', () => {
-      // If the shard is lost, or no work is running, nothing relies on the ownership any more.
+      // The process stops using the shard immediately if it has lost the shard or runs no work. Otherwise it does so
+      // when the work returns.
       if (!ownership.isWorking || isLeaseholdError(signal.reason, 'LOST')) this.over(ownership);
     });
     return ownership;
@@ -101,12 +106,12 @@ function hasLost(process: VirtualProcess, attempt: string): boolean {
   return process.eventsOf('lost').some((event) => event.attempt === attempt);
 }
 
-/** A function, because TypeScript keeps a property narrowed across `await`. */
+/** A function, because TypeScript would assume that `signal.aborted` does not change across an `await`. */
 function isAborted(signal: AbortSignal): boolean {
   return signal.aborted;
 }
 
-/** Finds the attempt id in the process's latest matching `acquired` event. */
+/** Returns the id of the acquisition that got this lock with this fence, from the process's `acquired` events. */
 function attemptOf(process: VirtualProcess, lock: string, fence: bigint): string {
   const acquired = process
     .eventsOf('acquired')

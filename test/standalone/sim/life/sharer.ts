@@ -53,7 +53,10 @@ export async function addSome(
   if (isDone) world.operations += 1;
 }
 
-/** Records the addition as unknown while the call is in flight, and keeps it so after `UNKNOWN_OUTCOME`. */
+/**
+ * Runs `call`, which adds `n` to the counter. The checker treats the addition as possibly applied while the call is in
+ * flight, and permanently if the call fails with `UNKNOWN_OUTCOME`.
+ */
 async function trackOutcome<T>(
   process: VirtualProcess,
   counted: CounterChecker,
@@ -66,7 +69,7 @@ async function trackOutcome<T>(
     counted.unknown(-n, process.name);
     return result;
   } catch (error) {
-    // Any other error guarantees that the addition was not applied.
+    // Every error except `UNKNOWN_OUTCOME` guarantees that the addition was not applied.
     if (!isLeaseholdError(error, 'UNKNOWN_OUTCOME')) counted.unknown(-n, process.name);
     throw error;
   }
@@ -103,7 +106,7 @@ export async function passLatch(latch: Latch, shared: SharedResults): Promise<vo
   throw new Violation('passed-early', counted);
 }
 
-/** Repeatedly arrives at the barrier as one party. One of the parties resets the barrier when it is broken. */
+/** Calls `arrive()` on the barrier in a loop. If `how.resets` is set, also resets the barrier after a failed call. */
 export async function runBarrierParty(
   { world, process, dice }: Actor,
   barrier: Barrier,
@@ -129,10 +132,16 @@ export async function runBarrierParty(
   }
 }
 
-/** Tracks a barrier: which parties are arriving, and which were in each completed generation. */
+/**
+ * Checks that no party passes a barrier early. It tracks the pending `arrive()` calls, and the parties of each
+ * completed round.
+ */
 export class BarrierChecker {
   readonly #arriving = new Map<string, number>();
-  /** Parties whose entry may remain: their outcome is unknown, or they gave up before its removal was confirmed. */
+  /**
+   * Parties that may still be listed in the barrier's Lease after their `arrive()` failed. Either the outcome was
+   * unknown, or the removal from the Lease was not confirmed.
+   */
   readonly #excused = new Set<string>();
   readonly #full: { readonly at: number; readonly members: readonly string[] }[] = [];
   readonly #world: World;
@@ -141,7 +150,7 @@ export class BarrierChecker {
     this.#world = world;
   }
 
-  /** Runs one arrival, and returns its error code if it fails. */
+  /** Calls `arrive` for the party `who`, and returns the error code if the call fails. */
   async arriving(who: string, arrive: () => Promise<void>): Promise<string | undefined> {
     this.#arriving.set(who, (this.#arriving.get(who) ?? 0) + 1);
     const since = this.#world.time.now;
@@ -150,7 +159,8 @@ export class BarrierChecker {
       return undefined;
     } catch (error) {
       if (!isLeaseholdError(error) || error.code === 'FORBIDDEN') throw error;
-      // The party may have used up the five seconds that it has to remove its entry.
+      // A party that gives up tries for five seconds to remove itself from the Lease. If the call lasted about that
+      // long, the removal may have failed.
       const isGivenUp = [...GIVEN_UP, 'LOST'].includes(error.code);
       if (isGivenUp && this.#world.time.now - since >= 4_000) this.#excused.add(who);
       if (error.code === 'UNKNOWN_OUTCOME') this.#excused.add(who);
@@ -160,14 +170,14 @@ export class BarrierChecker {
     }
   }
 
-  /** Called when a party's entry is added to the record. */
+  /** Called when a party is added to the barrier's Lease. Throws if the party has already given up. */
   entered(who: string): void {
     if ((this.#arriving.get(who) ?? 0) > 0 || this.#excused.has(who)) return;
     throw new Violation('arrived-late', `${who} had given up`);
   }
 
   full(members: readonly string[], parties: number): void {
-    // A party whose old entry could not be removed may appear twice when it arrives again.
+    // No party may be listed twice. The exception is a party that could not remove itself after an earlier failed call.
     const isTwice = members.some(
       (who, index) => members.indexOf(who) !== index && !this.#excused.has(who),
     );
@@ -177,7 +187,11 @@ export class BarrierChecker {
     this.#full.push({ at: this.#world.time.now, members });
   }
 
-  /** @throws Violation unless the party was in a generation that completed after `since` */
+  /**
+   * Called when a party has passed the barrier.
+   *
+   * @throws Violation unless the party took part in a round that completed after `since`
+   */
   passed(who: string, since: number): void {
     const is = this.#full.some(({ at, members }) => at >= since && members.includes(who));
     if (!is) throw new Violation('passed-early', `${who} passed and not all had arrived`);

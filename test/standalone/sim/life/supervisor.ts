@@ -16,13 +16,18 @@ import type { World } from '../world/world.ts';
 const MAX_RECLAIM_MS = 5_000;
 const REQUEST_DEADLINE_MS = 2_000;
 
-/** An in-memory version of the file in which a supervised process announces its sessions and attempts. */
+/**
+ * An in-memory version of the file in which a process tells its supervisor about its sessions, locks and leadership
+ * terms.
+ */
 export class AnnouncementLog implements Announcer {
   readonly #sessions = new Map<string, AnnouncedSession>();
   readonly #attempts = new Map<string, { session: string; lock: string }>();
   readonly terms = new Map<string, AnnouncedTerm>();
   readonly #seen = new Map<string, Lease>();
-  /** Whether the last seen Leases are stored too. */
+  /**
+   * Whether the log also stores the latest copy of each Lease that the process has seen. False simulates a full file.
+   */
   hasRoom = true;
 
   sessionBegan(session: AnnouncedSession): void {
@@ -55,7 +60,9 @@ export class AnnouncementLog implements Announcer {
     if (this.terms.get(election)?.acquireTime === acquireTime) this.terms.delete(election);
   }
 
-  /** The terms, each with its Lease as it was last seen. */
+  /**
+   * Returns the leadership terms that have not ended, each with the latest copy of its Lease that the process has seen.
+   */
   lastTerms(): LastTerm[] {
     return [...this.terms].map(([election, term]) => ({ ...term, seen: this.#seen.get(election) }));
   }

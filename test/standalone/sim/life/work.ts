@@ -21,9 +21,9 @@ export function sleep(process: VirtualProcess, delay: number): Promise<void> {
 }
 
 /**
- * Works under a lock or term for `duration`, as an application would: checks that it is still valid, then writes to the
- * protected resource. The write may be delayed. If the lock is taken by hand, most workers continue until they notice,
- * like a long-running service.
+ * Simulates an application that works as holder or leader for `duration` ms. It repeatedly checks `held.valid`, and
+ * then sends a write to the protected resource. If an administrator takes the lock away, most workers continue beyond
+ * `duration` until they notice, like a long-running service.
  */
 export function work(actor: Actor, held: Held | Leadership, duration: number): Promise<void> {
   return until(actor, held, duration, () => write(actor, held));
@@ -60,7 +60,7 @@ function write(actor: Actor, held: Held | Leadership): void {
   if (claim) send(actor, claim);
 }
 
-/** Sends a write to the resource that the claim protects. It arrives after a random delay. */
+/** Sends a write with the grant's fencing token to the protected resource. The write arrives after a random delay. */
 export function send({ world, process, dice }: Actor, claim: Claim): void {
   const { invariants, time } = world;
   const order = invariants.orderOf(claim);

@@ -1,6 +1,6 @@
 /**
- * Checks that each mutant applies to the code and quotes the protocol. Each named part of the protocol needs a mutant,
- * or a reason in README.md why it has none.
+ * Checks that each mutant (a code edit that removes one safety rule) still applies to the code, and that its quote is
+ * in the protocol docs. Each section of docs/protocol.md needs a mutant, or a reason in README.md why it has none.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

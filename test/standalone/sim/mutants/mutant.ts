@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Invariant } from '../invariants/violation.ts';
 
-/** Line breaks and indentation of `find` do not matter. */
+/** A text replacement in a source file. Differences in line breaks and indentation are ignored when matching `find`. */
 interface Edit {
   /** The code to replace. It must occur exactly once in the file. */
   readonly find: string;
@@ -12,12 +12,12 @@ interface Edit {
 /** A change that removes one safety rule from the code. */
 export interface Mutant extends Edit {
   readonly name: string;
-  /** A quote from the protocol page; ` / ` marks an omission. */
+  /** The safety rule that the mutant removes, quoted from the protocol docs. ` / ` marks an omission in the quote. */
   readonly rule: string;
   /** What goes wrong without the rule. */
   readonly without: string;
   readonly file: string;
-  /** Further edits, in the same file unless they specify another. */
+  /** More replacements that belong to this mutant. Each applies to the mutant's `file`, unless it names its own. */
   readonly also?: readonly (Edit & { readonly file?: string })[];
   readonly shownBy: Evidence;
 }
@@ -25,20 +25,23 @@ export interface Mutant extends Edit {
 /** The mutants of one part of the protocol, by name. */
 export type Rules = Readonly<Record<string, Omit<Mutant, 'name'>>>;
 
-/** What must fail without the rule. */
+/** The simulator run or the test that must fail when the mutant is applied. */
 export type Evidence =
   | {
       /** The name of a simulator scenario. */
       readonly scenario: string;
       /** The first and last seed to run; at least one must fail. */
       readonly seeds: readonly [number, number];
-      /** One of these invariants must be broken; any one by default. */
+      /** The run must violate one of these invariants. By default, any violation counts. */
       readonly breaks?: readonly Invariant[];
     }
   /** The path of a test file. */
   | { readonly test: string };
 
-/** Returns the mutated files, and the reasons why the mutant does not apply to the code in this directory, if any. */
+/**
+ * Applies the mutant in memory to the sources in `directory`. Returns the changed files, and a problem for each edit
+ * that does not match exactly once.
+ */
 export function mutate(
   mutant: Mutant,
   directory: string,

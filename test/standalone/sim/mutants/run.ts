@@ -1,6 +1,7 @@
 /**
- * `npm run mutants`: checks that a test detects each mutant. Exits with 1 if a mutant survives, does not apply,
- * violates an unexpected invariant or crashes, or if the unchanged code fails the same seed or test.
+ * `npm run mutants`: checks that a test detects each mutant, a code edit that removes one safety rule. Exits with 1 if
+ * a mutant is not detected, does not apply, violates an unexpected invariant or crashes. Also exits with 1 if the
+ * detecting seed or test fails without the mutant.
  */
 import { parseArgs } from 'node:util';
 import { simulate } from '../simulate.ts';
@@ -78,7 +79,10 @@ function line({ mutant, verdict }: Tried): string {
   return columns.join(' ');
 }
 
-/** Runs the failing seeds and tests on the unchanged code. If they fail there too, they did not detect the mutant. */
+/**
+ * Reruns the seeds and tests that detected a mutant, this time on the unchanged code. Returns those that fail there
+ * too, because their failure proves nothing.
+ */
 async function falseAlarms(tried: readonly Tried[]): Promise<string[]> {
   const files = new Set<string>();
   const seeds = new Map<string, { readonly seed: number; readonly scenario: string }>();
@@ -93,7 +97,7 @@ async function falseAlarms(tried: readonly Tried[]): Promise<string[]> {
       seeds.set(`scenario ${scenario} ${String(seed)}`, { seed, scenario });
     }
   }
-  // Run the tests in a child process while this one simulates.
+  // Run the tests in a child process, in parallel with the simulations below.
   const testing = files.size > 0 ? failureOf([...files]) : undefined;
   const alarms: string[] = [];
   for (const [name, { seed, scenario }] of seeds) {

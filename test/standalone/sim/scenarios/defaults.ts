@@ -9,8 +9,8 @@ import { servers } from './servers.ts';
 const EVERYTHING = { ...MACHINES, ...SERVERS, ...MANUAL_EDITS };
 
 /**
- * The faults that are combined with an etcd restore. None of them hides the restore from a process for longer than a
- * TTL.
+ * The faults that are combined with an etcd restore. None of them keeps a process from noticing the restore for longer
+ * than a TTL.
  */
 const AROUND_A_RESTORE = {
   pause: MACHINES.pause,
@@ -31,7 +31,8 @@ const USUAL: ScenarioConfig = {
     { trouble: 40_000, calm: 10_000 },
     { trouble: 20_000, calm: 40_000 },
   ],
-  // Two TTLs until a stale entry is challenged, a third of a TTL until the response, and some time for clock drift.
+  // Allows for a stale holder in the Lease. A waiter asks it to confirm its lock after two TTLs, and the response takes
+  // up to a third of a TTL. The rest is for clock drift.
   maxIdleMs: 30_000,
   faults: EVERYTHING,
 };
@@ -46,7 +47,8 @@ export const DEFAULT_SCENARIOS: readonly Scenario[] = [
     elections: ['controller'],
     faults: { ...EVERYTHING, ...UNSAFE_ACTIONS },
   }),
-  // Each stale entry that a restore brings back blocks the lock for two TTLs, one after the other.
+  // Allow a longer idle time. A restore can bring back several stale holders and waiters, and each of them blocks the
+  // lock for two TTLs in turn.
   stagedScenario('restore', { ...USUAL, faults: AROUND_A_RESTORE, maxIdleMs: 120_000 }),
   stagedScenario('mixed', {
     ...USUAL,
@@ -64,7 +66,10 @@ export const DEFAULT_SCENARIOS: readonly Scenario[] = [
 
 const LIMITED: ScenarioConfig = { ...USUAL, limits: 0.5 };
 
-/** Holds that end by `atMost` while their work continues, for locks, read-write locks and semaphores. */
+/**
+ * A scenario in which the `atMost` time limit releases locks while their work continues. It covers locks, read-write
+ * locks and semaphores.
+ */
 export const limits: Scenario = {
   name: 'limits',
   run: (world, seed) => {

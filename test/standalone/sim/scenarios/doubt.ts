@@ -12,7 +12,10 @@ import { seeded } from '../../../../harness/util/random.ts';
 import type { World } from '../world/world.ts';
 import { within } from './ending.ts';
 
-/** Long enough that neither an expired session nor a challenge (after two TTLs) hides a stale entry. */
+/**
+ * A long TTL, so that the scenario detects a stale holder in a Lease. With a short TTL, session expiry or a waiter's
+ * check after two TTLs would remove that holder first.
+ */
 const TTL_SECONDS = 15;
 const LOCKS = ['x', 'y'];
 const FAULTS_MS = 60_000;
@@ -22,8 +25,8 @@ const MAX_STUCK_MS = 12_000;
 const CHECK_INTERVAL_MS = 250;
 
 /**
- * Injects lock requests with unknown outcomes and canceled waits, and in some seeds challenges. No process crashes, so
- * a lock with a waiter must never be stuck for long.
+ * A scenario with canceled waits, and with lock requests whose outcome the client does not learn. No process crashes,
+ * so a lock with a waiter must never be stuck for long.
  */
 export const doubt: Scenario = {
   name: 'doubt',
@@ -52,7 +55,8 @@ class DoubtScenario {
     this.#world.latency = () => 0.5 + this.#random() * 40;
     const stop = this.#world.inject((request) => this.#fault(request));
     this.#checkLocks();
-    // Challenge only in some seeds, because a challenge also clears stale entries and could hide a bug.
+    // A challenge asks a session to confirm that it still holds or awaits a lock. Send challenges only in some seeds:
+    // they also clear stale entries, which could hide a bug.
     if (this.#seed % 3 === 0) this.#challenge();
     // Run two workers per process, to cover handovers within a process.
     const work = this.#processes.flatMap((process) => [this.#work(process), this.#work(process)]);
@@ -89,7 +93,10 @@ class DoubtScenario {
     return { kind: 'refuse', status: 429 };
   }
 
-  /** Periodically challenges a random attempt in a record, as a waiter does after a long wait. */
+  /**
+   * Periodically asks the session of a random holder or waiter to confirm its lock entry. A real waiter does this after
+   * a long wait.
+   */
   #challenge(): void {
     const { store, time } = this.#world;
     if (!this.#isInjecting) return;
@@ -111,7 +118,7 @@ class DoubtScenario {
     this.#world.time.schedule(CHECK_INTERVAL_MS, () => this.#checkLocks());
   }
 
-  /** Checks that the record does not have a live waiter but no live holder for too long. */
+  /** Throws if the lock has had a live waiter but no live holder for longer than `MAX_STUCK_MS`. */
   #checkLock(lock: string): void {
     const { store, time } = this.#world;
     const lease = store.peek(lock);

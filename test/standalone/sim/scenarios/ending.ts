@@ -2,7 +2,10 @@ import { Violation } from '../invariants/violation.ts';
 import type { VirtualProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
 
-/** Advances time until the promise settles, and fails with the message `invariant` after `maxMs`. */
+/**
+ * Advances virtual time until the promise settles. If that takes longer than `maxMs`, throws an error that contains the
+ * text `invariant`.
+ */
 export async function within<T>(
   world: World,
   maxMs: number,
@@ -16,7 +19,7 @@ export async function within<T>(
   return promise;
 }
 
-/** Closes all these processes. */
+/** Calls `close()` on each process, and advances virtual time until all calls have finished. */
 export async function close(
   world: World,
   processes: readonly VirtualProcess[],

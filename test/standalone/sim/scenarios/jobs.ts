@@ -16,10 +16,13 @@ const PROCESSES = 4;
 const TTLS = [3, 5, 8];
 const FAULTS_MS = 60_000;
 const TRIGGER_EVERY_MS = 15_000;
-/** Time for the effects of faults to end: one maximal run, and twice the longest TTL. */
+/** Time for the effects of faults to end. It covers the longest possible run of the job, plus twice the longest TTL. */
 const SETTLED_MS = 90_000;
 const CALM_MS = 60_000;
-/** A local clock may be off by two seconds before the API server's clock is used instead, and it also drifts. */
+/**
+ * How late a run may start. A process uses its own clock while that is within 2 s of the API server's clock, and its
+ * clock also drifts.
+ */
 const MAX_LATE_MS = 6_000;
 
 /** Processes run a scheduled job, first under injected faults and then without. */
@@ -31,7 +34,7 @@ export const jobs: Scenario = {
     const ticks = new Ticks('report', EVERY_MS, retries);
     const options: OnceOptions = {
       retries,
-      // Short enough that all retries fit between two ticks if each fails immediately.
+      // A short backoff, so that all retries fit between two ticks if each try fails immediately.
       backoff: dice.between(10, 500),
       every: EVERY_MS,
       atMost: dice.pick([6_000, 25_000]) ?? 0,
@@ -70,7 +73,7 @@ export const jobs: Scenario = {
           if (!triggering || !dice.chance(0.5)) continue;
           ticks.recordTrigger();
           world.count('job triggered');
-          // The trigger may fail like any other request.
+          // Ignore errors: the injected faults can make `trigger()` fail.
           triggering.schedules
             .job('report', options)
             .trigger()

@@ -104,7 +104,8 @@ class OperatedCluster {
 
   async #newPod(): Promise<void> {
     this.#started += 1;
-    // Keep most skews small: the operator cannot prove a death if the node's clock is off by more than a few seconds.
+    // Keep most clock skews small. If a node's clock is off by more than a few seconds, the operator cannot prove that
+    // a session's container has terminated.
     const maxSkew = this.#dice.chance(0.8) ? 2_000 : 300_000;
     const skew = this.#dice.between(-maxSkew, maxSkew);
     const pod = await this.#node.kubelet.pod(`p${String(this.#started)}`, skew);

@@ -6,15 +6,21 @@ import type { World } from '../world/world.ts';
 import { within } from './ending.ts';
 
 const PROGRAMS = 3;
-/** Timeout for all programs to exit. Work may take a second to stop, and other programs wait for it. */
+/**
+ * Timeout for all simulated applications to exit. Each may need a second to stop its work, and others may wait for its
+ * locks meanwhile.
+ */
 const MAX_EXIT_MS = 15_000;
-/** Much shorter than the TTL of the terminated programs. */
+/**
+ * The time in which a new process must get the locks of the terminated applications. It is much shorter than their TTL,
+ * so waiting for expiry fails the run.
+ */
 const MAX_WAIT_MS = 2_500;
 const ENTRY = /^(holder|queue|party)\.leasehold\.dev\//;
 
 /**
- * Programs without a `catch` are terminated in quick succession, as in a rolling update. No faults are injected, so the
- * next process must get all their locks without waiting for a TTL.
+ * A scenario that terminates applications in quick succession, as in a rolling update. The applications catch no
+ * errors. No faults are injected, so a new process must get all their locks without waiting for a TTL.
  */
 export const rollouts: Scenario = {
   name: 'rollouts',
@@ -50,8 +56,8 @@ export const rollouts: Scenario = {
 };
 
 /**
- * Checks that no entry refers to a terminated process whose session is not revoked. Other processes would wait a TTL
- * for it.
+ * Checks that every holder, waiter or barrier party that remains in a Lease has a revoked session. Otherwise other
+ * processes would have to wait a TTL for that session to expire.
  */
 function checkLeft({ store }: World): void {
   for (const name of store.names()) {

@@ -28,7 +28,10 @@ const ROUNDS = [
   { trouble: 30_000, calm: 10_000 },
   { trouble: 20_000, calm: 40_000 },
 ];
-/** Few locks change hands while API servers fail, so most seeds inject only process and connection faults. */
+/**
+ * The sets of faults from which each seed picks one. Only one set includes API server faults, because few locks are
+ * granted while the API servers fail.
+ */
 const KINDS = [
   { faults: { ...MACHINES, ...CONNECTIONS }, requests: [] },
   { faults: { ...MACHINES, ...CONNECTIONS, ...MANUAL_EDITS }, requests: [] },
@@ -37,15 +40,19 @@ const KINDS = [
   },
 ];
 /**
- * How long a lock may be idle after the faults stop. In the worst case a dead server is detected and revoked after a
- * TTL, the next owner waits for dead clients, and then a dead holder expires.
+ * How long a lock with a waiter may have no holder after the faults stop. The worst case has three steps: a dead
+ * server's session expires, the server that takes over waits for dead clients, and a dead holder expires.
  */
 const MAX_IDLE_MS = 60_000;
 /**
- * By this time a holder has noticed that its lock was taken by force, or has it back because that server has crashed.
+ * The time after which a force-released lock is checked normally again. By then the holder has noticed the release, or
+ * the server has crashed and the holder has recovered the lock.
  */
 const MAX_UNAWARE_MS = 40_000;
-/** Time for the effects of faults to end: all promised TTLs have passed, and revoked processes have noticed it. */
+/**
+ * Time for the effects of faults to end. By then all TTLs that servers gave to clients have passed, and processes have
+ * noticed if their session was revoked.
+ */
 const SETTLED_MS = 20_000;
 /** The grace period that the kubelet gives a container whose Pod was force-deleted. */
 const MIN_GRACE_MS = 2_000;
@@ -54,8 +61,8 @@ const MAX_REACTION_MS = 1_000;
 const DRAIN_TIMEOUT_MS = 240_000;
 
 /**
- * Lock servers crash, join and leave while their clients work under injected faults. No client may rely on a lock that
- * another was granted, and every waiter must be served once the faults stop.
+ * A scenario in which lock servers crash, join and leave while their clients work under injected faults. No client may
+ * consider a lock its own after another client was granted it. Every waiter must be served once the faults stop.
  */
 export const servers: Scenario = {
   name: 'servers',
@@ -63,7 +70,7 @@ export const servers: Scenario = {
 };
 
 interface Member {
-  /** Stops the member: a server hands its partitions over, a client stops its work. */
+  /** Stops the process gracefully. A server then hands its partitions over to other servers. */
   readonly stop: AbortController;
   readonly life: Promise<void>;
 }
@@ -234,8 +241,8 @@ class ServersScenario {
     const { time, store } = this.#world;
     const [server, member] = this.#dice.pick([...this.#servers]) ?? [];
     if (!server || !member || server.host.state !== 'running') return;
-    // Exempt abandoned attempts: a delayed request may restore their entries, and only the deleted session marked them
-    // as abandoned.
+    // Collect the lock attempts that the server has abandoned, to exempt them from the check. A delayed request may add
+    // them to a Lease again, and the only list of them is deleted with the session.
     const disowned = store.names().flatMap((name) => {
       const lease = name.startsWith(`${server.name}-`) ? store.peek(name) : undefined;
       return lease ? [...abandonedAttempts(lease)] : [];
@@ -254,8 +261,8 @@ class ServersScenario {
 
   /** Starts a server, and restarts it if it fails with a leasehold error. */
   #startServer(): void {
-    // Use no supervisor if API requests can fail: after a 403 it would check the API server's readiness once for each
-    // of the server's many locks.
+    // Use no supervisor if API requests can fail. After a 403, the supervisor would check the API server's readiness
+    // once for each of the lock server's many locks.
     const isRefused = this.#kind.requests?.length !== 0;
     const process = this.#spawner.next(isRefused ? { supervised: 0 } : {});
     this.#world.note(process.name, 'is a server');
@@ -296,13 +303,13 @@ class ServersScenario {
     if (this.#clients.delete(victim)) this.#startClient();
   }
 
-  /** Checks that no hold is lost while servers only join and leave gracefully. */
+  /** Checks that no client loses a lock while servers only join and leave gracefully. */
   #checkNoLoss(calmSince: number): void {
     const { processes, lastLanding } = this.#world;
     const since = Math.max(calmSince, lastLanding) + SETTLED_MS;
     for (const process of processes) {
       if (this.#deletedByForce.has(process)) continue;
-      // A client whose session was revoked may notice that only after a renewal has timed out.
+      // Ignore losses of revoked sessions. A client may notice the revocation late, only after a renewal has timed out.
       const isRevoked = (attempt: string): boolean =>
         this.#revoked.has(`${process.name}-${attempt.slice(0, 8)}`);
       const lost = process

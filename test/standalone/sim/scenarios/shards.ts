@@ -21,8 +21,8 @@ const ROUNDS = [
   { trouble: 20_000, calm: 30_000 },
 ];
 /**
- * How long it may take until every shard has an owner after the faults stop: up to three TTLs to detect dead members,
- * two more for stale entries, and some time to restart failed work.
+ * How long it may take until every shard has an owner after the faults stop. It covers three TTLs to detect dead
+ * members, two TTLs to remove stale holders from the Leases, and some time to restart failed work.
  */
 const MAX_IDLE_MS = 90_000;
 /** Without faults and rollouts, a shard has no owner only during a handover, for at most this long. */

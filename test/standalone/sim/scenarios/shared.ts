@@ -136,7 +136,10 @@ class SharedStateScenario {
     });
   }
 
-  /** Checks, without faults, that latch waiters finish, the barrier opens, and the counter has the right value. */
+  /**
+   * Runs after the faults have stopped. Checks that all latch waiters finish, that the barrier opens, and that the
+   * counter has the right value.
+   */
   async #finish(): Promise<void> {
     const world = this.#world;
     const work = [...this.#processes].map(
@@ -156,7 +159,7 @@ class SharedStateScenario {
     await this.#trips();
   }
 
-  /** Checks that new parties pass the barrier, whatever crashed processes have left in it. */
+  /** Checks that new parties can pass the barrier, even if crashed processes are still listed in its Lease. */
   async #trips(): Promise<void> {
     const world = this.#world;
     const parties = [1, 2, 3].map((index) => world.process(`later${String(index)}`, { ttl: 3 }));
@@ -186,7 +189,8 @@ class SharedStateScenario {
     for (const entry of added) this.#meetings.entered(this.#ownerOf(entry));
     const isFull = generationOf(after) > generationOf(before) && eraOf(after) === eraOf(before);
     if (!isFull && !(before && eraOf(before) === '-' && generationOf(after) === 2)) return;
-    // The last party completes the generation in the same write, so its entry never appears in the record.
+    // Count the writer as a party too. The last party opens the barrier in the write with which it arrives, so the
+    // Lease never lists it.
     this.#meetings.entered(writer);
     this.#meetings.full([...was.map((entry) => this.#ownerOf(entry)), writer], PARTIES);
   }

@@ -13,9 +13,12 @@ const CONNECT_MS = 3_000;
 const RETRANSMIT_MS = 200;
 /** A sender closes the connection if its packets are not delivered for this long. */
 const GIVE_UP_MS = 20_000;
-/** The maximum time until a side notices that the peer's machine has died, or that the connection is broken. */
+/** The maximum time until a process notices that its connection is broken, or that the peer's machine has died. */
 const MAX_UNAWARE_MS = 60_000;
-/** After a pause, a process runs its timers first and reads what has arrived later. */
+/**
+ * The maximum delay before a resumed process reads the data that arrived during its pause. The delay makes its timers
+ * run first.
+ */
 const READS_LATE_MS = 5;
 
 /** The parts of a process that the connection simulation needs. */
@@ -49,7 +52,7 @@ export class Connections {
     this.#dice = new Dice(seed * 5_003);
   }
 
-  /** The network as one process sees it. */
+  /** Returns the `Network` through which this process dials and listens. */
   of(party: Party): Network {
     return {
       dial: ({ address, key }, listener) => {
@@ -80,7 +83,7 @@ export class Connections {
     for (const pipe of this.openOf(host)) pipe.crashed(host, isPeerNotified);
   }
 
-  /** Ends the faults: half-open connections are reset. */
+  /** Ends all connection faults, and resets the connections that are open on only one side. */
   heal(): void {
     for (const pipe of [...this.#open]) pipe.heal();
   }
@@ -100,7 +103,7 @@ class End implements Channel {
   diedAt = Infinity;
   /** The packets that this side has sent and the peer has not received yet. */
   readonly inFlight: Packet[] = [];
-  /** The earliest arrival time of the last packet sent. */
+  /** When the last packet that this side sent is due to arrive. Later packets must not arrive before it. */
   lastAt = 0;
   readonly inbox: Packet[] = [];
   readonly #pipe: Pipe;
@@ -122,7 +125,7 @@ class End implements Channel {
     this.#pipe.send(this, { kind: 'text', text });
   };
 
-  /** Backpressure is not simulated: data that arrives while paused is just read earlier. */
+  /** Does nothing, because backpressure is not simulated. The process keeps receiving data after `pause()`. */
   readonly pause = (): void => undefined;
   readonly resume = (): void => undefined;
 
@@ -135,7 +138,7 @@ class End implements Channel {
   };
 }
 
-/** One connection. */
+/** One simulated TCP connection. `near` is the client's side, and `far` is the server's. */
 export class Pipe {
   readonly near: End;
   readonly far: End;
@@ -146,7 +149,7 @@ export class Pipe {
   #stuckUntil = 0;
   /** If set, no packet is delivered any more. */
   #isBroken = false;
-  /** Called when the handshake is over. */
+  /** Cancels the connect timeout. Called when the handshake has succeeded or the client's side is closed. */
   #opened: () => void = () => undefined;
 
   constructor(world: World, dice: Dice, party: Party, onOver: (pipe: Pipe) => void) {
@@ -190,7 +193,7 @@ export class Pipe {
   ): void {
     const { host } = from;
     if (from.isOver || !host) return;
-    // The process may stall between its last validity check and the send.
+    // The process may stall here, after it has checked that its lock is valid and before the packet leaves.
     if (host.state !== 'crashed') host.maybeStall();
     const { time } = this.#world;
     const leavesAt = host.reached;
@@ -235,7 +238,7 @@ export class Pipe {
   heal(): void {
     this.#stuckUntil = 0;
     if (this.near.isOver === this.far.isOver) return;
-    // Packets that a side sent before it closed may still be in flight.
+    // Reset the side that is still open, unless packets from the closed side can still arrive.
     const [left, gone] = this.near.isOver ? [this.far, this.near] : [this.near, this.far];
     if (this.#isBroken || gone.inFlight.length === 0) this.close(left, 'connection reset');
   }
@@ -309,7 +312,7 @@ export class Pipe {
         end.listener?.received(packet.text);
         break;
       case 'end':
-        // The receiver closes its own side after the data that it has already written.
+        // The peer has ended the connection. Close this side too, after the data that it has already written.
         this.send(end, { kind: 'closed' });
         this.close(end, 'the other side has ended it');
         break;

@@ -8,7 +8,7 @@ export class ApiServer {
   skew = 0;
   /** How far the server's watch cache lags behind etcd, in ms. */
   lag = 0;
-  /** Incremented on each restart. Requests to an earlier incarnation are lost. */
+  /** Incremented on each restart. A request is lost if this number changes while the request is in flight. */
   incarnation = 0;
   /** The oldest version in the watch cache. A watch from an older version ends with 410. */
   cachedSince = 0;
@@ -22,7 +22,11 @@ export class ApiServer {
     return () => void this.#watches.delete(cut);
   }
 
-  /** @param revision - the version of etcd with which its watch cache begins */
+  /**
+   * Starts the server.
+   *
+   * @param revision - the etcd revision at which the server's watch cache begins
+   */
   start(revision: number): void {
     this.up = true;
     this.cachedSince = revision;

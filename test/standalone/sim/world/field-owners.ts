@@ -3,7 +3,10 @@ import type { Lease, ManagedFields } from '../../../../src/protocol/lease.ts';
 type Group = 'spec' | 'labels' | 'annotations';
 type Fields = Record<string, Record<string, unknown>>;
 
-/** Who last changed each field, and when: `metadata.managedFields`, by the server's clock. */
+/**
+ * Tracks `metadata.managedFields` for one Lease: which field manager last changed each field, and when by the API
+ * server's clock.
+ */
 export class FieldOwners {
   readonly #owners = new Map<string, string>();
   readonly #times = new Map<string, string>();

@@ -15,7 +15,7 @@ export const READS: ReadonlySet<Verb> = new Set<Verb>(['get', 'list', 'watch']);
 /** The path of the API server's readiness endpoint, which needs no permissions. */
 export const READINESS = 'readyz';
 
-/** A request as the network sees it. */
+/** One request to an API server, as recorded by the simulated network. */
 export interface SentRequest {
   readonly at: number;
   readonly process: string;

@@ -57,7 +57,7 @@ export interface ProcessOptions {
   /** The Pod and the container in which the process runs. */
   readonly owner?: OwnerReference;
   readonly container?: string;
-  /** See `SessionOptions`. */
+  /** How long an idle session lives before it is deleted, in ms. See `SessionOptions`. */
   readonly restAfter?: number | undefined;
   /** Creates the process's API client; by default one for the simulator's Lease store. */
   readonly connect?: (host: VirtualHost) => ProcessRequests;
@@ -94,7 +94,10 @@ export class VirtualProcess {
   #closing: Promise<void> | undefined;
   readonly #claims = new Map<object, Claim>();
   readonly #byAttempt = new Map<string, Held>();
-  /** By attempt and fence: fences of two locks may be equal. */
+  /**
+   * The held locks, keyed by attempt id and fence. The fence alone is not unique, because two locks may have equal
+   * fences.
+   */
   readonly #byGrant = new Map<string, Held>();
   #lastAcquired: { attempt: string; fence: bigint } | undefined;
 
@@ -149,7 +152,7 @@ export class VirtualProcess {
     this.shared = new SharedState(context);
   }
 
-  /** The context for admin commands. */
+  /** The API client and the clock that administrative commands need. */
   get casContext(): CasContext {
     return { api: this.api, clock: this.host };
   }
@@ -162,7 +165,7 @@ export class VirtualProcess {
     return this.locks.lock(name, spec);
   }
 
-  /** Calls `acquire`, and registers the hold with the invariant checkers. */
+  /** Calls `acquire()`, and registers the held lock with the invariant checkers. */
   async acquire(lock: string, options: AcquireOptions = {}, spec?: HoldSpec): Promise<Held> {
     const over = this.#world.progress.waits(lock, () => this.host.awake);
     try {
@@ -172,7 +175,7 @@ export class VirtualProcess {
     }
   }
 
-  /** Calls `tryAcquire`, and registers the hold with the invariant checkers. */
+  /** Calls `tryAcquire()`, and registers the held lock with the invariant checkers. */
   async tryAcquire(
     lock: string,
     options: TryOptions = {},
@@ -183,7 +186,8 @@ export class VirtualProcess {
   }
 
   /**
-   * Calls `downgrade`, and registers the new hold with the invariant checkers. The old hold must not write any more.
+   * Turns a write lock into a read lock, and registers the read lock with the invariant checkers. They treat the write
+   * lock as released from the start of the call.
    */
   async downgrade(lock: string, held: Held): Promise<Held> {
     this.stopsWorking(held);
@@ -232,7 +236,7 @@ export class VirtualProcess {
     }
   }
 
-  /** Returns the client for the lock service with this name. */
+  /** Returns this process's client for the lock servers with this name. */
   server(name: string): LockServer {
     const known = this.#services.get(name);
     if (known) return known.locks;
@@ -250,7 +254,7 @@ export class VirtualProcess {
     return locks;
   }
 
-  /** Runs a lock server of this service until `signal` aborts. */
+  /** Runs a lock server with this name in the process, until `signal` aborts. */
   serve(
     name: string,
     signal: AbortSignal,
@@ -263,7 +267,7 @@ export class VirtualProcess {
     return serve(context, name, signal, onReady);
   }
 
-  /** Returns the tracked grant for a hold or term. */
+  /** Returns the record that the invariant checkers keep for this held lock or leadership term. */
   claimOf(held: Held | Leadership): Claim | undefined {
     return this.#claims.get(held);
   }
@@ -348,10 +352,10 @@ export class VirtualProcess {
   }
 
   /**
-   * Registers a hold with the invariant checkers until its release. If it is lost, they assume that the work needs the
-   * whole margin to stop, unless {@link stopsWorking} is called.
+   * Registers a held lock with the invariant checkers until its release. If the lock is lost, the checkers assume that
+   * the work continues until the TTL has fully passed, unless {@link stopsWorking} is called.
    *
-   * @param ttl - a lower bound of the TTL for which other processes respect the hold, in ms
+   * @param ttl - the minimum time after a renewal for which other processes do not take the lock, in ms
    */
   holds(held: Held, claim: Claim, ttl = this.#ttl): void {
     if (!(held instanceof Hold)) throw new TypeError('a reentrant hold cannot be tracked');
@@ -365,7 +369,7 @@ export class VirtualProcess {
     this.#world.check(() => this.#world.margins.started(claim, this.#protection(held, ttl)));
   }
 
-  /** No work runs under this hold any more. */
+  /** Tells the invariant checkers that the work under this lock has ended. */
   stopsWorking(held: Held): void {
     const claim = this.#claims.get(held);
     if (!claim) return;
@@ -373,14 +377,18 @@ export class VirtualProcess {
     this.#world.margins.stopped(claim);
   }
 
-  /** Returns a check of whether the hold is valid or within its margin, which ends a TTL after the last renewal was sent. */
+  /**
+   * Returns a function that says whether other processes must still wait for this holder. They must wait until one TTL
+   * after the holder sent its last successful renewal.
+   */
   #protection(hold: Pick<Hold, 'entry' | 'loss' | 'signal'>, ttl: number): () => boolean {
     const { time, processes } = this.#world;
     let { validUntil } = hold.entry;
     const update = (): void => void (validUntil = Math.max(validUntil, hold.entry.validUntil));
     hold.signal.addEventListener('abort', update);
     return () => {
-      // Closing the client and `atMost` both give the lock up although its work may go on.
+      // Other processes need not wait after a crash, `close()` or an expired `atMost` limit. The last two release the
+      // lock although the work may continue.
       if (!this.alive || this.#closing || hold.loss?.code === 'EXPIRED') return false;
       if (!hold.loss) update();
       const sentAt = (validUntil - ttl * (1 - MARGIN)) / this.host.rate;
@@ -401,7 +409,8 @@ export class VirtualProcess {
   }
 
   /**
-   * Finds the attempt id in the latest `acquired` event with this fence. Several locks may have been granted together.
+   * Returns the attempt id of the latest `acquired` event with this fence. That may not be the very last event, because
+   * several locks can be granted at once.
    */
   #attemptOf(fence: bigint): string {
     if (this.#lastAcquired?.fence === fence) return this.#lastAcquired.attempt;
@@ -419,7 +428,7 @@ function sharedModeOf({ mode, weight = 1, of = 0 }: HoldSpec): Pick<Claim, 'besi
   return mode === 'exclusive' ? {} : { beside: { mode, weight, limit: of } };
 }
 
-/** Reports each session to the registry before any record can refer to it. */
+/** Registers each new session with the invariant checkers, before any lock's Lease can refer to the session. */
 class RegisteredSessions extends Sessions {
   readonly #began: (session: Session) => void;
 

@@ -18,16 +18,19 @@ interface Known {
 export class Registry implements GroundTruth {
   readonly #time: VirtualTime;
   readonly #sessions = new Map<string, Known>();
-  /** The sessions by their suffix, with which their attempt ids start. */
+  /** The sessions, keyed by the suffix of their name. The id of each lock attempt starts with its session's suffix. */
   readonly #bySuffix = new Map<string, Known>();
-  /** For each administrator process: the attempts and sessions that it intends to remove; undefined if unknown. */
+  /**
+   * For each administrator process: the ids of the holders and the uids of the sessions that it intends to remove.
+   * Undefined if it has declared none.
+   */
   readonly #administrators = new Map<string, Set<string> | undefined>();
   /**
-   * Attempts that were removed from a record by hand, until they are granted again, and sessions that were revoked by
-   * hand.
+   * The attempt ids of holders that an administrator removed, and the uids of sessions that an administrator revoked.
+   * An attempt id is deleted from the set when it is granted the lock again.
    */
   readonly #stolen = new Set<string>();
-  /** The fence of each attempt that was taken from a lock server by force. */
+  /** For each holder that was force-released on a lock server: its fence, keyed by its attempt id. */
   readonly #takenFences = new Map<string, bigint>();
   readonly #everStolen = new Set<string>();
   readonly #revived = new Set<string>();
@@ -39,8 +42,8 @@ export class Registry implements GroundTruth {
   /**
    * Marks a process as an administrator, whose writes count as manual actions.
    *
-   * @param target - the attempt id or session uid that it intends to end; without one, everything that it removes
-   *   counts as stolen
+   * @param target - the holder (attempt id) or session (uid) that the process may remove; without a target, it may
+   *   remove any
    */
   markAdministrator(process: string, target?: string): void {
     const targets = this.#administrators.get(process);
@@ -50,9 +53,9 @@ export class Registry implements GroundTruth {
   }
 
   /**
-   * Records that a grant of a lock server was taken by force.
+   * Records that an administrator force-released a lock on a lock server.
    *
-   * @returns a function to call when the holder must have noticed
+   * @returns a function that deletes this record; call it once the holder must have noticed the release
    */
   taken(attempt: string, fence: bigint): () => void {
     this.#takenFences.set(attempt, fence);
@@ -62,14 +65,17 @@ export class Registry implements GroundTruth {
   }
 
   /**
-   * Whether this grant was taken by force. A process that never received it keeps waiting, and its later grant is
-   * checked normally.
+   * Whether the grant with this fence was force-released on a lock server. A client that never received that grant
+   * keeps waiting. Its next grant has a higher fence, and so does not match.
    */
   isTaken(attempt: string, fence: bigint): boolean {
     return (this.#takenFences.get(attempt) ?? -1n) >= fence;
   }
 
-  /** Whether the process is an administrator without declared targets, whose writes are not checked. */
+  /**
+   * Whether the process is an administrator that has not declared what it will remove. The writes of such a process are
+   * not checked.
+   */
   isUnaccountable(process: string): boolean {
     return this.#administrators.has(process) && this.#administrators.get(process) === undefined;
   }
@@ -101,27 +107,27 @@ export class Registry implements GroundTruth {
     return this.#sessions.get(entry.sessionUid)?.session.isCurrent(entry.id) ?? false;
   }
 
-  /** Whether the process relies on the session of this attempt. */
+  /** Whether the process that made this lock attempt still considers the attempt's session valid. */
   isAttemptRelied(attempt: string): boolean {
     const known = this.#ofAttempt(attempt);
     return known !== undefined && this.#isValid(known);
   }
 
-  /** Whether the attempt or its session was removed by hand. */
+  /** Whether an administrator has removed this holder from its lock, or revoked its session. */
   isStolen(attempt: string): boolean {
     return (
       this.#stolen.has(attempt) || this.#stolen.has(this.#ofAttempt(attempt)?.session.uid ?? '')
     );
   }
 
-  /** Whether the attempt was ever removed by hand, even if a delayed request has restored it. */
+  /** Whether an administrator ever removed this holder from its lock, even if a delayed request has added it again. */
   wasStolen(attempt: string): boolean {
     return this.#everStolen.has(attempt);
   }
 
   /**
-   * After an etcd restore, a process may renew a session that was revoked. Processes that saw the revocation treat the
-   * session as dead for an hour, so its holds are not checked.
+   * Detects a write that renews a revoked session, which can happen after an etcd restore. The session's locks are then
+   * exempt from the checks, because processes that saw the revocation treat it as dead for an hour.
    */
   renewed({ before, after }: Write): void {
     const { uid } = before?.metadata ?? {};
@@ -131,12 +137,18 @@ export class Registry implements GroundTruth {
     this.#revived.add(uid);
   }
 
-  /** Whether the attempt's session was {@link renewed} after a revocation. Its process then has no loss to notice. */
+  /**
+   * Whether the session of this lock attempt was renewed after its revocation (see {@link renewed}). Its process then
+   * sees a valid session, and cannot notice a loss.
+   */
   isRevived(attempt: string): boolean {
     return this.#revived.has(this.#ofAttempt(attempt)?.session.uid ?? '');
   }
 
-  /** Called for each write of a Lease. Marks the holds and sessions that a manual action removes as stolen. */
+  /**
+   * Called for each write of a Lease. If the write is a manual action, records the holders that it removes and the
+   * session that it revokes.
+   */
   wrote({ before, after, process }: Write): void {
     for (const id of holdersOf(after)) {
       if (!holdersOf(before).includes(id)) this.#stolen.delete(id);
@@ -145,13 +157,13 @@ export class Registry implements GroundTruth {
     const targets = process === undefined ? undefined : this.#administrators.get(process);
     const isTarget = (target: string): boolean => targets?.has(target) ?? true;
     for (const id of holdersOf(before)) {
-      // Only holders can be robbed: a removed waiter rejoins the queue with the same attempt.
+      // Record only removed holders. A removed waiter loses nothing, because it rejoins the queue with the same id.
       if (this.#names(after, id) || !isTarget(id)) continue;
       this.#stolen.add(id);
       this.#everStolen.add(id);
     }
-    // Only a revocation steals a session. After a deletion its process has a TTL to notice, and a revoked session is
-    // already dead.
+    // Record a session only if this write revokes it. A deletion needs no exemption, because other processes wait a TTL
+    // after it. A session that was revoked before is already dead.
     const { uid = '' } = before.metadata;
     const isEnded = before.spec?.holderIdentity && after && !after.spec?.holderIdentity;
     if (isEnded && isTarget(uid)) this.#stolen.add(uid);

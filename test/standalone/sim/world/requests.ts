@@ -48,7 +48,7 @@ export abstract class ProcessRequests implements Requests {
     for (const watch of this.watches) watch.silence();
   }
 
-  /** The object name under which the request is recorded. */
+  /** Returns the name of the object that the request targets, for the request log. */
   protected abstract nameOf(request: KubeRequest): string;
 
   /** Handles the request on the server side. */

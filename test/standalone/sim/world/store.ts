@@ -18,7 +18,7 @@ export interface StoreEvent {
 /** The author of a write: its field manager, and the simulated process. */
 export interface Writer {
   readonly manager: string;
-  /** Undefined for manual edits and for Kubernetes controllers. */
+  /** The name of the simulated process. Undefined for manual edits and for Kubernetes controllers. */
   readonly process?: string | undefined;
 }
 
@@ -70,7 +70,7 @@ export class LeaseStore {
     );
   }
 
-  /** The Lease as stored. */
+  /** Returns the stored Lease directly, without simulating a request. */
   peek(name: string): Lease | undefined {
     return this.#leases.get(name)?.lease;
   }
@@ -80,7 +80,7 @@ export class LeaseStore {
     return this.#history.get(name) ?? [];
   }
 
-  /** Calls `listener` for every write of a name, in order, until the returned function is called. */
+  /** Calls `listener` for every write of the Lease with this name, in order, until the returned function is called. */
   subscribe(name: string, listener: (event: StoreEvent) => void): () => void {
     let listeners = this.#listeners.get(name);
     if (!listeners) this.#listeners.set(name, (listeners = new Set()));
@@ -124,7 +124,10 @@ export class LeaseStore {
     return this.#store('ADDED', stored, { ...lease, metadata }, writer);
   }
 
-  /** PUT. Without a uid it creates a missing Lease. Replacing an existing Lease requires a resourceVersion. */
+  /**
+   * Handles a PUT. If the Lease does not exist and the request has no uid, the Lease is created. Replacing an existing
+   * Lease requires a resourceVersion.
+   */
   replace(lease: Lease, writer = LEASEHOLD): LeaseOutcome {
     const { name, uid, resourceVersion } = lease.metadata;
     const stored = this.#leases.get(name);
@@ -248,7 +251,7 @@ function mismatchOf({ metadata }: Lease, { uid, resourceVersion }: Conditions) {
   return undefined;
 }
 
-/** The event as a line of a watch. */
+/** Serializes the event as one JSON line of a watch response. */
 export function lineOf({ type, lease }: Pick<StoreEvent, 'type' | 'lease'>): string {
   return `{"type":"${type}","object":${jsonOf(lease)}}`;
 }

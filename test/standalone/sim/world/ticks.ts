@@ -1,11 +1,12 @@
 /**
- * Yield to the event loop this often, so that unhandled rejections are reported and messages from other threads arrive.
+ * One in this many waits yields to the event loop. That lets Node report unhandled rejections and deliver messages from
+ * other threads.
  */
 const TICKS_PER_TURN = 1_000;
 
 /**
- * Returns a function that waits until all pending microtasks have run, at a fifth of the cost of `setImmediate`. A
- * `nextTick` callback that is queued from a microtask runs only when no microtask is left.
+ * Returns a function that waits until all pending microtasks have run. It calls `process.nextTick` from a microtask,
+ * because Node runs that callback only when no microtask is left. This is five times faster than `setImmediate`.
  */
 export function byTicks(): () => Promise<void> {
   let ticks = 0;

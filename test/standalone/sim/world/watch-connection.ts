@@ -8,9 +8,9 @@ export interface OpenWatch {
   readonly name: string;
   /** Stops sending events without closing the connection. */
   silence(): void;
-  /** The connection breaks. */
+  /** Breaks the connection. The client gets ECONNRESET. */
   cut(): void;
-  /** Makes the client notice, by a TCP timeout, that a silent connection is gone. */
+  /** Gives the client ETIMEDOUT, so that it notices a connection that has stopped delivering events. */
   reset(): void;
   /** Sends the last `count` events again, in order. */
   repeat(count: number): void;
@@ -98,7 +98,7 @@ export class WatchConnection implements OpenWatch {
     time.schedule(this.#lastAt - time.now, () => {
       if (this.#silent) return;
       if (this.#host.cut) {
-        // An undeliverable event breaks the connection, and neither side is notified.
+        // The client's network is cut, so the event cannot be delivered. The watch stops, and the client gets no error.
         this.silence();
         this.#world.broken.add(this);
       } else {

@@ -40,7 +40,7 @@ export function openWatch(
     return done(connection.stream, world.controlPlane.wall());
   }
   if (isFromNow) {
-    // A lagging cache starts with its stale state, and sends the newer events afterwards.
+    // If the watch cache lags, the watch starts with an old state of the Lease. The newer events follow.
     const events = store.eventsOf(name);
     const known = events.length - (server.lag > 0 ? Math.min(world.cacheLag, events.length) : 0);
     const last = events[known - 1];

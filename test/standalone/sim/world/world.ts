@@ -18,9 +18,15 @@ import { FIRST_REVISION, LeaseStore } from './store.ts';
 import { byTicks } from './ticks.ts';
 import type { OpenWatch } from './watch-connection.ts';
 
-/** Invariants that rely on compare-and-swap, and so hold only while resourceVersions are never reused. */
+/**
+ * The invariants that depend on compare-and-swap. They hold only while resourceVersions are never reused, so not after
+ * an etcd restore.
+ */
 const BY_VERSION = new Set(['kept', 'dropped']);
-/** How long two holders are allowed after an etcd restore: the longest TTL, by the slowest clock. */
+/**
+ * How long two holders are allowed after an etcd restore. It covers the longest TTL, as measured by the slowest
+ * simulated clock.
+ */
 const RESTORE_MS = 10_000;
 
 export interface WorldOptions {
@@ -43,7 +49,7 @@ export class World {
   readonly connections: Connections;
   /** The process that is writing to an embedded API server at this moment; undefined for other writers. */
   writer: string | undefined;
-  /** By how many writes of a Lease the API server's cache lags. */
+  /** How many writes the API server's cache is behind etcd, for each Lease. */
   cacheLag = 0;
   readonly watchList: boolean;
   readonly watchProgress: boolean;
@@ -60,15 +66,18 @@ export class World {
   readonly notes: { readonly at: number; readonly line: string }[] = [];
   /** Number of injected faults by kind. */
   readonly faults = new Map<string, number>();
-  /** Number of finished acquisitions, tries and campaigns, successful or not. */
+  /** Number of finished calls that acquire a lock or campaign in an election, successful or not. */
   operations = 0;
-  /** Number of writes to protected resources that were accepted, or rejected because a later holder had written. */
+  /**
+   * The numbers of accepted and rejected writes to protected resources. A write is rejected if a later holder has
+   * already written.
+   */
   readonly writes = { accepted: 0, refused: 0 };
   /** When etcd was last restored. */
   restoredAt = -Infinity;
   /** When the last request with an injected fault reached the server. */
   lastLanding = 0;
-  /** Watches from an older version are answered with 410. */
+  /** The revision up to which etcd is compacted. A watch from an older resourceVersion gets a 410. */
   compactedBefore = 0;
   /** Watches whose connection is broken, which their clients have not noticed yet. */
   readonly broken = new Set<OpenWatch>();
@@ -79,7 +88,9 @@ export class World {
   readonly #injected: ((request: SentRequest) => Fault | undefined)[] = [];
   readonly #seed: number;
   #broken: Error | undefined;
-  /** Number of etcd restores whose grace period has not ended. */
+  /**
+   * Number of recent etcd restores that are still in their grace period. While it is above 0, writes are not checked.
+   */
   #restores = 0;
 
   constructor(options: WorldOptions = {}) {
@@ -166,8 +177,8 @@ export class World {
     try {
       checkWrite(write, this.registry);
     } catch (error) {
-      // After a restore, etcd reuses versions, so a compare-and-swap may succeed on a different state than it was based
-      // on.
+      // Tolerate some violations after a restore. etcd then reuses resourceVersions, so a compare-and-swap can succeed
+      // although the Lease has changed.
       const isOfRepeated = error instanceof Violation && BY_VERSION.has(error.invariant);
       if (!isOfRepeated || this.restoredAt === -Infinity) this.fail(error);
     }
@@ -202,7 +213,10 @@ export class World {
     });
   }
 
-  /** Fails the run with this error. For code that is not awaited, and so cannot throw. */
+  /**
+   * Fails the simulation with this error at its next step. Background tasks use it, because nothing would catch an
+   * error that they throw.
+   */
   fail(error: unknown): void {
     this.#broken ??= error instanceof Error ? error : new Error(String(error));
   }
@@ -230,7 +244,10 @@ export class World {
     this.faults.set(kind, (this.faults.get(kind) ?? 0) + 1);
   }
 
-  /** The requests for a Lease from index `since` on, each as `process verb`. */
+  /**
+   * Returns the requests for a Lease, starting at index `since` of the request log. Each is formatted as
+   * `<process> <verb>`.
+   */
   requestsOn(name: string, since = 0): string[] {
     return this.requests
       .slice(since)

@@ -12,7 +12,7 @@ function server(respond: () => Promise<{ status: number }>): ClusterAccess {
   return { expect, request: respond, createNamespace: () => Promise.resolve('any') } as never;
 }
 
-test('the probe reports a stall if an API server responds slowly or fails at first', async () => {
+test('the API probe records a stall while an API server responds slowly or with errors', async () => {
   const from = monotonic();
   const isLate = (): boolean => monotonic() >= from + LATE_MS;
   const slow = server(async () => {

@@ -20,7 +20,7 @@ function calms(...stalls: [at: number, until: number, target?: string][]): numbe
   return calmsOf(evidence).map(({ from, dueAt, until }) => [from, dueAt, until]);
 }
 
-test('a calm period lasts from one storm to the next, and has a recovery deadline', () => {
+test('a fault-free period lasts from one burst of faults to the next, and has a recovery deadline', () => {
   expect(calms()).toEqual([
     [5_000, 5_000 + limit, 20_000],
     [25_000, 25_000 + limit, Infinity],
@@ -32,7 +32,7 @@ test('machine stalls extend the recovery deadline, and overlapping stalls count 
   expect(first).toEqual([5_000, 5_000 + limit + 400, 20_000]);
 });
 
-test('a calm period restarts after a stall that may expire a session, even if only one worker stalled', () => {
+test('a new fault-free period starts after a stall that may expire a session, even if only one worker stalled', () => {
   const times = calms([8_000, 9_000, 'w1'], [24_000, 26_000]).map(([from, , until]) => [
     from,
     until,

@@ -3,19 +3,19 @@ import type { Sharing } from '../../../cluster/chaos/history.ts';
 import { history, hold, killed, rules, type Recorded } from '../../../cluster/chaos/recorded.ts';
 
 describe('the mutual exclusion check', () => {
-  test('accepts consecutive holds', () => {
+  test('accepts holders that follow each other without an overlap', () => {
     const first = history('w0.1', hold(1, 10, 1_000, 3_000, 1_100));
     const second = history('w1.1', hold(1, 11, 1_101, 3_000, 1_200));
     expect(rules([first, second])).toEqual([]);
   });
 
-  test('reports two holds that overlap', () => {
+  test('reports two processes that hold a lock at the same time', () => {
     const first = history('w0.1', hold(1, 10, 1_000, 3_000, 1_100));
     const second = history('w1.1', hold(1, 11, 1_099, 3_000, 1_200));
     expect(rules([first, second])).toEqual(['exclusion']);
   });
 
-  test('reports every hold that falls inside one long hold', () => {
+  test('reports every process that acquires a lock while one holder keeps it for a long time', () => {
     const long = history('w0.1', hold(1, 10, 1_000, 3_000));
     const others = history(
       'w1.1',
@@ -29,7 +29,7 @@ describe('the mutual exclusion check', () => {
     ['exclusion', undefined],
     ['exclusion', { mode: 'shared' }],
     ['permits', { mode: 'permit', weight: 4, limit: 4 }],
-  ])('keeps the claim of a killed process until its validity expires: %s, %o', (rule, mode) => {
+  ])('counts a killed process as a holder until its lock expires (rule %s, mode %o)', (rule, mode) => {
     const dead = killed(
       history('w0.1', hold(1, 10, 1_000, 2_600, undefined, mode)),
       ...([1_050, 'alone'] as const),
@@ -40,7 +40,7 @@ describe('the mutual exclusion check', () => {
     expect(rules([dead, next(2_601)])).toEqual([]);
   });
 
-  test('ends the claim of a killed process at the kill if its supervisor saw the exit', () => {
+  test('stops counting a killed process as a holder at the kill if its supervisor saw the exit', () => {
     const dead = killed(history('w0.1', hold(1, 10, 1_000, 2_600)), 1_050, 'supervised');
     const early = history('w1.1', hold(1, 11, 1_049, 4_000, 2_700));
     const late = history('w1.1', hold(1, 11, 1_051, 4_000, 2_700));
@@ -48,7 +48,7 @@ describe('the mutual exclusion check', () => {
     expect(rules([dead, late])).toEqual([]);
   });
 
-  test('still checks the open claims of a killed process after its worker has restarted', () => {
+  test('still counts a killed process as a holder after a new process has replaced it', () => {
     const dead = killed(history('w0.1', hold(1, 10, 1_000, 2_600)), 1_050, 'alone');
     const next = history(
       'w0.2',
@@ -58,7 +58,7 @@ describe('the mutual exclusion check', () => {
     expect(rules([dead, next])).toEqual(['exclusion']);
   });
 
-  test('extends a claim when it is renewed, and ignores a hold that was already expired when recorded', () => {
+  test('counts a holder for longer after a renewal, and ignores a holder whose lock had already expired when it was recorded', () => {
     const renewed = hold(1, 10, 1_000, 2_600, 4_500);
     renewed.splice(2, 0, { type: 'still', at: 2_000, call: 1, until: 4_000 });
     const stale = history('w1.1', hold(1, 11, 3_500, 3_400, 3_600));
@@ -67,7 +67,7 @@ describe('the mutual exclusion check', () => {
     expect(rules([history('w0.1', renewed), young])).toEqual(['exclusion']);
   });
 
-  test('checks an expired hold like any other once an in-flight renewal makes it valid', () => {
+  test('checks a holder whose lock was recorded as expired if a later renewal makes the lock valid', () => {
     const paused = hold(1, 10, 1_000, 900, 2_000);
     paused.splice(2, 0, { type: 'still', at: 1_100, call: 1, until: 3_000 });
     const other = history('w1.1', hold(1, 11, 1_500, 3_000, 1_600));
@@ -79,7 +79,7 @@ describe('the mutual exclusion check', () => {
     expect(rules([history('w0.1', hold(1, 10, 1_000, 900, 2_000)), earlier])).toEqual([]);
   });
 
-  test('ends a claim when the holder learns that the lock was lost', () => {
+  test('stops counting a process as a holder when it learns that it has lost the lock', () => {
     const lost = hold(1, 10, 1_000, 3_000);
     lost.push({ type: 'lost', at: 1_400, call: 1, reason: 'revoked' });
     const next = history('w1.1', hold(1, 11, 1_401, 3_000, 1_500));

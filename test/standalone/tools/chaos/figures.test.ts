@@ -6,12 +6,12 @@ import { READ_WRITE_LOCK } from '../../../cluster/chaos/wanted.ts';
 
 const READING: Sharing = { mode: 'shared' };
 
-/** Changes the lines to refer to the read-write lock. */
+/** Returns a copy of the history lines in which every lock name is that of the read-write lock. */
 function ofCatalogue(lines: readonly Line[]): Line[] {
   return lines.map((line) => ('lock' in line ? { ...line, lock: READ_WRITE_LOCK } : line));
 }
 
-test('the statistics count calls, holds and overlapping shared holds by lock mode', () => {
+test('the statistics count calls, acquisitions and concurrent readers for each lock mode', () => {
   const writer = history(
     'w0.1',
     hold(1, 9, 900, 3_000, 950),
@@ -49,7 +49,7 @@ test('the statistics count calls, holds and overlapping shared holds by lock mod
   expect(handoffs).toBe(0);
 });
 
-test('a writer after a reader of another process counts as a handoff, but a permit after a permit does not', () => {
+test('the statistics count a handoff from a reader to a writer of another process, but not between semaphore holders', () => {
   const permit: Sharing = { mode: 'permit', weight: 1, limit: 4 };
   const reader = history('w0.1', hold(1, 10, 1_000, 3_000, 1_100, READING));
   const writer = history('w1.1', hold(1, 11, 1_200, 3_000, 1_300));

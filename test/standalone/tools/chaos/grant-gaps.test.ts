@@ -38,7 +38,7 @@ describe('the measured gap between two holders', () => {
     });
   });
 
-  test("excludes the time in which a dead holder's claim is still valid", () => {
+  test("excludes the time in which a dead holder's lock has not expired yet", () => {
     const dead = killed(history('w0.1', hold(1, 1, 100, 2_000)), 300, 'alone');
     const next = history('w1.1', [wait(1, 150)], hold(1, 2, 2_400, 5_000, 2_500).slice(1));
     expect(read([dead, next]).checker.gaps.found.at(-1)).toEqual({
@@ -62,7 +62,7 @@ describe('the recovery check', () => {
       hold(1, 11, at, at + 2_000, at + 1, beside).slice(1),
     );
 
-  test('requires each lock to be granted within two TTLs plus three seconds after a storm', () => {
+  test('requires each lock to be granted within two TTLs plus three seconds after the faults stop', () => {
     expect(rules([dead, waiter(16_900)], { storms })).toEqual([]);
     expect(rules([dead, waiter(17_100)], { storms })).toEqual(['recovery']);
     expect(read([dead, waiter(16_900)], { storms }).checker.gaps.slowest).toBe(6_900);
@@ -84,7 +84,7 @@ describe('the recovery check', () => {
     expect(rules([dead, late], { storms })).toEqual([]);
   });
 
-  test('also requires permits to be granted once none is held', () => {
+  test('also requires a semaphore to grant permits to a waiter once no permit is held', () => {
     const all = { mode: 'permit', weight: 4, limit: 4 } as const;
     const holder = (release: number): Recorded =>
       history('w2.1', hold(1, 10, 9_000, release + 400, release, { ...all, weight: 1 }));
@@ -93,7 +93,7 @@ describe('the recovery check', () => {
   });
 });
 
-test('the cost of a single fault is the longest gap after it and the locks that other workers lose', () => {
+test('the report shows for a single fault the longest time without a holder, and the number of lost locks', () => {
   const lost = { type: 'lost', server: 'chaos', reason: 'it was forgotten' } as const;
   const first = history('w0.1', hold(1, 1, 1_000, 9_000, 1_200));
   const lostEvent: Line = { type: 'event', at: 8_100, event: lost };

@@ -5,7 +5,7 @@ import { Program } from '../../../../harness/process/program.ts';
 
 const directory = useDirectory();
 
-it('a worker does not extend the claim of a hold that has expired before its signal aborts', async () => {
+it('a worker records no renewal for a lock that has expired, even if its abort signal has not fired yet', async () => {
   const script = `
     const { keep } = await import('${new URL('../../../cluster/chaos/holds.ts', import.meta.url).href}');
     const held = { valid: true, validFor: 1, fence: 1n, signal: new AbortController().signal };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { history, rules } from '../../../cluster/chaos/recorded.ts';
 
-/** Returns the rules violated by a call that ends with this outcome. */
+/** Runs the history checker on one lock call that ends with this outcome. Returns the names of the violated rules. */
 function found(how: string, outcome: string, detail = ''): string[] {
   return rules([
     history('w0.1', [

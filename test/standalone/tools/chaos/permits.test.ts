@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Sharing, Line } from '../../../cluster/chaos/history.ts';
 import { fenceOf, history, hold, rules } from '../../../cluster/chaos/recorded.ts';
 
-/** A hold of `weight` permits of a semaphore that has four. */
+/** Returns the history lines of a call that holds `weight` of a semaphore's four permits. */
 function take(
   weight: number,
   ...[call, version, from, until, release]: [number, number, number, number, number?]
@@ -14,7 +14,7 @@ function take(
 describe('the permit check', () => {
   const three = history('w0.1', take(3, 1, 10, 1_000, 3_000, 1_500));
 
-  test('accepts concurrent holds up to the limit, in one process or in several', () => {
+  test('accepts concurrent holders up to the permit limit, in one process or in several', () => {
     const one = history('w1.1', take(1, 1, 11, 1_100, 3_000, 1_600));
     const all = history('w0.1', [
       ...take(2, 1, 10, 1_000, 3_000, 1_500),
@@ -25,7 +25,7 @@ describe('the permit check', () => {
     expect(rules([all, later])).toEqual([]);
   });
 
-  test('reports holds that exceed the limit, in one process or in several', () => {
+  test('reports holders that exceed the permit limit, in one process or in several', () => {
     const two = history('w1.1', take(2, 1, 11, 1_499, 3_000, 1_600));
     const own = history(
       'w0.1',
@@ -36,7 +36,7 @@ describe('the permit check', () => {
     expect(rules([own])).toEqual(['permits']);
   });
 
-  test('sums the permits held at each moment, not those of all overlapping holds', () => {
+  test('sums only the permits that are held at the same moment', () => {
     const others = history(
       'w1.1',
       take(1, 1, 11, 1_050, 3_000, 1_100),
@@ -48,7 +48,7 @@ describe('the permit check', () => {
     expect(rules([three, others, more])).toEqual(['permits']);
   });
 
-  test('reports an excess that can only be checked after a long hold has ended', () => {
+  test('reports an exceeded permit limit even if one of the holders releases much later', () => {
     const long = history('w0.1', take(2, 1, 10, 1_000, 3_000, 2_900));
     const short = history(
       'w1.1',

@@ -20,7 +20,7 @@ afterEach(async () => {
   await once(server, 'close');
 });
 
-/** Both ends of one connection through the proxy. */
+/** Opens a connection through the proxy, and returns the client's and the server's socket. */
 async function link(): Promise<{ client: Socket; served: Socket }> {
   const accepted = once(server, 'connection') as Promise<[Socket]>;
   const client = connect({ port: proxy.port, host: '127.0.0.1' });
@@ -52,7 +52,8 @@ test('the fault proxy leaks no socket when it resets a connection that is shutti
   const { client } = await link();
   proxy.set({ ...CLEAR, blocked: true }, CLEAR);
   client.end('last words');
-  // Once the proxy has accepted a second connection, it has seen the end of the first.
+  // Open a second connection. Once the proxy has accepted it, the proxy has also seen that the first client ended its
+  // connection.
   await link();
   proxy.heal();
   proxy.reset();

@@ -17,7 +17,10 @@ function reading(...[call, version, from, until, release]: Times): Line[] {
   return hold(call, version, from, until, release, beside);
 }
 
-/** The history lines of a call to `downgrade`, which ends the write hold, and of its outcome. */
+/**
+ * Returns the history lines of a `downgrade()` call, which turns a write lock into a read lock. If `fence` is
+ * undefined, the call fails with `LOST`.
+ */
 function downgrade(calledAt: number, fence: string | undefined, readFrom: number): Line[] {
   return [
     { type: 'release', at: calledAt, call: 1 },
@@ -29,7 +32,7 @@ function downgrade(calledAt: number, fence: string | undefined, readFrom: number
   ];
 }
 
-describe('the check of read holds', () => {
+describe('the exclusion check for read-write locks', () => {
   const first = history('w0.1', reading(1, 10, 1_000, 3_000, 1_500));
 
   test('accepts readers that overlap each other', () => {
@@ -88,12 +91,12 @@ describe('fencing tokens of readers and writers', () => {
   });
 });
 
-describe('a downgrade', () => {
+describe('a downgrade from a write lock to a read lock', () => {
   const next = String(BigInt(fenceOf(10)) + 1n);
   const written = hold(1, 10, 1_000, 3_000);
   const good = history('w0.1', written, downgrade(1_100, next, 1_300));
 
-  test('counts as a read hold from the time of the call: others may read but not write', () => {
+  test('counts as holding a read lock from the time of the call: others may read but not write', () => {
     const reader = history('w1.1', reading(1, 11, 1_200, 3_000, 1_350));
     const within = history('w1.1', hold(1, 11, 1_150, 3_000, 1_160));
     const after = history('w1.1', hold(1, 11, 1_401, 3_000, 1_500));
@@ -121,7 +124,7 @@ describe('a downgrade', () => {
     expect(rules([history('w0.1', written, refused)])).toEqual(['error']);
   });
 
-  test('must get a higher fencing token than the write hold it replaces', () => {
+  test('must get a higher fencing token than the write lock that it replaces', () => {
     const same = history('w0.1', written, downgrade(1_100, fenceOf(10), 1_300));
     const writer = (version: number): Recorded =>
       history('w1.1', hold(1, version, 1_401, 3_000, 1_500));

@@ -4,7 +4,7 @@ import { StallWatch, stalledWithin } from '../../../cluster/chaos/stalls.ts';
 
 test('a late timer is recorded as a machine stall that starts when the timer was due', () => {
   const watch = new StallWatch();
-  // Stop the real timer, so that the watch only sees the times passed in below.
+  // Stop the real timer, so that the `StallWatch` only sees the times that the test passes to `tick()`.
   watch.stop();
   const start = monotonic() + 60_000;
   watch.tick(start);

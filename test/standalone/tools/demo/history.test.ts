@@ -32,7 +32,7 @@ describe('the history of the demo', () => {
     expect(history.stats()).toMatchObject({ handoversMs: [4], overlaps: 0 });
   });
 
-  it('counts no handover if no worker was waiting, or the holder did not finish its turn', () => {
+  it('counts no handover if no worker was waiting, or if the previous holder did not finish its work', () => {
     const history = new History();
     history.record({ ...seen(0, 'a', 'write', 1n), contended: false });
     history.record(seen(50, 'b', 'open', 2n));

@@ -104,7 +104,7 @@ function frame(board: Board): string[] {
   return liveFrame(board, SCREEN, plain);
 }
 
-/** Returns the lines of the frame that differ from the baseline board's frame. */
+/** Renders the demo's terminal view for `board`, and returns the lines that differ from the view for `baseline`. */
 function changedLines(board: Board): string {
   const known = frame(baseline);
   return frame(board)
@@ -239,7 +239,7 @@ describe('the page of the demo', () => {
     `);
   });
 
-  it('shows a hint for each step from the freeze to the late write', () => {
+  it('shows a hint for each step from freezing a worker to the rejection of its write', () => {
     const workers = playing.workers.filter(({ state }) => state !== 'frozen');
     const frozenHolder = { ...playing.lock, holder: 'worker-3', state: 'frozen' } as const;
     const deadHolder = { ...playing.lock, holder: 'worker-9', state: 'dead' } as const;
@@ -271,7 +271,7 @@ describe('the page of the demo', () => {
     `);
   });
 
-  it('names both tokens when a late write was rejected', () => {
+  it('names both fencing tokens when the write of a former holder was rejected', () => {
     const refused = { type: 'refused', worker: 'worker-2', fence: 1_114_112n } as const;
     const line = lineOf({ ...refused, what: 'account', highest: 1_179_648n });
     expect(line?.text).toMatchInlineSnapshot(

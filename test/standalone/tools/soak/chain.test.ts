@@ -3,7 +3,7 @@ import { sleep } from '../../virtual/world/helpers.ts';
 import { World } from '../../virtual/world/world.ts';
 import { isCollected } from '../../../../harness/util/collected.ts';
 
-it('finished holds are garbage-collected when each run() callback starts the next run()', async () => {
+it('released lock handles are garbage-collected when each run() callback starts the next run()', async () => {
   const world = new World();
   const a = world.process('a');
   const semaphore = a.locks.semaphore('x', 2);

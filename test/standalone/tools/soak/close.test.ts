@@ -50,9 +50,9 @@ it('close() leaves no timer, socket, listener or Lease, and the process exits by
   expect(signals).toBe(0);
   expect(valid).toBe(false);
   expect([...new Set(outcomes.slice(0, 22))]).toEqual(['CLOSED']);
-  // The campaign and the observer end without an error.
+  // The last two calls, which campaign in an election and observe one, resolve instead of failing with `CLOSED`.
   expect(outcomes.slice(22)).toEqual(['fulfilled', 'fulfilled']);
-  // The Lease of the election that the process led remains, without a holder.
+  // Only one new Lease remains: that of the election `leader`, which the process led. It has no holder.
   expect(names(server).filter((name) => !before.includes(name))).toEqual(['leader']);
 });
 

@@ -21,7 +21,8 @@ it.each(Object.entries(CALLS))('%s does not retain the signal passed to it', asy
   await using client = await connectToServer(server);
   const shutdown = new AbortController();
   const given = await (async () => {
-    // Combine a timeout and a shutdown signal, as applications do. Node.js retains this signal if it is combined again.
+    // Combine a timeout and a shutdown signal, as applications do. Node.js would keep the result in memory if the
+    // library passed it to `AbortSignal.any()` again.
     const timeout = AbortSignal.timeout(TIMEOUT_MS);
     const signal = AbortSignal.any([timeout, shutdown.signal]);
     await call(client, signal).catch(() => undefined);

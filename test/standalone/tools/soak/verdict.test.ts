@@ -60,7 +60,7 @@ it('the leak check finds a leak of one listener per minute', () => {
   expect(found.map(({ figure }) => figure)).toEqual(['listeners']);
 });
 
-it('the load check reports a growing operation rate as uneven', () => {
+it('the soak test rejects a run whose operation rate grows instead of staying constant', () => {
   const samples = run(() => 10 * MIB, [0]);
   expect(judgeLoad(samples, 30 * MINUTE).even).toBe(true);
   const growing = samples.map((sample) => ({ ...sample, rate: 50 + 2 * (sample.at / MINUTE) }));
