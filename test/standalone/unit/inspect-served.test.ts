@@ -58,14 +58,14 @@ describe('the view of a lock on a lock server', () => {
     expect(text).toMatch(/^ {2}leasehold release 'order 17' --server orders -n shop --ask$/m);
   });
 
-  it('counts the permits of holders that the server omitted from its response', () => {
+  it('shows the total of held permits even if the lock server lists only some of the holders', () => {
     const holder = entry('ship-1-0a', 1, { mode: 'permit', weight: 2, of: 500 });
     const reported = { lock: 'pool', holders: [holder], holding: 180, weight: 360 };
     const { line } = shown({ ...reported, queue: [], waiting: 0 }, new Map([read('ship-1-0a')]));
     expect(line).toMatch(/^pool +360 of 500 permits +held/);
   });
 
-  it('advises no action if the holder is dead', () => {
+  it('advises the user to do nothing if the holder is dead, because the server frees the lock', () => {
     const reported = { lock: 'order', holders: [entry('gone-0c', 1)], holding: 1, weight: 1 };
     const { text } = shown({ ...reported, queue: [], waiting: 0 });
     expect(text).toMatch(/^State +missing$/m);

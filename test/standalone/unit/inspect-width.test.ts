@@ -35,7 +35,7 @@ describe('a line of leasehold watch', () => {
   const line = (change: Change, width?: number, namespaces = false): string =>
     changeLine(change, { namespaces }, width).slice('hh:mm:ss.mmm  '.length);
 
-  it('has full names if it fits, or if there is no terminal', () => {
+  it('shows names in full if the line fits the terminal, or if the output is not a terminal', () => {
     const whole = `granted           invoices              ${ONE} -> ${OTHER}, after 459ms`;
     expect(line(granted)).toBe(whole);
     expect(line(granted, 200)).toBe(whole);
@@ -44,7 +44,7 @@ describe('a line of leasehold watch', () => {
     );
   });
 
-  it('truncates the longest names in the middle if it does not fit', () => {
+  it('shortens the longest names in the middle if the line is wider than the terminal', () => {
     expect(line(granted, 80)).toBe(
       'granted           invoices   bill…3c21 -> bill…44aa, after 459ms',
     );
@@ -56,7 +56,7 @@ describe('a line of leasehold watch', () => {
     );
   });
 
-  it('omits words that the change type implies if it does not fit', () => {
+  it('omits explanatory words if the line is wider than the terminal', () => {
     const overdue = { ...granted, type: 'session-overdue', name: OTHER } as const;
     expect(line(overdue, 80)).toMatch(/^session-overdue {3}bill.*….*44aa {2}process bill.*….*l2c$/);
     expect(line(overdue)).toBe(
@@ -112,7 +112,7 @@ describe('the output of leasehold describe', () => {
   const after = (head: RegExp, all: string[]): string[] =>
     all.slice(all.findIndex((line) => head.test(line)) + 1);
 
-  it('wraps advice, but not commands', () => {
+  it('wraps advice text at the terminal width, but never wraps a suggested command', () => {
     const command = `  leasehold revoke ${ONE} -n billing-of-the-european-tenants`;
     expect(widthOf(command)).toBeGreaterThan(80);
     expect(after(/^What to do/, lines(lock, 60))).toEqual([
@@ -136,7 +136,7 @@ describe('the output of leasehold describe', () => {
     expect(after(/^Events/, lines(lock))[0]).toBe(`  12s    Lost: ${event.message}`);
   });
 
-  it('has the notes about a waiter below its row in a terminal, and in a column otherwise', () => {
+  it('prints notes about a waiter below its row in a terminal, and in an extra column when piped', () => {
     const noted = { ...waiter, void: true, challenged: true, formatVersion: 2 };
     const view = { ...lock, queue: [noted, waiter] };
     expect(after(/^ {2}# /, lines(view, 80)).slice(0, 5)).toEqual([

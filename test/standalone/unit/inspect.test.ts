@@ -20,7 +20,7 @@ import {
   views,
 } from './leases.ts';
 
-/** An entry of the session `of` that is `seconds` old. */
+/** Returns the text of a lock entry that the session named `of` wrote `seconds` ago. */
 function since(of: string, seconds: number, words: Record<string, number> = {}): string {
   return entry(of, { ...words, since: ago(seconds) });
 }
@@ -133,11 +133,11 @@ describe('the view of a lock', () => {
     ['missing', []],
     ['missing', [session('s-aa', 1, { uid: 'another' })]],
     ['void', [session('s-aa', 1, { annotations: { 'leasehold.dev/void': 'aa-1' } })]],
-  ] as const)('derives the state %s from the session of the holder', (state, sessions) => {
+  ] as const)('shows the lock state "%s" when the session of the holder indicates it', (state, sessions) => {
     expect(lockView(lock('lock', held), ...sessions).state).toBe(state);
   });
 
-  it('is unreadable if a holder entry cannot be parsed, but not if a queue entry cannot', () => {
+  it('shows the state "unreadable" for a malformed holder entry, but not for a malformed waiter entry', () => {
     const view = lockView(lock('lock', { ...held, 'holder/bb-1': 'v=0' }), session('s-aa'));
     expect(view).toMatchObject({
       state: 'unreadable',
@@ -153,7 +153,7 @@ describe('the view of a lock', () => {
     expect(queue).toMatchObject({ state: 'held', unreadableQueue: ['bb-1'] });
   });
 
-  it('is also built for a Lease that has entries but no role label', () => {
+  it('treats a Lease as a lock if it has holder entries, even without the role label', () => {
     const { annotations } = lock('lock', held).metadata;
     expect(views(lease('x', { ...(annotations && { annotations }) }))).toMatchObject([
       { kind: 'Lock' },
@@ -168,14 +168,14 @@ describe('the view of a lock', () => {
     expect(waiter.queue[0]?.waitedSeconds).toBeNull();
   });
 
-  it('shows no negative duration if the clock of the writer is ahead', () => {
+  it('shows a hold time of 0 s if the timestamp of the holder entry is in the future', () => {
     const view = lockView(lock('lock', { 'holder/aa-1': since('s-aa', -30) }));
     expect(view.holders[0]?.heldSeconds).toBe(0);
   });
 });
 
 describe('the view of a session', () => {
-  it('lists the locks that it holds and waits for, in its own namespace only', () => {
+  it('lists the locks that the session holds or waits for, and ignores locks in other namespaces', () => {
     const elsewhere = lock('elsewhere', { 'holder/aa-3': entry('s-aa') });
     const [view] = views(
       session('s-aa'),
@@ -186,7 +186,7 @@ describe('the view of a session', () => {
     expect(view).toMatchObject({ holds: ['lock'], waitsFor: ['N / N'], remainingSeconds: 14 });
   });
 
-  it('uses the renewal time recorded by the API server, not the clock of the owner', () => {
+  it('takes the renewal time from managedFields (API server clock), not from spec.renewTime', () => {
     const managedFields = [
       { time: ago(3), fieldsV1: { 'f:spec': { 'f:renewTime': {} } } },
       { time: ago(1), fieldsV1: { 'f:metadata': {} } },
@@ -210,21 +210,21 @@ describe('the view of an election', () => {
     ['overdue', { ...led, renewTime: ago(16) }],
     ['free', { ...led, holderIdentity: '' }],
     ['free', { ...led, holderIdentity: null }],
-  ] as const)('derives the state %s from the Lease', (state, spec) => {
+  ] as const)('shows the election state "%s" when the holder and renewTime of the Lease indicate it', (state, spec) => {
     const leader = state === 'free' ? null : 'a';
     expect(views(lease('e', {}, spec))).toMatchObject([
       { kind: 'Election', state, transitions: 3, leader },
     ]);
   });
 
-  it('shows a resign request', () => {
+  it('shows that the leader was asked to resign, and in favor of which candidate', () => {
     const annotations = { 'leasehold.dev/resign': 'a/3', 'leasehold.dev/resign-to': 'b' };
     expect(views(lease('e', { annotations }, led))).toMatchObject([
       { resignRequested: true, resignTo: 'b' },
     ]);
   });
 
-  it('shows the values published in the current term, and the candidates', () => {
+  it('shows the value and priority that the current leader published, and lists the candidates', () => {
     const told = withPublished(lease('e', {}, led), { value: 'v', priority: 2 });
     const [a, b] = [
       { identity: 'a', priority: 2 },
@@ -261,11 +261,11 @@ describe('the view of an election', () => {
       'of leasehold, with role state',
       lease('s', { labels: { 'leasehold.dev/role': 'state' } }, led),
     ],
-  ])('is not used for a Lease that is classified as "%s"', (description, other) => {
+  ])('does not treat a Lease as an election if the Lease is classified as "%s"', (description, other) => {
     expect(views(other)).toMatchObject([{ kind: 'Other', description }]);
   });
 
-  it('is used for a Lease with a coordinated leader election strategy', () => {
+  it('treats a Lease with spec.strategy (coordinated leader election) as an election', () => {
     const strategy = 'OldestEmulationVersion';
     expect(views(lease('kcm', {}, { ...heartbeat, strategy }))).toMatchObject([
       { kind: 'Election', strategy },
@@ -303,7 +303,7 @@ describe('a counter, latch or barrier', () => {
     ]);
   });
 
-  it('is described, with advice if it is broken', () => {
+  it('is shown by leasehold describe, which suggests reset() for a broken barrier', () => {
     const all = [...snapshot.views(snapshot.facts)].map((view) => described(view));
     expect(all[0]?.slice(0, 5)).toEqual([
       'Counter     orders',
@@ -326,7 +326,7 @@ describe('lookup by name', () => {
     lease('billing', {}, { leaseTransitions: 1 }),
   );
 
-  it('accepts the original name or the Lease name, and prefers a lock', () => {
+  it('finds a lock by its name or by its Lease name, and prefers it to a session of the same name', () => {
     for (const name of ['nightly report / EU', LONG]) {
       expect(findNamed(facts, name)?.lease).toBe(LONG);
     }
@@ -340,7 +340,7 @@ describe('lookup by name', () => {
     ['Biling', ['billing']],
     ['x', []],
     ['something else', []],
-  ])('for %s suggests %j', (name, near) => {
+  ])('given the unknown name "%s", suggests the similar names %j', (name, near) => {
     expect(similarNames(facts, name)).toEqual(near);
   });
 });

@@ -4,7 +4,7 @@ import type { LastRun, RunEntry, RunOutcome } from '../../../src/protocol/schedu
 import { PLAN, lastRun } from './leases.ts';
 
 const MINUTE = 60_000;
-/** All times in these tests are minutes after this moment. */
+/** The reference time. The tests in this file give every time as a number of minutes after it. */
 const START = Date.UTC(2026, 10, 21, 9);
 
 type Job = Parameters<typeof upcomingProblems>[0];
@@ -14,7 +14,10 @@ const at = (minutes: number): number => START + minutes * MINUTE;
 const ended = (tick: number, outcome: RunOutcome, more: Partial<LastRun> = {}): LastRun =>
   lastRun(at(tick), { outcome, ...more });
 
-/** The problems of the job after `minutes`, each with the minute in which it began. */
+/**
+ * Returns the problems (late, paused, failing) that the job has `minutes` after `START`, each with the minute in which
+ * it began.
+ */
 function problems(minutes: number, job: Partial<Job>): [kind: string, since: number][] {
   const known = { plan: PLAN, run: undefined, last: undefined, earlier: [], pausing: undefined };
   return upcomingProblems({ ...known, createdAt: at(1), ...job })
@@ -22,7 +25,7 @@ function problems(minutes: number, job: Partial<Job>): [kind: string, since: num
     .map(({ kind, since }) => [kind, (since - START) / MINUTE]);
 }
 
-it('a job is late one minute after the first tick that no process has started', () => {
+it('a job is reported as late if no process has started a tick one minute after it was due', () => {
   const last = ended(0, 'done');
   expect(problems(11, { last })).toEqual([]);
   expect(problems(35, { last })).toEqual([['late', 10]]);
@@ -39,7 +42,7 @@ it('a job is late one minute after the first tick that no process has started', 
   expect(problems(35, { run })).toEqual([['late', 20]]);
 });
 
-it('a job that has never run is late from its first tick', () => {
+it('a job that has never run is reported as late since its first tick was due', () => {
   expect(problems(11, {})).toEqual([]);
   expect(problems(12, {})).toEqual([['late', 10]]);
   expect(problems(12, { createdAt: undefined })).toEqual([]);
@@ -62,13 +65,13 @@ it.each<[RunOutcome, boolean]>([
   ['failed', true],
   ['timed-out', true],
   ['lost', true],
-])('a job whose last run ended as %s is failing: %s', (outcome, isFailing) => {
+])('if the last run of a job ended as "%s", then "the job is failing" is %s', (outcome, isFailing) => {
   const earlier = [ended(10, 'failed'), ended(0, 'done')];
   const found = problems(22, { last: ended(20, outcome), earlier });
   expect(found).toEqual(isFailing ? [['failing', 11]] : []);
 });
 
-it('a job is not failing while its tick has retries left, unless the previous tick also failed', () => {
+it('a failed run that will be retried marks the job as failing only if the previous tick failed too', () => {
   const plan = { ...PLAN, retries: 2 };
   const tries = [2, 1].map((tryNumber) => ended(10, 'failed', { tryNumber, retries: 2 }));
   const [last, first] = tries as [LastRun, LastRun];
@@ -76,7 +79,7 @@ it('a job is not failing while its tick has retries left, unless the previous ti
   expect(problems(12, { plan, last, earlier: [first, ended(0, 'lost')] })).toEqual([
     ['failing', 1],
   ]);
-  // No process has retried in time.
+  // At minute 18, the retry of the failed run is overdue, so the job counts as failing.
   const [[kind] = []] = problems(18, { plan, last, earlier: [first] });
   expect(kind).toBe('failing');
   const third = { ...last, tryNumber: 3 };

@@ -19,7 +19,7 @@ function statusBody(reason: string, message = 'no', details: object = {}): objec
 }
 
 describe('an HTTP response', () => {
-  it('with a 2xx status and a JSON object is done, and has the server time', () => {
+  it('with a 2xx status and a JSON body is a success, and its Date header gives the server time', () => {
     const date = 'Thu, 01 Jan 2026 00:00:05 GMT';
     expect(outcomeOf(200, { kind: 'Lease' }, { date })).toEqual({
       kind: 'done',
@@ -99,7 +99,7 @@ describe('a watch event', () => {
     expect(of(`{"object":${object},"type":"DELETED"}`).type).toBe('DELETED');
   });
 
-  it('recognizes the bookmark that ends the initial events', () => {
+  it('is recognized as the end of the initial events if it is a bookmark with the initial-events-end annotation', () => {
     const bookmark = (annotations: string): WatchEvent =>
       of(`{"type":"BOOKMARK","object":{"metadata":{"resourceVersion":"7"${annotations}}}}`);
     const end = bookmark(',"annotations":{"k8s.io/initial-events-end":"true"}');
@@ -107,7 +107,7 @@ describe('a watch event', () => {
     expect(bookmark('').endsInitialState()).toBe(false);
   });
 
-  it('throws if it is malformed', () => {
+  it('causes a parse error if it is not valid JSON or has no known type', () => {
     for (const text of ['', '<html>', '{}', '{"type":"OTHER"}', 'null']) {
       expect(() => of(text)).toThrow();
     }
@@ -136,7 +136,7 @@ describe('the watch of one Lease', () => {
   });
 });
 
-describe('a denied permission', () => {
+describe('a permission that the API server denies', () => {
   const denied = refused(403, 'Forbidden', 'no');
   const requestsOf = (answerTo: (path: string) => Outcome<unknown>): Requests => ({
     request: <T>({ path }: KubeRequest) => Promise.resolve(answerTo(path) as Outcome<T>),
@@ -183,7 +183,7 @@ describe('a denied permission', () => {
     expect(await api.get('x')).toEqual(expected);
   });
 
-  it('is transient if the API server is ready but has not loaded its roles', async () => {
+  it('is treated as a transient error if the API server is ready but has not loaded its RBAC roles', async () => {
     const role = 'clusterrole.rbac.authorization.k8s.io "system:basic-user" not found';
     const early = { ...denied, message: `leases is forbidden: rbac: RBAC: [${role}]` };
     const requests = requestsOf((path) => (path === '/readyz' ? ready : early));

@@ -1,6 +1,7 @@
 /**
- * Where client-node's `KubeConfig` differs from kubectl, and leasehold therefore has its own code. If a test fails
- * after an update of client-node, delete that code and its row in docs/decisions.md.
+ * These tests show where `KubeConfig` of `@kubernetes/client-node` behaves differently from kubectl. leasehold has its
+ * own code for each difference. If a test fails after an update of client-node, the difference is gone: delete the code
+ * for it, and its row in docs/decisions.md.
  */
 import { symlinkSync } from 'node:fs';
 import type { RequestOptions } from 'node:https';
@@ -20,7 +21,9 @@ afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-// test/integration/embedded/kubectl.external.test.ts checks `expected` against kubectl, and kubeconfig-variants.test.ts against leasehold.
+// Each name below selects a kubeconfig from `VARIANTS`, and client-node must not produce its `expected` result. Other
+// tests verify that kubectl (test/integration/embedded/kubectl.external.test.ts) and leasehold
+// (kubeconfig-variants.test.ts) do produce that result.
 it.each([
   'UTF-16, as PowerShell 5 redirects',
   'several documents',
@@ -50,7 +53,7 @@ it.each([
 
 interface Difference {
   readonly name: string;
-  /** Returns the files of `KUBECONFIG`. */
+  /** Writes the kubeconfig files for this test case, and returns the paths to put in `KUBECONFIG`. */
   readonly write: (files: TestFiles) => string[];
   /** The headers that kubectl sends. */
   readonly headers: Record<string, unknown>;
@@ -138,7 +141,7 @@ const DIFFERENCES: readonly Difference[] = [
   },
 ];
 
-/** The arguments with which a shell prints a token. */
+/** Returns arguments for `sh` that make it print an ExecCredential with this token. */
 function printing(token: string): string[] {
   const credential = { apiVersion: EXEC.apiVersion, kind: 'ExecCredential', status: { token } };
   return ['-c', `cat <<END\n${JSON.stringify(credential)}\nEND`];
@@ -152,7 +155,7 @@ async function clientNodeHeaders(): Promise<unknown> {
   return options.headers;
 }
 
-it.each(DIFFERENCES)('unlike in client-node, $name', async ({ write, headers, clientNode }) => {
+it.each(DIFFERENCES)('leasehold follows kubectl where client-node does not: $name', async ({ write, headers, clientNode }) => {
   vi.stubEnv('KUBECONFIG', write(filesForTest()).join(delimiter));
   const access = await kubeconfigAccess(
     { kubeconfig: undefined, context: undefined },

@@ -4,7 +4,10 @@ import { expect, it } from 'vitest';
 
 const url = (path: string): string => new URL(`../../../src/${path}`, import.meta.url).href;
 
-/** Prints the modules of client-node that are loaded after each step. It sends no request. */
+/**
+ * A script that opens the in-cluster configuration and then a kubeconfig. It prints which modules of
+ * `@kubernetes/client-node` were loaded after each of the two steps. It does not contact an API server.
+ */
 const PROGRAM = `
 import fs from 'node:fs';
 import { registerHooks, syncBuiltinESMExports } from 'node:module';
@@ -28,7 +31,7 @@ await openCluster({ kubeconfig: '/dev/null' }).catch(() => undefined);
 console.log(JSON.stringify({ namespace, inPod, withKubeconfig: loaded }));
 `;
 
-it('loads nothing of client-node in a Pod, and only its parsers for a kubeconfig', async () => {
+it('leasehold loads no client-node module in a Pod, and only config_types.js to read a kubeconfig', async () => {
   const env = { KUBERNETES_SERVICE_HOST: '127.0.0.1', KUBERNETES_SERVICE_PORT: '1' };
   const args = ['--input-type=module', '--eval', PROGRAM];
   const { stdout } = await promisify(execFile)(process.execPath, args, { env });

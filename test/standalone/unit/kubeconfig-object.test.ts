@@ -46,7 +46,10 @@ afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-/** Starts a server that responds with the identity in each request, or with 401 if the header is in `rejected`. */
+/**
+ * Starts an HTTPS server that echoes the credentials of each request. It responds with 401 if the Authorization header
+ * is listed in `rejected`.
+ */
 async function startEchoServer(rejected: readonly string[] = []): Promise<Cluster> {
   const tls = { cert: serving.certificate, key: serving.key, ca: authority.certificate };
   const server = createServer(
@@ -76,7 +79,9 @@ async function startEchoServer(rejected: readonly string[] = []): Promise<Cluste
   };
 }
 
-/** Returns a function that sends a request and returns the body of its response. */
+/**
+ * Connects with this KubeConfig. Returns a function that sends `GET /` and returns the response body, or the failure.
+ */
 async function clientOf(
   kubeconfig: KubeConfigLike,
   context?: string,
@@ -89,7 +94,7 @@ async function clientOf(
   };
 }
 
-/** A user whose exec plugin prints the file `credential`. */
+/** Returns a kubeconfig user with an exec credential plugin. `print()` sets the credentials that the plugin outputs. */
 function userWithPlugin(): { user: User; print: (status: object) => void } {
   const files = filesForTest();
   return {
@@ -132,7 +137,7 @@ describe.each(MAJORS)('a KubeConfig of client-node version $major', ({ major, cr
     expect(await trusting()).toEqual({});
   });
 
-  it('uses a changed user starting with the next request', async () => {
+  it('uses the new credentials for the next request after the application changes the user', async () => {
     const cluster = await startEchoServer();
     const config = configOf(cluster, { token: 'one', impersonateUser: 'jane' });
     const request = await clientOf(config);
@@ -163,7 +168,7 @@ describe.each(MAJORS)('a KubeConfig of client-node version $major', ({ major, cr
     expect(await request()).toEqual({ authorization: 'Bearer ours' });
   });
 
-  it('uses the option context without changing the object', async () => {
+  it('selects the context named by the `context` option without modifying the KubeConfig', async () => {
     const config = configOf(await startEchoServer(), { token: 'current' });
     config.addUser({ name: 'v', token: 'chosen' });
     config.addContext({ name: 'second', cluster: 'c', user: 'v' });
@@ -189,7 +194,7 @@ describe.each(MAJORS)('a KubeConfig of client-node version $major', ({ major, cr
     expect(await request()).toEqual({ authorization: 'Bearer two' });
   });
 
-  it('rereads certificate files, and keeps the certificate while they are missing', async () => {
+  it('reloads client certificate files, and keeps the old certificate while a file is missing', async () => {
     const files = filesForTest();
     const issue = async (name: string): Promise<{ certFile: string; keyFile: string }> => {
       const { certificate, key } = await createClientCertificate(authority, name, []);
@@ -259,7 +264,7 @@ describe.each(MAJORS)('a KubeConfig of client-node version $major', ({ major, cr
     expect(await access.authorization(false)).toBeUndefined();
   });
 
-  it('fails with CONFIGURATION if it is empty, lacks the context, or its plugin fails', async () => {
+  it('fails with CONFIGURATION if the KubeConfig is empty, the context is unknown, or the exec plugin fails', async () => {
     await expect(openCluster({ kubeconfig: create() })).rejects.toEqual(
       failure('CONFIGURATION', /^the KubeConfig object: has no current context: load it first/),
     );
@@ -300,7 +305,7 @@ describe('a KubeConfig', () => {
     return config;
   }
 
-  it('runs no exec plugin that its policy denies', async () => {
+  it('does not run an exec plugin if its credentialPluginPolicy is DenyAll', async () => {
     const { user, print } = userWithPlugin();
     print({ token: 't' });
     const kubeconfig = configOf(user);
@@ -308,7 +313,7 @@ describe('a KubeConfig', () => {
     await expect(openCluster({ kubeconfig })).rejects.toEqual(failure('CONFIGURATION', /DenyAll/));
   });
 
-  it('still creates its own HTTP agent with its certificate authority', async () => {
+  it('still gives the application an HTTP agent with the right CA after leasehold has used it', async () => {
     const config = configOf({ name: 'u' });
     await clientOf(config);
     const options = {};
@@ -318,7 +323,7 @@ describe('a KubeConfig', () => {
     });
   });
 
-  it('works with the method name of older 0.x versions', async () => {
+  it('works if it has only applytoHTTPSOptions(), the spelling in older 0.x versions of client-node', async () => {
     const config = new KubeConfig0();
     config.loadFromClusterAndUser(await startEchoServer(), { name: 'u', token: 't' });
     const applytoHTTPSOptions: unknown = Reflect.get(config, 'applyToHTTPSOptions');

@@ -5,7 +5,7 @@ export interface Settings {
   readonly insecure: boolean;
 }
 
-/** One way in which users, editors or other programs write a kubeconfig. */
+/** A test case: a kubeconfig file in one encoding or YAML style, and the expected result of reading it. */
 interface Variant {
   readonly name: string;
   readonly file: string | Buffer;

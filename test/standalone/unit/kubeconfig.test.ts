@@ -102,7 +102,7 @@ describe('a kubeconfig', () => {
     expect(await credentials.authorization(true)).toBe('Bearer two');
   });
 
-  it('after a reload, uses the new certificate, and runs a new plugin once for concurrent requests', async () => {
+  it('uses a new client certificate after a reload, and runs a new exec plugin only once for concurrent requests', async () => {
     const [one, two] = await clientCertificates();
     const data = ({ certificate, key }: KeyPair): string =>
       `client-certificate-data: ${Buffer.from(certificate).toString('base64')}, ` +
@@ -120,7 +120,7 @@ describe('a kubeconfig', () => {
     expect(files.read('runs')).toBe('\n');
   });
 
-  it('after a reload, restarts a new plugin that hangs', async () => {
+  it('runs the exec plugin of a reloaded file again if the first run hangs', async () => {
     const credentials = await access('', 'token: one');
     const pid = files.path('pid');
     const script = `[ -e ${pid} ] || { echo $$ >${pid}; exec sleep 60; }; echo '{ "status": { "token": "t" } }'`;
@@ -137,7 +137,7 @@ describe('a kubeconfig', () => {
     await expect(first).rejects.toThrow(/failed with SIGTERM;/);
   });
 
-  it('after a reload, keeps its original context, and ignores credentials for another server', async () => {
+  it('ignores a changed current-context on reload, and ignores new credentials if the server URL changed', async () => {
     const credentials = await access('', 'token: one');
     const other = files.read('config').replace('token: one', 'token: two');
     files.write('config', other.replace('10.0.0.1', '10.0.0.2'));
@@ -146,7 +146,7 @@ describe('a kubeconfig', () => {
     expect(await credentials.authorization(true)).toBe('Bearer two');
   });
 
-  it('reloads certificates periodically or after a rejection, but only once certificate and key match', async () => {
+  it('reloads the client certificate periodically or after a rejection, unless it does not match the key file', async () => {
     const [one, two] = await clientCertificates();
     files.write('tls.crt', one.certificate);
     files.write('tls.key', one.key);
@@ -226,7 +226,7 @@ describe('the server of a kubeconfig', () => {
     'tokenFile: /missing',
     'username: jane, password: secret',
     'exec: { command: /missing }',
-  ])('gets impersonation headers but no credentials from { %s } over plain HTTP', async (user) => {
+  ])('receives the impersonation headers, but not the credentials { %s }, if it uses plain HTTP', async (user) => {
     const credentials = await accessBy(kubeconfigFor('http://10.0.0.1', user));
     expect(await credentials.authorization(false)).toBeUndefined();
     expect(credentials.headers).toEqual({ 'impersonate-user': 'joe' });

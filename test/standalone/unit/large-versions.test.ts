@@ -30,7 +30,7 @@ describe('the embedded API server at a 19-digit resourceVersion', () => {
     expect(rest.items?.map(({ metadata }) => metadata.name)).toEqual(['b']);
   });
 
-  it('saves its exact version as JSON, and never goes back to a lower one', async () => {
+  it('restores its exact resourceVersion from saved JSON state, even if initialResourceVersion is lower', async () => {
     await using first = await ApiServer.start(options);
     const state = JSON.parse(JSON.stringify(first.state())) as ApiServerState;
     await using second = await ApiServer.start({ state, initialResourceVersion: 5n });
@@ -40,7 +40,7 @@ describe('the embedded API server at a 19-digit resourceVersion', () => {
   it.each([
     [1n, 1],
     [LARGE_VERSION, 2],
-  ])('writes the state file of version %s in format %i, and reads it', async (version, format) => {
+  ])('saves resourceVersion %s in state file format %i, and can load that file', async (version, format) => {
     await using directory = await mkdtempDisposable(join(tmpdir(), 'leasehold-state-'));
     const path = join(directory.path, 'state.json');
     await using first = await ApiServer.start({ initialResourceVersion: version });
@@ -54,7 +54,7 @@ describe('the embedded API server at a 19-digit resourceVersion', () => {
 });
 
 describe('TestCluster with initialResourceVersion', () => {
-  it('hands out increasing tokens that exceed 64 bits', async () => {
+  it('issues increasing fencing tokens that are larger than 64 bits', async () => {
     await using cluster = new TestCluster({ initialResourceVersion: String(LARGE_VERSION) });
     const [first, second] = [cluster.process('first'), cluster.process('second')];
     const held = await first.leasehold.lock('invoices').acquire();
@@ -64,11 +64,11 @@ describe('TestCluster with initialResourceVersion', () => {
     expect((await cluster.settled(next)).fence).toBeGreaterThan(held.fence);
   });
 
-  it.each(['', '0', '-1', '1e18', '0x10', 2n ** 63n])('rejects %o', (initialResourceVersion) => {
+  it.each(['', '0', '-1', '1e18', '0x10', 2n ** 63n])('rejects the invalid initialResourceVersion %o', (initialResourceVersion) => {
     expect(() => new TestCluster({ initialResourceVersion })).toThrow(/an integer from 1 to/);
   });
 
-  it('rejects a number that has lost digits', () => {
+  it('rejects an initialResourceVersion of type number, which cannot hold 19 digits', () => {
     const initialResourceVersion = Number(LARGE_VERSION) as unknown as bigint;
     expect(() => new TestCluster({ initialResourceVersion })).toThrow(/a bigint or a string/);
   });

@@ -71,7 +71,7 @@ describe('the watch mode', () => {
     ['no-watch-list', ['watch list', 'watch bookmarks', 'GET']],
     ['no-watch-progress', ['watch list', 'watch bookmarks', 'GET', 'watch plain', 'GET']],
   ] as const)(
-    'falls back to one that the server supports (%s), and is remembered for ten minutes',
+    'falls back to a mode that the API server supports (%s), and keeps that mode for ten minutes',
     async (dialect, first) => {
       served.create('a');
       served.handler.watchDialect = dialect;
@@ -86,7 +86,7 @@ describe('the watch mode', () => {
       await served.time.advance(0);
       expect(next.synced).toBe(true);
       expect(recorded.all).toEqual([...first, ...first.slice(-2)]);
-      // The server has been upgraded in the meantime.
+      // Simulate an API server upgrade that adds support for WatchList.
       served.handler.watchDialect = 'full';
       await served.time.advance(600_000);
       const last = viewOf('a', api);
@@ -98,7 +98,7 @@ describe('the watch mode', () => {
     },
   );
 
-  it('stays the same after a network failure', async () => {
+  it('does not fall back to another mode because of a network failure', async () => {
     served.create('a');
     recorded.stubs.push(reset, reset);
     view.startWatch();
@@ -109,7 +109,10 @@ describe('the watch mode', () => {
 });
 
 describe('a lagging watch', () => {
-  /** Stubs the next fallback watch. Returns a function that sends an event on it. */
+  /**
+   * Makes the API server reject WatchList, and replaces the plain watch that the client opens instead with a fake
+   * stream. Returns a function that sends an event on that stream.
+   */
   function watchByHand(): (type: string, version: number) => void {
     served.handler.watchDialect = 'no-watch-list';
     const old = new VirtualStream(() => undefined);
@@ -123,12 +126,12 @@ describe('a lagging watch', () => {
     };
   }
 
-  it('is ignored if it shows a Lease that a read did not find', async () => {
+  it('is ignored if it reports a Lease for which a GET has just returned 404', async () => {
     served.create('a');
     served.handler.watchDialect = 'no-watch-list';
     const seen: boolean[] = [];
     view.subscribe(() => seen.push(view.state()?.lease !== undefined));
-    // The server's watch cache has not seen the deletion yet.
+    // Simulate a stale watch cache: the watch still reports the Lease, but both GETs return 404.
     recorded.stubs.push(
       () => undefined,
       () => undefined,
@@ -138,7 +141,7 @@ describe('a lagging watch', () => {
     view.startWatch();
     await served.time.advance(100);
     expect(seen).toEqual([false]);
-    // The Lease has been created again since.
+    // From here on, GETs find the Lease again, as if it had been recreated.
     served.patch('a', { metadata: { labels: { x: 'y' } } });
     await served.time.advance(100);
     expect(seen).toEqual([false, true]);
@@ -154,7 +157,7 @@ describe('a lagging watch', () => {
     expect(recorded.all).toEqual(['GET', 'GET']);
   });
 
-  it('is still ignored after it has delivered a deletion', async () => {
+  it('is not trusted after a DELETED event: a following ADDED event is ignored if a GET returns 404', async () => {
     const sendEvent = watchByHand();
     recorded.stubs.push(missing, missing);
     const seen: boolean[] = [];
@@ -168,7 +171,7 @@ describe('a lagging watch', () => {
     expect(seen).not.toContain(true);
   });
 
-  it('does not trigger polling after a process pause if its event is already waiting', () => {
+  it('does not cause polling if the expected event is delivered right after a process pause', () => {
     let due = (): void => undefined;
     let reads = 0;
     const clock = {
@@ -184,7 +187,8 @@ describe('a lagging watch', () => {
       return new Promise(() => undefined);
     });
     poller.expectEvent(true);
-    // After a pause, overdue timers run before pending I/O.
+    // When a paused process resumes, Node runs overdue timers before it delivers I/O. So the timer fires first, and the
+    // watch event follows.
     due();
     poller.caughtUp();
     due();
@@ -198,7 +202,7 @@ it.each([
   ['no-watch-list', 1, 0],
   ['no-watch-list', 9, 3],
 ] as const)(
-  'a missing Lease is polled only while its watch is unresponsive (%s, %i silent connections)',
+  'a Lease that does not exist is polled only while its watch delivers nothing (%s, %i unresponsive connections)',
   async (dialect, silent, reads) => {
     served.handler.watchDialect = dialect;
     const open = recorded.openWatch.bind(recorded);

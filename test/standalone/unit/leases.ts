@@ -21,7 +21,10 @@ export function lease(name: string, metadata: Metadata = {}, spec: Lease['spec']
   return { metadata: { name, namespace: 'ns', uid: `uid-${name}`, ...metadata }, spec };
 }
 
-/** The session `web-1-0a` is the heartbeat of process `web-1`. */
+/**
+ * Returns a session Lease that was renewed `renewed` seconds ago. Its holder is `name` without the last part: the
+ * session `web-1-0a` belongs to the process `web-1`.
+ */
 export function session(
   name: string,
   renewed = 1,
@@ -36,7 +39,7 @@ export function session(
   );
 }
 
-/** The text of a session's entry in a lock. */
+/** Returns the annotation value of a lock's holder or waiter that belongs to the session named `of`. */
 export function entry(of: string, fields: Readonly<Record<string, string | number>> = {}): string {
   const all = { v: 1, session: of, uid: `uid-${of}`, ttl: 15, mode: 'exclusive', ...fields };
   return Object.entries(all)
@@ -44,14 +47,21 @@ export function entry(of: string, fields: Readonly<Record<string, string | numbe
     .join(' ');
 }
 
-/** Parses an entry with these extra fields. Returns undefined if it is malformed. */
+/**
+ * Formats a lock entry with the extra `key=value` fields in `more`, and parses it again. Returns undefined if the entry
+ * is malformed.
+ */
 export function entryWith(more: string): Entry | undefined {
   const since = '2026-11-21T09:30:05.000000Z';
   const fields = { session: 's', sessionUid: 'u', ttl: 15, mode: 'shared', since } as const;
   return parseEntry('1f9a3c21-17', formatEntry({ ...fields, more }));
 }
 
-/** @param entries - by abbreviated annotation key, such as `holder/0a-1` */
+/**
+ * Returns the Lease of a lock.
+ *
+ * @param entries - its annotations. A key may be abbreviated: `holder/0a-1` stands for `holder.leasehold.dev/0a-1`.
+ */
 export function lock(
   name: string,
   entries: Readonly<Record<string, string>> = {},
@@ -78,7 +88,7 @@ export const PLAN: Plan = {
   backoff: 0,
 };
 
-/** A run that took one minute. */
+/** Returns the record of a successful job run that started at `tick` and took one minute. */
 export function lastRun(tick: number, more: Partial<LastRun> = {}): LastRun {
   return {
     tick,

@@ -12,7 +12,10 @@ import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 import { refused } from '../sim/world/responses.ts';
 
-/** A process that holds a lock and leads an election, and a viewer whose connection the test can break. */
+/**
+ * Starts a process that holds a lock and leads an election, and a `LiveView` that watches both. The test can inject
+ * faults into the connection of the view.
+ */
 async function setUp(ttl: `${number}s` = '15s') {
   const time = new VirtualTime();
   const handler = new ApiHandler({
@@ -67,7 +70,10 @@ async function setUp(ttl: `${number}s` = '15s') {
   await time.advance(2_000);
   expect(reported.splice(0)).toEqual(['listed']);
 
-  /** Advances the time, and returns every state of the holder and the leader that the view had meanwhile. */
+  /**
+   * Advances the time by `seconds`. Returns all distinct states that the view showed for the lock and the election
+   * during that time.
+   */
   const statesWithin = async (seconds: number): Promise<string[]> => {
     const states = new Set<string>();
     for (let step = 0; step < seconds * 4; step += 1) {
@@ -97,7 +103,7 @@ describe('a live view', () => {
     expect(sent).toEqual(['list']);
   });
 
-  it('reports a real death within two seconds after the TTL, with one read for each limit', async () => {
+  it('reports a crashed holder at most two seconds after its TTL, and needs only three reads to confirm it', async () => {
     const { holder, statesWithin, reported, sent } = await setUp();
     holder.crash();
     expect(await statesWithin(17)).toEqual(['held', 'led', 'overdue', 'silent']);
@@ -107,7 +113,7 @@ describe('a live view', () => {
   });
 
   it.for(['3s', '15s', '3600s'] as const)(
-    'turns stale and reports no death when the connection goes silent, with a TTL of %s',
+    'is marked stale, and reports no holder as dead, when its connection hangs (TTL %s)',
     async (ttl) => {
       const { host, statesWithin, reported, view } = await setUp(ttl);
       host.cut = true;
@@ -122,14 +128,14 @@ describe('a live view', () => {
     },
   );
 
-  it('lists again and reports no death when watches work but deliver no events', async () => {
+  it('relists, and reports no holder as dead, when its watches stay open but deliver no events', async () => {
     const { faults, statesWithin, reported } = await setUp();
     faults.dropsEvents = true;
     expect(await statesWithin(60)).toEqual(ALIVE);
     expect(new Set(reported)).toEqual(new Set(['stale', 'listed']));
   });
 
-  it('reports no death when the machine wakes from sleep', async () => {
+  it('reports no holder as dead when the machine that runs it wakes from sleep', async () => {
     const { time, host, statesWithin, reported, view } = await setUp();
     host.cut = true;
     host.pause();
@@ -142,7 +148,7 @@ describe('a live view', () => {
     expect(view.staleSince).toBeUndefined();
   });
 
-  it('reports a death that happened during an outage once the connection is back', async () => {
+  it('reports a holder that crashed while the view was disconnected, once the view has reconnected', async () => {
     const { host, holder, statesWithin, reported } = await setUp();
     host.cut = true;
     holder.crash();
@@ -163,7 +169,7 @@ describe('a live view', () => {
     expect(view.staleSince).toBeUndefined();
   });
 
-  it('keeps every digit of a large fence', async () => {
+  it('shows a 19-digit fencing token without rounding it', async () => {
     const { time, handler, holder, view } = await setUp();
     const semaphore = holder.leasehold.semaphore('gpu', { permits: 2 });
     await time.settled(semaphore.acquire());
@@ -178,7 +184,7 @@ describe('a live view', () => {
   });
 });
 
-it('a list with a selector does not report a holder as missing if it shuts down between the two lists', async () => {
+it('a filtered listing does not report a missing session if the holder shuts down between listing locks and listing sessions', async () => {
   const { time, host, holder, requests } = await setUp();
   const slow: Requests = {
     ...requests,

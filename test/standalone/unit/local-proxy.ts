@@ -73,7 +73,7 @@ async function serveSocks(client: Socket, proxy: LocalProxy): Promise<void> {
   const request = await next();
   const end = request.length - 2;
   const address = request.subarray(4, end);
-  // The target is a hostname, or the 4 bytes of an IPv4 address.
+  // SOCKS address type 3 is a hostname. Otherwise the address is the 4 bytes of an IPv4 address.
   const host = request.readUInt8(3) === 3 ? address.toString('utf8', 1) : [...address].join('.');
   const port = request.readUInt16BE(end);
   proxy.targets.push(`${host}:${String(port)}`);

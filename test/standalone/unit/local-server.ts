@@ -48,11 +48,12 @@ export async function listening(server: Server) {
   return { port: (server.address() as AddressInfo).port, sockets };
 }
 
-/** Returns access to a local server. Nothing listens on the default port. */
+/** Returns connection settings for an HTTP server on localhost. The default is port 1, where nothing listens. */
 export function accessTo(port = 1, settings: Partial<ClusterAccess> = {}): ClusterAccess {
   const server = `http://127.0.0.1:${String(port)}`;
   const whole = { server, namespace: 'default', source: 'a test', tls: {} };
-  // Copy property descriptors, so that getters keep working for settings that change.
+  // Copy property descriptors instead of values. Some tests define a setting as a getter so that they can change it
+  // later.
   const changing = Object.getOwnPropertyDescriptors(settings);
   return Object.defineProperties({ ...whole, authorization: () => undefined }, changing);
 }

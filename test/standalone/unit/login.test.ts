@@ -25,7 +25,10 @@ function expectLoginHint(failure: Failure): void {
 }
 
 describe('an expired login', () => {
-  /** A client whose plugin returns tokens that expire after an hour, and fails after `logOut`. */
+  /**
+   * Creates a client that authenticates with an exec plugin. The plugin returns tokens that expire after an hour, and
+   * it fails once the test has called `logOut()`.
+   */
   async function client() {
     const server = await ApiServer.start();
     onTestFinished(() => server.stop());
@@ -54,7 +57,7 @@ describe('an expired login', () => {
     };
   }
 
-  it('runs a failing plugin seven times in two minutes, and says to log in again', async () => {
+  it('reruns a failing exec plugin with backoff (seven times in two minutes), and tells the user to log in again', async () => {
     const { transport, logOut, advance, runs } = await client();
     logOut();
     advance(3_600);
@@ -65,14 +68,14 @@ describe('an expired login', () => {
     expect(runs()).toBe(1 + 7);
   });
 
-  it('says to log in again if the API server rejects the token of the plugin', async () => {
+  it('tells the user to log in again if the API server rejects the token from the exec plugin', async () => {
     const { transport, logIn, advance } = await client();
     advance(3_600);
     logIn('revoked');
     expectLoginHint(await failureOf(transport));
   });
 
-  it('recovers one second after each transient failure, however many there were before', async () => {
+  it('is retried after one second each time, because a successful login resets the backoff', async () => {
     const { transport, logIn, logOut, advance } = await client();
     for (let hour = 0; hour < 3; hour += 1) {
       logOut();
@@ -84,24 +87,24 @@ describe('an expired login', () => {
     }
   });
 
-  it('says to log in again while the plugin waits for a browser', async () => {
+  it('tells the user to log in again if a request times out while the exec plugin waits for input', async () => {
     const transport = transportTo(undefined, { authorization: () => new Promise(() => undefined) });
     const { signal } = new AbortController();
     expectLoginHint((await transport.openWatch(LEASES, {}, 1, signal)) as Failure);
   });
 
-  it('says to log in again if a gateway responds with 401', async () => {
+  it('tells the user to log in again if a gateway responds with 401', async () => {
     const gateway = createServer((_, response) => response.writeHead(401).end('who are you?'));
     expectLoginHint(await failureOf(transportTo(await listen(gateway))));
   });
 
-  it('is not assumed if a gateway responds with 502', async () => {
+  it('is not reported as the cause if a gateway responds with 502', async () => {
     const gateway = createServer((_, response) => response.writeHead(502).end('bad gateway'));
     expect(needsLogin(await failureOf(transportTo(await listen(gateway))))).toBe(false);
   });
 });
 
-it('reports a redirect with its Location, but without the secrets in it', async () => {
+it('the error for an HTTP redirect shows the target URL without its password and query string', async () => {
   const location = 'https://jane:secret@sso.example.com/login?state=secret';
   const gateway = createServer((_, response) => response.writeHead(302, { location }).end());
   const transport = transportTo(await listen(gateway));

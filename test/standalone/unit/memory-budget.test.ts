@@ -6,27 +6,28 @@ import { readPage } from '../../../harness/docs/tables.ts';
 const MIB = 2 ** 20;
 
 describe('the memory limit of a lock server', () => {
-  it('comes from the flag, or else from the container', () => {
+  it('is taken from --memory-limit, and defaults to the memory limit of the container', () => {
     expect(memoryLimitOf('1.5Gi', 512 * MIB)).toBe(1_536 * MIB);
     expect(memoryLimitOf('500M', 0)).toBe(5e8);
     expect(memoryLimitOf(undefined, 512 * MIB)).toBe(512 * MIB);
     expect(memoryLimitOf(undefined, 0)).toBe(Infinity);
   });
 
-  it.for(['', '512', '512m', '0Mi', '-1Gi', '1 Gi'])('cannot be "%s"', (flag) => {
+  it.for(['', '512', '512m', '0Mi', '-1Gi', '1 Gi'])('rejects the invalid value "%s" for --memory-limit', (flag) => {
     expect(() => memoryLimitOf(flag)).toThrow(/^--memory-limit must be an amount such as 512Mi/);
   });
 
   it.for([160, 256, 512, 800, 1_024, 4_096])(
-    'of %d MiB covers the maximum number of sockets',
+    'of %d MiB is enough for the maximum number of sockets that the server then accepts',
     (mebibytes) => {
       const { maxSockets } = new MemoryBudget(mebibytes * MIB);
-      // A server with 10,000 clients was measured at 800 MiB, and an idle one at 100 MiB.
+      // A lock server was measured at 100 MiB when idle and at 800 MiB with 10,000 clients. So 10,000 sockets cost 700
+      // MiB.
       expect(100 + (maxSockets * 700) / 10_000).toBeLessThan(mebibytes);
     },
   );
 
-  it('allows over 100 connections when very low, and at most 10,000 when unlimited', () => {
+  it('allows more than 100 connections at 64 MiB, and 10,000 connections if no limit is set', () => {
     expect(new MemoryBudget(64 * MIB).maxConnections).toBeGreaterThan(100);
     expect(new MemoryBudget().maxConnections).toBe(10_000);
   });

@@ -19,7 +19,7 @@ export interface NamedServer {
   readonly paths: string[];
   /** The open responses of watch requests. */
   readonly watches: { write(text: string): unknown }[];
-  /** Closes the connection of the next request. */
+  /** Makes the server close the connection instead of responding to the next request. */
   breakNext(): void;
 }
 
@@ -30,8 +30,8 @@ interface Answer {
 }
 
 /**
- * Starts a TLS server whose certificate is valid only for this name, until the test ends. It responds with the status
- * code in the query string, if there is one.
+ * Starts a TLS server that runs until the test ends. Its certificate is valid only for the hostname `name`. A request
+ * can choose the response status with the query parameter `status`.
  *
  * @param streams - the maximum number of streams per HTTP/2 connection; 0 disables HTTP/2
  */

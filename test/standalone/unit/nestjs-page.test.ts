@@ -49,7 +49,7 @@ const { Invoices } = run('class Invoices', { database: { query }, sendInvoice })
   Invoices: new () => { send: (id: string) => Promise<void> };
 };
 
-// Run the example test from the documentation.
+// docs/nestjs.md contains an example of a vitest test. Evaluating that example registers its test in this file.
 run("test('the job reminds'", { Invoices });
 
 it('the documented example sends an invoice once when two replicas handle the same request', async () => {

@@ -48,7 +48,7 @@ async function start(name: string, ...providers: readonly Class[]): Promise<Test
   return app.init();
 }
 
-/** Work that stays pending until the test calls `finish`. */
+/** A fake task: each call of `next()` stays pending until the test calls `finish()`. */
 class Work {
   readonly begun: PromiseWithResolvers<void>[] = [];
 
@@ -148,7 +148,7 @@ describe('@Locked', () => {
     await expect((await app.resolve(Carts)).buy(7)).resolves.toBe('7: cart-7');
   });
 
-  it('throws helpful errors for a missing module, instance, argument or hold', async () => {
+  it('explains the mistake if LeaseholdModule or an argument is missing, or a call is made outside Nest or outside a lock', async () => {
     await expect(new Invoices().pay('7')).rejects.toThrow(
       /Invoices\.pay needs an object that Nest/,
     );
@@ -176,7 +176,7 @@ describe('a lock name template', () => {
     ['function () { [native code] }', []],
     ['(id) => id', ['id']],
     ['["a(b"](id) {}', []],
-  ])('finds the parameters of %s', (source, parameters) => {
+  ])('finds the parameter names in the method source %s', (source, parameters) => {
     expect(parametersOf(source)).toEqual(parameters);
   });
 
@@ -231,7 +231,7 @@ describe('@LeaderOnly', () => {
     expect(b.work.begun).toHaveLength(1);
   });
 
-  it('continues shutdown after stopTimeout if work ignores its signal, but keeps the leadership', async () => {
+  it('lets shutdown continue after stopTimeout if the method ignores its abort signal, but stays leader until it returns', async () => {
     const logged = vi.spyOn(Logger.prototype, 'warn').mockImplementation(() => undefined);
     const close = vi.fn();
     @Injectable()
@@ -260,7 +260,7 @@ describe('@LeaderOnly', () => {
     expect(cluster.leader('controller')).toBeUndefined();
   });
 
-  it('joins the elections of guards and of lazily loaded modules', async () => {
+  it('also works on methods of Nest guards and of providers in lazily loaded modules', async () => {
     @Injectable()
     class Guard {
       @LeaderOnly('guard')
@@ -350,14 +350,14 @@ describe('@Scheduled', () => {
     class Reports {
       @Scheduled('report', { every: '1h', atMost: '10m' })
       write(): void {
-        // Does nothing.
+        // The body is empty because the test only checks how the job is registered.
       }
     }
     class Others extends Reports {}
     class Same {
       @Scheduled('report', { every: '1h', atMost: '10m' })
       clean(): void {
-        // Does nothing.
+        // The body is empty because the test only checks how the job is registered.
       }
     }
     await expect(start('c', Reports, Others)).rejects.toThrow(/Others\.write: another method has/);
@@ -381,7 +381,7 @@ describe('LeaseholdModule', () => {
     }
   }
 
-  it('starts jobs after all providers, and stops them before any closes', async () => {
+  it('starts jobs after all providers have started, and stops jobs before any provider is destroyed', async () => {
     const said: string[] = [];
     @Injectable()
     class Database {
@@ -473,7 +473,7 @@ describe('LeaseholdModule', () => {
     await cluster.settled(app.close());
   });
 
-  it('lets a test override its client, also for the health indicator', async () => {
+  it('lets a test override the Leasehold provider, and the health indicator uses the override', async () => {
     const { leasehold } = cluster.process('a');
     const app = await Test.createTestingModule({
       imports: [LeaseholdModule.forRoot({ isGlobal: true }), TerminusModule],

@@ -10,7 +10,7 @@ const MOUNTS = `
 `;
 
 describe('detecting the container of a process', () => {
-  it("reads the name from the kubelet's mount, wherever the kubelet directory is", () => {
+  it('reads the container name from the path of the termination-log mount, for any kubelet root directory', () => {
     expect(containerOf({}, MOUNTS, UID)).toBe('main-app');
     expect(containerOf({}, MOUNTS.replaceAll('/var/lib/kubelet', '/kubelet'), UID)).toBe(
       'main-app',
@@ -22,7 +22,7 @@ describe('detecting the container of a process', () => {
     expect(containerOf({}, '', UID)).toBeUndefined();
   });
 
-  it('prefers LEASEHOLD_CONTAINER', () => {
+  it('prefers the environment variable LEASEHOLD_CONTAINER to the mount table', () => {
     expect(containerOf({ LEASEHOLD_CONTAINER: 'other' }, MOUNTS, UID)).toBe('other');
   });
 });

@@ -37,13 +37,13 @@ describe("the proof that a session's process is dead", () => {
     });
   });
 
-  it('can be the last termination of a restarted container, but not for sessions of the new run', () => {
+  it('can be the lastState of a restarted container, unless the session started after the restart', () => {
     expect(proof(restarted)).toMatchObject({ containerID: 'containerd://one' });
     expect(proof(restarted, session('11:30:00.000001'))).toBeUndefined();
     expect(proof(restarted, session('11:30:05.000000'))).toBeUndefined();
   });
 
-  it('uses the run in which the session started if two runs have terminated', () => {
+  it('is the termination of the container instance in which the session started, if two instances have terminated', () => {
     const state = ended('11:45:00', { containerID: TWO, startedAt: time('11:30:01') });
     const looping = withMain({ state, lastState: ended() });
     expect(proof(looping)).toMatchObject({ containerID: 'containerd://one' });
@@ -63,7 +63,7 @@ describe("the proof that a session's process is dead", () => {
     for (const other of [alive, {}, { state: ended('10:59:00') }]) {
       expect(proof(pod({ statuses: { main, other } }), lease)).toBeUndefined();
     }
-    // Init containers do not count, because they exit before the others start.
+    // Init containers are ignored, because they exit before the regular containers start.
     expect(proof(pod({ spec: { initContainers: [{ name: 'setup' }] } }), lease)).toBeDefined();
     const sidecar = { name: 'sidecar', restartPolicy: 'Always' };
     for (const more of [{ initContainers: [sidecar] }, { ephemeralContainers: [{ name: 'sh' }] }]) {
@@ -72,7 +72,7 @@ describe("the proof that a session's process is dead", () => {
   });
 });
 
-describe('no proof of death follows from', () => {
+describe('a session is not considered dead because of', () => {
   const end = (more: object): ObservedPod => withMain({ state: ended('11:30:00', more) });
   const lost = ended('11:30:00', { reason: 'ContainerStatusUnknown' });
   const conditions = [
@@ -137,11 +137,11 @@ describe('no proof of death follows from', () => {
     expect(proof(given)).toBeUndefined();
   });
 
-  it('any termination, if programs in other containers rely on the session', () => {
+  it('a terminated container, if the session is marked as used by any container of the Pod', () => {
     expect(proof(pod(), session('11:00:00.500000', ANY_CONTAINER))).toBeUndefined();
   });
 
-  it('a session without exactly one owning Pod, a valid acquireTime or the role label', () => {
+  it('a terminated container, if the session lacks a single owner Pod, a valid acquireTime or the role label', () => {
     const lease = session('11:00:00.500000');
     const { metadata, spec } = lease;
     const of = (owners: object[]): Lease => {
@@ -158,22 +158,25 @@ describe('no proof of death follows from', () => {
 
 describe('clock checks in the proof of death', () => {
   const lease = session('11:29:50.500000');
-  /** A Pod with a terminated container, and the time at which the API server stored that status. */
+  /**
+   * Returns a Pod whose container terminated at `finish` (node clock). The API server stored that status at `storedAt`
+   * (API server clock).
+   */
   const reported = (finish: string, storedAt: string): ObservedPod =>
     withMain({ state: ended(finish) }, { metadata: statusStoredAt(storedAt) });
   const observed = reported('11:30:00', '11:30:00');
   const renewed = (renewTime: string, ...times: [created: string, renewed: string]): Lease =>
     stored({ ...lease, spec: { ...lease.spec, renewTime: time(renewTime) } }, ...times);
 
-  it('accept a termination at once if its first report was observed and the clocks agree', () => {
+  it('accept a termination immediately if the operator saw it being reported and the node and API server clocks agree', () => {
     expect(verdictAt(observed, lease)).toMatchObject({ kind: 'dead', isObserved: true });
-    // The node's clock is a little ahead.
+    // The node's clock is one second ahead of the API server's clock, which is tolerated.
     expect(verdictAt(reported('11:30:00', '11:29:59'), lease)).toMatchObject({ isObserved: true });
     expect(verdictAt(reported('11:30:00', '11:29:58'), lease)).toBeUndefined();
     expect(verdictAt(pod(), lease)).toBeUndefined();
   });
 
-  it('also require missed renewals if the first report of the termination was not observed', () => {
+  it('wait for the session to miss a renewal if the operator did not see the termination being reported', () => {
     const late = renewed('11:29:58.500000', '11:29:50', '11:29:58');
     expect(verdictAt(restarted, late)).toBeUndefined();
     expect(verdictAt(restarted, late, '11:30:00')).toMatchObject({ kind: 'early', wait: 6_500 });
@@ -183,7 +186,8 @@ describe('clock checks in the proof of death', () => {
   });
 
   it.each([
-    // The request that created it may have taken long.
+    // Creation times that indicate clock skew, then times that do not. A late creation time (11:29:58) is accepted,
+    // because the CREATE request may have been slow.
     ['beginning', ['11:29:48', '11:30:01'], ['11:29:49', '11:29:58']],
     ['renewal', ['11:29:48', '11:30:01'], ['11:29:50']],
   ])('detect clock skew at the %s of the session', (why, doubtful, fine) => {
@@ -204,7 +208,7 @@ describe('clock checks in the proof of death', () => {
     expect(verdictAt(observed, within)).toMatchObject({ kind: 'dead' });
   });
 
-  it('give no verdict if API server timestamps are missing or in the same second as the termination', () => {
+  it('do not declare a session dead if its API server timestamps are missing or too close to the termination', () => {
     const young = session('11:29:59.900000');
     expect(verdictAt(observed, young)).toMatchObject({ kind: 'dead' });
     expect(verdictAt(observed, stored(young, '11:30:00', '11:29:59'), '12:00:00')).toBeUndefined();
@@ -215,7 +219,7 @@ describe('clock checks in the proof of death', () => {
     expect(verdictAt(observed, { ...lease, metadata: undated })).toBeUndefined();
   });
 
-  it('apply to every container that the process may have run in', () => {
+  it('must pass for every container of the Pod if the session does not name its container', () => {
     const other = { state: running('11:40:00'), lastState: ended('11:40:00') };
     const statuses = { main: { state: ended() }, other };
     const both = pod({ statuses, metadata: statusStoredAt('11:40:00') });
@@ -225,7 +229,7 @@ describe('clock checks in the proof of death', () => {
   });
 });
 
-it('parses arbitrary Pod objects, and never accepts a termination from before the session as proof', () => {
+it('for arbitrary Pod objects, a container that terminated before the session started never proves the session dead', () => {
   const anything = fc.anything({ withNullPrototype: false });
   const terminated = fc.record(
     {

@@ -143,7 +143,8 @@ describe('EventSeries', () => {
       notice: { message: '(combined from similar events): 12' },
       event: { count: 3 },
     });
-    // A message from before the limit keeps its own Event.
+    // Message '3' was one of the first ten distinct messages, so repeating it updates its own Event and not the
+    // combined one.
     expect(series.admit(subject, notice('3'))).toMatchObject({
       notice: { message: '3' },
       event: { count: 2 },

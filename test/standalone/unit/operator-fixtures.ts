@@ -10,7 +10,7 @@ import {
   type TermVerdict,
 } from '../../../src/operator/controllers/terms/term-controller.ts';
 
-/** The unique suffix that a process generates for its identity. */
+/** The random suffix of a leader identity in the format of client-go, `<pod name>_<uuid>`. */
 export const UUID = '6f1c1c6a-8d5b-4a53-9a0e-2f3f6f0b7f11';
 export const time = (clock: string): string => `2026-01-01T${clock}Z`;
 const POD = { namespace: 'billing', name: 'controller-0', uid: 'pod-uid' };
@@ -36,7 +36,7 @@ interface Given {
   readonly statuses?: Readonly<Record<string, object>>;
 }
 
-/** A Pod whose container has terminated, unless other statuses are given. */
+/** Returns a Pod. By default it has one container, `main`, which has terminated. */
 export function pod(given: Given = {}): ObservedPod {
   const statuses = given.statuses ?? { main: { state: ended() } };
   const containers = Object.keys(statuses).map((name) => ({ name }));
@@ -63,8 +63,8 @@ export const restarted = pod({
 });
 
 /**
- * Metadata whose `managedFields` show when the API server stored the container statuses. Other fields were written
- * later.
+ * Returns Pod metadata whose `managedFields` say that the API server stored the container statuses at `storedAt`. The
+ * Pod conditions have a later timestamp, which must not be mistaken for it.
  */
 export function statusStoredAt(storedAt: string): object {
   const written = (field: string, clock: string): object => {
@@ -80,7 +80,10 @@ function renewedAt(clock: string): object {
   return { managedFields: [{ manager: 'controller', time: time(clock), fieldsV1 }] };
 }
 
-/** A session that was never renewed after its creation. Pass an empty `container` for a session that names none. */
+/**
+ * Returns a session Lease that was created at `start` and never renewed. If `container` is empty, the Lease does not
+ * say in which container its process runs.
+ */
 export function session(start: string, container = 'main'): Lease {
   const lease = newSessionLease({
     name: 'controller-0-1f9a3c21',
@@ -107,7 +110,10 @@ export function verdictAt(given: ObservedPod, lease: Lease, seenAt?: string): Ve
 const at = (clock: string | undefined): number | undefined =>
   clock === undefined ? undefined : Date.parse(time(clock));
 
-/** Returns the proof of a session's death, evaluated long after the termination. */
+/**
+ * Returns the evidence from the Pod's status that the session's process is dead, or undefined if there is none. The
+ * check runs at 12:00, long after the container terminated.
+ */
 export function proof(given: ObservedPod, lease = session('11:00:00.500000')): Proof | undefined {
   const verdict = verdictAt(given, lease, '12:00:00');
   return verdict?.kind === 'dead' ? verdict.proof : undefined;
@@ -117,7 +123,9 @@ interface Held {
   readonly holder?: string;
   readonly acquired?: string;
   readonly renewed?: string;
-  /** When the API server stored the renewal, by its clock. Defaults to `renewed`. */
+  /**
+   * The API server's timestamp for the last renewal of the Lease. Defaults to `renewed`, the leader's own timestamp.
+   */
   readonly stored?: string;
   readonly annotations?: Record<string, string>;
   readonly labels?: Record<string, string>;
@@ -157,7 +165,10 @@ export function verdictOnLeader(
   return verdictOnTerm(lease, pods, patterns, at(seenAt));
 }
 
-/** Returns the proof of a leader's death, evaluated long after the termination. */
+/**
+ * Returns the evidence from the Pods' statuses that the leader is dead, or undefined if there is none. The check runs
+ * at 12:00, long after the container terminated.
+ */
 export function proofOfTerm(
   lease: Lease,
   pods: readonly ObservedPod[] | KnownPods = [pod()],

@@ -2,7 +2,10 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { noResponse } from '../../../src/kube/outcome.ts';
 import { OperatorWorld, failures, revocations, intercept, seconds } from './operator-world.ts';
 
-/** Far below the TTL, so a grant within this time cannot be caused by expiry. */
+/**
+ * A timeout far below the session TTL of 15 s. If a waiter gets a lock this quickly, the operator freed it: the
+ * holder's session cannot have expired yet.
+ */
 const SOON_MS = 1_000;
 
 let world: OperatorWorld;
@@ -27,7 +30,7 @@ describe('the garbage collector', () => {
     expect(failures(reports)).toEqual([]);
   });
 
-  it('revokes a session without a Pod that has not renewed for a long time', async () => {
+  it('revokes a session that belongs to no Pod and has not been renewed for a long time', async () => {
     const { reports } = world.leader();
     await world.podWith('kept', 'host');
     const gone = world.process('laptop', '');
@@ -73,7 +76,7 @@ describe('the garbage collector', () => {
     },
   );
 
-  it('revokes a silent session of a terminated container even if clock skew prevents a proof', async () => {
+  it('revokes an unrenewed session of a terminated container, even if clock skew makes the termination time unreliable', async () => {
     const { reports } = world.leader();
     const job = await world.podWith('left', 'job');
     await world.time.advance(5_000);
@@ -91,7 +94,7 @@ describe('the garbage collector', () => {
     ['shortened by hand', 1],
     ['removed by hand', null],
   ])(
-    'uses the longest known TTL of a session if the TTL in its Lease was %s',
+    'does not revoke a session early if its leaseDurationSeconds was %s',
     async (_, seconds) => {
       const { reports } = world.leader();
       const slow = world.process('slow', '', undefined, 3_600);
@@ -99,7 +102,7 @@ describe('the garbage collector', () => {
       const name = world.lease('kept')?.spec?.holderIdentity ?? '';
       await world.time.advance(SWEEP_MS);
       await world.patchLease(name, { spec: { leaseDurationSeconds: seconds } });
-      // The session renews every 20 minutes.
+      // Disconnect the process, so that no renewal restores its TTL of one hour in the Lease.
       slow.host.cut = true;
       await world.time.advance(3 * SWEEP_MS);
       expect(revocations(reports)).toEqual([]);
@@ -110,14 +113,14 @@ describe('the garbage collector', () => {
   it("never revokes a renewing session, even if the API server's clock is wrong", async () => {
     const { reports, requests } = world.leader();
     intercept(requests, async (_, send) => ({ ...(await send()), serverTime: Infinity }));
-    // The session renews every 20 minutes.
+    // With a TTL of 3,600 s, this session is renewed only every 20 minutes.
     const slow = world.process('slow', '', undefined, 3_600);
     await world.time.settled(slow.leasehold.lock('kept').acquire());
     await world.time.advance(15 * SWEEP_MS);
     expect(revocations(reports)).toEqual([]);
   });
 
-  it('keeps the locks of a session that has only lost its label', async () => {
+  it('keeps the locks of a live session whose role label was removed', async () => {
     world.leader();
     await world.holderAndWaiter();
     const { name } = world.sessionOf('holder');
@@ -130,7 +133,8 @@ describe('the garbage collector', () => {
     const { requests } = world.leader();
     const holder = await world.podWith('left');
     const name = world.lease('left')?.spec?.holderIdentity ?? '';
-    // Without its label the session is in no sweep's LIST, although its process renews it.
+    // The garbage collector lists sessions by their role label. Removing the label hides this live session from that
+    // list.
     await world.patchLease(name, { metadata: { labels: { 'leasehold.dev/role': null } } });
     await world.time.advance(3 * SWEEP_MS);
     world.crash(holder);
@@ -141,7 +145,8 @@ describe('the garbage collector', () => {
       if (request.path.endsWith(`/${name}`)) missed += 1;
       return outcome;
     });
-    // The session may have been renewed just before its deletion, so its lock must be kept for now.
+    // The process may have renewed its session just before the deletion and may still be using the lock. So the first
+    // 404 must not free the lock.
     await world.time.runUntil(() => missed > 0, SWEEP_MS, 'the first read that misses it');
     await world.time.advance(SOON_MS);
     expect(world.lease('left')).toBeDefined();
@@ -150,7 +155,7 @@ describe('the garbage collector', () => {
     expect(world.lease('left')).toBeUndefined();
   });
 
-  it('reports an abandoned Lease of another program once, and does not change it', async () => {
+  it('reports the election Lease of a crashed leader as an orphan once, and does not change it', async () => {
     const { reports, requests } = world.leader();
     const elector = await world.pod('elector');
     await world.time.settled(elector.leasehold.election('controller').acquire());

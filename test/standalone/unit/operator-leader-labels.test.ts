@@ -80,7 +80,7 @@ const changes = (reports: readonly Report[]): string[] =>
     .map(({ change, pod, election }) => `${change} ${election} ${pod}`);
 
 describe('the leader label', () => {
-  it("is set on the leader's Pod with a deletion cost, and moves to the next leader", async () => {
+  it("is set on the leader's Pod together with a pod-deletion-cost, and both move to the next leader's Pod", async () => {
     const { reports } = leading();
     const { leader, standby } = await leaderAndStandby();
     expect(world.leaderLabels()).toEqual({ 'web-0': 'web' });
@@ -98,7 +98,7 @@ describe('the leader label', () => {
     expect(world.deletionCosts()).toEqual({});
   });
 
-  it('does not change a deletion cost that another client has set', async () => {
+  it('is set and removed without changing a pod-deletion-cost that another client has set', async () => {
     leading();
     const leader = await world.pod('web-0');
     await world.editPod('web-0', { annotations: { [DELETION_COST]: '1000' } });
@@ -109,7 +109,7 @@ describe('the leader label', () => {
     expect(world.deletionCosts()).toEqual({ 'web-0': '1000' });
   });
 
-  it('is enabled by the leaderLabel option alone, also on an existing Lease', async () => {
+  it('is enabled by the election option leaderLabel, even if the Lease already exists', async () => {
     leading();
     const [first, second] = [await world.pod('web-0'), await world.pod('web-1')];
     const options = { leaderLabel: true };
@@ -187,7 +187,7 @@ describe('the leader label', () => {
     expect(await labelsAfter(60_000)).toEqual({ 'web-0': 'web' });
   });
 
-  it('is removed when the election opts out', async () => {
+  it('is removed from the Pod when the opt-in label is removed from the election Lease', async () => {
     leading();
     await leaderAndStandby();
     await world.patchLease('web', { metadata: { labels: { 'leasehold.dev/leader-label': null } } });
@@ -245,7 +245,7 @@ describe('the leader label', () => {
     expect(await labelsAfter(SOON_MS)).toEqual({ 'web-1': 'web' });
   });
 
-  it('is not changed without --leader-label, or for an election that is not opted in', async () => {
+  it('is not managed if the operator runs without --leader-label, or if the election has not opted in', async () => {
     const without = world.leader();
     await leaderAndStandby();
     expect(world.leaderLabels()).toEqual({});
@@ -259,7 +259,7 @@ describe('the leader label', () => {
 });
 
 describe('a second operator replica', () => {
-  it('completes a label handover that the first replica started', async () => {
+  it('finishes moving the leader label if the first replica stopped halfway', async () => {
     const first = leading();
     const { standby } = await resigned();
     await world.time.advance(2_000);
@@ -272,7 +272,7 @@ describe('a second operator replica', () => {
     expect(changes(second.reports)).toEqual(['removed web web-0']);
   });
 
-  it('removes the label of an election that opted out while no replica was leading', async () => {
+  it('removes the leader label if the election opted out while no operator replica was active', async () => {
     const first = leading();
     await leaderAndStandby();
     first.stop();

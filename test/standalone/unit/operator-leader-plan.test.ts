@@ -17,7 +17,7 @@ function pod(name: string, label?: string, isOurs = true): ObservedPod {
   return podOf({ metadata: { name, uid: name, labels, managedFields: [{ manager, fieldsV1 }] } });
 }
 
-/** Returns the labels that result from applying the whole plan. */
+/** Applies all changes that `planLabels()` returns. Returns the resulting leader label of each Pod, by Pod name. */
 function written(
   elections: readonly LabeledElection[],
   pods: readonly ObservedPod[],
@@ -31,7 +31,7 @@ function written(
 }
 
 describe('planLabels', () => {
-  it('labels a Pod for one election only: that of its current label, or else the first by name', () => {
+  it('keeps the current label of a Pod that leads two elections, or else picks the first election by name', () => {
     const [none, second] = [pod('a'), pod('a', 'y')];
     const led = (leader: ObservedPod): LabeledElection[] => [
       { value: 'y', leader },
@@ -41,7 +41,8 @@ describe('planLabels', () => {
     expect(planLabels(led(second), [second])).toEqual({ set: [], remove: [] });
     const before = pod('b', 'x');
     const { remove } = planLabels(led(second), [second, before]);
-    // No other Pod gets the label `x`, so there is no successor.
+    // The leader of election `x` already has the label of election `y`. So Pod `b` loses the label `x`, and no Pod
+    // receives it.
     expect(remove).toEqual([{ pod: before, value: 'x', successor: undefined }]);
   });
 
@@ -68,7 +69,8 @@ describe('planLabels', () => {
         const after = written(elections, pods);
         for (const [name, value] of after) {
           const election = elections.find((one) => one.value === value);
-          // The label of an unknown election remains only if another client wrote it.
+          // A Pod may keep a leader label only if it leads that election, or if the election is unknown and the
+          // operator did not write the label.
           if (election) expect(election.leader?.name).toBe(name);
           else expect(pods.find((one) => one.name === name)?.leads?.isOurs).toBe(false);
         }
@@ -91,14 +93,14 @@ describe('planLabels', () => {
 describe('podOfLeader', () => {
   const twin = (uid: string): ObservedPod => ({ ...pod('x'), name: uid, uid, hostname: 'web' });
 
-  it('finds the Pod by the identity, and uses the principal if several Pods match', () => {
+  it('finds the Pod by holderIdentity, and uses the holder-principal annotation if several Pods match', () => {
     const patterns = holderPatterns();
     const find = (identity: string, principal?: string): string | undefined =>
       podOfLeader(identity, principal, known(twin('a'), twin('b'), pod('c')), patterns)?.uid;
     expect(find('c_1f9a3c21')).toBe('c');
     expect(find('web_1f9a3c21')).toBeUndefined();
     expect(find('web_1f9a3c21', 'pod:b')).toBe('b');
-    // A stale principal from a previous leader is ignored.
+    // The identity matches only Pod `c`. The principal annotation `pod:b`, left by a previous leader, is ignored.
     expect(find('c_1f9a3c21', 'pod:b')).toBe('c');
     expect(find('node-1')).toBeUndefined();
     expect(find('somebody-else')).toBeUndefined();

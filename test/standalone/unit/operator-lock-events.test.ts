@@ -11,7 +11,7 @@ import { OperatorWorld, type TestOperator, intercept } from './operator-world.ts
 /** Long enough for a waiter to see a full TTL pass and to revoke the holder. */
 const EXPIRY_MS = 20_000;
 const STUCK_CHECK_MS = 16_000;
-/** 20 TTLs of 15 s. */
+/** How long a queue must make no progress before the operator reports it as stuck: 20 times the TTL of 15 s. */
 const STUCK_MS = 300_000;
 
 let world: OperatorWorld;
@@ -27,7 +27,7 @@ function reportsOf<Type extends Report['type']>(type: Type): Extract<Report, { t
   return leader.reports.filter(isOf);
 }
 
-/** The Events that result from the reports, in the style of `kubectl get events`. */
+/** Returns the Kubernetes Events for everything that the operator has reported, each as `type reason kind name`. */
 function events(): string[] {
   return leader.reports.flatMap(noticesOf).map(({ subject, notice }) => {
     return `${notice.type} ${notice.reason} ${subject.kind} ${subject.name}`;
@@ -40,7 +40,7 @@ function holderKey(): string {
 }
 
 describe('a grant', () => {
-  it('gets Events on the lock and the Pod after a long wait', async () => {
+  it("produces Events on the lock's Lease and on the waiter's Pod if the wait was long", async () => {
     const { waiter, held, next } = await world.holderAndWaiter(2_000);
     await held.release();
     await world.time.settled(next);
@@ -64,7 +64,7 @@ describe('a grant', () => {
 });
 
 describe('the end of a hold', () => {
-  it('gets Events on the lock and the Pod if the session expired', async () => {
+  it("produces Events on the lock's Lease and on the holder's Pod if the holder's session expired", async () => {
     const { holder, next } = await world.holderAndWaiter(12_000);
     world.crash(holder);
     await world.time.settled(next, EXPIRY_MS);
@@ -80,7 +80,7 @@ describe('the end of a hold', () => {
     ]);
   });
 
-  it('is reported only as settled, not as lost, if the operator proved the death', async () => {
+  it('is not reported as a lost lock if the operator itself freed the lock of a terminated container', async () => {
     const { holder, next } = await world.holderAndWaiter(12_000);
     await world.die(holder);
     await world.time.settled(next, 1_000);
@@ -93,13 +93,14 @@ describe('the end of a hold', () => {
     ['by the supervisor', true],
     ['by a waiter', false],
   ])(
-    'is reported as a reclaim if the supervisor reports the death and the lock is settled %s',
+    'produces a Reclaimed Event if the supervisor revokes the session and the lock is then handed over %s',
     async (_, isSettled) => {
       const { holder, next } = await world.holderAndWaiter(12_000);
       world.crash(holder);
       const { name, uid } = world.sessionOf('holder');
       const supervisor = world.process('supervisor', '');
-      // An attempt for another lock may still be in flight, so the supervisor keeps the revoked session.
+      // The supervisor releases only the locks listed here. Listing another lock leaves `invoices` to the waiter. The
+      // supervisor keeps the revoked session Lease, because a request for that other lock may still be in flight.
       const attempts = [{ lock: isSettled ? 'invoices' : 'other', id: `${name.slice(-8)}-1` }];
       const api = leaseApi(supervisor.requests, 'default', 5_000);
       const casContext = { api, clock: supervisor.host };
@@ -130,7 +131,7 @@ describe('the end of a hold', () => {
     expect(events()).toContain('Warning LockLost Pod holder');
   });
 
-  it('gets an Event only on the Pod after leasehold release --force, which writes its own Event on the lock', async () => {
+  it('by leasehold release --force produces only a Pod Event, because that command writes the Lease Event itself', async () => {
     const { next } = await world.holderAndWaiter(2_000);
     const person = world.process('person', '');
     const casContext = { api: leaseApi(person.requests, 'default', 5_000), clock: person.host };
@@ -183,7 +184,7 @@ describe('the end of a hold', () => {
     expect(reportsOf('lost')).toEqual([]);
   });
 
-  it('costs only a few reads per second, even if many holds end at once', async () => {
+  it('makes the operator read only a few sessions per second, even if 150 locks are released at once', async () => {
     const pods = await Promise.all(
       Array.from({ length: 150 }, (_, at) => world.pod(`p-${String(at)}`)),
     );
@@ -225,7 +226,7 @@ describe('a stuck queue', () => {
     expect(reportsOf('stuck')).toHaveLength(2);
   });
 
-  it('is not reported if a grant restarts the timer in time', async () => {
+  it('is not reported if the lock is handed over before the stuck threshold is reached', async () => {
     const { holder, waiter, next } = await world.holderAndWaiter(STUCK_MS - 20_000);
     const third = await world.pod('third');
     const last = third.leasehold.lock('invoices').acquire();
@@ -248,7 +249,7 @@ describe('a stuck queue', () => {
     ],
   ])('is reported with its cause if it is blocked by %s', async (_, holders, behind) => {
     await world.createLock('left', {
-      // A waiter with a newer format version, which this version must not modify.
+      // This waiter entry has format version 2. The operator must not modify newer entries, so the queue stays stuck.
       'queue.leasehold.dev/0b-1': 'v=2 session=s uid=u ttl=15 mode=exclusive seen=1',
       ...holders,
     });

@@ -12,7 +12,8 @@ const PER_SECOND = 100;
 const MANY = 220;
 
 describe('when many sessions die at once, those with the oldest waiters are revoked first', () => {
-  // None of these is among the first 100 Pods that are reported.
+  // The Pods whose locks have a waiter. The operator revokes the first 100 terminated Pods immediately, so these are
+  // chosen from the later ones, which it has to queue.
   const wanted = ['p-150', 'p-107', 'p-219', 'p-133', 'p-210', 'p-108'];
 
   /** Creates many Pods that hold locks. A waiter queues for the locks of `wanted`, in that order. */
@@ -38,7 +39,7 @@ describe('when many sessions die at once, those with the oldest waiters are revo
     return { world, waits: Promise.all(waiting), end };
   }
 
-  it('by an operator that starts leading afterwards', async () => {
+  it('if the operator becomes leader after the containers have terminated', async () => {
     const { world, waits, end } = await given();
     const { reports, lead } = world.operator();
     await end();
@@ -51,7 +52,7 @@ describe('when many sessions die at once, those with the oldest waiters are revo
     expect(world.leases('lock')).toHaveLength(wanted.length);
   });
 
-  it('by a leading operator, after its initial burst and within its rate limit', async () => {
+  it('if the operator is already leader, once its rate limiter has used up the initial burst', async () => {
     const { world, waits, end } = await given();
     const { reports } = world.leader();
     await world.time.advance(SOON_MS);
@@ -81,7 +82,7 @@ describe('RevocationQueue', () => {
     began = [];
   });
 
-  /** Adds a revocation. It never completes if its name starts with `hangs`. */
+  /** Queues a fake session revocation. If `name` starts with `hangs`, the revocation never completes. */
   function add(
     name: string,
     awaitedSince = Infinity,
@@ -105,10 +106,10 @@ describe('RevocationQueue', () => {
   it.each([
     ['last', 59_000, 20],
     ['in the tenth slot if it has been queued for a minute', 61_000, 9],
-  ])('runs a revocation without waiters %s', async (_, delay, turn) => {
+  ])('orders the revocation of a session whose locks have no waiters %s', async (_, delay, turn) => {
     void add('unawaited');
     await time.advance(delay);
-    // The waiters' clocks may be years ahead.
+    // Queue 20 revocations whose waiters report a start time decades ahead, as a wrong clock would.
     for (let at = 0; at < 20; at += 1) void add(String(at), clock.wall() + 1e12 - at);
     void queue.run(stopping.signal);
     await time.advance(0);
@@ -129,7 +130,7 @@ describe('RevocationQueue', () => {
   });
 });
 
-it('WorkQueue runs lanes independently, and batches the values that are added while a lane is busy', async () => {
+it('WorkQueue processes each lane (group of keys) independently, and batches values that arrive while their lane is busy', async () => {
   const time = new VirtualTime();
   const workQueue = new WorkQueue<string>(new VirtualHost(time), {
     laneOf: (value) => value.slice(0, 1),
@@ -153,7 +154,7 @@ it('WorkQueue runs lanes independently, and batches the values that are added wh
   await time.settled(lasts);
 });
 
-it('a revocation that the guard rejects is retried later and does not block other revocations', async () => {
+it('a revocation that the guard policy denies is retried later, and does not block other revocations', async () => {
   const world = new OperatorWorld();
   const { requests, reports } = world.leader();
   const pods = [await world.pod('guarded'), await world.pod('free')];
@@ -176,7 +177,7 @@ it('a revocation that the guard rejects is retried later and does not block othe
   for (const pod of pods) await world.reportEnd(pod);
   const [guarded, free] = waits;
   await world.time.settled(free ?? Promise.reject(new Error('there are two')), 100);
-  // There is one rejection for each retry of the work queue.
+  // Each retry is denied again. The work queue backs off, so only a few retries happen in two seconds.
   await world.time.advance(2_000);
   expect(refusals).toBeLessThan(6);
   expect(revocations(reports).map(({ proof }) => proof?.pod)).toEqual(['free']);

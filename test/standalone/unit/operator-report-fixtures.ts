@@ -65,7 +65,10 @@ export function labelled(change: 'set' | 'removed'): Report {
   return { type: 'leader-label', change, namespace: 'shop', pod: 'web-0', election: 'web' };
 }
 
-/** A clock that advances only when `time` is set. It starts one second after the container's termination. */
+/**
+ * A clock that advances only when the test sets `time`. Its wall time starts one second after `FINISHED`, the time at
+ * which the container in these fixtures terminated.
+ */
 export class ManualClock implements Clock {
   time = 0;
   now(): number {

@@ -25,7 +25,7 @@ import {
 import { failure, recordingLogger } from './diagnostics.ts';
 
 describe("the operator's metrics", () => {
-  it('count reports, and measure the time from a death to the next holder', async () => {
+  it("count what the operator does, and measure the time from a container's termination to the next lock holder", async () => {
     const metrics = new Metrics(new ManualClock());
     const failed: Report = { type: 'failed', what: 'x', error: new Error('y') };
     const labels = [labelled('set'), labelled('set'), labelled('removed')];
@@ -108,7 +108,7 @@ describe("the operator's metrics", () => {
   });
 });
 
-it('the log includes proofs of death and label changes, and a repeated error only once a minute', () => {
+it('the operator logs container terminations and label changes, and logs a repeated error only once a minute', () => {
   const { logger, lines } = recordingLogger();
   const clock = new ManualClock();
   const log = operatorLog(logger, clock);
@@ -183,7 +183,7 @@ describe('the permission check', () => {
     });
   });
 
-  it('passes if access reviews are forbidden', async () => {
+  it('passes if the operator is not allowed to create SelfSubjectAccessReviews', async () => {
     await checkOperatorPermissions(new FakeRequests(() => FORBIDDEN), undefined, 'own');
   });
 });

@@ -24,7 +24,7 @@ let missing: MissingSessions;
 let lock: CachedLock;
 let reports: Report[];
 
-/** The lock `invoices`, which `a` holds; `b` is next, and then `c`. */
+/** Creates the lock `invoices`. Session `a` holds it, and sessions `b` and `c` wait for it in that order. */
 beforeEach(async () => {
   world = new OperatorWorld();
   const clock = new VirtualHost(world.time);
@@ -78,7 +78,7 @@ it.each([
     },
   ],
   ['is found missing', () => settler.drop(lock, ['b-1'])],
-])('settles again if a waiter %s while the lock is being granted to it', async (_, settleAgain) => {
+])('passes the lock on to the next waiter if the first waiter %s while the lock is being granted to it', async (_, settleAgain) => {
   let second: Promise<boolean> | undefined;
   duringNextWrite(() => {
     second = settleAgain();
@@ -89,7 +89,7 @@ it.each([
   expect(entries()).toEqual(['holder.leasehold.dev/c-1']);
 });
 
-it('removes a missing entry only from its own lock, even if another lock has an entry with the same ID', async () => {
+it('removing an entry from one lock does not remove an entry with the same ID from another lock', async () => {
   const { annotations = {} } = world.lease('invoices')?.metadata ?? {};
   await world.createLease({ metadata: { name: 'forged', annotations } });
   settler.markDead(session('c'), undefined);
@@ -116,13 +116,13 @@ it('removes an entry whose session has been missing for its TTL plus lock-delay,
   expect(await sweep(...all)).toEqual(['holder.leasehold.dev/b-1', 'queue.leasehold.dev/c-1']);
 });
 
-it('removes a dying session from queues, but keeps its locks until it is revoked', async () => {
+it('removes a session from wait queues while its revocation is pending, but does not free its locks yet', async () => {
   for (const name of ['a', 'b']) settler.markDying(session(name), undefined);
   await world.time.settled(settler.settleLocksOf(session('a')));
   expect(entries()).toEqual(['holder.leasehold.dev/a-1', 'queue.leasehold.dev/c-1']);
 });
 
-it('forgets a death after an hour, so a session revived by an etcd restore keeps its locks', async () => {
+it('forgets after an hour that a session was dead, so a session that an etcd restore brings back keeps its locks', async () => {
   const create = (name: string, holderIdentity: string): Promise<unknown> =>
     world.createLease({
       metadata: { name, labels: { 'leasehold.dev/role': 'session' } },
@@ -148,7 +148,7 @@ it('forgets a death after an hour, so a session revived by an etcd restore keeps
   });
   await world.time.settled(settler.settle(lock));
   expect(entries()).toContain('holder.leasehold.dev/lives-1');
-  // Simulate a sweep that finds the revoked session again.
+  // Simulate the periodic garbage collection, which finds the revoked session and marks it as dead again.
   settler.markDead({ namespace: 'default', name: 'blank', uid: uidOf('blank') }, undefined);
   await world.time.settled(settler.settle(lock));
   expect(entries()).toEqual([

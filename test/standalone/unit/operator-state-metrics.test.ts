@@ -6,7 +6,7 @@ import { refused } from '../sim/world/responses.ts';
 import { OperatorWorld, type TestOperator, intercept } from './operator-world.ts';
 
 const STUCK_CHECK_MS = 16_000;
-/** 20 TTLs of 15 s. */
+/** How long a queue must make no progress before the operator reports it as stuck: 20 times the TTL of 15 s. */
 const STUCK_MS = 300_000;
 const SWEEP_MS = 331_000;
 
@@ -37,7 +37,7 @@ describe("the metrics of the operator's state", () => {
     ).toBe(1);
   });
 
-  it("report the longest-lasting job problem until the job's Lease changes", async () => {
+  it('report how long the most overdue job has been late, and follow changes of the job Leases', async () => {
     const minutesAgo = (minutes: number): string =>
       new Date(leader.host.wall() - minutes * 60_000).toISOString();
     const job = (name: string, last: string): object => {
@@ -82,7 +82,7 @@ describe("the metrics of the operator's state", () => {
     expect(await metrics.registry.metrics()).toContain(`${count} 1\n`);
   });
 
-  it('report the age of the oldest session in the last sweep, and the time of that sweep', async () => {
+  it('report the age of the oldest session, and when the garbage collector last listed the sessions', async () => {
     const [silent, live] = [await world.pod('silent'), await world.pod('live')];
     for (const { leasehold, name } of [silent, live]) {
       await world.time.settled(leasehold.lock(name).acquire());
@@ -113,7 +113,8 @@ describe("the metrics of the operator's state", () => {
       expect(then(`leasehold_watch_lists_total{resource="${resource}"}`)).toBe(1);
       expect(then(`leasehold_watch_interruptions_total{resource="${resource}"}`)).toBe(1);
     }
-    // No object has changed, but the API server's regular watch timeouts count as received data.
+    // No Pod or Lease has changed. The timestamps advance anyway, because the API server ends each watch regularly, and
+    // that counts as activity.
     expect(Math.min(...at(then))).toBeGreaterThan(Math.max(...at(first)));
   });
 
@@ -131,7 +132,7 @@ describe("the metrics of the operator's state", () => {
     expect(reports).toHaveLength(before);
   });
 
-  it('report the healthy watches after one of several namespaces was deleted', async () => {
+  it('still report recent watch activity if one of the watched namespaces was deleted', async () => {
     const some = world.operator({ namespaces: ['default', 'gone'] });
     await world.time.advance(10);
     const { requests, host, reports } = some;
@@ -147,7 +148,7 @@ describe("the metrics of the operator's state", () => {
       const heardAt = value(`leasehold_watch_heard_timestamp_seconds{resource="${resource}"}`);
       expect(host.wall() / 1_000 - heardAt).toBeLessThan(130);
     }
-    // An alert fires at 360 failures per hour. Stay below half of that.
+    // The alert on operator failures fires at 360 per hour. A deleted namespace must cause fewer than half as many.
     expect(reports.length).toBeLessThan(180);
   });
 });

@@ -52,7 +52,7 @@ describe('the proof that a leader is dead', () => {
     expect(proof(held({ holder: `elected_${UUID}` }), [pod({ spec })])).toBeDefined();
   });
 
-  it('uses the container that an annotation of the Lease or Pod names', () => {
+  it('checks only one container if the annotation leasehold.dev/container on the Lease or Pod names it', () => {
     const statuses = { main: { state: ended() }, proxy: alive };
     expect(proof(held(), [pod({ statuses })])).toBeUndefined();
     const annotations = { 'leasehold.dev/container': 'main' };
@@ -64,12 +64,12 @@ describe('the proof that a leader is dead', () => {
     }
   });
 
-  it('allows a renewal in the same second as the termination if the identity is unique', () => {
+  it("accepts a last renewal in the same second as the container's termination if the identity has a random suffix", () => {
     expect(proof(held({ renewed: '11:30:00.900000' }))).toBeDefined();
     expect(proof(held({ renewed: '11:30:01.000000' }))).toBeUndefined();
   });
 
-  it('can use the last termination of a restarted container, because the new process has another identity', () => {
+  it('can use the lastState of a restarted container, because the restarted process has a different identity', () => {
     expect(proof(held(), [restarted])).toBeDefined();
     expect(proof(held({ acquired: '11:30:00.100000' }), [restarted])).toBeUndefined();
     const later = { acquired: '11:30:05.000000', renewed: '11:30:05.000000' };
@@ -140,10 +140,10 @@ describe('a leader is not proven dead in the case of', () => {
   });
 });
 
-describe('a leader identity that the next process would reuse', () => {
+describe('a leader whose identity stays the same after a container restart', () => {
   const holder = 'controller-0';
 
-  it('is proven dead only if the last renewal is before the second of the termination', () => {
+  it('is considered dead only if it last renewed in an earlier second than its container terminated', () => {
     expect(proof(held({ holder, renewed: '11:29:59.999999' }))).toBeDefined();
     expect(proof(held({ holder, renewed: '11:30:00.000000' }))).toBeUndefined();
     const stored = '11:30:00';
@@ -154,14 +154,15 @@ describe('a leader identity that the next process would reuse', () => {
     ['the uid of the Pod', `controller-0_${UUID}`, UUID],
     ['the uid of the Pod in capitals', `controller-0_${UUID}`, UUID.toUpperCase()],
     ['the beginning of the uid', `controller-0_${UUID.slice(0, 8)}`, UUID],
-  ])('includes an identity whose suffix is %s', (_, identity, uid) => {
+  ])('is recognized even if the suffix of the identity looks random but is %s', (_, identity, uid) => {
     const again = { ...restarted, uid };
-    // The next process has continued the previous process's term.
+    // This renewal may come from the restarted process, which has the same identity. So the leader is not considered
+    // dead.
     expect(proof(held({ holder: identity, renewed: '11:30:00.900000' }), [again])).toBeUndefined();
     expect(proof(held({ holder: identity }), [again])).toBeDefined();
   });
 
-  it('includes one whose "unique" part in a custom pattern is derived from a Pod', () => {
+  it('is recognized if the "unique" group of a custom holder pattern matches text from a Pod\'s name or UID', () => {
     const own = holderPatterns(['^(?<pod>.+)/(?<unique>.+)$']);
     const renewed = '11:30:00.900000';
     const unique = (text: string, ...others: ObservedPod[]): TermEnd | undefined =>
@@ -179,7 +180,7 @@ describe('a leader identity that the next process would reuse', () => {
     expect(proof(held({ holder }), [restarted])).toBeDefined();
   });
 
-  it('is not proven dead once its Pod is deleted, because a replacement may use it', () => {
+  it('is not considered dead once its Pod is deleted, because a replacement Pod may have the same identity', () => {
     const index = new PodStore();
     vanish(index, pod());
     expect(proof(held({ holder }), index.known('billing'))).toBeUndefined();
@@ -200,7 +201,7 @@ describe("a sidecar that terminated before the leader's container", () => {
   const sidecar = { state: ended('11:20:00') };
   const statuses = { sidecar, main: { state: ended() } };
 
-  it('does not prevent the proof of death if the identity is unique', () => {
+  it("does not prevent declaring the leader dead if the leader's identity has a random suffix", () => {
     expect(proof(held(), [pod({ statuses })])).toMatchObject({ container: 'main' });
     expect(proof(held({ renewed: '11:30:01.000000' }), [pod({ statuses })])).toBeUndefined();
     expect(proof(held(), [pod({ statuses: { sidecar, main: alive } })])).toBeUndefined();
@@ -208,13 +209,16 @@ describe("a sidecar that terminated before the leader's container", () => {
     expect(proof(held(), [pod({ statuses: { ...statuses, sidecar: runsAgain } })])).toBeDefined();
   });
 
-  it('prevents the proof of death if the identity is not unique', () => {
+  it("prevents declaring the leader dead if the leader's identity is only the Pod name", () => {
     expect(proof(held({ holder: 'controller-0' }), [pod({ statuses })])).toBeUndefined();
   });
 });
 
 describe('clock checks in the proof that a leader is dead', () => {
-  /** The watch delivers the termination, stored at `storedAt`, and then a later update of the same status. */
+  /**
+   * Returns the operator's Pod cache after three watch events: the container runs; it has terminated (stored at
+   * `storedAt`); the same status is written again at 11:50.
+   */
   const observed = (storedAt: string, finish?: string): ReturnType<PodStore['known']> => {
     const index = new PodStore();
     index.update(pod({ statuses: { main: alive } }));
@@ -225,7 +229,7 @@ describe('clock checks in the proof that a leader is dead', () => {
     return index.known('billing');
   };
 
-  it('accept a termination at once if its first report was observed', () => {
+  it("accept a termination immediately if the operator's watch saw it being reported", () => {
     const dead = { kind: 'dead', isObserved: true };
     expect(verdictOnLeader(held(), observed('11:30:00'))).toMatchObject(dead);
     const named = held({ holder: 'controller-0' });
@@ -233,7 +237,7 @@ describe('clock checks in the proof that a leader is dead', () => {
     expect(verdictOnLeader(held(), observed('11:29:58'))).toBeUndefined();
   });
 
-  it('also require missed renewals if the first report of the termination was not observed', () => {
+  it('wait for the leader to miss its renewals if the operator learned of the termination only from a list', () => {
     const index = new PodStore();
     const reported = pod({ metadata: statusStoredAt('11:30:00') });
     index.replace([pod({ statuses: { main: alive } })], undefined);
@@ -260,7 +264,7 @@ describe('clock checks in the proof that a leader is dead', () => {
 });
 
 describe('a force-deleted Pod', () => {
-  /** More Pods than the store remembers. */
+  /** More deleted Pods than `PodStore` remembers, so that the oldest ones are evicted. */
   const MANY = 1_100;
   const successor = pod({ metadata: { uid: 'second' } });
   const lease = held({ acquired: '11:10:00.500000' });
@@ -308,7 +312,7 @@ describe('a force-deleted Pod', () => {
     expect(proof(lease, index.known('billing'))).toBeUndefined();
   });
 
-  it('still provides the container terminations that it reported', () => {
+  it('stays in the Pod cache with the container terminations that it reported before the deletion', () => {
     vanish(index, restarted);
     expect(index.find(restarted.uid)?.containers[0]?.terminations).toHaveLength(1);
     expect(index.namespacesWithTerminations()).toEqual(new Set(['billing']));
@@ -323,7 +327,7 @@ function vanish(index: PodStore, one: ObservedPod): void {
 describe('isReclaimable', () => {
   const labelled = (value: string): Lease => held({ labels: { 'leasehold.dev/reclaim': value } });
 
-  it('accepts held elections that are opted in by their own label or by their namespace', () => {
+  it('accepts an election Lease that has a leader if the Lease or its namespace has the opt-in label', () => {
     expect(isReclaimable(held(), false)).toBe(false);
     expect(isReclaimable(held(), true)).toBe(true);
     expect(isReclaimable(labelled('enabled'), false)).toBe(true);
@@ -331,7 +335,7 @@ describe('isReclaimable', () => {
     expect(isReclaimable(labelled('yes'), false)).toBe(false);
   });
 
-  it("rejects leasehold's own Leases, free Leases, heartbeats and coordinated elections", () => {
+  it('rejects lock, session and state Leases, Leases without a holder, heartbeat Leases and coordinated elections', () => {
     for (const role of ['lock', 'session', 'state', 'other']) {
       expect(isReclaimable(held({ labels: { 'leasehold.dev/role': role } }), true)).toBe(false);
     }

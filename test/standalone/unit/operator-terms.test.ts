@@ -4,7 +4,10 @@ import type { Report } from '../../../src/operator/events/report.ts';
 import { unknown } from '../sim/world/responses.ts';
 import { OperatorWorld, ledLease, intercept } from './operator-world.ts';
 
-/** Far below the lease duration, so a takeover within this time cannot be caused by expiry. */
+/**
+ * A timeout far below the lease duration of 15 s. If a candidate takes over this quickly, the operator released the
+ * Lease: it cannot have expired yet.
+ */
 const SOON_MS = 3_000;
 const OPTED_IN = { 'leasehold.dev/reclaim': 'enabled' };
 
@@ -69,7 +72,7 @@ describe('the Lease of a leader whose container has terminated', () => {
     expect(spec?.acquireTime).toBe(spec?.renewTime);
   });
 
-  it('is not changed if it is not opted in, or has opted out', async () => {
+  it('is not released if it lacks the reclaim label, or if its label is set to "disabled"', async () => {
     const { reports } = world.leader();
     const { leader } = await leaderAndSuccessor();
     await world.die(leader);
@@ -104,7 +107,8 @@ describe('the Lease of a leader whose container has terminated', () => {
     await world.die(leader);
     await world.time.advance(1_000);
     world.leader();
-    // No operator observed the first report, so the proof needs two fifths of the lease duration without a renewal.
+    // The operator started after the container's termination was reported. It therefore waits until the Lease has not
+    // been renewed for two fifths of the lease duration, which needs a longer timeout here.
     await world.time.settled(next, 10_000);
   });
 
@@ -149,7 +153,7 @@ describe('a leader that is not proven dead', () => {
     await world.time.advance(2_000);
     intercept(requests, async (request, send) => {
       const outcome = await send();
-      // The Pod is force-deleted and replaced while the watch is behind.
+      // Force-delete the Pod and create a new one with the same name, while the operator's Pod watch is disconnected.
       if (
         request.method === 'GET' &&
         request.path.endsWith('/leases') &&
@@ -212,7 +216,7 @@ it('an election Lease that is recreated while the operator releases it is not ch
       const spec = { ...before?.spec, renewTime: now() };
       await world.createLease({ metadata: { name: 'controller', labels: OPTED_IN }, spec });
     } else {
-      // The leader renews before each further write.
+      // If the operator retries its PUT, renew the Lease first, as a live leader would.
       await world.patchLease('controller', { spec: { renewTime: now() } });
     }
     return send();

@@ -17,7 +17,10 @@ const TTL_SECONDS = 15;
 
 /** A Pod with a process that uses locks. The test plays the role of its kubelet. */
 export type TestPod = ReturnType<OperatorWorld['process']>;
-/** An operator replica, with its reports and with functions to start leading and to stop. */
+/**
+ * An operator replica under test. `reports` collects what it does, `lead()` starts its controllers, and `stop()` shuts
+ * it down.
+ */
 export type TestOperator = ReturnType<OperatorWorld['operator']>;
 
 /** Formats a time as the kubelet does, truncated to seconds. */
@@ -25,7 +28,10 @@ export function seconds(wall: number): string {
   return `${new Date(wall).toISOString().slice(0, 19)}Z`;
 }
 
-/** A cluster in virtual time. */
+/**
+ * A simulated cluster for operator tests: an in-memory API server, Pods and operator replicas that share a virtual
+ * clock.
+ */
 export class OperatorWorld {
   readonly time = new VirtualTime();
   readonly handler: ApiHandler;
@@ -56,7 +62,7 @@ export class OperatorWorld {
     return this.process(name, created.metadata.uid, 'main');
   }
 
-  /** A Pod that holds this lock. */
+  /** Creates a Pod whose process holds the lock named `lock`. */
   async podWith(lock: string, name = 'holder'): Promise<TestPod> {
     const pod = await this.pod(name);
     await this.time.settled(pod.leasehold.lock(lock).acquire());
@@ -128,7 +134,11 @@ export class OperatorWorld {
     await this.createLease({ metadata: { name, labels, annotations }, spec });
   }
 
-  /** @param manager - the field manager of the write */
+  /**
+   * Applies a merge patch to a Lease.
+   *
+   * @param manager - the field manager of the write
+   */
   async patchLease(name: string, patch: object, manager = 'leasehold'): Promise<void> {
     await this.#patch(`${LEASES}/${name}`, patch, manager);
   }
@@ -225,7 +235,7 @@ export class OperatorWorld {
       reports,
       host,
       requests,
-      /** Starts the controllers. */
+      /** Starts the controllers, as when this operator replica becomes the leader. */
       lead: (): void => void operator.runControllers(stopping.signal),
       stop: (): void => {
         stopping.abort();
@@ -234,14 +244,17 @@ export class OperatorWorld {
     };
   }
 
-  /** Finds the session of this holder. An empty `holder` finds a revoked session. */
+  /**
+   * Returns the name and UID of the session Lease whose `holderIdentity` is `holder`. Pass an empty string to find a
+   * revoked session.
+   */
   sessionOf(holder: string): { readonly name: string; readonly uid: string } {
     const session = this.leases('session').find(({ spec }) => spec?.holderIdentity === holder);
     const { name = '', uid = '' } = session?.metadata ?? {};
     return { name, uid };
   }
 
-  /** An operator that leads at once. */
+  /** Starts an operator replica that is the leader from the beginning. */
   leader(options: { leaderLabel?: boolean } = {}): TestOperator {
     const operator = this.operator(options);
     operator.lead();
@@ -273,7 +286,10 @@ export function ledLease(name: string, holderIdentity: string, labels = {}): obj
   return { metadata: { name, labels }, spec: { holderIdentity, ...times, leaseTransitions: 7 } };
 }
 
-/** Passes all further requests to `handle`, which may send them. */
+/**
+ * Routes all later API requests of a client through `handle`. The handler calls `send()` to forward a request, or
+ * returns a fake response.
+ */
 export function intercept(
   requests: DirectRequests,
   handle: (request: KubeRequest, send: () => Promise<Outcome<never>>) => Promise<Outcome<never>>,
@@ -282,12 +298,12 @@ export function intercept(
   requests.request = (sent) => handle(sent, () => request(sent));
 }
 
-/** The reports of failed actions. */
+/** Returns the reports in which the operator says that an action failed. */
 export function failures(reports: readonly Report[]): Report[] {
   return reports.filter(({ type }) => type === 'failed');
 }
 
-/** The revocations that were reported. */
+/** Returns the reports in which the operator says that it revoked a session. */
 export function revocations(reports: readonly Report[]): Extract<Report, { type: 'revoked' }>[] {
   return reports.filter((report) => report.type === 'revoked');
 }

@@ -3,13 +3,18 @@ import { microTime } from '../../../src/protocol/lease.ts';
 import type { WatchDialect } from '../../../src/testing/api-server/watches.ts';
 import { OperatorWorld, failures, intercept, revocations, seconds } from './operator-world.ts';
 
-/** Far below the TTL, so a grant within this time cannot be caused by expiry. */
+/**
+ * A timeout far below the session TTL of 15 s. If a waiter gets a lock this quickly, the operator freed it: the
+ * holder's session cannot have expired yet.
+ */
 const SOON_MS = 1_000;
 /**
- * The time without renewal that a proof needs: TTL/3 + TTL/10, plus 2 s for truncated timestamps. Less than the TTL.
+ * How long a session must go without a renewal before the operator trusts a container termination that it did not see
+ * being reported. This is the renewal interval (TTL/3), plus TTL/10, plus 2 s because timestamps are truncated to
+ * seconds. It is less than the TTL of 15 s.
  */
 const SILENT_MS = 8_500;
-/** The server ends a watch after this time. */
+/** The longest time for which the API server keeps one watch of the operator open. */
 const MAX_WATCH_MS = 130_000;
 
 let world: OperatorWorld;
@@ -28,7 +33,7 @@ describe('the operator', () => {
     expect(reports).toEqual([]);
   });
 
-  it('uses the last state of a deleted Pod as proof of death', async () => {
+  it('frees the locks of a terminated container even if its Pod has already been deleted', async () => {
     const standby = world.operator();
     const { holder, next } = await world.holderAndWaiter();
     await world.die(holder);
@@ -48,7 +53,7 @@ describe('the operator', () => {
     expect(standby.reports).toEqual([]);
   });
 
-  it('removes a dead session from a lock that a late request added it to', async () => {
+  it('removes a revoked session from a lock if a delayed request adds it after the revocation', async () => {
     world.leader();
     const { holder, next } = await world.holderAndWaiter();
     await world.die(holder);
@@ -62,7 +67,7 @@ describe('the operator', () => {
     expect(world.lease('late')).toBeUndefined();
   });
 
-  it('settles the locks of a session that another replica revoked just before it crashed', async () => {
+  it('frees the locks of a revoked session if the replica that revoked it crashed before freeing them', async () => {
     const first = world.leader();
     const holder = await world.podWith('a');
     await world.time.settled(holder.leasehold.lock('b').acquire());
@@ -138,7 +143,7 @@ it.each<[WatchDialect, number]>([
   ['no-watch-list', 0],
   ['no-watch-progress', 0],
   ['held-back', MAX_WATCH_MS],
-])('the operator sees a new Pod with the watch dialect %s', async (dialect, most) => {
+])('the operator sees a new Pod if the API server\'s watch support is "%s"', async (dialect, most) => {
   world.handler.watchDialect = dialect;
   const { operator, stop } = world.operator();
   await world.time.advance(300_000);
@@ -154,10 +159,12 @@ it('a session is not revoked if a later Pod status contradicts the termination',
   const terminated = await world.die(holder);
   const end = holder.host.wall();
   await world.time.advance(1_000);
-  // This operator starts too late to observe the first report of the termination.
+  // This operator starts after the termination was reported. So it waits for a missed renewal before it revokes the
+  // session.
   const { reports } = world.leader();
   await world.time.advance(1_000);
-  // The node's clock was set back, so the new run appears to have started before the termination.
+  // Simulate a node whose clock was set back: the restarted container appears to have started 10 s before the previous
+  // one terminated.
   const next = {
     ...world.containerStatus({ running: { startedAt: seconds(end - 10_000) } }),
     containerID: 'containerd://next',
@@ -168,7 +175,10 @@ it('a session is not revoked if a later Pod status contradicts the termination',
   expect(revocations(reports)).toEqual([]);
 });
 
-/** Crashes a holder, and calls `act` on its session just before the operator writes the revocation. */
+/**
+ * Crashes a lock holder, and calls `act` with the name of its session just before the operator revokes that session.
+ * `isObserved` selects whether the operator is already watching when the container's termination is reported.
+ */
 async function dyingWhile(
   isObserved: boolean,
   act: (session: string) => Promise<void>,
@@ -201,27 +211,28 @@ it('a session that loses its role label during revocation keeps its locks, becau
   expect(world.lease('kept')).toBeDefined();
 });
 
-it('a session that renews during revocation keeps its locks if the termination was not observed live', async () => {
-  // The clock was set back, so the renewal time is in the same second as the termination.
+it('a session that is renewed during its revocation keeps its locks if the operator started after the container terminated', async () => {
+  // Simulate a live process on a node whose clock was set back: its renewTime falls in the same second as the
+  // container's termination.
   const spec = { renewTime: '2026-01-01T00:16:45.500000Z' };
   await dyingWhile(false, (name) => world.patchLease(name, { spec }));
   expect(world.lease('kept')).toBeDefined();
 });
 
-it('a session deleted during revocation keeps its locks for at least a TTL if the termination was not observed live', async () => {
+it('a session that is deleted during its revocation keeps its locks for at least a TTL if the operator started after the container terminated', async () => {
   await dyingWhile(false, (name) => world.deleteLease(name));
   expect(world.lease('kept')).toBeDefined();
-  // Wait for two sweeps.
+  // Wait for two runs of the garbage collector, which runs about every five minutes.
   await world.time.advance(700_000);
   expect(world.lease('kept')).toBeUndefined();
 });
 
-it('a session deleted during revocation loses its locks at once if the termination was observed live', async () => {
+it('a session that is deleted during its revocation loses its locks immediately if the operator saw the container terminate', async () => {
   await dyingWhile(true, (name) => world.deleteLease(name));
   expect(world.lease('kept')).toBeUndefined();
 });
 
-describe('a session that started after a container termination, on a node whose clock was set back in between', () => {
+describe('the session of a restarted container, on a node whose clock was set back during the restart', () => {
   it.each([
     ['a minute', 'before the operator leads', 60_000],
     ['an hour', 'while the operator leads', 3_600_000],

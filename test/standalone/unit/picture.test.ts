@@ -60,7 +60,7 @@ describe('the SVG animation of a demo run', () => {
     expect(shown.map(([tag]) => tag.includes('opacity="0"'))).toEqual([true, true, true, false]);
   });
 
-  it('is small and self-contained', () => {
+  it('is smaller than 30 kB, and has no scripts or external resources', () => {
     const svg = draw(RUN);
     expect(svg.length).toBeLessThan(30_000);
     expect(svg.match(/https?:[^"]*/g)).toEqual(['http://www.w3.org/2000/svg']);

@@ -14,7 +14,10 @@ const OWN = {
 const HOST_NETWORK = { ...OWN, LEASEHOLD_POD_IP: '10.0.0.1' };
 const SCOPE = 'namespace billing';
 
-/** Starts an HTTP server that responds with 200 to every request that its gate admits. */
+/**
+ * Starts an HTTP server behind a `PodGate`, which rejects requests that are meant for another Pod's sidecar. The server
+ * responds with 200 to all other requests.
+ */
 async function serve(env: NodeJS.ProcessEnv) {
   const time = { now: 0 };
   const log: string[] = [];
@@ -46,29 +49,29 @@ async function serve(env: NodeJS.ProcessEnv) {
   return { time, log, statuses, collide };
 }
 
-describe('a request', () => {
-  it('is served with the prefix of this Pod or none, and not with that of another Pod', async () => {
+describe('a request to the sidecar', () => {
+  it('is served without a path prefix or with /pods/<own UID>, and rejected with the UID of another Pod', async () => {
     const { statuses } = await serve(OWN);
     expect(await statuses('POST /pods/own/locks/x?wait=0', 'POST /locks/x')).toEqual([200, 200]);
     expect(await statuses('POST /pods/other/locks/x', 'GET /pods//healthz')).toEqual([421, 421]);
   });
 
-  it('with a Pod prefix is rejected by a sidecar that does not know its Pod UID', async () => {
+  it('with a /pods/<UID> prefix is rejected if the sidecar does not know its own Pod UID', async () => {
     const { statuses } = await serve({});
     expect(await statuses('POST /pods/own/locks/x', 'GET /pods//healthz')).toEqual([421, 421]);
   });
 
-  it('has to name the Pod if the sidecar uses hostNetwork', async () => {
+  it('needs the /pods/<UID> prefix if the sidecar uses hostNetwork, except for /healthz', async () => {
     const { statuses } = await serve(HOST_NETWORK);
     expect(await statuses('POST /locks/x', 'GET /leader/x')).toEqual([421, 421]);
     expect(await statuses('POST /pods/own/locks/x', 'GET /healthz')).toEqual([200, 200]);
   });
 });
 
-describe('after a port conflict, requests that name no Pod', () => {
+describe('after a second sidecar has tried to use the same port, requests without a /pods/<UID> prefix', () => {
   const REQUESTS = ['GET /healthz', 'GET /leader/x', 'POST /locks/x', 'PUT /locks/x/a'];
 
-  it('cannot acquire locks for 6 minutes if the namespaces differ, but can renew them', async () => {
+  it('can renew locks but not acquire any for 6 minutes, if the two sidecars use different namespaces', async () => {
     const { time, log, statuses, collide } = await serve(OWN);
     await collide({}, 'namespace other');
     time.now = 359_000;
@@ -79,7 +82,7 @@ describe('after a port conflict, requests that name no Pod', () => {
     expect(await statuses(...REQUESTS)).toEqual([200, 200, 200, 200]);
   });
 
-  it('can still acquire locks if only the Pods differ, but cannot use /leader', async () => {
+  it('can acquire locks but not query /leader, if the two sidecars are in different Pods of one namespace', async () => {
     const { statuses, collide } = await serve({ KUBERNETES_SERVICE_HOST: '', POD_UID: 'own' });
     await collide({ KUBERNETES_SERVICE_HOST: '', POD_UID: 'other' }, SCOPE);
     expect(await statuses(...REQUESTS)).toEqual(['dropped', 421, 200, 200]);
@@ -98,7 +101,7 @@ it('a sidecar with hostNetwork does not start without the UID of its Pod', () =>
   );
 });
 
-it('the port comes from --port, then from LEASEHOLD_SIDECAR_PORT unless a Service has set that', () => {
+it('--port overrides LEASEHOLD_SIDECAR_PORT, and a tcp:// value that Kubernetes injects for a Service is ignored', () => {
   const env = { LEASEHOLD_SIDECAR_PORT: '7200' };
   expect(sidecarPort('0', env)).toBe(0);
   expect(sidecarPort(undefined, env)).toBe(7200);

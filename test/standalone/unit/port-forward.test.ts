@@ -27,7 +27,9 @@ const authority = await createAuthority();
 
 const CREDENTIALS = { authorization: (): string => 'Bearer a-token' };
 
-/** An API server with a Pod whose port is served by `serve`. */
+/**
+ * Starts a fake API server that supports port-forwarding to one Pod. `serve` handles each connection to the Pod's port.
+ */
 async function start(serve: (socket: Socket) => void) {
   const server = createHttpServer();
   const forwarding = new PortForwarding(server);
@@ -92,7 +94,7 @@ describe('a port-forward connection', () => {
     );
   });
 
-  it("fails with the kubelet's message even during writes", async () => {
+  it("fails with the kubelet's error message even if the client keeps writing", async () => {
     const { access, forwarding } = await start(() => undefined);
     forwarding.ports.clear();
     const stream = await connected(access);
@@ -127,7 +129,7 @@ describe('a port-forward connection', () => {
   it('fails on a handshake timeout, a response without an upgrade, or an aborted signal', async () => {
     const silent = await listen(createServer());
     let now = 0;
-    // Each call of `now` advances this clock by almost four seconds.
+    // This clock jumps 3.95 s on every reading, so the handshake times out without a long real wait.
     const hasty = { ...clock, now: () => (now += 3_950) };
     const access = accessTo(silent, CREDENTIALS);
     expect(await forwardPort({ access, clock: hasty }, POD, signal)).toMatchObject({

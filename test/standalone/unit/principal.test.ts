@@ -8,8 +8,8 @@ import {
 const denied =
   "leases.coordination.k8s.io \"x\" is forbidden: ValidatingAdmissionPolicy 'leasehold-guard' with binding 'leasehold-guard-namespace' denied request: ";
 
-describe('the principal', () => {
-  test('is known for a Pod, and otherwise learned once from a rejection by the guard', () => {
+describe('the principal (the caller identity that the guard policy expects in a Lease)', () => {
+  test('is derived from the Pod UID, or else read from the denial message of the guard policy', () => {
     expect(new Principal('1-2').value).toBe('pod:1-2');
     const principal = new Principal();
     expect(principal.value).toBeUndefined();
@@ -27,14 +27,14 @@ describe('the principal', () => {
   );
 });
 
-test('only the guard rejections held and settle are temporary', () => {
+test('denials by the guard rules "held" and "settle" are temporary, and other denials are permanent', () => {
   expect(isTemporaryGuardDenial(`${denied}leasehold-guard/held: held by x`)).toBe(true);
   expect(isTemporaryGuardDenial(`${denied}leasehold-guard/settle: the session x`)).toBe(true);
   expect(isTemporaryGuardDenial(`${denied}leasehold-guard/principal: x`)).toBe(false);
   expect(isTemporaryGuardDenial('leases is forbidden: User "x" cannot update')).toBe(false);
 });
 
-test('recognizes the guard rejection that requires emptying a record before deleting it', () => {
+test('a denial by the guard rule "delete" means that the lock\'s entries must be removed before its Lease is deleted', () => {
   expect(guardRequiresEmpty(`${denied}leasehold-guard/delete: held by others`)).toBe(true);
   expect(guardRequiresEmpty(`${denied}leasehold-guard/held: held by x`)).toBe(false);
 });

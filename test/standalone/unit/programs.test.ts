@@ -16,7 +16,7 @@ import { Program, type Finished } from '../../../harness/process/program.ts';
 import { filesForTest, listen, type TestFiles } from './local-server.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
-/** Enough names to overflow a pipe buffer. */
+/** Election names for the fake API server. There are so many that the CLI's output exceeds the buffer of a pipe. */
 const ELECTIONS = Array.from(
   { length: 1_500 },
   (_, index) => `one-of-the-many-elections-of-a-large-cluster-${String(index)}`,
@@ -25,8 +25,8 @@ const PAGE = 500;
 const AT = '2026-01-02T03:04:05.000000Z';
 
 /**
- * A fake API server that lists only elections, in two pages. It hangs for the namespace `silent`, and sends a warning
- * for `guarded`.
+ * A fake API server that returns `ELECTIONS` as a list of two pages. It never responds to requests for the namespace
+ * `silent`, and adds a Warning header for the namespace `guarded`.
  */
 const serve: RequestListener = (request, response) => {
   const { url = '', headers } = request;
@@ -69,8 +69,8 @@ beforeEach(async () => {
 });
 
 /**
- * Starts a `bin` of `package.json` by its file path and not through a symlink, like the wrapper scripts of pnpm and
- * Windows.
+ * Starts one of the programs in the `bin` field of `package.json`. It runs the file directly and not through a symlink,
+ * as the wrapper scripts of pnpm and Windows do.
  */
 function start(program: string, ...words: readonly string[]): Program {
   const { bin } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {
@@ -125,7 +125,7 @@ it.each([
     ['fish', ':4'],
   ],
   [['unknown', ''], [':4']],
-])('completes %j', async (words, expected) => {
+])('shell completion offers the right suggestions for the arguments %j', async (words, expected) => {
   const { output } = await run('__complete', ...words);
   expect(output.trimEnd().split('\n')).toEqual(expected);
 });
@@ -205,7 +205,8 @@ it('suggested commands start with npx if leasehold is installed only in a projec
   const file = files.write('node_modules/.bin/leasehold', '');
   expect(isLocal(file, { PATH: '/bin' })).toBe(true);
   expect(isLocal(file, { PATH: `${project}:/bin`, npm_config_user_agent: 'npm' })).toBe(true);
-  // The directory is permanently on the PATH, as in the container image.
+  // `node_modules/.bin` is on the PATH although npm did not start the program, as in the container image. So npx is not
+  // needed.
   expect(isLocal(file, { PATH: `${project}:/bin` })).toBe(false);
   expect(isLocal('/usr/bin/leasehold', { PATH: '/usr/bin' })).toBe(false);
 });

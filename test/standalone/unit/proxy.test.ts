@@ -29,7 +29,7 @@ afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-/** Writes a kubeconfig with these settings of its cluster. */
+/** Writes a kubeconfig with the given `cluster` and `user` fields, and returns its path. */
 function kubeconfigAt(
   cluster: Record<string, unknown>,
   user: Record<string, unknown> = {},
@@ -52,7 +52,7 @@ async function transportOf(cluster: Record<string, unknown>): Promise<Transport>
   return transport;
 }
 
-/** Creates a transport to a hostname that the proxy routes to this local server. */
+/** Creates a transport that connects to `host` through the proxy. The test proxy routes every hostname to localhost. */
 function through(
   proxy: { readonly port: number },
   { port }: { readonly port: number },
@@ -132,7 +132,7 @@ describe.each([
         if (bytes.includes('event')) resolve(bytes.toString());
       }, reject);
     });
-    // Fire the timeout of every socket that has one.
+    // Simulate a long idle period: emit `timeout` on every socket that has an idle timeout set.
     for (const socket of limits.mock.contexts as Socket[])
       if (socket.timeout) socket.emit('timeout');
     server.watches[0]?.write('event');
@@ -175,7 +175,7 @@ describe('a proxy', () => {
     expect(proxy.targets).toEqual([`[fd00::1]:${String(server.port)}`]);
   });
 
-  it('that rejects the tunnel is named in the error without its password, and the write counts as unsent', async () => {
+  it('that refuses CONNECT causes an error that shows the proxy URL without the password, and marks the write as not sent', async () => {
     const proxy = await httpProxy({ status: 407 });
     const transport = await through(proxy, { port: 443 }, { login: 'jane:secret@' });
     const outcome = await transport.request(write);
@@ -186,7 +186,7 @@ describe('a proxy', () => {
     expect(message).not.toContain('secret');
   });
 
-  it('that does not respond is named in the error, and its connection closes with the transport', async () => {
+  it('that does not respond is named in the timeout error, and closing the transport closes the pending connection', async () => {
     const proxy = await httpProxy({ status: 'none' });
     const limits = vi.spyOn(Socket.prototype, 'setTimeout');
     const transport = await through(proxy, { port: 443 });

@@ -4,7 +4,7 @@ import { parseRecord } from '../../../src/protocol/record.ts';
 import { entry, lease, lock } from './leases.ts';
 import { failure } from './diagnostics.ts';
 
-describe('an entry', () => {
+describe('a holder or waiter entry of a lock', () => {
   it.each(['', 'yesterday', '2026-13-45'])(
     'with the invalid since=%s is parsed without a timestamp',
     (since) => {
@@ -59,7 +59,7 @@ describe('parseRecord', () => {
     ],
     ['a lock with a strategy', lock('x', {}, { strategy: 'Oldest' })],
     ['an empty Lease', { metadata: { name: 'x' } }],
-  ])('rejects %s as foreign', (_, foreign) => {
+  ])('throws FOREIGN_LEASE for %s', (_, foreign) => {
     expect(() => parseRecord(foreign)).toThrow(failure('FOREIGN_LEASE'));
   });
 
@@ -72,7 +72,7 @@ describe('parseRecord', () => {
     });
   });
 
-  it('orders the queue numerically by `seen`, then by id', () => {
+  it('sorts waiters by the resourceVersion in their `seen` field as a number, and then by id', () => {
     const record = parseRecord(
       lock('x', {
         'queue/0a-1': seen(10),

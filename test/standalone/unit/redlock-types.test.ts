@@ -6,8 +6,10 @@ const ROOT = join(import.meta.dirname, '../../..');
 const PROGRAM = join(ROOT, 'test/release/package/programs/on-redlock.ts');
 const TYPES = join(ROOT, 'node_modules/@sesamecare-oss/redlock/build/index.d.ts');
 
-// `npm run types` and `npm run package-check` compile the same program against the types of leasehold/redlock.
-it('the type compatibility program also compiles against the original redlock types', () => {
+// `on-redlock.ts` is a sample program that uses the redlock API. This test compiles it against the original package.
+// `npm run types` and `npm run package-check` compile it against leasehold/redlock, which shows that the two are
+// compatible.
+it('the sample program for leasehold/redlock also compiles against the types of the original redlock package', () => {
   const program = ts.createProgram([PROGRAM], {
     target: ts.ScriptTarget.ES2024,
     module: ts.ModuleKind.NodeNext,

@@ -7,7 +7,7 @@ import { LEASES, TestApiServer } from './api-server-fixture.ts';
 
 const CLIENT = { 'user-agent': 'leasehold' };
 
-/** A server with one session. */
+/** Returns an embedded API server that stores one session Lease, `first-1`. */
 function withSession(): TestApiServer {
   const served = new TestApiServer();
   const spec = { holderIdentity: 'first', leaseDurationSeconds: 15, renewTime: timeAt(40) };
@@ -40,7 +40,7 @@ function request(body: KubeObject): KubeRequest {
   return { method: 'PUT', path: `${LEASES}/first-1`, body };
 }
 
-it('the renewal fast path stores the same Lease as the full server', () => {
+it("the embedded API server's fast path for session renewals stores the same Lease as its regular PUT handler", () => {
   const [short, long] = [withSession(), withSession()];
   const answers = new DirectClient(short.handler, short.token);
   for (const second of [45, 50, 55]) {
@@ -54,7 +54,7 @@ it('the renewal fast path stores the same Lease as the full server', () => {
   }
 });
 
-it('the renewal fast path handles ordinary renewals', () => {
+it('the embedded API server handles an ordinary session renewal on its fast path', () => {
   const served = withSession();
   expect(renew(served.handler.store, request(renewal(stored(served))), 0)).toBe(stored(served));
 });
@@ -70,7 +70,7 @@ it.each<[string, (session: KubeObject) => KubeRequest]>([
     (s) => ({ ...request(renewal(s)), query: { fieldManager: 'leasehold-ask' } }),
   ],
   ['another method', (session) => ({ ...request(renewal(session)), method: 'PATCH' })],
-])('the renewal fast path leaves a request with %s to the full server', (_, make) => {
+])('the embedded API server does not use its renewal fast path for a request with %s', (_, make) => {
   const served = withSession();
   const session = stored(served);
   expect(renew(served.handler.store, make(session), 0)).toBeUndefined();

@@ -29,7 +29,7 @@ describe('the pause of a schedule', () => {
     return parseSchedule(lease);
   };
 
-  it('has a stored format that is compatible with versions that write no reason', () => {
+  it('is stored as JSON, and can also be read without the optional fields `by` and `reason`', () => {
     const pausing = { since, until: undefined, by: 'mia', reason: 'migration 42' };
     const lease = withPausing(parseSchedule(after(LAST)), pausing);
     const text = lease.metadata.annotations?.[KEY] ?? '';
@@ -42,7 +42,7 @@ describe('the pause of a schedule', () => {
     expect(isPaused(old)).toBe(true);
   });
 
-  it('ends at `until`, even if its reason is malformed', () => {
+  it('ends at the time in its `until` field, even if its `reason` field is malformed', () => {
     const record = paused('{"v":1,"until":"2026-11-21T10:00:00.000Z","by":"","reason":42}');
     expect(record.pausing).toMatchObject({ until: since, by: undefined, reason: undefined });
     expect(isPaused(record)).toBe(false);

@@ -20,7 +20,10 @@ function server(address: string, pod: string | null, remainingSeconds = 5): Stat
   };
 }
 
-/** Starts a lock server outside of the cluster, from where only the addresses in `reachable` can be reached. */
+/**
+ * Starts a lock server that runs outside the cluster. `servers` are the other lock servers of its service, and it can
+ * connect only to the addresses in `reachable`.
+ */
 function outside(servers: StatusEntry[], ...reachable: string[]) {
   const time = new VirtualTime();
   const dial = ({ address }: Endpoint, listener: ChannelListener) => {
@@ -59,7 +62,7 @@ function outside(servers: StatusEntry[], ...reachable: string[]) {
 }
 
 describe('a lock server outside of the cluster', () => {
-  it('does not start if the servers in Pods are unreachable', async () => {
+  it('does not start if it cannot reach any of the lock servers that run in Pods', async () => {
     const { time, seen, over } = outside([server('10.0.0.7:7118', 'orders-1')]);
     const error = await time.settled(over);
     expect(error).toMatchObject({ code: 'SERVER_UNREACHABLE' });
@@ -67,7 +70,7 @@ describe('a lock server outside of the cluster', () => {
     expect(seen.began).toBe(false);
   });
 
-  it('stops when unreachable servers in Pods join the service', async () => {
+  it('stops when a lock server that it cannot reach starts in a Pod', async () => {
     const servers: StatusEntry[] = [];
     const { time, seen, over } = outside(servers);
     await time.advance(60_000);

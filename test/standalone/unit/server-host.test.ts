@@ -12,7 +12,7 @@ const LIMITS = { connections: 3, ofClient: 10, ofLock: 10, ofPartition: 10 };
 
 class TestHost {
   readonly time = new VirtualTime();
-  /** The total number of session reads, and the highest number of concurrent ones. */
+  /** How many times the server has read a session Lease to authenticate a client. */
   reads = 0;
   maxConcurrentReads = 0;
   readonly host: LockServerHost;
@@ -81,7 +81,10 @@ describe('a lock server whose locks fill its memory', () => {
     JSON.stringify({ note: 'x'.repeat(2_000) }),
   ];
 
-  /** Fills a server's budget of 16 MiB with requests of about 5.3 KB each. */
+  /**
+   * Starts a lock server that has 16 MiB of memory for locks, and sends it more lock requests (about 5.3 KB each) than
+   * fit.
+   */
   async function fill() {
     const limits = { connections: 100, ofClient: 5_000, ofLock: 10, ofPartition: 5_000 };
     const server = new TestHost(limits, new MemoryBudget(144 * 2 ** 20));
@@ -133,7 +136,8 @@ describe('connection handling in a lock server', () => {
     client.say(hi('a'));
     await server.time.advance(1_000);
     expect(client.kinds()).toEqual(['welcome']);
-    // Idle connections also time out during a recovery.
+    // Put a partition into recovery, in which the server waits for clients to report their locks. Idle connections must
+    // time out in that state too.
     server.host.begin(
       { number: 3, epoch: 7, isValid: () => true },
       undefined,
@@ -144,7 +148,7 @@ describe('connection handling in a lock server', () => {
     expect(silent.filter(({ isOpen }) => isOpen)).toEqual([]);
   });
 
-  it('reads one session per connection, with limited concurrency', async () => {
+  it('authenticates each connection with one read of its session Lease, and limits how many reads run at once', async () => {
     const server = new TestHost({ ...LIMITS, connections: 100 });
     const clients = Array.from({ length: 50 }, () => server.connect());
     for (const [n, client] of clients.entries()) client.say(hi(`a-${String(n)}`));
@@ -171,7 +175,8 @@ describe('connection handling in a lock server', () => {
       connection.say(['hello', 3, 7, [], [], true]);
     }
     second.say(['get', 3, 1, 'order-17', 'exclusive', 1, 1, null]);
-    // A delayed hello on the old connection omits the lock, and would free it.
+    // A `hello` message lists all locks that the client holds. This delayed one on the old connection lists none, so
+    // the server would free the lock if it accepted the message.
     first.say(['hello', 3, 7, [], [], true]);
     other.say(['get', 3, 1, 'order-17', 'exclusive', 1, 1, null]);
     await new Promise<void>((resolve) => onNextTick(resolve));
@@ -179,7 +184,7 @@ describe('connection handling in a lock server', () => {
     expect(other.kinds()).toContain('queued');
   });
 
-  it('ignores a hello for an old epoch, and the requests that follow it', async () => {
+  it("ignores a client's `hello` message and its later requests if the message names an old epoch of the partition", async () => {
     const server = new TestHost();
     server.serve(() => true);
     const client = server.connect();
@@ -190,7 +195,7 @@ describe('connection handling in a lock server', () => {
     expect(client.kinds()).toEqual(['welcome', 'owns']);
   });
 
-  it('serves other clients between the admin queries of one client', async () => {
+  it('keeps serving other clients while one client sends 200 admin queries at once', async () => {
     const server = new TestHost();
     const [admin, client] = [server.connect(), server.connect()];
     admin.say(hi('a'));
@@ -205,7 +210,7 @@ describe('connection handling in a lock server', () => {
     expect(admin.kinds().filter((kind) => kind === 'answer')).toHaveLength(200);
   });
 
-  it("buffers a client's requests in order until the client is listed in the partition's Lease", async () => {
+  it("delays the requests of a new client, in order, until the client's name is stored in the partition's Lease", async () => {
     const server = new TestHost();
     const lists: unknown[] = [];
     const write: ClientListStore['write'] = async (names) => {

@@ -95,7 +95,7 @@ describe('the client list in the Lease of a partition', () => {
   const left = fc.record({ held: hashes, waited: hashes });
   const clients = fc.dictionary(fc.stringMatching(/^[a-z][a-z0-9-]{0,5}$/), left, { maxKeys: 4 });
 
-  it('is parsed completely or rejected when its text is corrupted', () => {
+  it('is either rejected or parsed without dropping anything if one character of its text is corrupted', () => {
     fc.assert(
       fc.property(
         clients,
@@ -111,7 +111,7 @@ describe('the client list in the Lease of a partition', () => {
           const place = at % (text.length + 1);
           const damaged = text.slice(0, place) + put + text.slice(place + 1);
           const read = parseClients(damaged);
-          // If the text parses, no client or lock in it may be dropped.
+          // If the corrupted text still parses, the result must contain every client and lock that the text names.
           if (read) expect(namedIn(formatClients(read) ?? '')).toEqual(namedIn(damaged));
         },
       ),

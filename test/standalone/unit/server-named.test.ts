@@ -21,12 +21,13 @@ function clientNames(count: number): readonly string[] {
 }
 
 describe('the client registry of a partition', () => {
-  it('counts a client as registered only if it is on both the stored list and the list in flight', () => {
+  it('counts a client as registered only if it is in both the stored client list and the list that is being written', () => {
     const registry = registryWith('leaves', 'stays');
     registry.forget('leaves');
     expect(registry.neededWrite).toBe('order');
     expect(registry.beginWrite()).toEqual(withAnyLock(['stays']));
-    // The removed client returns, but the list without it may already be stored.
+    // The client `leaves` reconnects while a list without it is being written. That write may already be stored, so the
+    // client does not count as registered.
     expect([registry.add('leaves'), registry.add('new'), registry.add('stays')]).toEqual([
       false,
       false,
@@ -37,7 +38,7 @@ describe('the client registry of a partition', () => {
     expect(write(registry)).toEqual(['stays', 'leaves', 'new']);
   });
 
-  it('requires a quiet client to register again before it gets another lock', () => {
+  it('requires an idle ("quiet") client to be stored in the client list again before it gets another lock', () => {
     const registry = registryWith('quiet', 'busy');
     const narrow = (locks: readonly number[]): boolean =>
       registry.narrow(
@@ -50,7 +51,7 @@ describe('the client registry of a partition', () => {
     expect([registry.add('quiet'), registry.add('busy')]).toEqual([false, true]);
     registry.written();
     expect([registry.has('quiet'), registry.neededWrite]).toEqual([false, 'names']);
-    // A client that waits for its registration is not marked as quiet.
+    // The client is waiting to be stored in the list again, so `narrow()` must not mark it as idle.
     narrow([7]);
     write(registry);
     expect([registry.has('quiet'), registry.neededWrite]).toEqual([true, undefined]);
@@ -58,7 +59,7 @@ describe('the client registry of a partition', () => {
     expect(formatClients(registry.beginWrite() ?? new Map())).toBe('busy:*:*,quiet::');
   });
 
-  it('marks at most 10 clients as quiet per check, and reactivated clients last', () => {
+  it('marks at most 10 clients as idle per check, and considers recently reactivated clients last', () => {
     const registry = registryWith(...clientNames(15));
     const quiet = (): readonly [wasHasty: boolean, clients: number] => {
       const wasHasty = registry.narrow(
@@ -78,7 +79,7 @@ describe('the client registry of a partition', () => {
     ]);
   });
 
-  it('admits every client while the Lease has no list', () => {
+  it("accepts every client without a write while the partition's Lease has no client list", () => {
     const registry = new ClientRegistry(undefined, undefined);
     expect([registry.add('a'), registry.neededWrite]).toEqual([true, undefined]);
     registry.recovered((client) => client === 'a');
@@ -86,7 +87,7 @@ describe('the client registry of a partition', () => {
     expect([registry.has('a'), registry.add('b')]).toEqual([true, false]);
   });
 
-  it("keeps the previous owner's clients listed until the recovery ends", () => {
+  it("keeps the clients of the partition's previous owner in the list until the takeover is complete", () => {
     const registry = new ClientRegistry(withAnyLock(['present', 'missing']), [
       'present',
       'missing',
@@ -97,7 +98,7 @@ describe('the client registry of a partition', () => {
     expect(write(registry)).toEqual(['present', 'new']);
   });
 
-  it('removes a list that is too long, and admits every client until the list would be much shorter', () => {
+  it('removes the client list from the Lease if it is too long, and accepts every client until far fewer remain', () => {
     const many = clientNames(3_700);
     const registry = registryWith(...many);
     expect(formatClients(withAnyLock(many))).toBeDefined();
@@ -105,7 +106,8 @@ describe('the client registry of a partition', () => {
     expect(more.some((client) => registry.add(client))).toBe(false);
     expect(formatClients(withAnyLock([...many, ...more]))).toBeUndefined();
     expect([registry.neededWrite, registry.beginWrite()]).toEqual(['names', undefined]);
-    // The removal is not confirmed yet, so the next owner may still find the old list.
+    // The write that removes the client list is not confirmed yet. The partition's next owner may still read the old
+    // list, so only clients in that list count as registered.
     expect([registry.has(many[0] ?? ''), registry.has(more[0] ?? '')]).toEqual([true, false]);
     registry.written();
     expect([registry.add('another'), registry.neededWrite]).toEqual([true, undefined]);
@@ -116,13 +118,13 @@ describe('the client registry of a partition', () => {
     expect(write(registry)).toHaveLength(2_401);
   });
 
-  it("includes the previous owner's clients when it rewrites a missing list", () => {
+  it("includes the clients of the partition's previous owner when it recreates a missing client list", () => {
     const registry = new ClientRegistry(undefined, ['missing']);
     expect([registry.add('new'), registry.neededWrite]).toEqual([true, 'order']);
     expect(write(registry)).toEqual(['missing', 'new']);
   });
 
-  it('admits every client once the owner has stopped writing the list', () => {
+  it('accepts every client after open(), when the server no longer writes the client list', () => {
     const registry = registryWith('a');
     registry.add('b');
     registry.beginWrite();

@@ -15,7 +15,10 @@ function claim(id: number, lock: string, counter = id): Claim {
   return [...ask(id, lock), 8, counter];
 }
 
-/** Creates a partition in recovery. `awaited` is the previous owner's client list, if it stored one. */
+/**
+ * Creates a partition that a lock server has just taken over, so it waits for clients to report their locks. `awaited`
+ * is the client list that the previous owner stored, if any.
+ */
 function after(awaited?: Clients): { partition: Partition; heard: unknown[][] } {
   const heard: unknown[][] = [];
   const partition = new Partition({
@@ -32,7 +35,7 @@ function after(awaited?: Clients): { partition: Partition; heard: unknown[][] } 
   return { partition, heard };
 }
 
-/** Drains the sent messages, and formats each as `client type id`. */
+/** Removes all recorded server messages from the array, and returns each as the string `client type id`. */
 function drain(heard: unknown[][]): string[] {
   return heard.splice(0).map(([who, kind, , what]) => [who, kind, what].join(' ').trim());
 }
@@ -41,8 +44,8 @@ const MISSING: Clients = new Map([
   ['missing', { held: new Set([hashOf('held')]), waited: new Set([hashOf('waited')]) }],
 ]);
 
-describe('a partition that recovers with a client list', () => {
-  it('reserves only the locks of clients that have not reported yet', () => {
+describe("a partition that is taken over with the previous owner's client list", () => {
+  it('blocks only the locks of listed clients that have not reconnected yet', () => {
     const { partition, heard } = after(MISSING);
     for (const [id, lock] of ['free', 'held', 'waited'].entries()) {
       partition.get('other', ask(id, lock), false);
@@ -54,7 +57,7 @@ describe('a partition that recovers with a client list', () => {
     expect(drain(heard)).toEqual(['other got 1', 'recovered']);
   });
 
-  it('accepts claims only for the locks that the list shows as held by the client', () => {
+  it('restores a reconnecting client as holder only of the locks that the client list records for it', () => {
     const { partition, heard } = after(MISSING);
     partition.hello('missing', [claim(1, 'held'), claim(2, 'free')], []);
     expect(partition.locks.get('held')?.holders).toMatchObject([{ client: 'missing' }]);
@@ -62,7 +65,7 @@ describe('a partition that recovers with a client list', () => {
     expect(drain(heard)).toContain('recovered');
   });
 
-  it('responds to a pending try as soon as the lock is no longer reserved', () => {
+  it('responds to a pending tryAcquire as soon as the previous holder has reconnected', () => {
     const { partition, heard } = after(MISSING);
     partition.get('other', ask(1, 'held'), true);
     partition.hello('missing', [claim(1, 'held')], []);
@@ -81,12 +84,15 @@ it('the client list uses wildcards if there are too many locks, and is omitted i
   expect(formatClients(crowd)).toBeUndefined();
 });
 
-/** A claim for `weight` permits of a semaphore with three permits. */
+/**
+ * Returns a `Claim`, by which a reconnecting client reports that it holds `weight` of the three permits of a semaphore.
+ * A higher `counter` means a more recent grant.
+ */
 function permits(weight: number, counter: number): Claim {
   return [1, 'slots', 'permit', weight, 3, null, 8, counter];
 }
 
-describe('conflicting claims during recovery', () => {
+describe('clients that report conflicting holds after a partition takeover', () => {
   const claims = new Map([
     ['stale', permits(2, 1)],
     ['second', permits(1, 2)],
@@ -98,7 +104,7 @@ describe('conflicting claims during recovery', () => {
     ['second', 'third', 'stale'],
   ];
   it.each(orders)(
-    'evict only holds that conflict with later grants, in hello order %s, %s, %s',
+    'lose only a hold that conflicts with more recent grants, if they reconnect in the order %s, %s, %s',
     (...order) => {
       const { partition } = after();
       for (const client of order)
@@ -108,7 +114,7 @@ describe('conflicting claims during recovery', () => {
     },
   );
 
-  it('keep the lock registered when its only holder is evicted by a later claim', () => {
+  it('leave the lock with the more recent holder, even if removing the older holder briefly empties it', () => {
     const { partition } = after();
     partition.hello('stale', [claim(1, 'order', 3)], []);
     partition.hello('holder', [], [claim(1, 'order', 9)]);
@@ -117,7 +123,7 @@ describe('conflicting claims during recovery', () => {
   });
 });
 
-it('a partition grants no permits while a holder states a different number of permits', () => {
+it('a partition grants no permits to a waiter while a holder declares a different size of the semaphore', () => {
   const { partition, heard } = after();
   partition.get('other', [1, 'slots', 'permit', 1, 9, null], false);
   partition.hello('holder', [permits(3, 1)], []);
@@ -127,7 +133,7 @@ it('a partition grants no permits while a holder states a different number of pe
   expect(heard).toContainEqual(expect.arrayContaining(['other', 'got']));
 });
 
-it("a partition resends a release request after the holder's next hello", () => {
+it('a partition resends a pending release request when the holder reconnects', () => {
   const { partition, heard } = after();
   partition.hello('holder', [claim(1, 'order')], []);
   for (const holder of partition.locks.get('order')?.holders ?? [])
@@ -137,7 +143,7 @@ it("a partition resends a release request after the holder's next hello", () => 
   expect(heard).toContainEqual(['holder', 'wanted', 0, 1, 'an update']);
 });
 
-it('a partition sends a ticket to each waiter whose hello has none', () => {
+it('a partition sends a queue position to each reconnecting waiter that does not have one yet', () => {
   const { partition, heard } = after();
   partition.hello('holder', [claim(1, 'order')], []);
   partition.hello('first', [], [[...ask(1, 'order'), 0, 0]]);

@@ -8,7 +8,10 @@ import { lock } from './leases.ts';
 
 const ids = (entries: readonly Entry[]): string[] => entries.map(({ id }) => id);
 
-/** Returns the record after one settlement, or undefined if the Lease is deleted. */
+/**
+ * Applies `settle()` to a lock once: it removes dead entries and grants the lock to the next waiters. Returns the
+ * resulting record, or undefined if the Lease would be deleted.
+ */
 function settled(
   record: LockRecord,
   isDead: (entry: Entry) => boolean,
@@ -20,7 +23,10 @@ function settled(
   return parseRecord(settledLease(record, settlement, '2026-01-01T00:00:00.000000Z'));
 }
 
-/** Concurrent settlements of one lock are checked by the simulator, at each write. */
+/**
+ * These tests call `settle()` on a single record. The simulation tests cover processes that update the same lock
+ * concurrently.
+ */
 describe('settle', () => {
   it('never grants or deletes a lock while a live or unreadable holder remains', () => {
     fc.assert(
@@ -36,7 +42,7 @@ describe('settle', () => {
     );
   });
 
-  it('never drops a live holder, a live waiter, or anything of a newer version', () => {
+  it('never removes a live holder, a live waiter, or an entry with a newer format version', () => {
     fc.assert(
       fc.property(lockLeases(3), deadSessions, (lease, isDead) => {
         const record = parseRecord(lease);
@@ -73,7 +79,7 @@ describe('settle, by example', () => {
     expect(settlement).not.toHaveProperty(['annotations', 'holder.leasehold.dev/0a-1']);
   });
 
-  it("records the fence of the lock's creator when it rewrites the record", () => {
+  it('stores the fencing token of the holder that created the Lease, when it first rewrites that Lease', () => {
     const record = recordOf({ 'holder/0a-1': a, 'queue/0b-1': b });
     const settlement = settle(record, (entry) => entry.id === '0b-1');
     expect(settlement).toMatchObject({
@@ -81,7 +87,7 @@ describe('settle, by example', () => {
     });
   });
 
-  it('drops a queue entry that was written after its attempt had been granted', () => {
+  it('removes a waiter entry if a holder entry with the same ID already exists', () => {
     const record = recordOf({ 'holder/0b-1': b, 'queue/0b-1': b });
     expect(settle(record, alive)).toMatchObject({
       annotations: { 'queue.leasehold.dev/0b-1': null },

@@ -22,7 +22,10 @@ function loadsOf(owners: readonly string[]): Map<string, number> {
   return loads;
 }
 
-/** The number of shards that moved between members that were present both before and after. */
+/**
+ * Counts the shards that moved from one of the `staying` members to another. `before` and `after` list the owner of
+ * each shard.
+ */
 function movedAmong(
   staying: readonly string[],
   before: readonly string[],
@@ -47,12 +50,13 @@ describe('the assignment of shards', () => {
     );
   });
 
-  it('gives no member more than 1.2 times the mean, or the mean rounded up', () => {
+  it('gives no member more than 20 % above the average number of shards, or the average rounded up', () => {
     fc.assert(
       fc.property(members, shards, (ids, count) => {
         const max = Math.max(...loadsOf(assign(ids, count)).values());
         expect(max).toBeLessThanOrEqual(maxPerMember(ids.length, count));
-        // Compare integers, because 1.2 times the mean is not exact in floating point.
+        // This checks `max <= 1.2 * average` (at most 20 % above the average) with integers, to avoid floating-point
+        // errors.
         const isWithin = 5 * max * ids.length <= 6 * count;
         expect(isWithin || max === Math.ceil(count / ids.length)).toBe(true);
       }),
@@ -79,7 +83,8 @@ describe('the assignment of shards', () => {
       others += moved;
       max = Math.max(max, moved);
     }
-    // With 1,000 shards on 20 members, four of five departures move no other shard.
+    // When a member leaves, shards rarely move between the remaining members: on average, fewer than one of the 1,000
+    // shards does.
     expect(others / 40).toBeLessThan(1);
     expect(max).toBeLessThanOrEqual(5);
   });

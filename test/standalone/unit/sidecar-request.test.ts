@@ -44,13 +44,14 @@ describe("the sidecar's OpenAPI document", () => {
     );
     const checked = ['type', 'pattern', 'enum', 'minimum', 'maximum', 'minLength', 'maxLength'];
     const told = ['$ref', 'description', 'default'];
-    // The library checks the values of metadata.
+    // `additionalProperties` is used for the `metadata` parameter. The lock library validates its values, so the
+    // sidecar does not.
     const others = ['additionalProperties'];
     expect([...new Set(rules)].sort()).toEqual([...checked, ...told, ...others].sort());
   });
 });
 
-describe('a request', () => {
+describe('a request to the sidecar', () => {
   const valuesOf = (method: string, url: string, body = ''): unknown =>
     readRequest(method, url, body).values;
 
@@ -93,7 +94,7 @@ describe('a request', () => {
     ['POST', '/locks/%ff', '', 'percent-encoded'],
     ['POST', '/jobs/x?every=1h', '', 'atMost is missing'],
     ['PUT', '/locks/x/', '', 'letters, digits'],
-  ])('%s %s %s is rejected with a hint', (method, url, body, hint) => {
+  ])('is rejected with an explanation if it is invalid: %s %s %s', (method, url, body, hint) => {
     expect(() => readRequest(method, url, body)).toThrow(failure('INVALID_ARGUMENT', hint));
   });
 });

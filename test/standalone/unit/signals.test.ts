@@ -14,7 +14,7 @@ afterEach(() => {
   for (const listener of others) process.on('SIGTERM', listener);
 });
 
-it('optionally leaves a signal to the application if that has its own handler', async () => {
+it('releaseOnSignals() can be told to ignore a signal while the application has its own handler for it', async () => {
   const kill = vi.spyOn(process, 'kill').mockReturnValue(true);
   const handle = vi.fn();
   const close = vi.fn(() => Promise.resolve());
@@ -34,7 +34,7 @@ it('optionally leaves a signal to the application if that has its own handler', 
   stop();
 });
 
-it('a duplicate SIGTERM is ignored, but one that comes a second later terminates the process', () => {
+it('a second SIGTERM within one second is ignored, but a later one terminates the process', () => {
   const kill = vi.spyOn(process, 'kill').mockReturnValue(true);
   const close = vi.fn(() => new Promise<void>(() => undefined));
   releaseOnSignals({ close }, ['SIGTERM']);

@@ -18,7 +18,7 @@ it.each<[string, (lock: Lock) => { calls: () => number; restore: () => void }]>(
       return { calls: () => spy.callCount(), restore: () => spy.restore() };
     },
   ],
-])('a spy of %s on a lock calls through', async (_, spyOn) => {
+])('a %s spy on lock.run() records the call and still runs the real method', async (_, spyOn) => {
   await using cluster = new TestCluster();
   const lock = cluster.process('first').leasehold.lock('a');
   const { calls, restore } = spyOn(lock);

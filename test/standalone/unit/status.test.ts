@@ -25,12 +25,15 @@ const FREE = { held: false, state: 'free', holders: [], queue: [], holding: 0, w
 const processesOf = (entries: readonly StatusEntry[]): unknown[] =>
   entries.map(({ process }) => process);
 
-/** Leaves a wait pending, and ignores its rejection when the cluster shuts down. */
+/**
+ * Lets a blocking call, such as `acquire()`, run in the background. Ignores its rejection when the test cluster shuts
+ * down.
+ */
 function waitsFor(wait: Promise<unknown>): void {
   wait.catch(() => undefined);
 }
 
-/** Awaits a status, and fails if reading it wrote anything. */
+/** Awaits the result of a `status()` call, and asserts that the call wrote nothing to the API server. */
 async function readOnly<T extends Status | readonly Status[]>(status: Promise<T>): Promise<T> {
   const { revision } = cluster.handler.store;
   const result = await status;
@@ -163,7 +166,7 @@ describe('status() reports holders and waiters without writing, for', () => {
   });
 });
 
-test('status() does not report a holder as dead if it shuts down between two reads', async () => {
+test('status() does not report a holder as dead if it shuts down between the read of the lock and the read of its session', async () => {
   await one.lock('a').acquire();
   const { handler } = cluster;
   const clock = one.clock;

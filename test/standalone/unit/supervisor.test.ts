@@ -43,12 +43,15 @@ function announce(): Announcement {
   return announcement;
 }
 
-/** The directory that contains the announcements. */
+/**
+ * Returns the directory in which supervised processes write their announcements: files that list their sessions and
+ * locks for the supervisor.
+ */
 function directory(): string {
   return announcements.variables.LEASEHOLD_SUPERVISOR?.replace(/^\d+:/, '') ?? '';
 }
 
-describe('an announcement', () => {
+describe('an announcement (the file in which a process lists its sessions and locks for the supervisor)', () => {
   it('identifies the process and its API server', () => {
     announce();
     expect(announcements.read()).toEqual([
@@ -67,7 +70,7 @@ describe('an announcement', () => {
     ]);
   });
 
-  it('lists only the current sessions and attempts, and reuses free slots', () => {
+  it('lists only open sessions and unreleased locks, and reuses the file space of removed entries', () => {
     const announcement = announce();
     announcement.sessionBegan(session);
     for (let cycle = 0; cycle < 1_000; cycle += 1) {
@@ -100,7 +103,7 @@ describe('an announcement', () => {
     expect(announcements.read()[0]?.terms).toMatchObject([{ election: 'other' }]);
   });
 
-  it('includes the last seen Lease of each hold and term until that ends', () => {
+  it('includes the last known Lease of each lock and election until the process releases it', () => {
     const announcement = announce();
     const lease = (version: number): Lease => ({
       metadata: { name: 'x', resourceVersion: String(version) },
@@ -141,7 +144,7 @@ describe('an announcement', () => {
     expect(existsSync(path)).toBe(false);
   });
 
-  it('omits a term that does not fit its slot, without corrupting other slots', () => {
+  it('omits a leadership term that is too large for its fixed-size slot, without corrupting other slots', () => {
     const announcement = announce();
     announcement.termBegan(term);
     announcement.sessionBegan(session);
@@ -189,7 +192,7 @@ describe('the supervisor', () => {
     expect(isChild({ ...own, pidNamespace: 'pid:[1]' }, 4_711)).toBe(false);
   });
 
-  it('is notified of the first announcement, even if another file vanishes while it reads', async () => {
+  it('is notified when the first child process announces itself, even if another file in the directory is deleted meanwhile', async () => {
     const first = Promise.withResolvers<number>();
     announcements.onFirst(({ pid }) => {
       first.resolve(pid);

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 
-/** Runs the check as if today were `day`. */
+/** Runs scripts/check-support.ts, the end-of-life check of Node and Debian, as if today were `day`. */
 function check(day: string, ci: string): { status: number | null; stderr: string } {
   return spawnSync(process.execPath, ['scripts/check-support.ts', day], {
     encoding: 'utf8',
@@ -22,7 +22,7 @@ describe('the end-of-life check of Node and Debian', () => {
     );
   });
 
-  it('only warns outside CI, so that an old release can still be checked', () => {
+  it('only warns outside CI, so that the checks of an old release still pass locally', () => {
     const { status, stderr } = check('2099-01-01', '');
     expect(status).toBe(0);
     expect(stderr).toMatch(/^Debian \d+ /m);

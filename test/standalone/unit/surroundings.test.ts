@@ -12,13 +12,14 @@ it('hasRestarted is true if the container of the session started after the sessi
   const session = (container?: string) => ({ startedAt: BEGAN, container });
   expect(hasRestarted(session('app'), pod({ app: later, proxy: before }))).toBe(true);
   expect(hasRestarted(session('app'), pod({ app: before, proxy: later }))).toBe(false);
-  // The clock of the node may be ahead.
+  // A container that started only 2 s after the session does not count as restarted, because the node's clock may be
+  // ahead.
   expect(hasRestarted(session('app'), pod({ app: soon }))).toBe(false);
   expect(hasRestarted(session('app'), pod({ app: NaN }))).toBe(false);
   expect(hasRestarted(session('app'), pod({}))).toBe(false);
 });
 
-it('hasRestarted requires all containers to have restarted if the session names none', () => {
+it('hasRestarted requires all containers to have restarted if the session does not name its container', () => {
   const session = { startedAt: BEGAN, container: undefined };
   const [before, later] = [BEGAN - 5_000, BEGAN + 70_000];
   expect(hasRestarted(session, pod({ app: later, proxy: later }))).toBe(true);

@@ -27,7 +27,7 @@ it('logTo writes one structured line per event, with the fence as text', () => {
 });
 
 describe('fanOut', () => {
-  it('notifies every observer, and reports a failing one once', () => {
+  it('notifies every observer, and reports only the first error of an observer that keeps throwing', () => {
     const seen: string[] = [];
     const failures: unknown[] = [];
     const observe = fanOut(
@@ -45,7 +45,7 @@ describe('fanOut', () => {
     expect(failures).toHaveLength(1);
   });
 
-  it('reports an async observer that rejects only once', async () => {
+  it('reports only the first rejection of an async observer that keeps failing', async () => {
     const failures: unknown[] = [];
     const observe = fanOut([() => Promise.reject(new Error('no database'))], (error) =>
       failures.push(error),

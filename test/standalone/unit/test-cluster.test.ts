@@ -51,7 +51,7 @@ describe('a test cluster', () => {
     await Promise.allSettled([writer.leasehold.close(), writing]);
   });
 
-  it('hands over the lock of a disconnected process, which detects the loss itself', async () => {
+  it('aborts the signal of a disconnected holder, and grants its lock to another process', async () => {
     await using cluster = new TestCluster();
     const first = cluster.process('first');
     const second = cluster.process('second');

@@ -34,7 +34,7 @@ describe('ticks of a cron expression', () => {
     ]);
   });
 
-  it('occur once, at the end of the gap, if daylight saving time skips their time of day', () => {
+  it('occur once, right after the clock change, if daylight saving time skips their time of day', () => {
     expect(between(cron('30 2 * * *'), '2026-03-28T12:00Z', '2026-03-30T12:00Z')).toEqual([
       '2026-03-29T01:00',
       '2026-03-30T00:30',

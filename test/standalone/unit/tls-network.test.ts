@@ -7,7 +7,7 @@ import { tlsNetwork } from '../../../src/lock-server/server/tls-network.ts';
 import { listen } from './local-server.ts';
 
 describe('lock server connections', () => {
-  it('close even if the peer keeps its half open', async () => {
+  it('are closed after a timeout even if the peer leaves the TCP connection half-open', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     onTestFinished(() => void vi.useRealTimers());
     const accepted: PromiseWithResolvers<void> = Promise.withResolvers();
@@ -18,7 +18,7 @@ describe('lock server connections', () => {
       return { received: () => undefined, closed: () => closed.resolve() };
     });
     const port = Number(listening.address.split(':').at(-1));
-    // The test's own server has a self-generated certificate.
+    // Skip certificate verification, because this local test server generates its own certificate.
     const options = { host: '127.0.0.1', port, rejectUnauthorized: false, allowHalfOpen: true };
     const socket = connect(options);
     socket.on('error', () => undefined);
@@ -31,7 +31,7 @@ describe('lock server connections', () => {
     listening.close();
   });
 
-  it('deliver batched client writes in order, without waiting for more', async () => {
+  it('deliver consecutive client writes promptly and in order', async () => {
     const said = ['one\n', 'two\nthree\n', 'fünf\n'];
     let heard = '';
     const all = Promise.withResolvers<string>();
@@ -49,7 +49,7 @@ describe('lock server connections', () => {
     listening.close();
   });
 
-  it('evict the oldest handshake at the socket limit, and never an established client', async () => {
+  it('at the socket limit close the oldest socket with an unfinished TLS handshake, and never an established client', async () => {
     // Fake timers keep the client's handshake timeout from closing a connection.
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     onTestFinished(() => void vi.useRealTimers());
@@ -102,7 +102,7 @@ describe('lock server connections', () => {
     });
   }
 
-  it('point to the service mesh docs if they are reset or reach the wrong certificate', async () => {
+  it('fail with a link to the service mesh docs if they are reset or the server has the wrong certificate', async () => {
     const cutting = createServer((socket) => socket.once('data', () => socket.destroy()));
     expect(await endOf(`127.0.0.1:${String(await listen(cutting))}`)).toMatch(
       /mesh: see docs\/lock-server\.md#/,
@@ -115,7 +115,7 @@ describe('lock server connections', () => {
   it.each([
     [{ host: 'fd00::7', port: undefined }, /^\[fd00::7\]:\d+$/],
     [{ host: 'orders-0', port: 30_718 }, /^orders-0:30718$/],
-  ])('are advertised as %j', async (advertise, expected) => {
+  ])('use the advertised address %j instead of the listen address', async (advertise, expected) => {
     const listening = await tlsNetwork({ port: 0, host: '127.0.0.1', advertise }).listen(
       () => silent,
     );

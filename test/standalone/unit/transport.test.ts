@@ -10,7 +10,7 @@ import { listen, transportTo } from './local-server.ts';
 
 const FROZEN_CLOCK = { now: () => 0, wall: () => 0, schedule: () => () => undefined };
 
-it('does not send a queued request that has too little of its timeout left', async () => {
+it('does not send a request that has used up most of its timeout while waiting for a free socket', async () => {
   const responses: ServerResponse[] = [];
   const arrived = Promise.withResolvers<undefined>();
   const server = createServer((_, response) => {
@@ -33,7 +33,7 @@ it('does not send a queued request that has too little of its timeout left', asy
 });
 
 it('an abort ends the wait for credentials, and the request counts as unsent', async () => {
-  // Like a plugin that waits for user input.
+  // The credentials never arrive, as with an exec plugin that waits for user input.
   const authorization = () => new Promise<never>(() => undefined);
   const transport = transportTo(undefined, { authorization }, FROZEN_CLOCK);
   const giveUp = new AbortController();
@@ -87,7 +87,7 @@ it('refreshes the impersonation headers together with the credentials', async ()
   ]);
 });
 
-it('reports a credential failure as such, not as an unreachable API server', () => {
+it('reports a failing exec plugin as a credential error, not as an unreachable API server', () => {
   const error = new LeaseholdError('CONFIGURATION', 'exec plugin aws: failed with exit code 1');
   const outcome = { kind: 'unknown', sent: false, error, retryAfter: undefined } as const;
   expect(errorOf(outcome, 'create Lease x').message).toBe(
@@ -99,7 +99,8 @@ it('after a reset of a reused connection, retries a read once but never a write'
   const requests: string[] = [];
   const server = createServer((request, response) => {
     requests.push(request.method ?? '');
-    // Reset each connection on its second request, as if it had just been closed as idle.
+    // Reset each connection on its second request. This simulates a server that closes an idle keep-alive connection
+    // just as the client reuses it.
     if (requests.length % 2 === 0) request.socket.destroy();
     else response.writeHead(200).end('{}');
   });
@@ -182,7 +183,8 @@ it('reports the warnings of the API server, for requests and watches', async () 
         '299 - "says \\"no\\", by C:\\\\ and ü" "Mon, 21 Dec 2026 06:00:00 GMT"',
       ).toString('latin1'),
     ]);
-    // With a string body, Node would write the headers as UTF-8.
+    // Send the body as a Buffer. With a string body, Node would encode the headers as UTF-8 too, which would corrupt
+    // the non-ASCII warning.
     response.end(Buffer.from('{}'));
   });
   const transport = transportTo(await listen(server), {}, FROZEN_CLOCK);

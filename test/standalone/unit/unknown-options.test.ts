@@ -16,7 +16,7 @@ beforeEach(() => {
 const ignored = (what: string, option: string, where: string): string =>
   `leasehold: ${what} has no option ${option}, and ignores it; it is an option of ${where}`;
 
-/** Bypasses the type check, like a JavaScript program. */
+/** Casts options so that TypeScript accepts unknown keys, which a JavaScript caller can pass. */
 const given = (options: object): never => options as never;
 
 it.each<[string, string, (client: Leasehold) => unknown, string]>([
@@ -58,7 +58,7 @@ it.each<[string, string, (client: Leasehold) => unknown, string]>([
     'run(), acquire(), tryAcquire() of a lock',
   ],
 ])(
-  '%s warns once about the option %s, and names the function that accepts it',
+  '%s warns once about the unsupported option %s, and says which function supports it',
   async (what, option, call, where) => {
     await call(leasehold);
     await call(leasehold);

@@ -11,7 +11,10 @@ import { Redlock } from '../../../src/adapters/redlock/index.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
 import { failure } from './diagnostics.ts';
 
-/** Untyped work, as in a JavaScript program. */
+/**
+ * A callback for `run()` that may return anything. This bypasses the compile-time check of its result, as JavaScript
+ * callers do.
+ */
 type Work = () => unknown;
 type Run = (client: Leasehold, work: Work) => Promise<unknown>;
 
@@ -37,7 +40,7 @@ async function* rows(): AsyncGenerator<number> {
 }
 
 it.each(Object.entries(RUNS))(
-  'work under %s that returns a generator is rejected, and everything is released',
+  'a callback that runs under %s must not return a generator: the call rejects and releases everything',
   async (_, run) => {
     await using cluster = new TestCluster();
     cluster.server('orders');
@@ -53,7 +56,7 @@ it.each(Object.entries(RUNS))(
   },
 );
 
-it('work of a job or shard that returns a generator is reported as failed', async () => {
+it('a job or shard callback that returns a generator is reported as failed', async () => {
   await using cluster = new TestCluster();
   const { leasehold, events } = cluster.process('first');
   const work: Work = rows;
@@ -76,7 +79,7 @@ const OWN = import.meta.filename;
 const endless = (): ReadableStream<string> =>
   new ReadableStream({ pull: (controller) => controller.enqueue('row') });
 
-describe('run() rejects and closes a lazy result:', () => {
+describe('run() rejects and closes the result if its callback returns something that would be read after the release:', () => {
   it.each<[string, Work]>([
     ['a generator', function* () {}],
     ['an object that can only be iterated', () => ({ [Symbol.asyncIterator]: rows })],
@@ -130,7 +133,7 @@ describe('run() rejects and closes a lazy result:', () => {
     );
   });
 
-  it('the end of a pipeline, together with its sources', async () => {
+  it('the last stream of a pipeline, whose source streams are closed too', async () => {
     const source = createReadStream(OWN);
     const work = (): Readable => source.pipe(createGzip()).pipe(new PassThrough());
     expect(await outcomeOf(work)).toMatchObject({ code: 'INVALID_ARGUMENT' });
@@ -149,7 +152,7 @@ class Page {
   readonly [Symbol.asyncIterator] = rows;
 }
 
-describe('run() returns unchanged', () => {
+describe('run() passes on the result of its callback unchanged if it is', () => {
   it.each<[string, unknown]>([
     ['an array', [1]],
     ['an in-memory iterator', new Map([[1, 2]]).values()],
@@ -201,7 +204,7 @@ describe('run() returns unchanged', () => {
   });
 });
 
-it('the types reject lazy results too, and infer other result types correctly', () => {
+it('TypeScript rejects run() callbacks that return generators or async iterables, and infers other result types', () => {
   const programs = async (lock: Lock, client: Leasehold): Promise<void> => {
     // @ts-expect-error -- an async generator
     await lock.run(rows);

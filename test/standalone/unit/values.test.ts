@@ -13,7 +13,7 @@ import { failure } from './diagnostics.ts';
 
 describe('names', () => {
   it.each(['Invoices', 'a_b', '-a', 'a-', 'a..b', '.', ' ', 'ü', 'a'.repeat(254), '../etc', 'a/b'])(
-    'that are not valid Lease names get a slug and a hash: %s',
+    'that are not valid Lease names are converted to a sanitized prefix and a hash: %s',
     (name) => {
       expect(leaseName(name).lease).toMatch(/^([a-z0-9-]{1,40}-)?[0-9a-f]{16}$/);
     },
@@ -53,7 +53,7 @@ describe('durations', () => {
     ['1 minute', 60_000],
     ['2 hours', 7_200_000],
     ['1 millisecond', 1],
-  ])('%j is %j ms', (duration, value) => {
+  ])('the duration %j is parsed as %j ms', (duration, value) => {
     expect(milliseconds(duration, 'timeout')).toBe(value);
   });
 
@@ -69,7 +69,7 @@ describe('durations', () => {
     '1e3s',
     '-1s',
     ' 1s',
-  ])('%j is rejected', (duration) => {
+  ])('the invalid duration %j is rejected', (duration) => {
     expect(() => milliseconds(duration, 'timeout')).toThrow(failure('INVALID_ARGUMENT'));
   });
 
@@ -99,7 +99,7 @@ describe('durations', () => {
     expect(() => ttlSeconds(1_500, 'ttl')).toThrow("ttl is 1500: give whole seconds, from '2s'");
   });
 
-  it('of an election are rejected if they are unsafe', () => {
+  it('of an election are rejected unless leaseDuration > renewDeadline > 1.2 * retryPeriod > 0', () => {
     expect(electionSettings({}, 'me')).toMatchObject({ leaseSeconds: 15, renewDeadline: 10_000 });
     for (const unsafe of [
       { leaseDuration: '10s', renewDeadline: '10s' },
@@ -124,12 +124,12 @@ describe('times and versions', () => {
     expect(microTime(Date.UTC(2026, 0, 2, 3, 4, 5, 6) + 0.5)).toBe('2026-01-02T03:04:05.006500Z');
   });
 
-  it('validity is counted from when the request was sent, minus a safety margin', () => {
+  it('a renewal is valid for the TTL minus a safety margin, counted from when its request was sent', () => {
     expect(validUntil(1_000, 15_000)).toBe(13_000);
     expect(validUntil(1_000, 15_000, 5_000)).toBe(11_000);
   });
 
-  it("the server's renewal time comes from the write of renewTime, not from other edits", () => {
+  it('renewedAtServer() uses the managedFields entry that wrote renewTime, and ignores other edits', () => {
     const managedFields = [
       { time: '2026-01-01T00:00:10Z', fieldsV1: { 'f:spec': { 'f:renewTime': {} } } },
       { time: '2026-01-01T00:09:00Z', fieldsV1: { 'f:metadata': { 'f:labels': {} } } },

@@ -44,7 +44,7 @@ async function expectEvents(streams: readonly WatchStream[]): Promise<void> {
 }
 
 describe('many watches', () => {
-  it('share a connection after the first 16', async () => {
+  it('get their own connection up to the 16th watch, and share one HTTP/2 connection after that', async () => {
     const { transport, sockets } = await serve();
     await expectEvents(await openMany(transport, 60));
     expect(sockets.size).toBe(17);
@@ -89,7 +89,7 @@ describe('many watches', () => {
       ...(await openMany(transport, 14)),
     ];
     for (const stream of await fill()) stream.close();
-    // The shared connection stays for a while.
+    // The 16 dedicated connections close with their watches. The shared HTTP/2 connection stays open for reuse.
     await expect.poll(() => sockets.size, { timeout: 30_000 }).toBe(1);
     await expectEvents(await fill());
     expect(sockets.size).toBe(16 + 1);

@@ -47,12 +47,16 @@ it('a new process waits while a restarted API server is still loading its permis
 it('a new process retries a 403 if only one of two API servers has just restarted', async () => {
   const { world, time, a } = new World();
   await time.settled(a.shared.counter('x').get());
-  // The other API server serves the readiness check and all reads.
+  // Only the first two CREATEs reach the restarted API server and get a 403. The readiness check and all reads succeed,
+  // as if the other API server handled them.
   for (const _ of [1, 2]) world.injectOnce(on('a', 'create'), FORBIDDEN);
   await time.settled(a.acquire('x'), 1_000);
 });
 
-/** Sets up a world in which process `a` has already made successful requests. */
+/**
+ * Creates a simulated cluster in which process `a` has already made successful requests. The process then treats a
+ * later 403 as temporary.
+ */
 async function warmedUp(): Promise<World> {
   const { world, time, a } = new World();
   await time.settled(a.shared.latch('open', { count: 1 }).countDown());
@@ -96,7 +100,7 @@ describe.each(Object.entries(WAITS))('a waiting call: %s', (_, begin) => {
   it.each([
     ['that rejects the credentials', UNAUTHORIZED, '401'],
     ['that is unavailable', UNAVAILABLE, '503'],
-  ])('reports within seconds an API server %s', async (__, fault, status) => {
+  ])('emits an api-trouble event within seconds when it calls an API server %s', async (__, fault, status) => {
     const { world, a, stop } = await rejectingWith(fault);
     const waiting = begin(a);
     await world.time.advance(3_000);
@@ -112,7 +116,7 @@ describe.each(Object.entries(WAITS))('a waiting call: %s', (_, begin) => {
 });
 
 describe('an API error', () => {
-  it('is reported again when it changes, but not on each retry', async () => {
+  it('is reported once for each distinct status code, not on each retry', async () => {
     const { world, a, stop } = await rejectingWith(UNAVAILABLE);
     const adding = a.shared.counter('x').add(1);
     await world.time.advance(10_000);
@@ -130,7 +134,7 @@ describe('an API error', () => {
     await world.time.settled(adding, 5_000);
   });
 
-  it('is reported at the end of a job run even if the same error occurred at its start', async () => {
+  it('is reported again if it occurs both when a job run starts and when that run ends', async () => {
     const { world, time, a } = new World();
     let began = false;
     const job = a.schedules.job('report', { every: '1m', atMost: '50s' });
@@ -162,7 +166,7 @@ describe('a call that is already waiting when the credentials expire', () => {
     barrier: (process) => process.shared.barrier('phase', { parties: 2 }).arrive(),
   };
 
-  it.each(Object.entries(behind))('reports the 401 within seconds: %s', async (_, wait) => {
+  it.each(Object.entries(behind))('emits an api-trouble event with the 401 within seconds: %s', async (_, wait) => {
     const { world, time, a, b } = new World();
     await time.settled(b.lock('x').acquire());
     await time.settled(b.election('led').acquire());
@@ -245,7 +249,7 @@ describe('the error of a call that gives up', () => {
   it.each<[string, (process: VirtualProcess, how: WaitOptions) => Promise<unknown>]>([
     ['another process holds the lock', (process, how) => process.lock('x').acquire(how)],
     ['the latch is closed', (process, how) => process.shared.latch('y', { count: 1 }).wait(how)],
-  ])('omits an API error that is already resolved, if it times out because %s', async (_, wait) => {
+  ])('does not name an API error that has since cleared, if the call times out because %s', async (_, wait) => {
     const { world, a } = await warmedUp();
     await world.time.settled(world.process('b').acquire('x'));
     const stop = world.inject(({ process }) => (process === 'a' ? UNAVAILABLE : undefined));
@@ -257,7 +261,7 @@ describe('the error of a call that gives up', () => {
     expect(codes(error)).toEqual(['TIMEOUT']);
   });
 
-  it('is an immediate FORBIDDEN for tryAcquire', async () => {
+  it('is FORBIDDEN without any retry if the call is tryAcquire()', async () => {
     const { world, a } = await rejectingWith(FORBIDDEN);
     const error = await world.time.settled(rejection(a.lock('x').tryAcquire()), 1_000);
     expect(error).toMatchObject({ code: 'FORBIDDEN' });
@@ -265,7 +269,7 @@ describe('the error of a call that gives up', () => {
   });
 });
 
-describe('a write that the guard denies temporarily', () => {
+describe('a write that the guard policy denies temporarily', () => {
   it('is retried at most once per second by a lock waiter', async () => {
     const { world, time, a, b } = await locked();
     a.crash();

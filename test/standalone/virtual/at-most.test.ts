@@ -5,7 +5,7 @@ import { MINUTE, rejection, sleep } from './world/helpers.ts';
 import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
-describe('a hold with atMost', () => {
+describe('a lock acquired with the time limit atMost', () => {
   it('expires on time, and the lock goes to the next process even though the work continues', async () => {
     const { world, time, a, b } = new World();
     let held: Held | undefined;
@@ -35,7 +35,7 @@ describe('a hold with atMost', () => {
     expect(world.store.peek('x')).toBeUndefined();
   });
 
-  it('is invalid after a process pause, even before its timer fires', async () => {
+  it('is invalid once atMost has passed, even if a blocked event loop has delayed the expiry timer', async () => {
     const { time, a, held } = await locked({ atMost: 1_000 });
     const seen: boolean[] = [];
     a.host.schedule(900, () => {
@@ -82,7 +82,7 @@ describe('a hold with atMost', () => {
     expect(reading.valid).toBe(false);
   });
 
-  it('writes its expiry time to the record after a second', async () => {
+  it("stores its expiry time in the lock's Lease once it has been held for a second", async () => {
     const { world, time, a } = new World();
     await time.settled(a.acquire('x', { atMost: '10m', metadata: { why: 'a report' } }));
     await time.advance(1_500);

@@ -14,13 +14,16 @@ function arrived(world: World): number {
   return Object.keys(annotations).filter((key) => key.startsWith('party.')).length;
 }
 
-/** The outcome of each arrival: `done` if it passed, or else its error code. */
+/**
+ * Waits for these `arrive()` calls. Returns `done` for each call that passed the barrier, and the error code for each
+ * that failed.
+ */
 function outcomes(arriving: readonly Promise<void>[]): Promise<string[]> {
   return Promise.all(arriving.map(outcomeOf));
 }
 
 describe('a barrier', () => {
-  it('lets no party pass before all have arrived, in every generation', async () => {
+  it('lets no party pass until all have arrived, each time the barrier is reused', async () => {
     const { world, time, a, b, c } = new World();
     const processes = [a, b, c];
     const reached = [0, 0, 0];
@@ -40,7 +43,7 @@ describe('a barrier', () => {
     expect(processes.map(({ requests }) => requests.watches.size)).toEqual([0, 0, 0]);
   });
 
-  it('costs one PUT and one watch per party once its state is cached, and no requests while waiting', async () => {
+  it('costs each party one PUT and one watch after its first use, and no requests while the party waits', async () => {
     const { world, time, a, b } = new World();
     const first = phase(a, 2).arrive();
     await time.advance(900);
@@ -54,7 +57,7 @@ describe('a barrier', () => {
     expect(world.requestsOn(NAME, from)).toEqual([
       'b replace',
       'b watch',
-      // Process a's cached version predates b's arrival, so its first PUT conflicts.
+      // Process `a` has cached the Lease from before `b` arrived, so its first PUT fails with a conflict.
       'a replace',
       'a get',
       'a replace',
@@ -102,7 +105,7 @@ describe('a barrier', () => {
     expect(b.host.timers).toBe(0);
   });
 
-  it('breaks when parties die, whichever parties survive', async () => {
+  it('fails the surviving parties with BROKEN when one or more waiting parties crash', async () => {
     for (const dead of [['b'], ['b', 'c'], ['a', 'c', 'd']]) {
       const { world, time } = new World();
       const processes = ['a', 'b', 'c', 'd'].map((name) => world.process(name));
@@ -123,11 +126,12 @@ describe('a barrier', () => {
     await time.advance(3_000);
     world.store.editByHand(sessionOf(world, 'b').metadata.name, {}, { holderIdentity: '' });
     expect(await time.settled(waiting, 200)).toEqual(['BROKEN']);
-    // The revoked party also fails, after seeing either the broken record or its lost session.
+    // The party whose session was revoked fails too. Its error depends on what it notices first: the broken barrier or
+    // its lost session.
     expect(['BROKEN', 'LOST']).toContain((await time.settled(other, TTL))[0]);
   });
 
-  it('breaks instead of counting parties that died unobserved', async () => {
+  it('breaks when the last party arrives if the earlier parties have all crashed', async () => {
     for (const waits of [2_000, 20_000, 60_000]) {
       const { world, time, a, b, c } = new World();
       void phase(a).arrive();
@@ -144,7 +148,7 @@ describe('a barrier', () => {
     }
   });
 
-  it('breaks instead of counting a party whose supervisor reported its death', async () => {
+  it('breaks when the last party arrives if a supervisor has reported an earlier party as dead', async () => {
     const { world, time } = new SupervisedWorld();
     void phase(world.a, 2).arrive();
     await time.advance(500);
@@ -153,7 +157,7 @@ describe('a barrier', () => {
     expect(await time.settled(last, 200)).toEqual(['BROKEN']);
   });
 
-  it('breaks instead of counting a party whose session was revoked earlier', async () => {
+  it('breaks when the last party arrives if the session of an earlier party was revoked', async () => {
     const { world, time, a, b } = new World();
     void phase(a, 2).arrive();
     await time.advance(500);
@@ -162,7 +166,7 @@ describe('a barrier', () => {
     expect(await time.settled(outcomes([phase(b, 2).arrive()]), 200)).toEqual(['BROKEN']);
   });
 
-  it('lets the last party pass without a full TTL wait despite API server clock skew', async () => {
+  it("lets the last party pass within half a TTL even if the API server's clock has jumped ahead", async () => {
     const { world, time, a, b } = new World();
     const first = phase(a, 2).arrive();
     await time.advance(5_000);
@@ -183,7 +187,7 @@ describe('a barrier', () => {
     expect(await time.settled(first, 100)).toEqual(['done']);
   });
 
-  it('gives a paused party the outcome of its own generation, even after a reset', async () => {
+  it('tells a paused party whether its own round passed or broke, even after the barrier was reset and reused', async () => {
     for (const isBroken of [false, true]) {
       const { time, a, b, c, d } = new World();
       await time.settled(Promise.all([a, b, c].map((one) => phase(one).arrive())));
@@ -196,7 +200,7 @@ describe('a barrier', () => {
         ]);
       } else {
         await time.settled(Promise.all([b, c].map((one) => phase(one).arrive())));
-        // Break the next generation.
+        // The round that `a` waits in has passed. Now let an arrival time out, which breaks the following round.
         await time.settled(outcomes([phase(b).arrive({ timeout: 100 })]));
       }
       await time.settled(phase(b).reset());
@@ -222,7 +226,7 @@ describe('a barrier', () => {
     }
   });
 
-  it('breaks for waiting parties when deleted, even if a recreated barrier has passed since', async () => {
+  it('fails a waiting party with BROKEN if its Lease is deleted, even if other parties recreate and pass it', async () => {
     const { world, time, a, b, c } = new World();
     const waiting = outcomes([phase(a, 2).arrive()]);
     await time.advance(500);
@@ -280,7 +284,7 @@ describe('a barrier arrival during an API outage', () => {
     },
   );
 
-  it('fails with TIMEOUT for the last party, even if its liveness check has become outdated', async () => {
+  it('fails with TIMEOUT for the last party if the outage outlasts its timeout, and can then be repeated', async () => {
     const { world, time, a, b } = new World();
     const first = outcomes([phase(a, 2).arrive()]);
     await time.advance(1_000);
@@ -318,14 +322,15 @@ describe('a barrier arrival during an API outage', () => {
     expect(await time.settled(outcomes(all), 1_000)).toEqual(['done', 'done', 'done']);
   });
 
-  it('is marked as abandoned if it cannot be withdrawn, which breaks the barrier for the others', async () => {
+  it('is marked as abandoned if it times out and cannot be removed, so the other parties get BROKEN', async () => {
     const { world, time, a, b } = new World();
     const arriving = outcomes([phase(a).arrive({ timeout: '1s' })]);
     await time.advance(500);
     world.injectEach(on('a', 'replace', NAME), FORBIDDEN);
     expect(await time.settled(arriving, 6_100)).toEqual(['UNKNOWN_OUTCOME']);
     expect(arrived(world)).toBe(1);
-    // A 403 for a request that was allowed before is retried for a few minutes before it counts as permanent.
+    // Process `a` retries the 403 for several minutes, because the same request was allowed earlier. Only then does it
+    // abandon its arrival, so `b` needs a long timeout.
     expect(await time.settled(outcomes([phase(b).arrive()]), 6 * 60_000)).toEqual(['BROKEN']);
   });
 });
@@ -345,7 +350,7 @@ describe('a barrier write that fails or loses its response', () => {
             [...arriving, ...two.slice(1)].map((one) => phase(one).arrive()),
           );
           await time.advance(5_000);
-          // The two calls must count as two parties, not three.
+          // Two parties have called `arrive()`. The retry of the failed write must not be counted as a third party.
           expect(arrived(world)).toBe(2);
           const last = outcomes(two.slice(0, 1).map((one) => phase(one).arrive()));
           expect(await time.settled(waiting)).toEqual(['done', 'done']);
@@ -361,7 +366,7 @@ describe('a barrier write that fails or loses its response', () => {
       const gone = await time.settled(outcomes([phase(a).arrive({ timeout: 20 })]), 5_100);
       expect(gone).toEqual(['TIMEOUT']);
       await time.advance(10_000);
-      // Either the arrival was never stored, or the barrier was broken.
+      // No party may remain in the Lease: either the arrival of `a` was never stored, or its timeout broke the barrier.
       expect(arrived(world)).toBe(0);
       const others = outcomes([b, c].map((one) => phase(one).arrive({ timeout: '5s' })));
       expect(await time.settled(others)).not.toContain('done');

@@ -11,7 +11,10 @@ const HOUR = 3_600_000;
 /** Options for a process whose session is never closed for being idle. */
 const NEVER_IDLE = { restAfter: Infinity };
 
-/** Process `a` releases lock `x`, and a restore from backup brings its entry back. Returns the released hold. */
+/**
+ * Lets process `a` acquire and release lock `x`. Then recreates the Lease with `a` as its holder, as a restore from
+ * backup would. Returns the released hold.
+ */
 async function restoreReleasedEntry({ time, store, a }: World): Promise<Held> {
   const held = await time.settled(a.acquire('x'));
   const copy = must(store.peek('x'));
@@ -21,7 +24,7 @@ async function restoreReleasedEntry({ time, store, a }: World): Promise<Held> {
 }
 
 describe('after manual edits and restores', () => {
-  it('a process that gets a late response to its CREATE of a since-deleted lock does not hold it', async () => {
+  it('a process does not hold a lock whose Lease was deleted before the response to its CREATE arrived', async () => {
     const { world, time, b, c, held: first } = await locked();
     const [ofB, ofC] = [b.acquire('x'), c.acquire('x')];
     await time.advance(5_000);
@@ -31,7 +34,8 @@ describe('after manual edits and restores', () => {
     await time.advance(100);
     expect(first.valid).toBe(false);
     expect(world.holders('x')).toHaveLength(1);
-    // `b` has recreated the lock, but has not received the response yet.
+    // `b` has recreated the Lease, but has not received the response yet. Delete the Lease again, so that `c` can
+    // create it.
     world.store.removeByHand('x');
     const held = await time.settled(ofC, 2_000);
     const robbed = await time.settled(ofB, 5_000);
@@ -70,7 +74,7 @@ describe('after manual edits and restores', () => {
     expect(a.eventsOf('session-lost')[0]?.reason).toBe('deleted');
   });
 
-  it('a recreated session counts as a different session, also for its owner', async () => {
+  it('a session Lease that is recreated with the same name is a different session, so its process loses its locks', async () => {
     const { world, time, held, waiting } = await contended(1_000);
     const { metadata, spec } = sessionOf(world, 'a');
     const { name, labels } = metadata;
@@ -84,11 +88,11 @@ describe('after manual edits and restores', () => {
     await time.settled(waiting, 2 * TTL);
   });
 
-  it("shortening a session's duration has no effect, because the TTL in its entries applies", async () => {
+  it('lowering leaseDurationSeconds of a session does not expire it early, because waiters use the TTL in the lock entry', async () => {
     const { world, time, a, held, waiting } = await contended(1_000);
     const { name } = sessionOf(world, 'a').metadata;
     world.store.editByHand(name, {}, { leaseDurationSeconds: 1 });
-    // Pause the owner before it can restore the correct duration.
+    // Pause the holder, so that its next renewal cannot restore the original `leaseDurationSeconds`.
     await world.pauseFor(a, TTL / 2);
     expect(held.valid).toBe(true);
     expect(world.queue('x')).toHaveLength(1);
@@ -96,7 +100,7 @@ describe('after manual edits and restores', () => {
     await time.settled(waiting);
   });
 
-  it('a restored entry is challenged, abandoned by its owner and removed', async () => {
+  it('a waiter asks a live process to confirm a holder entry restored from backup, and gets the lock when the process disowns it', async () => {
     const { world, time, a, b } = new World();
     const kept = await time.settled(a.acquire('kept'));
     await restoreReleasedEntry(world);
@@ -128,7 +132,10 @@ describe('after manual edits and restores', () => {
     },
   );
 
-  /** Simulates an etcd restore: `b` saw the session of `a` revoked an hour ago, but the session is alive again. */
+  /**
+   * Simulates an etcd restore that undoes a revocation. Process `b` sees the session of `a` revoked, the session
+   * becomes valid again, and then an hour passes.
+   */
   async function revived(): Promise<World> {
     const { world, time, store } = new World();
     const [a, b] = [world.process('a', NEVER_IDLE), world.process('b', NEVER_IDLE)];
@@ -146,21 +153,21 @@ describe('after manual edits and restores', () => {
     return world;
   }
 
-  it('a revoked session that is revived can hold locks again after an hour', async () => {
+  it('a revoked session that an etcd restore brings back can hold locks again after an hour', async () => {
     const { world, time, a, b } = await revived();
     const again = await time.settled(a.acquire('x'));
     const next = b.acquire('x');
     await time.advance(3 * TTL);
     expect(again.valid).toBe(true);
     await time.settled(again.release());
-    // If it then dies, its death is detected as usual.
+    // Next, check that `b` still detects a real crash of the process whose session was restored.
     await world.acquireAndRelease(next);
     await time.settled(a.acquire('x'));
     a.crash();
     await time.settled(b.acquire('x'), TTL + 3_000);
   });
 
-  it('a revived session runs its job exclusively and can pass barriers', async () => {
+  it('a revoked session that an etcd restore brings back can run a job exclusively and pass a barrier', async () => {
     const { time, a, b } = await revived();
     const runs: string[] = [];
     const job = (process: VirtualProcess): void => {
@@ -181,7 +188,7 @@ describe('after manual edits and restores', () => {
     await time.settled(Promise.all([a.close(), b.close()]));
   });
 
-  it('failed checks of whether a dead session was revived are retried with backoff', async () => {
+  it('a waiter backs off if its requests for a session that was revoked and then restored keep failing', async () => {
     const { world, time, a, b } = await revived();
     await time.settled(a.acquire('x'));
     const session = sessionOf(world, 'a').metadata.name;
@@ -208,7 +215,7 @@ describe('after manual edits and restores', () => {
     await time.settled(b.acquire('x'));
   });
 
-  it('restored entries of a holder and several waiters are all challenged and removed', async () => {
+  it('a new waiter gets a lock whose restored Lease lists a holder and waiters that no longer want it', async () => {
     const { world, time } = new World();
     const processes = ['a', 'b', 'c', 'd'].map((name) => world.process(name, NEVER_IDLE));
     const held = await time.settled(world.a.acquire('x'));
@@ -226,7 +233,7 @@ describe('after manual edits and restores', () => {
     await time.settled(world.process('e').acquire('x'), 24 * TTL);
   });
 
-  it('a waiter challenges a restored entry soon after it reaches the head of the queue', async () => {
+  it('a waiter asks the owner of a restored holder entry to confirm it soon after becoming first in the queue', async () => {
     const { world, time, a } = new World();
     await time.settled(a.acquire('kept'));
     await restoreReleasedEntry(world);
@@ -237,7 +244,7 @@ describe('after manual edits and restores', () => {
     await time.settled(world.process('last').acquire('x'), 3 * TTL);
   });
 
-  it('a challenge of a current entry changes nothing', async () => {
+  it('a real holder keeps its lock when a waiter asks it to confirm its entry', async () => {
     const { time, a, b, held, waiting } = await contended(20 * TTL);
     expect(b.eventsOf('challenge').length).toBeGreaterThan(0);
     expect(a.eventsOf('void')).toEqual([]);
@@ -246,7 +253,7 @@ describe('after manual edits and restores', () => {
     await time.settled(waiting, 1_000);
   });
 
-  it('a challenge of a future attempt ID does not invalidate that attempt', async () => {
+  it('a request to confirm an entry ID that a process has not used yet does not invalidate its next lock', async () => {
     const { world, time, a, b } = new World();
     await world.acquireAndRelease(a.acquire('x'));
     const { name } = sessionOf(world, 'a').metadata;
@@ -267,7 +274,7 @@ describe('after manual edits and restores', () => {
     expect(next.fence).toBeGreaterThan(held.fence);
   });
 
-  it('an entry counts as dead if its session lists the attempt as abandoned', async () => {
+  it('a holder entry is removed if the session Lease of its process lists that entry as abandoned', async () => {
     const { world, time, b, held } = await locked();
     const copy = must(world.store.peek('x')).metadata.annotations ?? {};
     await time.settled(held.release());
@@ -283,7 +290,8 @@ describe('after manual edits and restores', () => {
   it('continuous label edits block neither a release nor the handover', async () => {
     const { world, time, held, waiting } = await contended(2_000);
     const edit = () => world.store.editByHand('x', { labels: { edited: String(time.now) } });
-    // Edit the lock just before each request of the releasing process arrives, so that it conflicts.
+    // Edit the Lease's labels just before each request of the releasing process arrives. This makes its conditional
+    // writes fail with a conflict.
     world.inject((request) => {
       if (request.process !== 'a' || request.name !== 'x') return undefined;
       time.schedule(0.9, edit);

@@ -53,7 +53,7 @@ describe('canceling a wait for a lock', () => {
     }
   });
 
-  it('abandons the attempt if the outcome of its queue PATCH is unknown', async () => {
+  it('does not block other processes if the PATCH that joins the queue is stored after the cancellation', async () => {
     const { world, time, a, b, c, held } = await locked();
     world.injectOnce(on('b', 'patch', 'x'), { kind: 'late', after: 20, lands: 3_000 });
     const stop = new AbortController();
@@ -62,7 +62,7 @@ describe('canceling a wait for a lock', () => {
     stop.abort();
     expect(await time.settled(waiting)).toMatchObject({ code: 'ABORTED' });
     await time.advance(5_000);
-    // The delayed PATCH has added a queue entry for the abandoned attempt.
+    // The delayed PATCH has now been stored, so the queue contains an entry for the canceled wait.
     expect(world.queue('x')).toHaveLength(1);
     await time.settled(held.release());
     const next = await time.settled(c.acquire('x'), 5_000);

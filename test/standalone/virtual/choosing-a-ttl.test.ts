@@ -2,12 +2,18 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { TestCluster } from '../../../src/testing/index.ts';
 
-/** The number of start times that are tested between two renewals. */
+/**
+ * The effect of an outage or crash depends on when it begins. The tests try this many start times, spread evenly
+ * between two session renewals.
+ */
 const PHASES = 12;
 
 /** How many times per TTL the test checks whether the waiter has the lock. */
 const STEPS = 300;
-/** Allowance for the staggered delays with which waiters check sessions and settle. */
+/**
+ * Extra time allowed for a takeover. Waiters add short delays before they check a session or write the lock, so that
+ * they do not all act at once.
+ */
 const TURN_MS = 200;
 
 interface Row {
@@ -52,11 +58,11 @@ describe('the TTL table in docs/sizing.md', () => {
     }
   });
 
-  it.each(rows)('TTL $ttl ms: recovery from a crash takes $crash ms', async (row) => {
+  it.each(rows)('TTL $ttl ms: a waiter gets the lock of a crashed holder within the documented range of $crash ms', async (row) => {
     const costs: number[] = [];
     for (const at of phases(row)) costs.push(await costOfCrash(row.ttl, at));
     const [least, most] = row.crash;
-    // The table is rounded to a tenth of its unit.
+    // Allow 2 % below the documented minimum, because the table rounds its times to one decimal place.
     expect(Math.min(...costs)).toBeGreaterThanOrEqual(least * 0.98);
     expect(Math.max(...costs)).toBeLessThanOrEqual(most + TURN_MS + row.ttl / STEPS);
   });

@@ -19,13 +19,14 @@ describe('callers of one lock in the same process', () => {
     });
     await time.settled(Promise.all(works));
     expect(world.invariants.grants).toBe(100);
-    // Ignore the watch, which the process opens after 16 consecutive turns to check for other waiters.
+    // Ignore the watch request. After 16 consecutive local handovers, the process opens a watch to see whether other
+    // processes are waiting.
     const writes = world.requestsOn('x').filter((request) => request !== 'a watch');
     expect(writes).toEqual(['a create', 'a remove']);
     await world.closeAll(a);
   });
 
-  it('yield to other processes after 16 consecutive turns', async () => {
+  it('let a waiting process have the lock after at most 16 consecutive handovers among themselves', async () => {
     const { world, time, a, b } = new World();
     const order: string[] = [];
     const first = await time.settled(a.acquire('x'));
@@ -49,7 +50,7 @@ describe('callers of one lock in the same process', () => {
     await world.closeAll(a, b);
   });
 
-  it('yield to other processes even when the watch limit is reached', async () => {
+  it('let a waiting process have the lock even if their own process has reached its limit of 100 watches', async () => {
     const { world, time, a, b } = new World();
     const others = Array.from({ length: 100 }, (_, index) => a.acquire(`other-${String(index)}`));
     await time.settled(Promise.all(others));
@@ -69,9 +70,10 @@ describe('callers of one lock in the same process', () => {
     await time.settled(Promise.all(works));
   });
 
-  it('get lower fencing tokens than the next process, however many turns they take', async () => {
+  it('get lower fencing tokens than the next process, even after 150,000 handovers among themselves', async () => {
     const { world, time, a, b } = new World();
-    // Create b's session first, so that its next grant is only two resourceVersions later.
+    // Fencing tokens are derived from resourceVersions. Create the session of `b` now, so that few writes separate the
+    // two grants and the token of `b` is as low as possible.
     await world.acquireAndRelease(b.acquire('y'));
     let last = 0n;
     const work = async (): Promise<void> => {
@@ -100,7 +102,7 @@ describe('callers of one lock in the same process', () => {
     await world.closeAll(a);
   });
 
-  it('share the existing entry when they acquire from a listener of the released event', async () => {
+  it('need no extra API request if they call acquire() from a listener of the released event', async () => {
     const { world, time } = new World();
     const late: Promise<void>[] = [];
     const a: VirtualProcess = world.process('a', {
@@ -112,7 +114,7 @@ describe('callers of one lock in the same process', () => {
     const works = [1, 2].map(() => a.lock('x').run(() => sleep(world, 5)));
     await time.settled(Promise.all(works));
     await time.settled(Promise.all(late));
-    // All callers shared one entry.
+    // One CREATE and one DELETE show that all four callers shared a single holder entry in the Lease.
     expect(world.requestsOn('x')).toEqual(['a create', 'a remove']);
   });
 
@@ -131,7 +133,7 @@ describe('callers of one lock in the same process', () => {
     await time.settled(Promise.all(writing));
   });
 
-  it('join the queue only once when they acquire just as a release detects the lost session', async () => {
+  it('join the queue only once if acquire() is called at the moment when release() finds the session lost', async () => {
     const { world, time, a, held: x } = await locked();
     const y = await time.settled(a.acquire('y'));
     const next = new Promise<Held>((resolve) => {
@@ -195,7 +197,7 @@ describe('closing a client', () => {
     ['several locks', (process) => process.locks.lockAll(['x', 'y']).acquire()],
     ['a read lock', (process) => process.lock('x', { mode: 'shared' }).acquire()],
     ['a permit', (process) => process.locks.semaphore('x', 1).acquire()],
-  ])('does not wait for the current holder right after %s was requested', async (_, acquire) => {
+  ])('finishes promptly even if the client has just requested %s that another process holds', async (_, acquire) => {
     const { world, time, b } = await locked();
     const waiting = rejection(acquire(b));
     await time.settled(b.close(), 1_000);
@@ -203,7 +205,7 @@ describe('closing a client', () => {
     expect(world.queue('x')).toEqual([]);
   });
 
-  it('does not wait for a tryAcquire that may take a full TTL', async () => {
+  it('interrupts a tryAcquire() that is waiting a full TTL to confirm that the holder is dead', async () => {
     const { world, time, a, b } = await locked();
     a.crash();
     world.store.removeByHand(world.store.names().find((name) => name.startsWith('a-')) ?? '');

@@ -17,14 +17,18 @@ function library(run: Run): EntryPoint {
   return (leasehold) => Promise.resolve({ run: (work) => run(leasehold, work) });
 }
 
-/** Closing a client releases such a hold at once, so the application stops its work first. */
+/**
+ * Runs the work between `acquire()` and `release()`. `close()` releases such a lock immediately, so on shutdown this
+ * adapter stops the work before it closes the client.
+ */
 function withAcquire(lockOf: (leasehold: Leasehold) => Lock): EntryPoint {
   return (leasehold) => {
     const stopping = new AbortController();
     const released: PromiseWithResolvers<void> = Promise.withResolvers();
     const run = async (work: Work): Promise<void> => {
       const held = await lockOf(leasehold).acquire();
-      // A release after the loss proves nothing: the work may continue.
+      // Call `release()` as soon as the lock is lost, while the work may still be running. This must not let another
+      // process take the lock early.
       held.signal.addEventListener('abort', () => void held.release());
       await work({
         fence: held.fence,
@@ -85,10 +89,10 @@ const IN_LEASES: Record<string, EntryPoint> = {
 
 const ON_LOCK_SERVERS = onBackend((leasehold) => leasehold.server(SERVICE), `/servers/${SERVICE}`);
 
-describe.each(Object.entries(IN_LEASES))('%s in Leases', (_, entryPoint) => {
+describe.each(Object.entries(IN_LEASES))('the lock guarantees of %s, stored in Leases', (_, entryPoint) => {
   testGuarantees(() => VirtualEnvironment.create(entryPoint));
 });
 
-describe.each(Object.entries(ON_LOCK_SERVERS))('%s on a lock server', (_, entryPoint) => {
+describe.each(Object.entries(ON_LOCK_SERVERS))('the lock guarantees of %s, on a lock server', (_, entryPoint) => {
   testGuarantees(() => VirtualEnvironment.create(entryPoint, { hasServer: true }));
 });

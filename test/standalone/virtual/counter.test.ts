@@ -13,17 +13,18 @@ function stored(world: World): string | undefined {
   return lease && parseState(lease).fields.get('value');
 }
 
-/** A counter with the value 3 that both processes have written, `a` last. */
+/** Creates a counter with the value 3. Processes `a` and `b` have both incremented it, and `a` made the last write. */
 async function usedCounter() {
   const { world, time, a, b } = new World();
   for (const process of [a, b, a]) await time.settled(orders(process).add(1));
-  // Adding 0 changes nothing, but shows `a` that there is no concurrent writer.
+  // After a conflict, a process reads the counter before each write. This `add(0)` lets `a` see that no other process
+  // has written, so it stops the extra reads.
   await time.settled(orders(a).add(0));
   return { world, time, a, b };
 }
 
 describe('a counter', () => {
-  it('starts at 0, and costs a GET, a CREATE and a PUT for the first add and one PUT for each later add', async () => {
+  it('starts at 0; the first add() costs a GET, a CREATE and a PUT, and each later add() one PUT', async () => {
     const { world, time, a } = new World();
     const counter = orders(a);
     expect(await time.settled(counter.get())).toBe(0);
@@ -39,7 +40,7 @@ describe('a counter', () => {
     expect(world.store.names()).toEqual([NAME]);
   });
 
-  it('costs an extra PUT and GET after another process has written, and outlives its clients', async () => {
+  it('costs an extra PUT and GET after another process has written, and keeps its value after all clients close', async () => {
     const { world, time, a, b } = await usedCounter();
     const from = world.requests.length;
     expect(await time.settled(orders(b).add(5))).toBe(8);
@@ -48,7 +49,7 @@ describe('a counter', () => {
     expect(await time.settled(orders(world.process('c')).get())).toBe(8);
   });
 
-  it('costs an extra GET while writers alternate, and a single PUT once they stop', async () => {
+  it('costs a GET and a PUT per add() while two processes alternate, and only a PUT once one process writes alone', async () => {
     const { world, time, a, b } = await usedCounter();
     await time.settled(orders(b).add(1));
     await time.settled(orders(a).add(1));
@@ -60,14 +61,14 @@ describe('a counter', () => {
       'b replace',
       'a get',
       'a replace',
-      // This read shows that no other process has written since.
+      // This GET shows `a` that no other process has written since its last PUT, so its next `add()` skips the GET.
       'a get',
       'a replace',
       'a replace',
     ]);
   });
 
-  it('batches the adds made during a write into one PUT, and returns each caller its own sum', async () => {
+  it('batches the add() calls made during a write into one PUT, and returns to each caller the value after its own add', async () => {
     const { world, time, a } = await usedCounter();
     const from = world.requests.length;
     const counter = orders(a);
@@ -85,7 +86,8 @@ describe('a counter', () => {
     expect(await time.settled(orders(b).compareAndSet(2, 9))).toBe(false);
     expect(await time.settled(orders(b).compareAndSet(3, 10))).toBe(true);
     const from = world.requests.length;
-    // The cached value of `a` is stale, so it must read before it returns false.
+    // Process `a` has cached the value 3, but the counter is now 10. `compareAndSet()` must read the Lease instead of
+    // returning false based on its cache.
     expect(await time.settled(orders(a).compareAndSet(10, 11))).toBe(true);
     expect(await time.settled(orders(a).compareAndSet(10, 12))).toBe(false);
     expect(world.requestsOn(NAME, from)).toEqual(['a get', 'a replace', 'a get']);
@@ -109,7 +111,7 @@ describe('a counter', () => {
     expect(await time.settled(accepted)).toBe(most - 1);
   });
 
-  it('preserves foreign labels and annotations on its Lease, and its original name', async () => {
+  it('preserves labels and annotations that other clients added to its Lease, and the annotation with its name', async () => {
     const { world, time, a } = new World();
     const counter = a.shared.counter('Orders of 2026');
     await time.settled(counter.add(1));
@@ -182,7 +184,7 @@ describe('a counter write that fails or loses its response', () => {
     });
   }
 
-  it('returns true from a compareAndSet that was stored', async () => {
+  it('makes compareAndSet() return true if the write was stored, even though its response was lost', async () => {
     const { world, time, a, b } = await usedCounter();
     world.injectOnce(on('a', 'replace', NAME), { kind: 'lose-answer', after: 100 });
     const setting = orders(a).compareAndSet(3, 7);
@@ -191,7 +193,7 @@ describe('a counter write that fails or loses its response', () => {
     expect(await time.settled(setting)).toBe(true);
   });
 
-  it('applies a delayed add exactly once, even if the next add cancels it out', async () => {
+  it('applies a delayed add(1) exactly once, even if it is followed by add(-1)', async () => {
     for (let lands = 50; lands < 110; lands += 0.5) {
       const { world, time, a } = await usedCounter();
       world.injectOnce(on('a', 'replace', NAME), { kind: 'late', after: 50, lands });
@@ -215,7 +217,7 @@ describe('a counter write that fails or loses its response', () => {
     expect(await time.settled(orders(a).add(1))).toBe(2);
   });
 
-  it('fails with UNKNOWN_OUTCOME if the writer annotations were corrupted meanwhile', async () => {
+  it('fails with UNKNOWN_OUTCOME if the annotations that record applied writes were corrupted meanwhile', async () => {
     const { world, time, a } = await usedCounter();
     world.injectOnce(on('a', 'replace', NAME), { kind: 'lose-answer', after: 100 });
     const adding = rejection(orders(a).add(1));
@@ -228,7 +230,7 @@ describe('a counter write that fails or loses its response', () => {
     expect(stored(world)).toBe('4');
   });
 
-  it('fails with UNKNOWN_OUTCOME if 64 other writers have evicted its entry meanwhile', async () => {
+  it('fails with UNKNOWN_OUTCOME if 64 other processes have written meanwhile, so its write is no longer recorded', async () => {
     const { world, time, a } = await usedCounter();
     world.injectOnce(on('a', 'replace', NAME), { kind: 'lose-answer', after: 5_000 });
     const adding = rejection(orders(a).add(1));
@@ -253,7 +255,7 @@ describe('an interrupted counter add', () => {
     await time.advance(100);
     aborting.abort(new Error('enough'));
     const unsent = rejection(orders(a).add(1_000, { timeout: 200 }));
-    // The first three adds share a batch, whose write is in flight.
+    // The first three `add()` calls were batched into one write, which is still in flight. So their outcome is unknown.
     expect(await time.settled(aborted)).toMatchObject({ code: 'UNKNOWN_OUTCOME' });
     expect(await time.settled(unsent)).toMatchObject({ code: 'TIMEOUT' });
     expect(await time.settled(rejection(waiting))).toMatchObject({
@@ -267,7 +269,7 @@ describe('an interrupted counter add', () => {
     expect(await time.settled(orders(a).add(1))).toBe(4);
   });
 
-  it('is not resent with the other adds of its batch', async () => {
+  it('is left out when the other add() calls of its batch are retried', async () => {
     const { time, a } = await usedCounter();
     a.host.cut = true;
     const given = rejection(orders(a).add(10, { timeout: 500 }));
@@ -278,9 +280,9 @@ describe('an interrupted counter add', () => {
     expect(await time.settled(goesOn, 15_000)).toBe(4);
   });
 
-  it('with an unknown outcome cannot take effect after a later get', async () => {
+  it('with an unknown outcome cannot take effect after a later get() has returned', async () => {
     const { world, time, a } = await usedCounter();
-    // The delayed write arrives before, during or after the read.
+    // The delays (in ms) make the timed-out write reach the API server before, during or after the following `get()`.
     for (const lands of [100, 101, 102, 103, 104, 105, 110, 5_000]) {
       const before = await time.settled(orders(a).get());
       world.injectOnce(on('a', 'replace', NAME), { kind: 'late', after: 100, lands });
@@ -317,7 +319,7 @@ describe('an interrupted counter add', () => {
     expect(world.requests).toEqual([]);
   });
 
-  it('completes on close if it is in flight, fails with CLOSED otherwise, and leaves no timer', async () => {
+  it('completes on close() if its write is in flight, and fails with CLOSED if it was not sent yet', async () => {
     const { world, time, a } = await usedCounter();
     world.injectOnce(on('a', 'replace', NAME), { kind: 'slow', there: 50, back: 50 });
     const first = orders(a).add(1);

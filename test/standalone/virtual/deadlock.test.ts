@@ -47,7 +47,7 @@ describe('deadlock detection', () => {
     expect(results.filter((end) => end === 'done')).toHaveLength(count - 1);
   });
 
-  it('warns once in each process, and fails no wait unless detectDeadlock is set', async () => {
+  it('only warns, once per process, if the option detectDeadlock is not set', async () => {
     const { world, time, a, b } = new World();
     const processes = [a, b];
     const ends = [nested(world, a.lock('x'), a.lock('y')), nested(world, b.lock('y'), b.lock('x'))];
@@ -61,9 +61,10 @@ describe('deadlock detection', () => {
     expect(await Promise.all(ends)).toEqual(['CLOSED', 'CLOSED']);
   });
 
-  it('fails no wait if the cycle contains a wait that may not be awaited', async () => {
+  it('does not fail an acquire() if another acquire() in the cycle may not be awaited by its caller', async () => {
     const { world, time, a, b } = new World();
-    // The wait starts inside `run` but is not awaited, so x is eventually released.
+    // Process `a` requests lock `y` while it holds `x`, but does not await that request. So it releases `x` eventually,
+    // and the cycle is not a deadlock.
     let later: Promise<Held> | undefined;
     const ofA = a.lock('x').run(async () => {
       later = a.lock('y').acquire();
@@ -77,7 +78,7 @@ describe('deadlock detection', () => {
     expect(warnings(b)).toHaveLength(1);
   });
 
-  it('reports nothing if the awaited holder can make progress', async () => {
+  it('reports nothing for a chain of waits that ends at a holder who is not waiting', async () => {
     const { world, time, a, b, c } = new World();
     const ofC = c.lock('z').run(() => sleep(world, 6 * TTL));
     await time.advance(100);
@@ -101,7 +102,7 @@ describe('deadlock detection', () => {
     expect(held.map(({ valid }) => valid)).toEqual([true, true]);
   });
 
-  it('considers the holds passed in detectDeadlock.holding', async () => {
+  it('finds a cycle through locks that the caller lists in detectDeadlock.holding', async () => {
     const { time, a, b } = new World();
     const [x, y] = await time.settled(
       Promise.all([a.locks.lockAll(['x']).acquire(), b.lock('y').acquire()]),
@@ -207,27 +208,28 @@ describe('deadlock detection', () => {
     const { world, time, a, b } = new World();
     void nested(world, a.lock('x'), a.lock('y'), DETECT);
     const ofB = nested(world, b.lock('y'), b.lock('x'), DETECT);
-    // By then, both processes have published their waits and scanned for a cycle.
+    // After 13 s, both processes have listed their waits in their session Leases and have checked once for a cycle.
     await time.advance(13_000);
     a.crash();
     expect(await time.settled(ofB, 4 * TTL)).toBe('done');
   });
 
-  it('fails no wait if another wait in the cycle has timed out but is still published', async () => {
+  it('reports no deadlock if one wait in the cycle has timed out but is still listed in its session Lease', async () => {
     const { world, time, a, b } = new World();
     const ofB = nested(world, b.lock('y'), b.lock('x'), DETECT);
     const ofA = a.lock('x').run(async () => {
       await sleep(world, 200);
       const wait = a.lock('y').acquire({ ...DETECT, timeout: 8_000 });
       expect(await rejection(wait)).toMatchObject({ code: 'TIMEOUT' });
-      // The session lists the wait until its next renewal, and the entry may stay in the queue.
+      // Keep holding `x`. The timed-out wait stays listed in the session Lease until the next renewal, and its queue
+      // entry may remain too.
       await sleep(world, 4 * TTL);
     });
     await time.settled(ofA);
     expect(await time.settled(ofB, TTL)).toBe('done');
   });
 
-  it('does not scan once the caller has released its other locks', async () => {
+  it('stops looking for a cycle once the waiting caller has released its other locks', async () => {
     const { world, time, a, b } = new World();
     const y = await time.settled(b.lock('y').acquire());
     const session = sessionOf(world, 'b').metadata.name;
@@ -235,7 +237,7 @@ describe('deadlock detection', () => {
     await time.settled(
       a.lock('x').run(async () => {
         waiting.push(a.lock('y').acquire());
-        // Acquire shortly after `run` has ended, but still in its async context.
+        // Call `acquire()` after `run()` has released `x`, but from the async context of its callback.
         void sleep(world, 1_000).then(() => waiting.push(a.lock('y').acquire(DETECT)));
         await sleep(world, 500);
       }),
@@ -247,7 +249,7 @@ describe('deadlock detection', () => {
     for (const held of waiting) await world.acquireAndRelease(held);
   });
 
-  it('sends no requests while no lock is held, and few otherwise', async () => {
+  it('sends no requests if the waiter holds no other lock, and only a few if it does', async () => {
     const { world, time, a, b } = new World();
     const y = await time.settled(b.lock('y').acquire());
     const gets = (name: string): number => world.requests.filter(on('a', 'get', name)).length;
@@ -259,7 +261,7 @@ describe('deadlock detection', () => {
     expect(sessionOf(world, 'a').metadata.annotations?.[WAITS_ANNOTATION]).toMatch(
       /^1:inside:default\/y:\w+-\d+:\w+-\d+$/,
     );
-    // The scans after one and three TTLs each read the holder's session once.
+    // The waiter checks for a cycle after one TTL and after three TTLs. Each check reads the holder's session once.
     expect(gets(sessionOf(world, 'b').metadata.name) - before.session).toBe(2);
     await time.settled(y.release());
     expect(await time.settled(running, TTL)).toBe('done');

@@ -9,7 +9,7 @@ function many(world: World, prefix: string, count: number): VirtualProcess[] {
   return Array.from({ length: count }, (_, index) => world.process(`${prefix}${String(index)}`));
 }
 
-/** Process `dead` held lock `x` when it crashed. */
+/** Creates a simulated cluster in which a process named `dead` has just crashed while holding lock `x`. */
 async function crashedHolder(): Promise<World> {
   const world = new World();
   const dead = world.process('dead');
@@ -38,14 +38,15 @@ describe('a dead lock holder', () => {
     for (const lock of ['x', 'y', 'z']) await time.settled(dead.acquire(lock));
     dead.crash();
     await time.settled(b.acquire('x'));
-    // Lock y is acquired while the revoked session still exists, and z after it was deleted.
+    // Acquire `y` while the revoked session Lease still exists, and `z` after that Lease was deleted. Neither may take
+    // another TTL.
     await time.advance(TTL - 5_000);
     await time.settled(b.acquire('y'), 3_000);
     await time.advance(4 * TTL);
     await time.settled(b.acquire('z'), 3_000);
   });
 
-  it('with 20 dead waiters behind it does not cost one TTL per waiter', async () => {
+  it('with 20 dead waiters in its queue delays a live waiter by about two TTLs in total, not one TTL each', async () => {
     const { world, time } = new World();
     const dead = world.process('dead');
     await time.settled(dead.acquire('x'));
@@ -80,7 +81,7 @@ describe('a dead lock holder', () => {
     expect(took).toBeLessThan(TTL + 4_000);
   });
 
-  it('is detected across several short waits', async () => {
+  it('is detected by a process that retries acquire() with a timeout shorter than the TTL', async () => {
     const { time, b } = await crashedHolder();
     const startedAt = time.now;
     for (;;) {
@@ -151,7 +152,8 @@ describe('tryAcquire', () => {
     }
     const trying = b.tryAcquire('x');
     await time.advance(10);
-    // The next renewal is late but still in time, because a session is valid for 0.8 TTL.
+    // Block the holder for half a TTL. Its next renewal is late, but still within the 80 % of the TTL for which a
+    // renewal is valid.
     a.host.stall(TTL * 0.5);
     await time.advance(TTL * 0.6);
     expect(held.valid).toBe(true);
@@ -159,7 +161,7 @@ describe('tryAcquire', () => {
     expect(world.holders('x')).toHaveLength(1);
   });
 
-  it('acquires a lock whose record has no entries', async () => {
+  it('acquires a lock whose Lease exists but lists no holder or waiter', async () => {
     const { world, time } = new World();
     world.store.create({
       metadata: { name: 'x', labels: { 'leasehold.dev/role': 'lock' } },
@@ -187,7 +189,8 @@ describe('a missing session', () => {
     const { world, time, a, waiting } = await contended(1_000);
     const { name } = sessionOf(world, 'a').metadata;
     const stop = world.injectEach(on('b', 'get', name), { kind: 'lose-request', after: 30 });
-    // Process b sees the deletion on its watch, but that event could belong to an earlier Lease with the same name.
+    // Process `b` sees this deletion on its watch. It cannot trust the event without a GET, because the event could
+    // refer to an earlier Lease with the same name.
     world.store.removeByHand(name);
     a.crash();
     await time.advance(60_000);

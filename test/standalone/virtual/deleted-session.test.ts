@@ -93,7 +93,7 @@ describe('a process whose session was deleted', () => {
     expect(time.now).toBeGreaterThanOrEqual(deletedAt + TTL + 5_000);
   });
 
-  it('keeps a lock from acquire() for a TTL, because its work cannot be tracked', async () => {
+  it('keeps a lock from acquire() for a full TTL, because leasehold cannot tell when the caller stops using it', async () => {
     const { world, time, a, held, waiting } = await contended(100);
     deleteSessions(world, a);
     const deletedAt = time.now;
@@ -111,7 +111,7 @@ describe('a process whose session was deleted', () => {
     await time.settled(waiting, 10);
   });
 
-  it('keeps a lock-server lock for as long as the sidecar has promised it to a client', async () => {
+  it('keeps a lock on a lock server until the validity that the sidecar reported to its HTTP client has ended', async () => {
     const { world, time, a, b } = new ServerWorld();
     world.serve('server');
     const acquireIt = (signal: AbortSignal) => a.server(SERVICE).lock(LOCK).acquire({ signal });

@@ -4,7 +4,7 @@ import { contended, locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
 describe('a write that fails or loses its response', () => {
-  it('does not use a session that was revoked before its CREATE was confirmed', async () => {
+  it('does not make the process use a session that was revoked before the process learned that its CREATE succeeded', async () => {
     const { world, time, store, a, b } = new World();
     world.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 2_000 });
     const acquiring = a.acquire('x');
@@ -24,19 +24,19 @@ describe('a write that fails or loses its response', () => {
 
   for (const fault of [...FAULTS, { kind: 'lose-answer' } as const]) {
     const what = JSON.stringify(fault);
-    it(`is recovered from when creating a session: ${what}`, async () => {
+    it(`does not prevent creating a session: ${what}`, async () => {
       const { world, time, a } = new World();
       world.injectOnce(on('a', 'create'), fault);
       const held = await time.settled(a.acquire('x'), 11_000);
       expect(held.valid).toBe(true);
       await time.settled(a.close());
       await time.advance(5_000);
-      // A CREATE that arrives after the client has closed leaves an orphaned session.
+      // If the CREATE reaches the API server only after the client has closed, its session Lease is left behind.
       const landsTooLate = fault.kind === 'late' && fault.lands > 1_000;
       expect(world.store.names()).toHaveLength(landsTooLate ? 1 : 0);
     });
 
-    it(`is recovered from when creating a lock: ${what}`, async () => {
+    it(`does not prevent creating a lock: ${what}`, async () => {
       const { world, time, a, b } = new World();
       world.injectOnce(on('a', 'create', 'x'), fault);
       const held = await time.settled(a.acquire('x'), 11_000);
@@ -49,7 +49,7 @@ describe('a write that fails or loses its response', () => {
       expect(world.store.peek('x')).toBeUndefined();
     });
 
-    it(`is recovered from when joining the queue: ${what}`, async () => {
+    it(`does not prevent joining the queue of a lock: ${what}`, async () => {
       const { world, time, b, held } = await locked();
       world.injectOnce(on('b', 'patch', 'x'), fault);
       const waiting = b.acquire('x');
@@ -60,7 +60,7 @@ describe('a write that fails or loses its response', () => {
       expect(world.store.peek('x')).toBeUndefined();
     });
 
-    it(`is recovered from when releasing, with or without a waiter: ${what}`, async () => {
+    it(`does not prevent releasing a lock, with or without a waiter: ${what}`, async () => {
       const { world, time, a, b, held, waiting } = await contended(2_000);
       world.injectOnce(on('a', 'replace', 'x'), fault);
       const releasing = held.release();
@@ -73,7 +73,7 @@ describe('a write that fails or loses its response', () => {
       await world.closeAll(a, b);
     });
 
-    it(`is recovered from when renewing a session: ${what}`, async () => {
+    it(`does not prevent renewing a session: ${what}`, async () => {
       const { world, time, a, held } = await locked();
       world.injectOnce(on('a', 'replace'), fault);
       await time.advance(60_000);
@@ -84,7 +84,7 @@ describe('a write that fails or loses its response', () => {
 });
 
 describe('a lock CREATE that arrives after its caller gave up', () => {
-  it('is listed as abandoned on the session, and removed by other processes', async () => {
+  it('is marked as abandoned in the session Lease, so that other processes remove its holder entry', async () => {
     const { world, time, a, b } = new World();
     world.injectOnce(on('a', 'create', 'x'), { kind: 'late', after: 20, lands: 10_000 });
     // Drop all later CREATEs of the lock.
@@ -102,7 +102,8 @@ describe('a lock CREATE that arrives after its caller gave up', () => {
     await world.acquireAndRelease(b.acquire('x'), 5_000);
     expect(world.store.peek('x')).toBeUndefined();
     await time.settled(Promise.all([a.close(), b.close()]));
-    // A session with an abandoned attempt is revoked instead of deleted.
+    // `close()` revokes this session instead of deleting it, because the session lists an abandoned lock request that
+    // may still arrive.
     expect(sessionsIn(world)).toHaveLength(1);
     expect(sessionOf(world, 'a').spec?.holderIdentity).toBe('');
   });
@@ -123,7 +124,7 @@ describe('a lock CREATE that arrives after its caller gave up', () => {
     }
   });
 
-  it('is also abandoned if tryAcquire sent it', async () => {
+  it('does not block other processes if it was sent by tryAcquire()', async () => {
     const { world, time, a, b } = new World();
     const held = await time.settled(b.acquire('x'));
     world.injectOnce(on('a', 'create', 'x'), { kind: 'late', after: 20, lands: 3_000 });
@@ -136,8 +137,11 @@ describe('a lock CREATE that arrives after its caller gave up', () => {
   });
 });
 
-describe('a session with too many abandoned attempts', () => {
-  /** Sets up one lock held by the exhausted session, and one held by its replacement. */
+describe('a session whose list of abandoned lock requests is full', () => {
+  /**
+   * Makes process `a` abandon so many lock requests that it opens a second session. Lock `kept` is held by the first
+   * session, and lock `x` by the second.
+   */
   async function replaced() {
     const { world, time, a } = new World();
     const kept = await time.settled(a.acquire('kept'));
@@ -147,7 +151,7 @@ describe('a session with too many abandoned attempts', () => {
     });
     for (let turn = 0; turn < 256; turn += 1) {
       await time.settled(outcomeOf(a.lock('x').tryAcquire()));
-      // Pause, because immediate retries would be treated as a busy loop.
+      // Let some time pass between calls. Otherwise the simulator would report the calls as a busy loop.
       await time.advance(40);
     }
     stop();

@@ -99,7 +99,7 @@ describe('an election', () => {
     }
   });
 
-  it('is transferred to the named successor even if the work resigns on abort', async () => {
+  it("is transferred to the named successor even if the leader's abort listener also calls resign()", async () => {
     const { world, time, b, term } = await withLeader();
     const c = candidate(world, 'c');
     void b.lead();
@@ -155,7 +155,7 @@ describe('an election', () => {
   it('is not taken over early when leaseDurationSeconds is shortened by hand', async () => {
     const { world, a, term } = await contested(5_000);
     world.store.editByHand('controller', {}, { leaseDurationSeconds: 1 });
-    // Pause the leader before it can restore the correct duration.
+    // Pause the leader, so that its next renewal cannot restore the original `leaseDurationSeconds`.
     await world.pauseFor(a.process, 6_000);
     expect(term.valid).toBe(true);
     expect(leaseOf(world).spec?.holderIdentity).toBe('a_1');
@@ -196,7 +196,7 @@ describe('an election', () => {
     expect(b.process.eventsOf('api-trouble')).toHaveLength(2);
   });
 
-  it('recognizes its own winning write after the response was lost', async () => {
+  it('lets a candidate lead if its write of the Lease succeeded but the response was lost', async () => {
     const given = new World();
     given.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 50 });
     const { world, time, a, b, term } = await withLeader(given);
@@ -212,14 +212,14 @@ describe('an election', () => {
     expect(next.valid).toBe(true);
   });
 
-  it('starts the term promptly if the connection died before the response to the winning write', async () => {
+  it('lets a candidate lead promptly if its connection hangs after it has written the Lease', async () => {
     const { world, time, term, waiting: winning } = await contested(1_000);
     world.injectOnce(on('b', 'replace'), { kind: 'lose-answer' });
     await time.settled(term.resign());
     await time.settled(winning, RENEW_DEADLINE / 2 + 500);
   });
 
-  it('counts the renew deadline from the winning write, however late the win is detected', async () => {
+  it('counts the renew deadline from when the new leader sent its write, even if it learns of the success late', async () => {
     const { world, time, b, term, waiting: winning } = await contested(1_000);
     let sentAt = 0;
     world.injectOnce(on('b', 'replace'), { kind: 'lose-answer', after: 3_000 }, () => {
@@ -233,7 +233,7 @@ describe('an election', () => {
     expect(time.now - sentAt).toBeCloseTo(RENEW_DEADLINE);
   });
 
-  it('releases the Lease if the client closes while the response to its winning write is lost', async () => {
+  it('releases the Lease on close() even if the candidate never got the response to the write that made it leader', async () => {
     const { world, time, a, b } = withoutLeader();
     world.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 2_000 });
     const campaign = rejection(a.lead());
@@ -244,7 +244,7 @@ describe('an election', () => {
     await time.settled(next, 3_000);
   });
 
-  it('releases a Lease won by any aborted campaign before the client closes', async () => {
+  it('releases the Lease on close() if an aborted acquire() wins it with a delayed write', async () => {
     const { world, time, a } = withoutLeader();
     world.injectOnce(on('a', 'create'), { kind: 'slow', there: 3_000, back: 1 });
     const stop = new AbortController();
@@ -274,7 +274,8 @@ describe('an election', () => {
   it('ends a term whose Lease was freed by hand, even if the next leader has the same identity', async () => {
     const { world, time } = new World();
     const options = { identity: 'web-0' };
-    // Bypass the invariant checks, because the first leader believes that it leads until its next renewal.
+    // Call `acquire()` directly to skip the test's single-leader check. Two processes lead briefly here, because the
+    // first notices the manual edit only at its next renewal.
     const term = await time.settled(candidate(world, 'a', options).election.acquire());
     const next = candidate(world, 'b', options).election.acquire();
     await time.advance(1_000);

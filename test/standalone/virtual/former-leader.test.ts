@@ -15,7 +15,10 @@ interface Term {
   readonly fence: bigint;
 }
 
-/** Runs the election in a process and returns its terms. The work takes `stopsAfter` ms to stop. */
+/**
+ * Makes `process` campaign with `Election.run()`. Returns an array that receives each term that it wins. When a term
+ * ends, the leader's work takes `stopsAfter` ms to stop.
+ */
 function runs(world: World, process: VirtualProcess, identity: string, stopsAfter = 0): Term[] {
   const terms: Term[] = [];
   let working = 0;
@@ -34,7 +37,7 @@ function runs(world: World, process: VirtualProcess, identity: string, stopsAfte
   return terms;
 }
 
-/** Process `a` has led for half a minute. */
+/** Creates a simulated cluster in which process `a` has been the leader for 30 s. */
 async function leading(identity: string, stopsAfter?: number) {
   const world = new World();
   const terms = runs(world, world.a, identity, stopsAfter);
@@ -68,11 +71,12 @@ describe('a former leader', () => {
     const cutAt = time.now;
     await world.outage(a, OUTAGE);
     await time.runUntil(() => terms.length === 2, 10_000);
-    // The term ends 8 s after the last renewal at the earliest.
+    // The term lasts at least 8 s into the outage (renew deadline minus retry period). The work then takes another 8 s
+    // to stop.
     expect(time.now).toBeGreaterThan(cutAt + 16_000);
   });
 
-  it('that used acquire() waits a lease duration from its last renewal, because its work may still run', async () => {
+  it('that used acquire() waits a full lease duration before it leads again, because its old work may still be running', async () => {
     const { world, time, a } = await withLeader();
     await time.advance(30_000);
     const cutAt = time.now;

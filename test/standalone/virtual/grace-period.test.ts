@@ -7,7 +7,7 @@ import { contended } from './world/locked.ts';
 import { World } from './world/world.ts';
 
 const ON_SERVER = { server: 'orders' };
-/** Another lock in the partition of `x`. */
+/** The name of another lock that a lock server assigns to the same partition as lock `x`. */
 const NEIGHBOR = must(
   Array.from({ length: 100 }, (_, index) => `y${String(index)}`).find(
     (name) => partitionOf(name) === partitionOf('x'),
@@ -16,7 +16,10 @@ const NEIGHBOR = must(
 
 const lockOf = ({ leasehold }: TestProcess, name = 'x') => leasehold.server('orders').lock(name);
 
-/** Process `a` runs work under the lock `x` of a lock server until `stop` is called, and `b` waits for that lock. */
+/**
+ * Sets up lock `x` on a lock server. Process `a` holds it and keeps working until the test calls `stop()`. Process `b`
+ * waits for it.
+ */
 async function contendedOnServer() {
   const cluster = new TestCluster();
   onTestFinished(() => cluster[Symbol.asyncDispose]());
@@ -67,9 +70,9 @@ async function contendedOnServer() {
   };
 }
 
-describe('a lost hold of a lock server', () => {
+describe('a lock on a lock server whose holder has lost its session', () => {
   it.each(['expire', 'deleteSession'] as const)(
-    'is freed as soon as its work has ended (%s)',
+    "goes to the next waiter as soon as the former holder's work has ended (%s)",
     async (fault) => {
       const given = await contendedOnServer();
       await given[fault]();
@@ -80,7 +83,7 @@ describe('a lost hold of a lock server', () => {
     },
   );
 
-  it('is not freed by the hello to a new owner while its work is stopping', async () => {
+  it("stays taken while the former holder's work is stopping, even if another server takes over the partition", async () => {
     const { cluster, server, expire, stop, holdersAfter } = await contendedOnServer();
     cluster.server('orders');
     await cluster.advance('3s');
@@ -91,13 +94,13 @@ describe('a lost hold of a lock server', () => {
     expect(await holdersAfter(1)).toEqual(['b']);
   });
 
-  it('is freed immediately if an administrator revokes the session', async () => {
+  it('goes to the next waiter immediately if an administrator revoked the session', async () => {
     const { revokeSession, holdersAfter } = await contendedOnServer();
     revokeSession();
     expect(await holdersAfter(1)).toEqual(['b']);
   });
 
-  it('does not delay the other locks of the next session', async () => {
+  it('does not prevent the same process from acquiring other locks with a new session', async () => {
     const { cluster, a, deleteSession, holdersAfter } = await contendedOnServer();
     deleteSession();
     await cluster.advance(1);
@@ -106,7 +109,7 @@ describe('a lost hold of a lock server', () => {
     expect(cluster.holders(NEIGHBOR, ON_SERVER)).toEqual(['a']);
   });
 
-  it('does not leave the waits of the lost session in their queues', async () => {
+  it('does not block a pending acquire() of the same process for another lock', async () => {
     const { cluster, a, b, deleteSession } = await contendedOnServer();
     const held = await cluster.settled(lockOf(b, NEIGHBOR).acquire());
     let isGranted = false;
@@ -121,7 +124,7 @@ describe('a lost hold of a lock server', () => {
     expect(isGranted).toBe(true);
   });
 
-  it('delays close() until the margin is over, and no longer, if its work never ends', async () => {
+  it("delays close() by the 3 s grace period, and no longer, if the former holder's work never ends", async () => {
     const { cluster, a, expire } = await contendedOnServer();
     await expire();
     let isClosed = false;
@@ -133,8 +136,8 @@ describe('a lost hold of a lock server', () => {
   });
 });
 
-describe('a hold in a Lease', () => {
-  it('delays close() after its expiry only until its work has ended', async () => {
+describe('a lock that is stored in a Lease', () => {
+  it("delays close() after the holder's session has expired, but only until the work has ended", async () => {
     const { world, time, a } = new World();
     const started = Promise.withResolvers<AbortSignal>();
     a.lock('x')
@@ -154,7 +157,7 @@ describe('a hold in a Lease', () => {
     expect(time.now - lostAt).toBeLessThan(1_500);
   });
 
-  it('survives a watch that starts with a state from before the grant', async () => {
+  it('stays held if a restarted watch first delivers a stale state from before the lock was acquired', async () => {
     const { world, time, a, held } = await contended(5_000);
     for (const server of world.controlPlane.servers) server.lag = 1;
     world.cacheLag = 3;

@@ -9,7 +9,7 @@ function join(process: VirtualProcess, metadata = {}): Promise<Membership> {
   return process.groups.group('workers').join({ metadata });
 }
 
-/** The process names of the members, as read by `process`. */
+/** Reads the group through `process`, and returns the sorted process names of its members. */
 async function seenBy(world: World, process: VirtualProcess): Promise<string[]> {
   const members = await world.time.settled(process.groups.group('workers').members());
   return members.map(({ session }) => session.split('-')[0] ?? '').sort();
@@ -89,7 +89,7 @@ describe('a group', () => {
     const states = observedStates(o);
     await time.settled(Promise.all(members.map((process) => join(process))));
     await time.advance(90_000);
-    // One GET for the group, and one for the session of a member.
+    // Within a minute, the observer sends two GETs: one for the group's Lease and one for the session of a member.
     const looks = (await world.sentWithin(60_000)).filter(({ process }) => process === 'o');
     expect(looks.map(({ verb }) => verb)).toEqual(['get', 'get']);
     for (const process of members) process.crash();
@@ -105,10 +105,10 @@ describe('a group', () => {
     for (const process of processes) memberships.push(await time.settled(join(process)));
     const writes = world.requestsOn('workers').filter((request) => !/ (watch|get)$/.test(request));
     expect(writes).toHaveLength(12);
-    // Wait for the initial alarm to end, during which a new member of a small group watches all sessions.
+    // A new member of a small group watches the sessions of all members at first. Wait until that period is over.
     await time.advance(4 * TTL);
     for (const process of processes) {
-      // One watch for the record and two for sessions.
+      // Each member has three watches: one for the group's Lease, and two for the sessions of other members.
       expect(process.requests.watches.size).toBe(3);
     }
     const before = world.requests.length;
@@ -131,7 +131,7 @@ describe('a group', () => {
     expect(world.store.peek('workers')).toBeUndefined();
   });
 
-  it('removes members that died together within three TTLs, although each member watches only two', async () => {
+  it('removes 29 members that crash together in about three TTLs, although each member watches only two others', async () => {
     const { world, time } = new World();
     const processes = Array.from({ length: 30 }, (_, index) => world.process(`p${String(index)}`));
     for (const process of processes) await time.settled(join(process));
@@ -173,7 +173,7 @@ describe('a group', () => {
     },
   );
 
-  it('reports the loss if a member is paused for a TTL at any point of its join', async () => {
+  it('marks a membership as invalid if the process is paused for a TTL at any point during join()', async () => {
     let lost = 0;
     for (let moment = 1; moment <= 25; moment += 1) {
       const { time, a } = new World();
@@ -198,7 +198,7 @@ describe('a group', () => {
   });
 
   it.each(['alone', 'with another'])(
-    'removes a restored entry of a member that has left (%s)',
+    'removes the entry of a former member if a manual edit adds it again (%s)',
     async (company) => {
       const { world, time, a, b } = new World();
       await time.settled(join(a));
@@ -281,7 +281,7 @@ describe('a group', () => {
     await time.settled(a.close());
   });
 
-  it('deletes its record even if the responses to the last leaves were lost', async () => {
+  it('deletes its Lease when the last members leave, even if the responses to their writes are lost', async () => {
     const { world, time, a, b } = new World();
     const [first, second] = await time.settled(Promise.all([join(a), join(b)]));
     for (const name of ['a', 'b']) {

@@ -4,12 +4,13 @@ import { FORBIDDEN, guardDenial, on, rejection } from './world/helpers.ts';
 import { contended } from './world/locked.ts';
 import { World } from './world/world.ts';
 
-describe('when the guard denies writes to the entries of others', () => {
+describe('when the guard policy denies changes to the lock entries of other processes', () => {
   it('a holder removes only its own entry, and the waiter gets the lock', async () => {
     const { world, time, held, waiting } = await contended(1_000);
     world.injectEach(on('a', 'replace', 'x'), guardDenial('settle'));
     await time.settled(held.release(), 10_000);
-    // Five rejections in total, including the conflict of the initial DELETE.
+    // After five failed writes, the holder removes only its own entry. The first failure is the conflict of its DELETE,
+    // and these PUTs are the other four.
     expect(world.requests.filter(on('a', 'replace', 'x'))).toHaveLength(4);
     const next = await time.settled(waiting, 5_000);
     expect(next.valid).toBe(true);
@@ -41,7 +42,7 @@ describe('when a release is forbidden', () => {
     expect(await time.settled(next, 5_000)).toMatchObject({ code: 'FORBIDDEN' });
   });
 
-  it('a holder that cannot write the Lease abandons its entry, so that another process can acquire', async () => {
+  it('a holder that cannot write the Lease marks its entry as abandoned, so that another process can acquire the lock', async () => {
     const { world, time, a, b } = new World();
     const isRefused = ({ process, verb, name }: SentRequest): boolean =>
       process === 'a' && name === 'x' && verb !== 'create';

@@ -68,7 +68,7 @@ describe('a candidate with a health check', () => {
     expect(terms).toEqual(['a_1', 'a_1']);
   });
 
-  it('loses its term if it is unhealthy and its work does not stop, and is replaced after the lease duration', async () => {
+  it('is replaced after the lease duration if it becomes unhealthy as leader and its work does not stop', async () => {
     let healthy = true;
     const { world, time, a, b } = withoutLeader({ health: () => healthy });
     let term: Leadership | undefined;
@@ -131,8 +131,8 @@ describe('a candidate with a health check', () => {
   });
 });
 
-describe('a candidate with standFor', () => {
-  it('does not take a free Lease until it has been continuously healthy for that long', async () => {
+describe('a candidate with the startup delay standFor', () => {
+  it('does not take a free Lease until it has been healthy without interruption for the whole delay', async () => {
     let healthy = true;
     const { world, time, election, lead } = soleCandidate({
       standFor: '5s',
@@ -150,7 +150,7 @@ describe('a candidate with standFor', () => {
     await time.settled(waiting, RETRY_PERIOD + 100);
   });
 
-  it('does not wait again after a term', async () => {
+  it('waits for the delay only before its first term, not before later ones', async () => {
     const { time, election, lead } = soleCandidate({ standFor: '60s' });
     const term = await time.settled(lead(), 61_000);
     await time.settled(term.resign());
@@ -158,7 +158,7 @@ describe('a candidate with standFor', () => {
     expect(election.leadership).toBeDefined();
   });
 
-  it('already counts the lease duration of a dead leader while it waits', async () => {
+  it('lets the lease of a dead leader expire during the delay, so the two waits do not add up', async () => {
     const { world, time } = new World();
     const first = candidate(world, 'first');
     await time.settled(first.lead());

@@ -14,7 +14,8 @@ it('an idle session is deleted, and the next lock creates a new one', async () =
   const from = world.requests.length;
   await time.advance(60 * MINUTE);
   expect(world.requests).toHaveLength(from);
-  // One timer remains. It keeps the event loop alive for programs that only wait for a signal.
+  // The client keeps one timer even without a session. That timer keeps Node's event loop alive, so a program that only
+  // waits for a signal does not exit.
   expect(a.host.timers).toBe(1);
   const again = await time.settled(a.acquire('x'));
   expect(again.fence).toBeGreaterThan(held.fence);
@@ -46,7 +47,7 @@ it.each(Object.entries(ACTIVITIES))('a process that %s keeps its session', async
   expect(sessionsIn(world)).toEqual(before);
 });
 
-it('10,000 lock-server clients would send fewer than 100 API requests per second', async () => {
+it('a lock-server client sends so few API requests that 10,000 clients would stay below 100 per second', async () => {
   const { world, time } = new ServerWorld();
   for (const server of ['one', 'two', 'three']) world.serve(server);
   const held = await time.settled(acquire(world.process('client')));

@@ -61,7 +61,7 @@ describe('a paused job', () => {
     expect(crew.annotation('last')).toMatchObject({ outcome: 'failed' });
   });
 
-  it('stays paused if it was paused before any process started, with any annotation value', async () => {
+  it('stays paused if it was paused before any process started it, even if the pause annotation is free text', async () => {
     const { world, time, crew } = new World();
     await time.settled(jobOf(world.process('early')).pause());
     crew.start('a');
@@ -75,7 +75,7 @@ describe('a paused job', () => {
   });
 
   it.each(['lose-answer', 'lose-request'] as const)(
-    'starts a run that races with the pause only if its write was stored first: %s',
+    'starts a run that races with pause() only if the run was written to the Lease first: %s',
     async (kind) => {
       const { world, time, crew } = new World();
       crew.start('a');
@@ -87,7 +87,8 @@ describe('a paused job', () => {
       });
       await time.advance(MINUTE);
       expect(paused).toEqual(['changed']);
-      // The write that starts the run was either stored before the pause, or never will be.
+      // With `lose-answer`, the write that starts the run was stored before the job was paused, so the run happens.
+      // With `lose-request`, that write is never stored.
       expect(crew.ticks).toEqual(kind === 'lose-answer' ? ['00:17:00'] : []);
     },
   );
@@ -161,7 +162,7 @@ describe('a manually triggered job', () => {
     expect(crew.done).toHaveLength(4);
   });
 
-  it('runs exactly once if a process closes while its start write has an unknown outcome', async () => {
+  it('runs exactly once if a process closes before it knows whether its write to start the run succeeded', async () => {
     for (const kind of ['lose-answer', 'lose-request'] as const) {
       const { world, time, crew, a } = await withRunningJob(1_000, HOURLY);
       const op = adminTools(world);
@@ -169,7 +170,8 @@ describe('a manually triggered job', () => {
       const { now } = must(await time.settled(findJob(op.casContext, 'report')));
       await time.settled(requestRun(op.casContext, 'report', { id: 'x', at: now() }));
       await time.advance(500);
-      // Process a closes before it knows the outcome and rolls its run back, which restores the request for others.
+      // Process `a` closes before it knows whether its write succeeded. It undoes the start of the run and restores the
+      // trigger request, so that `b` can run the job.
       const closing = a.close();
       await time.advance(1_000);
       crew.start('b', HOURLY);

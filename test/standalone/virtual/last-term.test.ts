@@ -18,7 +18,7 @@ const ENDINGS: Record<string, (world: World, leader: Candidate, health: { ok: bo
   };
 
 it.each(Object.entries(ENDINGS))(
-  'the Lease records that the previous term ended with reason %s',
+  "the election Lease records why the previous leader's term ended: %s",
   async (reason, end) => {
     const { world, time } = new World();
     const health = { ok: true };

@@ -36,7 +36,7 @@ describe('a latch', () => {
     expect(world.store.names()).toEqual([NAME]);
   });
 
-  it('costs a waiter one GET and a watch shared within the process, and only a GET once open', async () => {
+  it('costs each wait() one GET plus one watch per process, and only the GET if the latch is already open', async () => {
     const { world, time, a, b } = new World();
     const waiting = Promise.all([imported(a).wait(), imported(a).wait()]);
     await time.advance(1_000);
@@ -99,7 +99,7 @@ describe('a latch', () => {
     const from = world.requests.length;
     await time.settled(imported(world.process('c'), 3).reset());
     await time.settled(imported(world.process('d'), 3).reset());
-    // The second reset changes nothing, so it sends no write.
+    // The latch is already at its full count when `d` calls `reset()`, so `d` sends only a GET.
     expect(world.requestsOn(NAME, from)).toEqual(['c get', 'c replace', 'd get']);
   });
 
@@ -109,7 +109,7 @@ describe('a latch', () => {
       if (isThere) await time.settled(imported(b).countDown());
       const waiting = imported(a).wait();
       await time.advance(100);
-      // Pause the waiter, so that it sees only the final state.
+      // Pause the waiter while the latch opens and is reset. When it resumes, the latch is already closed again.
       a.host.pause();
       await time.settled(imported(b).countDown(3));
       await time.settled(imported(b).reset());
@@ -136,7 +136,7 @@ describe('a latch', () => {
     await time.settled(waiting, 50);
   });
 
-  it('is not opened by a deleted predecessor that a stale API server cache still shows', async () => {
+  it('stays closed if a stale API server cache shows a deleted, open latch with the same name', async () => {
     const { world, time, a, b } = new World();
     await time.settled(imported(b).countDown(3));
     world.store.removeByHand(NAME);
@@ -151,7 +151,7 @@ describe('a latch', () => {
     await time.settled(waiting, 1_000);
   });
 
-  it('rejects a different count until a reset changes the count', async () => {
+  it('fails with STATE_DISAGREES if a process declares a different count, until reset() changes the count', async () => {
     const { time, a, b } = new World();
     await time.settled(imported(a).countDown());
     const disagrees = { code: 'STATE_DISAGREES' };

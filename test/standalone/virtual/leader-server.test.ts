@@ -3,7 +3,10 @@ import { LeaderServer, httpAddress, leaderName } from '../../../src/sidecar/lead
 import { candidateOf, type Candidate } from './world/candidates.ts';
 import { World } from './world/world.ts';
 
-/** How long a response is valid: the lease duration minus the renew deadline. */
+/**
+ * How long an application may rely on a response of the `/leader` endpoint: the lease duration (15 s) minus the renew
+ * deadline (10 s).
+ */
 const RESPONSE_VALIDITY_MS = 5_000;
 const TIMES = { leaseDuration: 15_000, renewDeadline: 10_000, retryPeriod: 2_000 };
 const STEP_MS = 50;
@@ -43,8 +46,8 @@ async function pair(): Promise<{ world: World; a: Sidecar; b: Sidecar }> {
 }
 
 /**
- * Polls both candidates until `b` leads. Returns the time since `a` last reported that it leads, and checks that `a`
- * reports its own name only while it leads.
+ * Polls the `/leader` endpoints of both candidates until `b` leads. Returns the time between the last "I am the leader"
+ * response of `a` and that moment. Also asserts that `a` names itself as leader only while it leads.
  */
 async function untilNext(world: World, a: Sidecar, b: Sidecar): Promise<number> {
   let lastOfA = Number.NaN;
@@ -94,13 +97,14 @@ describe('the leader endpoint', () => {
     { leaseDuration: 15_000, renewDeadline: 14_000, retryPeriod: 2_000, rate: 1.2 },
     { leaseDuration: 5_000, renewDeadline: 3_000, retryPeriod: 2_000, rate: 1.1 },
   ])(
-    'gives responses that expire before a candidate with a faster clock leads: %o',
+    "stops confirming leadership early enough even if the next candidate's clock runs faster: %o",
     async ({ rate, ...times }) => {
       const { world, time } = new World();
       const a = sidecar(world, 'a', times);
       await time.advance(1_000);
       const b = sidecar(world, 'b', times, rate);
-      // The margin must not interrupt a healthy leader.
+      // The endpoint stops confirming leadership some time before the term expires. That must never affect a leader
+      // that renews on time.
       for (let elapsed = 0; elapsed < 2.5 * times.retryPeriod; elapsed += STEP_MS) {
         expect(leads(a)).toBe(true);
         await time.advance(STEP_MS);
@@ -111,7 +115,7 @@ describe('the leader endpoint', () => {
     },
   );
 
-  it("keeps the term until its last response has expired, when the term's command exits", async () => {
+  it('keeps the Lease after the leader\'s command exits, until its last "leader" response has expired', async () => {
     const { world, time } = new World();
     const { process, election, lead } = candidateOf(world.process('a'));
     const server = new LeaderServer(TIMES, { clock: process.host, log: () => undefined });
@@ -123,7 +127,7 @@ describe('the leader endpoint', () => {
     expect((await world.timed(draining)).took).toBeCloseTo(RESPONSE_VALIDITY_MS, -1);
   });
 
-  it('keeps the term until its last response has expired, on shutdown and on a transfer request', async () => {
+  it('keeps the Lease on shutdown or transfer until its last "leader" response has expired', async () => {
     for (const end of [
       (a: Sidecar) => a.stop(),
       (a: Sidecar) => void a.election.transfer('b'),
@@ -139,7 +143,7 @@ describe('the leader endpoint', () => {
     }
   });
 
-  it('does not delay the next leader if there was no recent request', async () => {
+  it('releases the Lease immediately on shutdown if no client has queried the endpoint recently', async () => {
     const { world, a, b } = await pair();
     a.stop();
     await world.time.advance(200);
@@ -161,7 +165,8 @@ describe('the name of the leader', () => {
   it("never equals this process's name while another process leads", () => {
     expect(leaderName(own, false, own)).toBe('');
     expect(leaderName(own, false, 'web-0')).toBe('');
-    // This container before its restart, or another one of this Pod.
+    // The leader has the same Pod name but another suffix: it is this container before its restart, or another
+    // container of this Pod. The full identity is returned, so that it differs from this process's name.
     expect(leaderName(own, false, 'web-0_deadbeef')).toBe('web-0_deadbeef');
     expect(leaderName('web-0', false, 'web-0')).toBe('');
   });

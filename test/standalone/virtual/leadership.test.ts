@@ -27,7 +27,7 @@ describe('Election.run', () => {
   });
 
   it.each(['returns', 'throws'])(
-    'campaigns again if its work %s after the term expired during a stall',
+    'campaigns again if its callback %s after blocking the event loop until the term expired',
     async (end) => {
       const { time, process, election } = soleCandidate();
       let terms = 0;

@@ -29,7 +29,7 @@ describe('lockAll', () => {
     expect(writes()[3]).toBe('remove z');
   });
 
-  it('gives each lock a fencing token that is ordered with those of single acquisitions', async () => {
+  it('gives each lock a fencing token between those of the previous and the next holder of that lock', async () => {
     const { time, a, b } = new World();
     const before = await time.settled(b.lock('x').acquire());
     await time.settled(before.release());
@@ -160,7 +160,7 @@ describe('lockAll', () => {
     expect(world.store.peek('x')).toBeUndefined();
   });
 
-  it('rejects run with LOST if a lock was lost during the work', async () => {
+  it('makes run() reject with LOST if one of the locks was lost while the callback ran', async () => {
     const { world, time, a } = new World();
     const running = a.locks.lockAll(['x', 'y']).run(async () => {
       await sleep(world, 2_000);
@@ -173,7 +173,7 @@ describe('lockAll', () => {
     expect(world.holders('y')).toEqual([]);
   });
 
-  it('releases the acquired locks if tryAcquire finds one taken', async () => {
+  it('releases the locks acquired so far if tryAcquire() finds the next lock taken', async () => {
     const { world, time, a, b } = new World();
     const y = await time.settled(b.lock('y').acquire());
     expect(await time.settled(a.locks.lockAll(['x', 'y', 'z']).tryAcquire())).toBeUndefined();
@@ -184,7 +184,7 @@ describe('lockAll', () => {
     expect(held?.valid).toBe(true);
   });
 
-  it('detects nested acquisitions of its locks inside run', async () => {
+  it('detects when the callback of run() tries to acquire one of the same locks again', async () => {
     const { world, time, a } = new World();
     const all = a.locks.lockAll(['x', 'y']);
     await time.settled(
@@ -216,7 +216,7 @@ describe('lockAll', () => {
     );
   });
 
-  it('aborts the work on close, and releases the locks only after it has ended', async () => {
+  it('aborts the callback of run() on close(), and releases the locks only after the callback has ended', async () => {
     const { world, time, a } = new World();
     const order: string[] = [];
     const running = a.locks.lockAll(['x', 'y']).run(async ({ signal }) => {
@@ -246,7 +246,7 @@ describe('lockAll', () => {
     expect(held.valid).toBe(true);
   });
 
-  it('returns from tryAcquire on abort without waiting for its releases', async () => {
+  it('lets an aborted tryAcquire() return without waiting until the locks acquired so far are released', async () => {
     const { world, time, a, b } = new World();
     await time.settled(b.acquire('y'));
     world.injectOnce(on('a', 'remove', 'x'), { kind: 'slow', there: 100, back: 5_000 });

@@ -12,7 +12,7 @@ const DELAY = 30_000;
 const delayedSpec = { mode: 'exclusive', lockDelay: 30 } as const;
 const delayedReadSpec = { ...delayedSpec, mode: 'shared' } as const;
 
-/** The time at which the process detected a death and revoked the session. */
+/** Returns the time at which `process` first revoked the session of a dead process. */
 function sawDeath(process: VirtualProcess): number {
   const [revoked] = process.eventsOf('session-revoked');
   if (!revoked) throw new Error(`${process.name} has revoked nobody`);
@@ -30,8 +30,9 @@ describe('a lock with a lock-delay', () => {
     expect(world.store.peek('x')).toBeUndefined();
   });
 
-  it('becomes free even if rounding leaves a remaining delay below the clock precision', async () => {
-    // Floating-point precision halves when virtual time passes 2^20 ms, which happens during the delay.
+  it('is granted after the delay even if floating-point rounding leaves a tiny remainder of it', async () => {
+    // Virtual time passes 2^20 ms during the lock delay, and its floating-point precision halves there. A tiny
+    // remaining delay may then be too small to advance the clock. Try several seeds to hit that case.
     for (let seed = 1; seed <= 12; seed += 1) {
       const { time, a, b } = await locked({
         ask: { ...delayedSpec, lockDelay: 60 },
@@ -78,7 +79,7 @@ describe('a lock with a lock-delay', () => {
     await time.settled(held?.release() ?? Promise.resolve());
   });
 
-  it('lets a caller queue while a tryAcquire of the same process waits for the delay', async () => {
+  it('lets acquire() join the queue while a tryAcquire() of the same process is waiting out the delay', async () => {
     const { world, time, a, b, c } = await locked({ ask: delayedSpec });
     a.crash();
     await time.advance(3 * TTL);
@@ -106,7 +107,7 @@ describe('a lock with a lock-delay', () => {
     await time.settled(held.release());
   });
 
-  it('becomes free even if the waiter dies too, after the next waiter has counted the full delay', async () => {
+  it('is granted to a second waiter after a new full delay if the first waiter crashes during the delay', async () => {
     const { world, time, a, b, c } = await locked({ ask: delayedSpec });
     void b.acquire('x').catch(() => undefined);
     a.crash();
@@ -119,7 +120,7 @@ describe('a lock with a lock-delay', () => {
     await time.settled(held.release());
   });
 
-  it('applies no delay to an attempt that its live owner has abandoned', async () => {
+  it('is not delayed by an entry that a live process has abandoned after a timeout', async () => {
     const { world, time, a, b } = new World();
     // The CREATE takes effect long after the attempt has timed out.
     world.injectEach(on('a', 'create', 'x'), { kind: 'late', after: 500, lands: 4_000 });
@@ -133,7 +134,7 @@ describe('a lock with a lock-delay', () => {
 });
 
 describe('cleaning up after a dead holder with a lock-delay', () => {
-  it('the supervisor leaves the entry and the revoked session, so that waiters count the delay', async () => {
+  it('the supervisor keeps the holder entry and the revoked session, so that waiters still wait out the delay', async () => {
     const { world, time, a, b } = await locked({ world: new SupervisedWorld(), ask: delayedSpec });
     const other = await time.settled(a.acquire('y'));
     expect(other.valid).toBe(true);

@@ -6,7 +6,7 @@ import { ServerWorld, served, withHolder, acquire, SERVICE } from './world/lock-
 import { rejection } from './world/helpers.ts';
 
 describe('a client of lock servers', () => {
-  it('can use two services at the same time', async () => {
+  it('can hold locks of two different lock services at the same time', async () => {
     const { world, time, a: client } = new ServerWorld();
     world.serve('first');
     world.serve('second', {}, 'users');
@@ -28,7 +28,7 @@ describe('a client of lock servers', () => {
     expect(await refused).toMatchObject({ code: 'CLOSED' });
   });
 
-  it('finishes a pending release as unconfirmed when it closes', async () => {
+  it('resolves a pending release() on close() if the server is unreachable, and reports it as unconfirmed', async () => {
     const { world, time, a, held } = await withHolder();
     world.cutOff(a);
     await time.advance(5_000);
@@ -38,7 +38,7 @@ describe('a client of lock servers', () => {
     expect(a.eventsOf('released')).toMatchObject([{ confirmed: false }]);
   });
 
-  it('serves waiters up to the per-client limit and rejects the rest when a server becomes available', async () => {
+  it('with 6,000 waiters gets at least 5,000 granted once a server starts, and the rest rejected', async () => {
     const { world, time, a: client } = new ServerWorld();
     const lock = client.server('orders').lock('a');
     let refused = 0;
@@ -80,7 +80,7 @@ describe('a client of lock servers', () => {
     expect(held.filter(({ valid }) => !valid)).toHaveLength(0);
   });
 
-  it('never overlaps with the next holder if it closes during a downgrade', async () => {
+  it('never holds a read lock at the same time as the next writer if it closes during a downgrade', async () => {
     const { world, time } = new ServerWorld();
     world.serve('server');
     const [client, other] = [world.process('client'), world.process('other')];
@@ -102,7 +102,7 @@ describe('a client of lock servers', () => {
     expect(next?.valid).toBe(true);
   });
 
-  it("reconnects if the server's welcome does not arrive", async () => {
+  it('reconnects if the server does not complete the protocol handshake', async () => {
     const { world, time, a: client } = new ServerWorld();
     world.serve('server');
     const acquired = acquire(client);
@@ -124,7 +124,8 @@ describe('a client of lock servers', () => {
     world.latency = () => 300;
     for (let pauses = 0; pauses < 3; pauses += 1) {
       await world.pauseFor(client, 3_300);
-      // The client sends its overdue heartbeat, and reads the response only after the next pause.
+      // Run for 200 ms, which is less than the latency of 300 ms. The client sends its overdue heartbeat now, and reads
+      // the response only after its next pause.
       await time.advance(200);
     }
     expect(world.connections.openOf(client.host)[0] === before).toBe(true);
@@ -137,7 +138,7 @@ describe('a client of lock servers', () => {
     await expect(time.settled(trying)).rejects.toThrow(/from the API server/);
   });
 
-  it('skips a server whose member entry is malformed, and reports it once', async () => {
+  it('skips a lock server whose advertised address is malformed, and reports it once', async () => {
     const { world, store, time } = new ServerWorld();
     const members = `${SERVICE}.server.members`;
     await world.serveFor('server', 5_000);
@@ -145,7 +146,8 @@ describe('a client of lock servers', () => {
     const [key, entry] = Object.entries(annotations).find(([name]) =>
       name.startsWith('holder.leasehold.dev/'),
     ) ?? ['', ''];
-    // Reuse the live server's session, so that the entries are not removed as dead.
+    // Add fake servers with malformed addresses. They reuse the real server's session, so that they are not removed as
+    // dead.
     const others = [
       '"[orders-0:7118]:7118"',
       '"[[fd00::7]]:7118"',
@@ -155,7 +157,7 @@ describe('a client of lock servers', () => {
       'null',
       '"\\u0000:1"',
     ].map((address, n): [string, string] => [
-      // These keys sort before the server's own entry.
+      // These annotation keys sort before the key of the real server, so the client sees the malformed entries first.
       `holder.leasehold.dev/00000000-${String(n + 1)}`,
       entry.replace(/ data=[^ ]*/, ` data={"address":${address},"key":"k"}`),
     ]);

@@ -17,7 +17,7 @@ async function loseBoth(world: ReturnType<typeof served>, client: VirtualProcess
 }
 
 describe('after the crash of a lock server', () => {
-  it('the next owner grants locks as soon as all clients have reported their holds', async () => {
+  it('the server that takes over grants locks as soon as all clients have reconnected', async () => {
     const { world, time, first, b, held } = await withHolder();
     const waiting = acquire(b);
     await world.serveFor('second', 1_500);
@@ -28,7 +28,7 @@ describe('after the crash of a lock server', () => {
     await time.settled(waiting, 100);
   });
 
-  it('the next owner grants the lock of a crashed client once its session is revoked', async () => {
+  it('the server that takes over frees the lock of a crashed client once its session is revoked', async () => {
     const { world, time, first, a, b } = await withHolder();
     const next = acquire(b);
     await world.serveFor('second', 1_500);
@@ -50,7 +50,7 @@ describe('after the crash of a lock server', () => {
     expect([next.valid, held?.valid ?? false]).toEqual([true, false]);
   });
 
-  it("a holder is protected even if the previous owner's last list write arrives late", async () => {
+  it("a lock never has two holders if an earlier server's write of the client list arrives late", async () => {
     const { world, time, first, a, b } = served();
     const second = await world.serveFor('second', 1_500);
     world.injectOnce(
@@ -67,10 +67,11 @@ describe('after the crash of a lock server', () => {
     await world.untilNext(held, acquire(b));
   });
 
-  it('a client that released its locks and acquired again is still protected', async () => {
+  it('a lock never has two holders if its client had released all its locks and then acquired it again', async () => {
     const { world, time, first, a, b, c } = served();
     await world.acquireAndRelease(acquire(a));
-    // A second client makes the server write a new list.
+    // A lock request from a second client makes the server rewrite the client list in the partition's Lease, while `a`
+    // holds no lock.
     await world.acquireAndRelease(acquire(b));
     await world.serveFor('second', 1_500);
     const held = await time.settled(acquire(a));
@@ -79,7 +80,7 @@ describe('after the crash of a lock server', () => {
     await world.untilNext(held, acquire(c));
   });
 
-  it('a disconnected holder is still protected if the next owner crashes too', async () => {
+  it("a disconnected client's lock is not granted early, even if the server that takes over crashes too", async () => {
     const { world, time, first, a, b, held } = await withHolder();
     const second = await world.serveFor('second', 1_500);
     world.cutOff(a);
@@ -90,7 +91,7 @@ describe('after the crash of a lock server', () => {
     await world.untilNext(held, acquire(b));
   });
 
-  it("a holder is protected even if the crashed owner's Lease with the client list was deleted", async () => {
+  it("a lock never has two holders, even if the partition's Lease with the client list was deleted", async () => {
     const { world, store, time, a, b, c } = served();
     await time.settled(acquire(b, 'order-18'));
     store.removeByHand(PARTITION);
@@ -110,7 +111,7 @@ const FAULTS: readonly [string, Fault][] = [
 ];
 
 describe('the list of clients in the Lease of a partition', () => {
-  it('lists a client from its first lock request until the server forgets it', async () => {
+  it('contains a client from its first lock request in that partition until the client closes', async () => {
     const { world, time, a, b } = served();
     await time.settled(acquire(a, 'elsewhere'));
     await time.advance(1_000);
@@ -135,7 +136,7 @@ describe('the list of clients in the Lease of a partition', () => {
     expect(world.requests.slice(from).filter(isWrite).length).toBeLessThan(10);
   });
 
-  it('is rewritten after a recovery that started without a list', async () => {
+  it('is written again by a server that took over the partition and found no list', async () => {
     const { world, time, first, held } = await withHolder();
     await world.serveFor('second', 1_500);
     world.removeList();
@@ -194,13 +195,13 @@ it.each([
   },
 );
 
-describe('a new lock service', () => {
+describe('a lock service that starts for the first time', () => {
   const isCreate = on('server', 'create', PARTITION);
 
   it.each<[string, Fault]>([
     ...FAULTS,
     ['rejected by a quota', { kind: 'refuse', status: 409, reason: 'Conflict' }],
-  ])('grants locks without a recovery delay if a CREATE is %s', async (_, fault) => {
+  ])('grants locks without waiting for previous holders, even if the CREATE of a partition Lease is %s', async (_, fault) => {
     const { world, time } = new ServerWorld();
     world.injectOnce(isCreate, fault);
     world.serve('server');

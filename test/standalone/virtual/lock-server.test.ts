@@ -36,7 +36,7 @@ describe('a lock server', () => {
     expect(after.fence).toBeGreaterThan(held.fence);
   });
 
-  it('takes partitions immediately if it is alone, and otherwise waits for clients to connect', async () => {
+  it('takes partitions immediately if it is the only server, and after about two seconds if another one runs', async () => {
     const owners = (): Set<string> =>
       new Set(
         Array.from({ length: 16 }, (_, part) =>
@@ -53,7 +53,7 @@ describe('a lock server', () => {
     expect(owners()).toEqual(new Set([first.name, second.name]));
   });
 
-  it('reserves only the locks of an unresponsive client after a handover', async () => {
+  it('that takes over a partition blocks only the locks of a client that has not reconnected', async () => {
     const server = cluster.server('orders');
     const [frozen, other] = [cluster.process('frozen'), cluster.process('other')];
     const held = await cluster.settled(lockOf(frozen, 'held').acquire());
@@ -134,7 +134,7 @@ it('a query that is too long is rejected before it is sent, and the client keeps
   await expect(server.query({ what: 'lock', name: reason }, reason)).rejects.toMatchObject(REFUSED);
   await cluster.advance('1m');
   expect(held.valid).toBe(true);
-  // A lock server accepts a longer reason than a lock in a Lease does.
+  // A reason of 300 characters is too long for a lock that is stored in a Lease, but a lock server accepts it.
   const asking = server.lock('a').requestRelease({ reason: 'y'.repeat(300) });
   expect(await cluster.settled(asking)).toBe(1);
 });
@@ -162,11 +162,11 @@ describe('admin queries to a lock server', () => {
     expect(reported.filter(({ holders: [holder] }) => holder?.data?.includes(text))).toHaveLength(
       3_000,
     );
-    // The connection still works.
+    // The large responses must not have broken the connection, so the same client can still acquire a lock.
     await cluster.settled(admin.lock('another').acquire());
   });
 
-  it('reach the server even if looking it up at the API server takes seconds', async () => {
+  it('succeed even if reading the server addresses from the API server takes seconds', async () => {
     const world = served();
     await world.time.advance(1_000);
     world.injectEach(on('a'), { kind: 'slow', there: 1_000, back: 1_000 });

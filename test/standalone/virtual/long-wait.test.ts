@@ -25,7 +25,7 @@ async function errorsOf(
 const neverEnds = (): Promise<void> => new Promise(() => undefined);
 
 describe('a long wait', () => {
-  it('logs a live holder once, and does not report it as dead', async () => {
+  it('logs the holder once after 5 s, and does not report a live holder as dead', async () => {
     await using cluster = new TestCluster();
     const [holder, waiter] = [cluster.process('web-1'), cluster.process('web-2')];
     await cluster.settled(holder.leasehold.lock('x').acquire());
@@ -58,8 +58,9 @@ describe('a long wait', () => {
     expect(waitLogLines(waiter)).toHaveLength(2);
   });
 
-  it('keeps checking the holder even if the next check is due within the clock precision', async () => {
-    // Floating-point precision halves at 2 ** 20 ms, which is just when the holder starts to seem dead.
+  it('keeps checking a dead holder even if floating-point rounding makes the next check due immediately', async () => {
+    // Virtual time starts at 1,000,000 ms. Advance it to 5 s before 2^20 ms, where floating-point precision halves. The
+    // waiter then starts to suspect the holder just as rounding changes.
     const justBefore = 2 ** 20 - 1_000_000 - 5_000;
     for (let part = 1; part <= 50; part += 1) {
       await using cluster = new TestCluster();
@@ -73,7 +74,7 @@ describe('a long wait', () => {
     }
   });
 
-  it('in close() reports the work that ignores its signal', async () => {
+  it('in close() is reported with the callbacks that ignore their abort signal', async () => {
     await using cluster = new TestCluster();
     const { leasehold, events } = cluster.process('web-1');
     void leasehold.lock('x').run(neverEnds);

@@ -21,18 +21,20 @@ describe('a holder whose API requests fail', () => {
     expect(held.validFor).toBe(0);
     expect(a.eventsOf('session-warning').length).toBeGreaterThan(0);
     await time.settled(waiting);
-    // A fifth of the ttl is left for the work to stop.
+    // The waiter gets the lock at least a fifth of the TTL after the holder's signal aborted. This gives the holder's
+    // work time to stop.
     expect(time.now - lostAt).toBeGreaterThanOrEqual(TTL / 5);
     await time.settled(held.release());
   });
 
-  it('keeps its safety margin even if the outage ends right after the session is lost', async () => {
+  it('still has a fifth of the TTL to stop its work if the outage ends right after its session expired', async () => {
     const { time, a, held, waiting } = await contended(30_000);
     a.host.cut = true;
     await time.runUntil(() => a.eventsOf('session-lost').length > 0, TTL);
     const lostAt = time.now;
     a.host.cut = false;
-    // The process continues with a new session immediately, and must not revoke its lost session too early.
+    // The process opens a new session for this lock immediately. It must not revoke its expired session yet, because
+    // that would free lock `x` while the work may still be stopping.
     const other = await time.settled(a.acquire('other'));
     expect(other.valid).toBe(true);
     await time.settled(waiting);
@@ -52,7 +54,7 @@ describe('a holder whose API requests fail', () => {
     ['comes late', { kind: 'slow', there: 1, back: 3_000 }],
     ['is lost', { kind: 'lose-answer', after: 3_000 }],
   ])(
-    'counts validity from when the last renewal was sent, even if the response %s',
+    'counts its TTL from when the last renewal was sent, even if the response %s',
     async (_, fault) => {
       const { world, time, a, held } = await locked();
       let sentAt = 0;
@@ -64,7 +66,7 @@ describe('a holder whose API requests fail', () => {
     },
   );
 
-  it('keeps its session if Retry-After is longer than the remaining validity', async () => {
+  it('retries before its session expires, even if Retry-After asks for a longer wait', async () => {
     const { world, time, a, held } = await locked();
     world.injectOnce(on('a', 'replace'), { kind: 'refuse', status: 429, retryAfter: 32_000 });
     await time.advance(60_000);
@@ -72,7 +74,7 @@ describe('a holder whose API requests fail', () => {
     expect(a.eventsOf('session-lost')).toEqual([]);
   });
 
-  it('is notified of a deleted Lease immediately, even while other local callers wait', async () => {
+  it("learns immediately that its lock's Lease was deleted, even while another caller in its process waits", async () => {
     const { world, time, a, b } = new World();
     const work = rejection(a.lock('x').run(({ signal }) => firstAbort(signal)));
     await time.advance(1_000);
@@ -115,7 +117,7 @@ describe('a paused process', () => {
     expect((await time.settled(waiting)).valid).toBe(true);
   });
 
-  it('ignores a grant whose response it processes after its session has expired', async () => {
+  it('does not use a lock if its session expired before it processed the response that granted the lock', async () => {
     const { world, time, a, b } = new World();
     await world.acquireAndRelease(a.acquire('warm-up'));
     const late = a.acquire('x');
@@ -150,7 +152,7 @@ describe('a paused process', () => {
 });
 
 describe('a lost session', () => {
-  it('leaves no entry for a wait that timed out during the outage', async () => {
+  it('leaves no queue entry behind for an acquire() that timed out during an API outage', async () => {
     const { world, time, b, c, held } = await locked();
     const waiting = rejection(b.acquire('x', { timeout: '15s' }));
     await time.advance(1_000);
@@ -165,7 +167,7 @@ describe('a lost session', () => {
   });
 
   it.each(['held', 'released'])(
-    'leaves no entry for a lock that was %s during the outage',
+    'leaves no holder entry behind for a lock that was %s during an API outage',
     async (what) => {
       const { world, time, a, b, held } = await locked();
       a.host.cut = true;
@@ -180,7 +182,7 @@ describe('a lost session', () => {
     },
   );
 
-  it.each(['joined', 'left'])('leaves no entry in a group that it has %s', async (what) => {
+  it.each(['joined', 'left'])('leaves no member entry behind in a group that the process has %s', async (what) => {
     const { world, time, a } = new World();
     const membership = await time.settled(a.groups.group('x').join());
     a.host.cut = true;
@@ -206,7 +208,7 @@ describe('a lost session', () => {
     ['a tryAcquire', tried, 'fail'],
     ['a reader', read, 'hang'],
     ['a group join', join, 'hang'],
-  ])('leaves no entry for %s that a long outage interrupted (%#)', async (_, ask, requests) => {
+  ])('leaves no entry behind for %s that was interrupted by a long API outage (case %#)', async (_, ask, requests) => {
     const { world, time, a, held } = await locked();
     await time.settled(held.release());
     world.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 10 });

@@ -6,7 +6,10 @@ import { on, rejection, sleep } from './world/helpers.ts';
 import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
-/** The metadata in the holder entries of lock `x`, or in its queue entries. */
+/**
+ * Returns the metadata of each holder of lock `x`, as stored in its Lease. Pass `QUEUE_PREFIX` to get that of the
+ * waiters.
+ */
 function storedMetadata(world: World, prefix = HOLDER_PREFIX): (Metadata | undefined)[] {
   const annotations = Object.entries(world.store.peek('x')?.metadata.annotations ?? {});
   return annotations.flatMap(([key, text]) => {
@@ -33,7 +36,7 @@ describe('lock metadata', () => {
     expect(storedMetadata(world)).toEqual([backup]);
   });
 
-  it('costs no requests while callers of one process take short turns', async () => {
+  it('is not rewritten while callers of one process each hold the lock for less than a second', async () => {
     const { world, time, a } = new World();
     const works = [migration, backup, migration].map(async (metadata) => {
       const held = await a.acquire('x', { metadata });
@@ -45,7 +48,7 @@ describe('lock metadata', () => {
     expect(writes).toEqual(['a create', 'a remove']);
   });
 
-  it('is updated when the next local caller holds the lock for over a second', async () => {
+  it('is rewritten when the next caller in the same process has held the lock for a second', async () => {
     const { world, time, a, b, held: first } = await locked({ metadata: migration });
     const second = a.acquire('x', { metadata: backup });
     const third = a.acquire('x');
@@ -65,7 +68,7 @@ describe('lock metadata', () => {
     await world.closeAll(a, b);
   });
 
-  it('is written back to an earlier value even if the response to the last update was lost', async () => {
+  it('is rewritten for the next caller even if the response to the previous metadata update was lost', async () => {
     const { world, time, a, held: first } = await locked({ metadata: migration });
     const second = a.acquire('x', { metadata: backup });
     const third = a.acquire('x', { metadata: migration });
@@ -80,7 +83,7 @@ describe('lock metadata', () => {
     await time.settled(last.release());
   });
 
-  it('does not recreate a removed entry when it is updated', async () => {
+  it("is not written if the lock's Lease was deleted, so the update does not recreate the Lease", async () => {
     const { world, time, a, held: first } = await locked({ metadata: migration });
     const second = a.acquire('x', { metadata: backup });
     await time.settled(first.release());
@@ -92,7 +95,7 @@ describe('lock metadata', () => {
     expect(turn.valid).toBe(false);
   });
 
-  it('does not block close if it cannot be stored', async () => {
+  it('does not block close() if writing it keeps failing', async () => {
     const { world, time, a, held: first } = await locked({ metadata: migration });
     const second = a.acquire('x', { metadata: backup });
     await time.settled(first.release());
@@ -104,7 +107,7 @@ describe('lock metadata', () => {
     expect(a.host.timers).toBe(0);
   });
 
-  it('of an entry shared by readers is that of the oldest remaining reader', async () => {
+  it('comes from the oldest remaining reader if several readers of one process share a holder entry', async () => {
     const { world, time, a } = new World();
     const read = { mode: 'shared' } as const;
     const first = await time.settled(a.acquire('x', { metadata: migration }, read));

@@ -18,7 +18,7 @@ describe('a free lock', () => {
 });
 
 describe('a contended lock', () => {
-  it('costs a waiter a conflicting CREATE, a watch and a PATCH, and the handoff one PUT', async () => {
+  it('costs a waiter a failed CREATE, a watch and a PATCH, and costs the holder one PUT to hand over', async () => {
     const { world, time, b, held } = await locked();
     const waiting = b.acquire('x');
     await time.runUntil(() => world.queue('x').length === 1, 1_000);
@@ -38,7 +38,7 @@ describe('a contended lock', () => {
     expect(world.store.peek('x')).toBeUndefined();
   });
 
-  it('does not let the previous holder jump the queue because of a stale cached record', async () => {
+  it('does not let the previous holder skip the queue because its cached copy of the Lease is stale', async () => {
     const { world, time, a, c, held: first, waiting: second } = await contended(100);
     await time.settled(first.release());
     const held = await time.settled(second);
@@ -53,7 +53,7 @@ describe('a contended lock', () => {
     await time.settled(last, 50);
   });
 
-  it('reports an unreachable API server even if the record is cached', async () => {
+  it('reports an unreachable API server even if the waiter has a cached copy of the Lease', async () => {
     const { world, time, a, held: first, waiting: second } = await contended(100);
     await time.settled(first.release());
     const held = await time.settled(second);

@@ -35,7 +35,8 @@ describe('a candidate of higher priority', () => {
   });
 
   it('preempts the leader with one read of the candidate list and one PATCH', async () => {
-    // Start at a time that does not coincide with a renewal.
+    // Start the second candidate after 5.5 s, so that its requests do not coincide with the leader's renewals every 2
+    // s.
     const { world, time } = await ledWith(1, 5_500);
     runCandidate(world, 'b', { priority: 2 });
     await time.advance(10_000);
@@ -64,7 +65,7 @@ describe('a candidate of higher priority', () => {
     expect(leaseOf(world).spec).toMatchObject({ holderIdentity: 'p9_1', leaseTransitions: 1 });
   });
 
-  it('still takes over if an even higher candidate is listed but cannot act', async () => {
+  it('still takes over if a candidate with an even higher priority is not allowed to preempt the leader', async () => {
     const { world, time } = await ledWith(1);
     const best = runCandidate(world, 'best', { priority: 9 });
     runCandidate(world, 'b', { priority: 2 });
@@ -79,7 +80,7 @@ describe('a candidate of higher priority', () => {
     const { election } = runCandidate(world, 'b', { priority: 2 });
     for (let round = 0; round < 20; round += 1) {
       await time.advance(15_000);
-      // The preferred candidate keeps resigning.
+      // The candidate with the higher priority resigns in every round, so it has to preempt the other one again.
       void election.resign();
     }
     const changes = leaseOf(world).spec?.leaseTransitions ?? 0;
@@ -87,7 +88,7 @@ describe('a candidate of higher priority', () => {
     expect(changes).toBeLessThanOrEqual((2 * 300_000) / PREEMPT_AFTER);
   });
 
-  it('resends its resign request if that was lost', async () => {
+  it('asks the leader to resign again if its first requests were lost', async () => {
     const { world, time } = await ledWith(1);
     const b = runCandidate(world, 'b', { priority: 2 });
     let lost = 0;
@@ -138,7 +139,7 @@ describe('the list of candidates', () => {
     expect(await time.settled(election.candidates())).toEqual([]);
   });
 
-  it('omits candidates that are unhealthy, dead, or still waiting for standFor', async () => {
+  it('omits candidates that are unhealthy, dead, or still in their startup delay (standFor)', async () => {
     const { world, time } = new World();
     let healthy = true;
     runCandidate(world, 'a', { priority: 1, health: () => healthy });
@@ -161,7 +162,7 @@ describe('the list of candidates', () => {
   });
 
   it.each(['a', 'b'])(
-    'has the dead candidate %s removed by the next one to join, and is deleted when the last one leaves',
+    'drops the crashed candidate %s when another candidate joins, and is deleted when the last candidate leaves',
     async (dead) => {
       const { world, time } = new World();
       const [a, b] = [
@@ -205,20 +206,22 @@ describe('the list of candidates', () => {
         .map(({ verb }) => verb);
     const a = runCandidate(world, 'a', { priority: 1 });
     await time.advance(3_000);
-    // It creates its session and the list, and then checks the list for dead entries.
+    // The first candidate creates its session Lease and the Lease with the candidate list. It then reads and watches to
+    // check for dead candidates.
     expect(sent('a', 0)).toEqual(['create', 'create', 'get', 'watch']);
     runCandidate(world, 'b', { priority: 1 });
     await time.advance(3_000);
     const [own, ...entry] = sent('b', 0);
     expect(own).toBe('create');
-    // The CREATE conflicts with the existing list. The last GET reads the other candidate's session.
+    // The second candidate's CREATE fails because the candidate list exists, so it updates the list instead. The last
+    // GET reads the session of the first candidate.
     expect(entry).toEqual(['create', 'watch', 'replace', 'get', 'get']);
     const before = world.requests.length;
     await time.settled(a.process.close(), 5_000);
     expect(sent('a', before)).toEqual(['patch', 'remove']);
   });
 
-  it('costs a candidate without a priority nothing', async () => {
+  it('is not created, and neither is a session, if no candidate has a priority', async () => {
     const { world, time } = new World();
     runCandidate(world, 'a', { standFor: '1s', health: () => true });
     await time.advance(60_000);

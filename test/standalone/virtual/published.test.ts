@@ -20,7 +20,7 @@ function textOf(leader: Leader | undefined): string {
 }
 
 describe('a value that a leader publishes', () => {
-  it('is part of the winning write, and costs no extra request', async () => {
+  it('is stored by the same write that wins the election, without an extra request', async () => {
     const { world, time, election, process } = soleCandidate();
     const term = await time.settled(election.acquire({ value: 'http://a:80' }));
     expect(world.requestsOn('controller').filter((sent) => !sent.endsWith('watch'))).toEqual([
@@ -52,7 +52,7 @@ describe('a value that a leader publishes', () => {
     expect(changes).toHaveLength(1);
   });
 
-  it('resolves once a later value is stored, if several were published during a renewal', async () => {
+  it('may be replaced by a newer one while a write is in flight, and every publish() call still resolves', async () => {
     const { world, time, term } = await withLeader();
     world.injectOnce(on('a', 'replace'), { kind: 'slow', there: 300, back: 300 });
     const all = ['1', '2', '3'].map((value) => term.publish(value));
@@ -83,7 +83,8 @@ describe('a value that a leader publishes', () => {
     const seen = observed(world);
     await time.advance(5_000);
     process.crash();
-    // Take over as client-go does, which keeps unknown annotations.
+    // Wait for the Lease to expire, and then take it over as client-go does. client-go keeps annotations that it does
+    // not know, so the old leader's value stays in the Lease.
     await time.advance(LEASE_DURATION + 1_000);
     const dead = leaseOf(world);
     const spec = { ...dead.spec, holderIdentity: 'go', leaseTransitions: 1 };

@@ -4,10 +4,13 @@ import type { VirtualProcess } from '../sim/world/process.ts';
 import { MINUTE } from './world/helpers.ts';
 import { ServerWorld, acquire, withHolder, served } from './world/lock-servers.ts';
 
-/** Two locks of the same partition. */
+/** Two lock names that a lock server assigns to the same partition. */
 const [HELD, FREE] = ['order-17', 'order-5'];
 
-/** Starts a server and a client that runs `begin` and then requests no lock for two minutes. */
+/**
+ * Starts a lock server and two clients, and calls `begin`. Then waits two minutes without lock requests, so that the
+ * server marks the client `quiet` as idle.
+ */
 async function given<T>(begin: (quiet: VirtualProcess, other: VirtualProcess) => Promise<T>) {
   const { world, time } = new ServerWorld();
   const server = world.serve('server');
@@ -20,7 +23,9 @@ async function given<T>(begin: (quiet: VirtualProcess, other: VirtualProcess) =>
     quiet,
     other,
     begun,
-    /** Starts a second server, applies a fault to the quiet client, and crashes the first server. */
+    /**
+     * Starts a second lock server, calls `client` with the idle client to inject a fault, and crashes the first server.
+     */
     crash: async (client: (process: VirtualProcess) => void): Promise<void> => {
       await world.serveFor('next', 1_500);
       client(quiet);
@@ -29,7 +34,9 @@ async function given<T>(begin: (quiet: VirtualProcess, other: VirtualProcess) =>
   };
 }
 
-/** The quiet client's entry in the client list of the partition's Lease. */
+/**
+ * Returns the locks that the partition's Lease lists for the client `quiet`, as `held:awaited`. A `*` means any lock.
+ */
 function listed({ partitionState }: ServerWorld): string | undefined {
   return /quiet-\w+:([^, ]*)/.exec(partitionState)?.[1];
 }
@@ -48,7 +55,7 @@ describe('a quiet client (one that has requested no lock for a while)', () => {
     await time.settled(next, 3_000);
   });
 
-  it('blocks no lock after a crash if it holds none', async () => {
+  it('blocks no lock if it holds none and crashes together with the server', async () => {
     const { time, other, crash } = await given(async (quiet) =>
       (await acquire(quiet, HELD)).release(),
     );
@@ -64,7 +71,7 @@ describe('a quiet client (one that has requested no lock for a while)', () => {
     expect(begun.valid).toBe(true);
   });
 
-  it('keeps a lock that it was granted while quiet protected across a server crash', async () => {
+  it('stays the only holder of a lock that it was granted while idle, even after a server crash', async () => {
     const { world, time, other, begun, crash } = await given(async (quiet, other) => {
       const held = await acquire(other, HELD);
       return { held, next: acquire(quiet, HELD) };
@@ -75,7 +82,7 @@ describe('a quiet client (one that has requested no lock for a while)', () => {
     await world.untilNext(held, acquire(other, HELD));
   });
 
-  it('is listed with a wildcard again before it gets another lock', async () => {
+  it("is listed in the partition's Lease as a possible holder of any lock before it gets a new one", async () => {
     const { world, time, quiet, other, crash } = await given((quiet) => acquire(quiet, HELD));
     expect(listed(world)).toMatch(/^\w+:$/);
     const held: Held = await time.settled(acquire(quiet, FREE));
@@ -85,8 +92,9 @@ describe('a quiet client (one that has requested no lock for a while)', () => {
   });
 });
 
-it('a server does not mark a client as quiet before the client has reported its holds', async () => {
-  // The first server's TTL is longer than the time after which the next servers mark clients as quiet.
+it('a server that takes over a partition does not mark a client as idle before that client has reconnected', async () => {
+  // Give the first server a long TTL. The client's lock then stays valid for longer than the next servers wait before
+  // they mark a client as idle.
   const { world, time, first, a, b, held } = await withHolder({ ttl: 18 });
   const second = await world.serveFor('second', 1_500);
   world.cutOff(a);
@@ -98,10 +106,13 @@ it('a server does not mark a client as quiet before the client has reported its 
   await world.untilNext(held, next);
 });
 
-it('servers soon write client lists rarely, even if clients keep alternating between quiet and active', async () => {
+it('lock servers rarely rewrite their client lists after a warm-up, even if clients alternate between idle and active', async () => {
   const { world, time } = served();
   const clients = Array.from({ length: 10 }, (_, n) => world.client(`c${String(n)}`));
-  /** Each client requests a lock in each partition about once a minute. */
+  /**
+   * Generates load for `minutes`. Each client requests a random lock about every 4 s, which is about once a minute for
+   * each of the 16 partitions.
+   */
   const work = async (minutes: number): Promise<void> => {
     for (let second = 0; second < 60 * minutes; second += 1) {
       for (const one of clients.filter(() => world.random() < 0.25)) {

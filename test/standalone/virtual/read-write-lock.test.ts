@@ -117,7 +117,8 @@ describe('a read-write lock', () => {
     const reading = await time.settled(Promise.all([first, ...others]), 50);
     expect(writes(world, before)).toEqual(['a replace']);
     expect(world.holders('x')).toHaveLength(1);
-    // A reader that arrives now waits behind the writer, so that the writer is overtaken at most once.
+    // A reader that arrives now must queue behind the writer `c`. The readers of process `b` may overtake a writer only
+    // once, so that it cannot starve.
     const late = reader(b).acquire();
     for (const one of reading) await time.settled(one.release());
     await world.acquireAndRelease(next, 50);
@@ -126,7 +127,7 @@ describe('a read-write lock', () => {
 
   it('does not let the readers of one process starve a writer', async () => {
     const { time, a, b, held: first } = await locked({ ask: READ });
-    // Wait until the holder has started to watch the record.
+    // Wait until the reading process watches the lock's Lease, so that it sees the writer join the queue.
     await time.advance(2_000);
     const writing = b.lock('x').acquire();
     await time.advance(100);
@@ -141,7 +142,7 @@ describe('a read-write lock', () => {
     expect(last.fence).toBeGreaterThan(writer.fence);
   });
 
-  it('abandons the entry of a reader if it is stored after the wait has timed out', async () => {
+  it('does not stay blocked by a reader whose write is stored after its acquire() has timed out', async () => {
     const { world, time, b, c, held } = await locked({ ask: READ });
     world.injectOnce(on('b', 'replace', 'x'), { kind: 'late', after: 20, lands: 5_000 });
     const stop = world.injectEach(
@@ -187,7 +188,7 @@ describe('a read-write lock', () => {
     expect(writes(world, before)).toEqual(['a replace']);
     expect([reading.valid, joined.valid]).toEqual([true, true]);
     expect(reading.fence).toBeGreaterThan(writing.fence);
-    // The downgraded holder has kept its entry, and one reader has joined.
+    // The Lease has two holders: the former writer, which is now a reader, and the reader that was first in the queue.
     expect(world.holders('x')).toHaveLength(2);
     await time.settled(writing.release());
     await time.advance(5_000);
@@ -242,7 +243,7 @@ describe('a read-write lock', () => {
     await time.settled(c.lock('x').acquire(), 50);
   });
 
-  it('is released if a downgrade is rejected, and kept if a read hold is passed to downgrade', async () => {
+  it('is released if the API server rejects a downgrade, and stays held if downgrade() is called with a read lock', async () => {
     const { world, time, a, held: writing } = await locked();
     world.injectOnce(on('a', 'replace', 'x'), { kind: 'refuse', status: 422, reason: 'Invalid' });
     const refused = rejection(time.settled(a.downgrade('x', writing), TTL));
@@ -265,7 +266,7 @@ describe('a read-write lock', () => {
     await world.closeAll(a);
   });
 
-  it('fails with DEADLOCK for a write inside a read, and for a read inside a write', async () => {
+  it('fails with DEADLOCK if a reader requests the write lock, or a writer requests the read lock, inside run()', async () => {
     const { world, time, a } = new World();
     const [read, write] = [reader(a), a.lock('x')];
     const codes = await time.settled(

@@ -20,7 +20,8 @@ describe('a full queue', () => {
       await held.release();
     });
     await time.advance(10_000);
-    // Processes that arrive together may join before they see that the queue is full.
+    // The queue may exceed 64 entries briefly, because processes that arrive together join before they see that it is
+    // full. By now the extra ones have left.
     expect(world.queue('x').length).toBeLessThanOrEqual(64);
     expect(most).toBeLessThanOrEqual(70);
     await time.settled(first.release());
@@ -32,7 +33,7 @@ describe('a full queue', () => {
     await world.closeAll(...processes);
   });
 
-  it('does not lose a holder when its earlier PATCH to leave the queue arrives late', async () => {
+  it("does not take the lock from a holder if that process's earlier PATCH to leave the full queue arrives late", async () => {
     const { world, time, held: first } = await locked();
     let leaver = '';
     world.inject(({ process, verb, body }) => {
@@ -48,14 +49,14 @@ describe('a full queue', () => {
       expect(held.valid).toBe(true);
       await held.release();
     });
-    // Wait until all processes have rejoined the queue.
+    // Give the processes that left the full queue time to retry.
     await time.advance(25_000);
     await time.settled(first.release());
     await time.settled(Promise.all(works), 60_000);
   });
 });
 
-describe('a malformed or foreign lock record', () => {
+describe('a lock whose Lease is malformed or belongs to another program', () => {
   it('blocks the lock if a holder annotation cannot be parsed', async () => {
     for (const way of ['acquire', 'tryAcquire'] as const) {
       const { world, time, a } = new World();
@@ -96,7 +97,7 @@ describe('a malformed or foreign lock record', () => {
     await time.settled(waiting, 1_000);
   });
 
-  it('makes callers wait for an entry of a newer format version, which is never removed', async () => {
+  it('makes callers wait for a holder entry with a newer format version, and never removes that entry', async () => {
     const { world, time, a } = new World();
     const text = 'v=2 session=new-1 uid=u permits=3';
     const annotations = { [`${HOLDER_PREFIX}0a-1`]: text };
@@ -107,7 +108,7 @@ describe('a malformed or foreign lock record', () => {
     expect(world.store.peek('x')?.metadata.annotations).toMatchObject(annotations);
   });
 
-  it('never causes a Lease that is not a session to be revoked', async () => {
+  it('does not revoke a Lease that a forged holder entry names as its session', async () => {
     const { world, time, b } = new World();
     world.store.create(
       { metadata: { name: 'victim' }, spec: { holderIdentity: 'me' } },

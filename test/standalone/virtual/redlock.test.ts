@@ -79,7 +79,8 @@ describe('a lock from acquire()', () => {
   it('is freed one TTL after its process dies, regardless of its duration', async () => {
     await a.redlock.acquire(['x'], Number.MAX_SAFE_INTEGER);
     a.process.crash();
-    // The time spent in several short waits counts towards the TTL.
+    // Each `acquire()` gives up before a TTL has passed. The waiting time adds up across calls, so a later call detects
+    // that the holder is dead.
     let lock: Lock | undefined;
     let waited = 0;
     for (; !lock; waited += 1) {
@@ -107,12 +108,12 @@ describe('a lock from acquire()', () => {
     },
   );
 
-  it('survives an API server outage for its whole duration if the TTL is three times as long', async () => {
+  it('stays valid for its whole duration during an API outage if the session TTL is three times that duration', async () => {
     const process = cluster.process('slow', { ttl: '30s' });
     const { leasehold } = process;
     const redlock = new Redlock(leasehold, { driftFactor: 0 });
     await redlock.acquire(['heartbeat'], 60_000);
-    // The next renewal is due.
+    // Advance to just before the session's next renewal at 10 s. This is the worst moment for an outage to begin.
     await cluster.advance('9900ms');
     const lock = await redlock.acquire(['x'], 10_000);
     process.disconnect();
@@ -133,7 +134,7 @@ describe('a lock from acquire()', () => {
 });
 
 describe('waiting in acquire()', () => {
-  it("fails with a ResourceLockedError cause once redlock's retries would be exhausted", async () => {
+  it("fails with a ResourceLockedError as the cause after the time that redlock's retries would take", async () => {
     await a.redlock.acquire(['x'], 60_000);
     const waiting = rejection(b.redlock.acquire(['w', 'x'], 1_000));
     await cluster.advance(2_990);
@@ -158,7 +159,7 @@ describe('waiting in acquire()', () => {
     [{ retryCount: 0 }, 0],
     [{ retryCount: 1, retryDelay: 10 }, 1_000],
     [{ retryCount: 5, retryDelay: 1_000, retryJitter: 0 }, 5_000],
-  ])('with %j takes %i ms', async (settings, expected) => {
+  ])('with the settings %j gives up on a held lock after %i ms', async (settings, expected) => {
     const { process, redlock } = program('c', settings);
     await a.redlock.acquire(['x'], 60_000);
     const { clock } = process.leasehold;

@@ -14,7 +14,7 @@ import { World } from './world/world.ts';
 
 const GARBAGE = (id: string) => ({ [HOLDER_PREFIX + id]: 'garbage' });
 
-/** The actions of an administrator on lock `x`. */
+/** Returns functions with which an administrator looks up, force-releases and notifies the holder of lock `x`. */
 function adminActions(world: World) {
   const { casContext, host } = adminTools(world);
   const { time } = world;
@@ -46,7 +46,7 @@ async function setUp({ isAwaited = false } = {}) {
 }
 
 describe('release by force', () => {
-  it('grants the lock to the next waiter in one write, and a holder with a watch notices at once', async () => {
+  it('grants the lock to the next waiter in one write, and a former holder that watches the lock notices immediately', async () => {
     const { world, time, a, held, next, op, holder } = await setUp({ isAwaited: true });
     expect(holder.session).toMatchObject({ state: 'present', identity: 'a' });
     const before = world.requests.length;
@@ -81,7 +81,7 @@ describe('release by force', () => {
     },
   );
 
-  it('reports an unconfirmed release if it empties the record but the following DELETE conflicts', async () => {
+  it('reports the release as unconfirmed if it removed the holder but deleting the Lease then conflicts', async () => {
     const { world, op, holder } = await setUp();
     let removals = 0;
     world.inject((request) => {
@@ -97,7 +97,7 @@ describe('release by force', () => {
 
   it('is noticed at the next renewal by a holder that does not watch its lock', async () => {
     const { world, time, a } = new World();
-    // A process watches at most a hundred locks, so use them up.
+    // A process watches at most 100 locks. Acquire 100 other locks first, so that it does not watch lock `x`.
     for (let lock = 0; lock < 100; lock += 1) {
       await time.settled(a.lock(`other-${String(lock)}`).acquire());
     }
@@ -108,7 +108,8 @@ describe('release by force', () => {
     const holder = await op.look();
     await op.release(holder);
     await time.advance(20);
-    // The former holder still believes that it holds the lock. Only the fencing token protects in this state.
+    // The former holder has not noticed the forced release yet. Until it does, only the fencing token can stop its
+    // writes.
     expect(held.valid).toBe(true);
     expect(await op.tell(holder)).toBe(true);
     await time.runUntil(() => !held.valid, TTL / 3 + 100);
@@ -137,7 +138,7 @@ describe('release by force', () => {
     expect(await op.release(holder)).toMatchObject({ kind: 'gone', holders: [{}] });
     expect(following.valid).toBe(true);
     await time.settled(following.release());
-    // Another attempt recreates the lock under the same name.
+    // Process `b` acquires the lock again, which creates a new Lease with the same name.
     const other = await time.settled(b.lock('x').acquire());
     expect(await op.release(holder)).toMatchObject({ kind: 'gone' });
     expect(other.valid).toBe(true);
@@ -156,7 +157,7 @@ describe('release by force', () => {
   });
 
   it.each(['replace', 'remove'] as const)(
-    'recognizes its own %s request after a lost response',
+    'reports success if its %s request was stored but the response was lost',
     async (verb) => {
       const isAwaited = verb === 'replace';
       const { world, next, op, holder } = await setUp({ isAwaited });
@@ -182,7 +183,7 @@ describe('release by force', () => {
     expect(held.valid).toBe(true);
   });
 
-  it('does nothing if a session that was shown as silent has renewed since', async () => {
+  it("does nothing if the holder's session was overdue when shown to the user but has been renewed since", async () => {
     const { world, time, a } = new World();
     const held = await time.settled(a.lock('x').acquire());
     await time.advance(5_100);
@@ -209,7 +210,7 @@ describe('release by force', () => {
     expect((await time.settled(waiting, 50)).valid).toBe(true);
   });
 
-  it('removes an unreadable holder that is selected by its attempt ID', async () => {
+  it('can remove a holder entry that cannot be parsed, if the user gives its ID', async () => {
     const { world, time, a } = new World();
     const metadata = { name: 'x', annotations: { ...GARBAGE('0a-1'), ...GARBAGE('0c-1') } };
     world.store.create({ metadata }, { manager: 'kubectl' });

@@ -7,7 +7,7 @@ import { World } from './world/world.ts';
 
 const REQUEST = 'release.leasehold.dev/';
 
-/** The reasons of all release requests in the record. */
+/** Returns the reason of each release request that is stored in the Lease of lock `x`. */
 function requests(world: World): string[] {
   const { annotations = {} } = peek(world, 'x').metadata;
   return Object.entries(annotations).flatMap(([key, text]) =>
@@ -51,7 +51,7 @@ describe('a request to release a lock', () => {
     await time.settled(granted.release());
   });
 
-  it('makes the holding process yield to other processes before its own waiting callers', async () => {
+  it("makes the holder's process pass the lock to another process before its own waiting callers", async () => {
     const { world, time, a, b, held } = await locked();
     const order: string[] = [];
     const take = async (process: typeof a, name: string): Promise<void> => {
@@ -70,7 +70,7 @@ describe('a request to release a lock', () => {
     expect(order).toEqual(['b', 'a']);
   });
 
-  it('reaches all readers, even those that read the signal only later', async () => {
+  it('aborts the releaseRequested signal of every reader, even if a reader first accesses that signal afterwards', async () => {
     const { time, a, b, c } = new World();
     const read = { mode: 'shared' } as const;
     const readers = [

@@ -76,7 +76,7 @@ describe('a leader that is asked to resign', () => {
     ]);
   });
 
-  it('waits for one retry period after its work has ended before it campaigns again', async () => {
+  it('waits one retry period after its work has ended before it becomes a candidate again', async () => {
     const { world, time, a } = withoutLeader();
     let resignedAt: number | undefined;
     const again = new Promise<number>((resolve) => {
@@ -108,7 +108,7 @@ describe('a leader that is asked to resign', () => {
     expect(b.election.leadership).toBeUndefined();
   });
 
-  it('while it is paused honors the request if it resumes within its term', async () => {
+  it('while its process is paused resigns when it resumes, if its term has not expired', async () => {
     const { world, time, a, b, term } = await contested(1_000);
     a.process.host.pause();
     requestByHand(world);
@@ -121,7 +121,7 @@ describe('a leader that is asked to resign', () => {
     expect(b.election.leadership?.valid).toBe(true);
   });
 
-  it('ignores a request for another term, which is removed when the term ends', async () => {
+  it('ignores a request that names another term, and removes that request when its own term ends', async () => {
     const { world, time, a, term } = await withLeader();
     const annotations = { 'leasehold.dev/resign': 'a_1/7', 'leasehold.dev/resign-to': 'b' };
     world.store.editByHand('controller', { annotations });
@@ -134,7 +134,7 @@ describe('a leader that is asked to resign', () => {
     expect(a.process.eventsOf('resign-requested')).toEqual([]);
   });
 
-  it('leaves no stale request for its successor if it crashes instead', async () => {
+  it('and crashes before resigning does not cause the next leader to resign', async () => {
     const { world, time, a, b } = await withLeader();
     a.process.crash();
     requestByHand(world, 'a');
@@ -203,7 +203,10 @@ describe('a resignation request', () => {
 });
 
 describe('the resign command', () => {
-  /** The actions of an administrator who has looked up the current term. */
+  /**
+   * Looks up the current leader as `leasehold resign` does. Returns functions that ask or force that leader to resign,
+   * and that wait for the result.
+   */
   async function adminActions(world: World) {
     const { casContext } = world.process('op');
     const { time } = world;
@@ -232,7 +235,7 @@ describe('the resign command', () => {
     });
   });
 
-  it('affects only the leader that was shown to the user', async () => {
+  it('does nothing if the leader has changed since it was shown to the user', async () => {
     const { world, time, b, term } = await withLeader();
     const { act } = await adminActions(world);
     await time.settled(term.resign());
@@ -277,7 +280,8 @@ describe('the resign command', () => {
 
   it('can force a release, which the leader notices at its next renewal', async () => {
     const { world, time, a, b } = withoutLeader();
-    // Bypass the invariant checks, because two processes briefly believe that they lead.
+    // Call `acquire()` directly to skip the test's single-leader check. After a forced release, two processes briefly
+    // believe that they lead.
     const leading = await time.settled(a.election.acquire());
     const waiting = b.election.acquire();
     await time.advance(1_000);
@@ -307,7 +311,7 @@ describe('the resign command', () => {
   });
 });
 
-/** Faults that the API server shows for one second. */
+/** Ways in which the API server can fail. The test below applies each for one second while the leader resigns. */
 const API_FAULTS: Record<string, Fault> = {
   'denies everything, as after a restart': FORBIDDEN,
   'returns 429 with a long Retry-After': { kind: 'refuse', status: 429, retryAfter: 30_000 },
@@ -322,7 +326,7 @@ const API_FAULTS: Record<string, Fault> = {
 
 describe('a resignation', () => {
   it.each(Object.entries(API_FAULTS))(
-    'is stored soon after the API server recovers from a second in which it %s',
+    'succeeds soon after a one-second outage in which the API server %s',
     async (_, fault) => {
       const { world, time, a, term } = await withLeader();
       await time.advance(5_000);
@@ -336,7 +340,7 @@ describe('a resignation', () => {
     },
   );
 
-  it('is stored if the API server recovers shortly before the end of a short term', async () => {
+  it('succeeds if the API server recovers just before a 2 s renew deadline', async () => {
     const times = { leaseDuration: '3s', renewDeadline: '2s', retryPeriod: '500ms' } as const;
     const { world, time, process, lead } = soleCandidate(times);
     const term = await time.settled(lead());

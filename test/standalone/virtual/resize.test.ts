@@ -14,7 +14,10 @@ import { guardDenial, must, on, rejection } from './world/helpers.ts';
 import { peek, present, adminTools } from './world/tools.ts';
 import { World as AnyWorld } from './world/world.ts';
 
-/** A world in which processes declare 2 permits for semaphore `gpu`, and an administrator resizes it. */
+/**
+ * A simulated cluster with the semaphore `gpu`. Every process creates it with 2 permits, and an administrator changes
+ * that limit.
+ */
 class World extends AnyWorld {
   readonly casContext = adminTools(this).casContext;
 
@@ -22,7 +25,10 @@ class World extends AnyWorld {
     return this.time.settled(process.locks.semaphore('gpu', 2).acquire({ permits }));
   }
 
-  /** Starts to acquire a permit. `waits` stays true until the permit is granted. */
+  /**
+   * Starts to acquire one permit. Returns the pending promise as `waiting`, and a flag `waits` that is true until the
+   * permit is granted.
+   */
   waiter(process: VirtualProcess) {
     const waiting = process.locks.semaphore('gpu', 2).acquire();
     const state = { waiting, waits: true };
@@ -104,13 +110,14 @@ describe('resizing a semaphore', () => {
     const next = world.waiter(b);
     await time.advance(30_000);
     expect(next.waits).toBe(true);
-    // Without any entries, the declared number comes from the resize annotation.
+    // The annotation that the resize wrote holds both numbers: `stated` is the number of permits that the processes
+    // declare, and `limit` is the current limit.
     expect(await world.snapshot()).toMatchObject({ stated: 2, limit: 0 });
     await world.readAndResize(1);
     await time.settled(next.waiting, 50);
   });
 
-  it('back to the declared number removes the annotation, and deletes an unused Lease', async () => {
+  it('back to the number that the processes declare removes the resize annotation, and deletes the Lease if it is unused', async () => {
     const { world, time, a } = new World();
     const held = await world.acquire(a);
     await world.readAndResize(5);
@@ -174,7 +181,7 @@ describe('resizing a semaphore', () => {
   });
 
   it.each(['replace', 'remove', 'create'] as const)(
-    'recognizes its own %s after the response was lost',
+    'reports success if its %s request was stored but the response was lost',
     async (verb) => {
       const { world, a } = new World();
       if (verb === 'replace') await world.acquire(a);
@@ -199,8 +206,8 @@ describe('resizing a semaphore', () => {
   });
 });
 
-describe('the declared number of permits', () => {
-  it('is taken from live processes if the entries disagree', async () => {
+describe('the number of permits that processes declare for a semaphore', () => {
+  it('is ambiguous while two live processes disagree, and ignores processes whose session was revoked', async () => {
     const { world, time, casContext, a, b } = new World();
     await world.acquire(a, 2);
     void rejection(world.waiter(b).waiting);
@@ -217,7 +224,7 @@ describe('the declared number of permits', () => {
     expect(await world.snapshot()).toMatchObject({ stated: 2 });
   });
 
-  it('overrides a resize that was made for a different declared number', async () => {
+  it('applies instead of a resize that was made when the processes declared a different number', async () => {
     const { world, a } = new World();
     await world.readAndResize(9, 3);
     await world.acquire(a, 2);

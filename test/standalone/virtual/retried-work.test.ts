@@ -10,7 +10,10 @@ import { World } from './world/world.ts';
 const HOURLY: OnceOptions = { cron: '17 * * * *', atMost: '10m', retries: 2, backoff: '10s' };
 const TICK = '00:17:00';
 
-/** Sets up a job whose first `times` runs fail, and records the number of each try. */
+/**
+ * Sets up a job whose first `times` runs throw an error. The returned `tries` array receives the `tryNumber` of every
+ * run.
+ */
 function failing(times: number) {
   const { crew } = new World();
   const tries: number[] = [];
@@ -39,7 +42,7 @@ describe('a failed job run', () => {
     });
   });
 
-  it('is retried at most as often as retries allows', async () => {
+  it('is retried no more often than the `retries` option allows', async () => {
     const { crew, tries, world } = failing(99);
     for (const name of ['a', 'b']) crew.start(name, HOURLY);
     await world.time.advance(UNTIL_FIRST_MS + 20 * MINUTE);
@@ -59,7 +62,7 @@ describe('a failed job run', () => {
     }
   });
 
-  it('is retried with only the remaining time of atMost', async () => {
+  it('is retried with the time that remains of atMost, which counts from the first try', async () => {
     const { time, crew } = new World();
     const signalled: number[] = [];
     crew.work = async (_, run) => {
@@ -74,7 +77,7 @@ describe('a failed job run', () => {
     expect(crew.annotation('last')).toMatchObject({ outcome: 'timed-out' });
   });
 
-  it('is not retried if its own process has no retries configured, even if others do', async () => {
+  it('is not retried if the process that ran it has retries: 0, even if other processes allow retries', async () => {
     const { crew, tries, world } = failing(99);
     crew.start('old', { ...HOURLY, retries: 0 });
     await world.time.advance(UNTIL_FIRST_MS + 1_000);
@@ -163,7 +166,7 @@ describe('a job run whose process dies', () => {
     expect(await crew.ticksAfter(9 * MINUTE)).toEqual([TICK]);
   });
 
-  it('is monitored by other processes with at most two reads per TTL', async () => {
+  it('is detected by other processes, which send at most two requests per TTL while the run is in progress', async () => {
     const { world, time, crew } = new World();
     stuck(crew);
     crew.start('a', HOURLY, { ttl: 15 });
@@ -193,7 +196,7 @@ describe('a job run whose process dies', () => {
 });
 
 describe('ScheduledJob.tryRun', () => {
-  it('retries a failed tick without backoff on each call, up to the retry limit', async () => {
+  it('retries a failed run immediately on each call, until the `retries` limit is reached', async () => {
     const { world, time } = new World();
     const results: unknown[] = [];
     for (const name of ['a', 'b', 'c', 'd']) {

@@ -35,7 +35,8 @@ describe('a rolling update', () => {
     ['the leader last', ['b', 'c', 'a']],
   ])('that stops %s changes the leader only once', async (_, order) => {
     const { world, time } = new World();
-    // New Pods see events later than old ones, because their node is busy starting them.
+    // Alternate the network latency between 1 ms and 4 ms, so that the candidates do not all see a change at the same
+    // time. In a real cluster, new Pods often see it later.
     let latency = 1;
     world.latency = () => (latency = latency === 1 ? 4 : 1);
     const old = [standing(world, 'a')];
@@ -55,7 +56,7 @@ describe('a rolling update', () => {
 });
 
 describe('a leader that shuts down', () => {
-  it('is replaced after about 100 ms if all other candidates are equally old', async () => {
+  it('is replaced after about 100 ms if no candidate has started more recently than it did', async () => {
     const { world, time, a, waiting } = await contested(60_000);
     const endedAt = time.now;
     const closing = a.process.close();
@@ -66,7 +67,7 @@ describe('a leader that shuts down', () => {
     expect(notesOf(leaseOf(world))).toEqual({});
   });
 
-  it('by its abort signal records in the Lease how long it was a candidate', async () => {
+  it('through its abort signal writes to the Lease how many seconds it has been a candidate', async () => {
     const { world, time, process, election } = soleCandidate();
     const stop = new AbortController();
     const running = election.run(({ signal }) => firstAbort(signal), { signal: stop.signal });

@@ -34,7 +34,7 @@ describe('a job shared by several processes', () => {
     expect(crew.annotation('run')).toBeUndefined();
   });
 
-  it('costs one GET per process and two PUTs per tick, and no requests between ticks', async () => {
+  it('costs one GET per process and two PUTs in total for each tick, and no requests between ticks', async () => {
     const { world, time, crew } = new World();
     for (const name of ['a', 'b', 'c']) crew.start(name);
     await time.advance(UNTIL_FIRST_MS + 10_000);
@@ -61,7 +61,7 @@ describe('a job shared by several processes', () => {
     );
   });
 
-  it('runs once per tick, on time by the API server clock, even if their clocks are skewed', async () => {
+  it("runs once per tick, at the time of the API server's clock, even if the clocks of the processes are wrong", async () => {
     const { crew } = new World();
     crew.start('ahead', EVERY_MINUTE, { skew: 45 * MINUTE });
     crew.start('right');
@@ -105,7 +105,7 @@ describe('a job shared by several processes', () => {
 
   it('runs on time after the machine was suspended together with its clocks', async () => {
     const { world, crew, a } = await withRunningJob(1_000, { cron: '30 * * * *', atMost: '30s' });
-    // Simulate the clock correction after the suspension.
+    // Simulate waking from a five-minute suspension: every wall clock jumps forward, but no timer has advanced.
     for (const machine of [a.host, ...world.controlPlane.servers]) machine.skew = 5 * MINUTE;
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + 8 * MINUTE)).toEqual(['00:30:00']);
   });
@@ -185,7 +185,7 @@ describe('a job shared by several processes', () => {
     const spaced: OnceOptions = { every: '1m', atMost: '30s', atLeast: '50s' };
     crew.start('a', spaced);
     crew.start('b', spaced);
-    // Delay the first tick by half a minute.
+    // Drop all requests for the job's Lease during the first 30 s of the first tick, so that its run starts late.
     const stop = world.injectEach(
       (request) => request.name === 'report' && time.now > 1_000_000 + UNTIL_FIRST_MS - 5,
       { kind: 'lose-request', after: 1_000 },
@@ -201,7 +201,7 @@ describe('a job shared by several processes', () => {
     const { world, time, crew } = new World();
     const a = crew.start('a', { every: '1m', atMost: '30s', atLeast: '50s' });
     a.host.skew = -3_300;
-    // Delay the first tick by half a minute.
+    // Drop all requests for the job's Lease during the first 30 s of the first tick, so that its run starts late.
     await time.advance(UNTIL_FIRST_MS - 5);
     const stop = world.injectEach(({ name }) => name === 'report', {
       kind: 'lose-request',
@@ -236,7 +236,7 @@ describe('missed ticks', () => {
     expect(await crew.ticksAfter(1_000)).toEqual(['00:17:00']);
   });
 
-  it('are caught up with a single run of the latest one if catchUp is last', async () => {
+  it('are replaced by one run for the most recent tick if catchUp is "last"', async () => {
     const last: OnceOptions = { ...EVERY_MINUTE, catchUp: 'last' };
     const { time, crew, a } = await withRunningJob(UNTIL_FIRST_MS + 1_000, last);
     await time.settled(a.close());
@@ -246,7 +246,7 @@ describe('missed ticks', () => {
     expect(await crew.ticksAfter(5_000)).toEqual(['00:17:00', '00:27:00']);
   });
 
-  it('during a long run are caught up when it ends if catchUp is last', async () => {
+  it('that were due during a long run are caught up when that run ends, if catchUp is "last"', async () => {
     const { world, crew } = new World();
     crew.work = async () => {
       if (crew.done.length === 1) await sleep(world, 2.5 * MINUTE);
@@ -292,7 +292,7 @@ describe('an outage between reading the schedule and starting a run', () => {
     },
   );
 
-  it('makes the tick a missed one if it lasts over a minute', async () => {
+  it('causes the tick to be skipped and reported as missed if the outage lasts over a minute', async () => {
     const { world, time, crew } = new World();
     const a = crew.start('a', HOURLY);
     const stop = world.injectEach(on('a', 'replace', 'report'), { kind: 'refuse', status: 429 });
@@ -396,7 +396,7 @@ describe('the work of a job', () => {
     expect(sessionsIn(world)).toEqual([]);
   });
 
-  it('does not delay close for a long Retry-After when its outcome cannot be stored', async () => {
+  it('does not make close() wait for a long Retry-After if storing the result of the run is throttled', async () => {
     const { world, time, crew } = new World();
     crew.work = () => world.injectOnce(on('a', 'replace', 'report'), BUSY);
     const a = crew.start('a');
@@ -405,7 +405,7 @@ describe('the work of a job', () => {
     expect(a.eventsOf('run-ended')).toMatchObject([{ outcome: 'done', confirmed: false }]);
   });
 
-  it('can close its own client from an abort listener', async () => {
+  it('can call close() on its own client from an abort listener without a deadlock', async () => {
     const { time, crew } = new World();
     const a: VirtualProcess = crew.start('a');
     const ended: string[] = [];
@@ -422,7 +422,7 @@ describe('the work of a job', () => {
     expect(crew.annotation('last')).toMatchObject({ outcome: 'stopped' });
   });
 
-  it('is still awaited by its own client after it has closed another client', async () => {
+  it('is still awaited by close() of its own client after it has called close() on another client', async () => {
     const { world, time, crew } = new World();
     const other = world.process('other');
     const a = crew.start('a');
@@ -436,7 +436,7 @@ describe('the work of a job', () => {
     expect(crew.ticks).toEqual(['00:17:00']);
   });
 
-  it('can close its own client as its first action', async () => {
+  it('can call close() on its own client as its first statement without a deadlock', async () => {
     const { world, time, crew } = new World();
     const a: VirtualProcess = crew.start('a');
     crew.work = () => a.close();
@@ -470,7 +470,7 @@ describe('the work of a job', () => {
   });
 });
 
-describe('a schedule write that fails or loses its response', () => {
+describe("a write to a job's Lease that fails or loses its response", () => {
   const faults: [string, Fault][] = [
     ['never arrived', { kind: 'lose-request', after: 1_000 }],
     ['was stored', { kind: 'lose-answer', after: 1_000 }],
@@ -493,7 +493,7 @@ describe('a schedule write that fails or loses its response', () => {
     ['never arrived', { kind: 'lose-request', after: 5_000 }],
     ['was stored', { kind: 'lose-answer', after: 5_000 }],
     ['was throttled', { kind: 'refuse', status: 429, retryAfter: 5_000 }],
-  ] as const)('leaves a short run its full atMost if the write %s', async (_, fault) => {
+  ] as const)("does not count the delay against the run's atMost limit if the write that starts the run %s", async (_, fault) => {
     const { world, time, crew } = new World();
     const wasValid: boolean[] = [];
     crew.work = async (_by, run) => {
@@ -507,7 +507,7 @@ describe('a schedule write that fails or loses its response', () => {
     expect(crew.annotation('last')).toMatchObject({ outcome: 'done' });
   });
 
-  it('does not start a run whose entry has already been visible for longer than atMost', async () => {
+  it('is repeated with a new run entry if the stored entry is already older than atMost when the process finds it', async () => {
     const { world, time, crew } = new World();
     const attempts: unknown[] = [];
     crew.work = () => attempts.push(crew.annotation('run')?.attempt);
@@ -536,7 +536,7 @@ describe('a schedule write that fails or loses its response', () => {
   it.each([
     ['is stored much later', { kind: 'late', after: 1_000, lands: 5_000 }],
     ['was stored', { kind: 'lose-answer', after: 1_000 }],
-  ] as const)('rolls back the run of an aborted job if the write %s', async (_, fault) => {
+  ] as const)('lets another process run the tick if the job is aborted and the write that starts the run %s', async (_, fault) => {
     const { world, time, crew, a } = new World();
     const stopping = new AbortController();
     const job = a.schedules.job('report', EVERY_MINUTE);
@@ -553,7 +553,7 @@ describe('a schedule write that fails or loses its response', () => {
     expect(sessionsIn(world).filter((name) => name.startsWith('a-'))).toEqual([]);
   });
 
-  it('does not delay close for a long Retry-After during the rollback', async () => {
+  it('does not make close() wait for a long Retry-After while the process undoes the start of the run', async () => {
     const { world, time, crew, a } = await withRunningJob(UNTIL_FIRST_MS - 1_000);
     world.injectOnce(on('a', 'replace', 'report'), { kind: 'lose-answer', after: 1_500 });
     await time.advance(2_000);
@@ -588,7 +588,7 @@ describe('the Lease of a job', () => {
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + 2 * MINUTE + 1_000)).toHaveLength(3);
   });
 
-  it('does not block the job when an old run entry is restored', async () => {
+  it('does not block the job if a restore from backup brings back the annotation of a finished run', async () => {
     const { world, time, crew } = new World();
     let brought = {};
     crew.work = () => {

@@ -24,7 +24,7 @@ describe('a semaphore', () => {
     expect(world.store.peek('gpu')).toBeUndefined();
   });
 
-  it('keeps its watch open when a second local hold exceeds the limit of 100 watches', async () => {
+  it('keeps watching its Lease if a process that already has the maximum of 100 watches acquires a second permit', async () => {
     const { time, store, a } = new World();
     for (let lock = 0; lock < 99; lock += 1) await time.settled(a.acquire(`lock-${String(lock)}`));
     const first = await time.settled(gpu(a).acquire());
@@ -60,7 +60,8 @@ describe('a semaphore', () => {
     const one = await time.settled(gpu(b).acquire());
     const many = gpu(c).acquire({ permits: 3 });
     await time.advance(100);
-    // Process a last read the record before c joined the queue.
+    // Process `a` last read the Lease before `c` joined the queue. Its cached copy shows no waiter, but it must still
+    // queue behind `c`.
     const few = gpu(a).acquire();
     await time.advance(100);
     expect(world.queue('gpu')).toHaveLength(2);
@@ -113,7 +114,7 @@ describe('a semaphore', () => {
     await time.settled(waiting);
   });
 
-  it('reads the session only once if one process holds all permits', async () => {
+  it("makes tryAcquire() read the holder's session only once if one process holds all permits", async () => {
     const { world, time, a, b } = new World();
     await time.settled(Promise.all([1, 2, 3].map(() => gpu(a).acquire())));
     expect(await time.settled(gpu(b).tryAcquire())).toBeUndefined();
@@ -168,13 +169,13 @@ describe('a semaphore', () => {
     await time.advance(6_000);
     const before = world.requests.length;
     await world.acquireAndRelease(gpu(a).acquire());
-    // No state was cached any more, so the first request is a CREATE.
+    // The process has dropped its cached copy of the Lease along with the watch, so it starts with a CREATE again.
     expect(world.requestsOn('gpu', before)).toEqual(['a create', 'a remove']);
     await time.settled(a.close());
     expect(a.host.timers).toBe(0);
   });
 
-  it('fails with PERMITS_DISAGREE while a live holder declares another number, but waits for a dead one', async () => {
+  it('fails with PERMITS_DISAGREE if a live holder declares a different number of permits, but not if that holder is dead', async () => {
     const { world, time, a, b } = new World();
     await time.settled(gpu(a).acquire());
     const refused = { code: 'PERMITS_DISAGREE' };

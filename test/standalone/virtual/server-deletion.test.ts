@@ -4,7 +4,7 @@ import type { SentRequest } from '../sim/world/network.ts';
 import { deleteSessions, must, on } from './world/helpers.ts';
 import { SERVICE, ServerWorld, acquire } from './world/lock-servers.ts';
 
-/** One lock in each partition. */
+/** Lock names, indexed by partition: `LOCKS[n]` is a lock that lock servers assign to partition `n`. */
 const LOCKS = Array.from({ length: PARTITIONS }, (_, partition) =>
   must(
     Array.from({ length: 1_000 }, (_, n) => `order-${String(n)}`).find(
@@ -52,14 +52,16 @@ describe('a lock server whose Pod is deleted by force', () => {
       time.schedule(collectedAfter, () => deleteSessions(world, second.process));
       time.schedule(toldAfter, () => second.handOver());
       time.schedule(toldAfter + 2_000, () => second.process.crash());
-      // A server that has just started waits two seconds before it takes partitions from others.
+      // A newly started server waits two seconds before it takes partitions from running servers. Wait only one second,
+      // so that the fourth server is still in that delay.
       await time.advance(1_000);
       const others = LOCKS.map((lock) => acquire(world.client(`c-${lock}`), lock));
       await time.settled(Promise.all(held.map((one) => one.release())));
       await time.settled(Promise.all(others), 200);
       expect(time.now - deletedAt).toBeLessThan(1_500);
       expect(a.eventsOf('lost')).toEqual([]);
-      // The deleted server must not rejoin the group, or the others would assign partitions to it.
+      // The server whose Pod was deleted must not rejoin the group of lock servers. Otherwise the other servers would
+      // assign partitions to it again.
       expect(second.process.eventsOf('member-joined')).toHaveLength(1);
     },
   );
@@ -81,7 +83,8 @@ describe('a lock server whose Pod is deleted by force', () => {
     const first = world.serve('first');
     await world.serveFor('second', 5_000);
     await time.settled(Promise.all(LOCKS.map((lock) => world.acquireAndRelease(acquire(a, lock)))));
-    // The server can leave the group, but all its other requests are rejected.
+    // Simulate a token that expires right after the server has left the group of lock servers: reject all its requests
+    // except those for the group's Lease.
     const isRefused = (request: SentRequest): boolean =>
       on('first')(request) && request.name !== `${SERVICE}.server.members`;
     world.injectEach(isRefused, { kind: 'refuse', status: 401, reason: 'Unauthorized' });

@@ -19,14 +19,15 @@ import type { Pipe } from '../sim/world/connections.ts';
 describe('a lock server', () => {
   it("keeps a client's locks for a TTL after its last message", async () => {
     const { world, time, a, b } = served();
-    // Wait until the TTL of any previous owner has passed.
+    // Wait out the period after startup in which the server allows for clients of a previous server. Only this client's
+    // own TTL then protects its lock.
     await time.advance(20_000);
     const held = await time.settled(acquire(a));
     world.cutOff(a);
     await world.untilNext(held, acquire(b));
   });
 
-  it("keeps a client's locks for the longest TTL that any previous owner has promised", async () => {
+  it("keeps a client's locks for the longest TTL of any server that owned the partition before", async () => {
     const { world, time, first, a, b, held } = await withHolder({ ttl: 16 });
     const next = acquire(b);
     const second = world.serve('second', { ttl: 2 });
@@ -43,16 +44,18 @@ describe('a lock server', () => {
   it('does not treat a client as dead because its session is missing', async () => {
     const { world, a, held, next } = await withWaiter(1_000);
     world.cutOff(a);
-    // Cut the client off from the API server too, or it would notice the deletion immediately.
+    // Disconnect the client from the API server too. Otherwise it would immediately notice that its session Lease was
+    // deleted.
     a.host.cut = true;
     world.breakAll(a);
     deleteSessions(world, a);
     await world.untilNext(held, next);
   });
 
-  it('does not grant a lock after a crash while a client of the previous owner may hold it', async () => {
+  it('that takes over after a crash does not grant a lock that a client of the crashed server may still hold', async () => {
     const { world, time, first, a, b } = served();
-    // First hand the partition over while it has no clients.
+    // First, move the partition to a second server while it has no clients, so that its Lease stores an empty client
+    // list.
     await time.advance(3_000);
     const second = await world.serveFor('second', 3_000);
     first.handOver();
@@ -81,7 +84,7 @@ describe('a lock server', () => {
     await world.untilNext(held, next);
   });
 
-  it('waits for the holders to report after a handover', async () => {
+  it('that takes over a partition does not grant a lock until its holder has reconnected or expired', async () => {
     const { world, first, a, held, next } = await withWaiter(500);
     world.cutOff(a);
     await world.serveFor('second', 500);
@@ -89,7 +92,7 @@ describe('a lock server', () => {
     await world.untilNext(held, next);
   });
 
-  it("frees the holds that a client's hello omits", async () => {
+  it('frees a lock if its holder reconnects and no longer lists it as held', async () => {
     const { world, time, connections, a, held, next } = await withWaiter(500);
     world.cutOff(a);
     world.breakAll(a);
@@ -108,7 +111,7 @@ describe('a lock server', () => {
     await time.settled(next, 5_000);
   });
 
-  it('grants no lock while it writes the client list for a handover', async () => {
+  it('grants no lock while it writes the client list to hand a partition over to another server', async () => {
     const { world, time, first, a, b } = served();
     await world.acquireAndRelease(acquire(a));
     await world.serveFor('second', 1_500);
@@ -157,7 +160,8 @@ describe('a lock server', () => {
         return near.inFlight.some((it) => it.kind === 'text' && it.text.includes('hello'));
       });
     await time.runUntil(() => hello() !== undefined, 5_000);
-    // Delay the first hello, which lists only one lock, until the client has reconnected and holds a second lock.
+    // A `hello` message lists the locks that the client holds or waits for. Delay the first one until the client has
+    // reconnected and acquired a second lock, which that message does not list.
     hello()?.hold(8_000);
     await time.settled(other, 7_000);
     const held = await time.settled(acquire(a));
@@ -187,9 +191,10 @@ describe('a lock server', () => {
 });
 
 describe('a client of lock servers', () => {
-  it('measures validity from when it sent a request, not from the response', async () => {
+  it('counts the validity of a lock from when it sent a request, not from when the response arrived', async () => {
     const { world, connections, time } = new ServerWorld();
-    // The clock drift uses up the safety margin.
+    // Run the server's clock 10 % fast and the holder's clock 10 % slow. This drift uses up the 20 % of the TTL that a
+    // client keeps as a safety margin.
     world.serve('server', { rate: 1.1 });
     const [a, b] = [world.client('a', { rate: 0.9 }), world.client('b')];
     const held = await time.settled(acquire(a));
@@ -204,7 +209,7 @@ describe('a client of lock servers', () => {
     await world.untilNext(held, next);
   });
 
-  it("extends a hold's validity only by responses from the partition's owner", async () => {
+  it("extends a lock's validity only on responses from the server that owns the lock's partition", async () => {
     const { world, time, connections, first, a } = served();
     const second = await world.serveFor('second', 20_000);
     const held = await time.settled(acquire(a));
@@ -212,7 +217,8 @@ describe('a client of lock servers', () => {
     const session = must(world.store.peek(shard)).spec?.holderIdentity ?? '';
     const { process } = session.startsWith('first') ? first : second;
     connections.apart.push([a.host, process.host]);
-    // Validity is 80 % of the TTL that the partition's owner has promised.
+    // A lock stays valid for 80 % of the server's TTL after the last heartbeat that this server answered. Wait longer
+    // than that.
     await time.advance(12_000);
     expect(held.valid).toBe(false);
   });
@@ -221,14 +227,15 @@ describe('a client of lock servers', () => {
     const { world, time, connections, a, held } = await withHolder();
     await time.advance(1_000);
     world.cutOff(a);
-    // The hold expires at the client while the server still has it.
+    // Wait until the client considers its lock expired. The server waits longer, so it still lists the client as the
+    // holder.
     await time.runUntil(() => !held.valid, 12_000);
     connections.cutOff.clear();
     await time.advance(5_000);
     expect(held.valid).toBe(false);
   });
 
-  it("loses its holds when its session expires, even if the server's TTL is longer", async () => {
+  it("loses its locks when its session expires, even if the server's TTL is longer", async () => {
     // The server's TTL is longer than the TTL of the client's session.
     const { world, time, a, held, next } = await withWaiter(500, { ttl: 600 });
     a.host.pause();
@@ -283,11 +290,11 @@ describe('a client of lock servers', () => {
     expect(held.valid).toBe(false);
   });
 
-  it('ignores a grant that was taken back while the client was paused', async () => {
+  it('does not use a lock that was granted and then released by force while the client was paused', async () => {
     const { world, time, a, b, c, held: first, next: waiting } = await withWaiter(5_000);
     const next = acquire(c);
     await time.advance(1_000);
-    // Pause the client until its validity has ended, but not so long that the server forgets it.
+    // Pause client `b` long enough for its grant to expire locally, but not so long that the server drops the client.
     b.host.pause();
     await time.settled(first.release());
     await take(world, a);
@@ -309,7 +316,7 @@ describe('a client of lock servers', () => {
     const late = connections.openOf(b.host).find((it) => it.isOf(first.process.host));
     late?.hold(2_000);
     await time.settled(held.release());
-    // Take the lock from the client that has not received its grant yet.
+    // Force-release the lock, which the server has granted to `b`. The message with that grant is still delayed.
     await take(world, a);
     const its = await time.settled(next);
     first.handOver();

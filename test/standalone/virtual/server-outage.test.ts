@@ -3,9 +3,9 @@ import { ServerWorld, acquire } from './world/lock-servers.ts';
 
 const locks = Array.from({ length: 64 }, (_, number) => `order-${String(number)}`);
 
-// Clients send a heartbeat every 2.5 s.
+// Clients send a heartbeat every 2.5 s. These delays place the crash at different points between two heartbeats.
 it.each([0, 500, 1_000, 1_500, 2_000])(
-  'no lock is lost if all servers crash undetected %i ms after a heartbeat, and new ones start 4 s later',
+  'clients keep their locks if all lock servers crash %i ms after a heartbeat and new servers start 4 s later',
   async (later) => {
     const { world, time } = new ServerWorld();
     const old = ['a', 'b', 'c'].map((name) => world.serve(name));

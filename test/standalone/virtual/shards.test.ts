@@ -11,7 +11,10 @@ class ShardTracker {
   readonly count: number;
   /** For each shard, the processes that are currently working on it. */
   readonly working = new Map<number, Set<string>>();
-  /** For each shard, when its work last stopped. `longestIdle` is the longest gap seen. */
+  /**
+   * For each shard, the time at which a process last stopped working on it. Used to compute `longestIdle`, the longest
+   * time that any shard had no worker.
+   */
   readonly #idleSince = new Map<number, number>();
   longestIdle = 0;
   starts = 0;
@@ -24,7 +27,10 @@ class ShardTracker {
     this.count = count;
   }
 
-  /** Starts a process that runs the shards. Its work takes `stopsAfter` ms to stop. */
+  /**
+   * Starts a process that calls `run()` on the shards. When it has to give up a shard, its work takes `stopsAfter` ms
+   * to stop.
+   */
   enter(name: string, stopsAfter = 20): VirtualProcess {
     const process = this.world.process(name);
     const stop = new AbortController();
@@ -38,7 +44,7 @@ class ShardTracker {
     return process;
   }
 
-  /** Aborts the run of a process, and resolves when the run has ended. */
+  /** Aborts the `run()` call of this process, and resolves when that call has returned. */
   leave(process: VirtualProcess): Promise<void> {
     this.#stops.get(process)?.abort();
     return this.runs.get(process) ?? Promise.resolve();
@@ -95,7 +101,10 @@ class ShardTracker {
   }
 }
 
-/** Starts the named processes with `count` shards. `a` is the first process. */
+/**
+ * Starts one process for each name, and waits until all `count` shards have an owner. The result includes the first
+ * process as `a`.
+ */
 async function started(count: number, ...names: readonly string[]) {
   const { world, time } = new World();
   const tracker = new ShardTracker(world, count);
@@ -105,7 +114,7 @@ async function started(count: number, ...names: readonly string[]) {
 }
 
 describe('shards', () => {
-  it('are all owned by a sole member, and each starts once', async () => {
+  it('all go to the only member, which starts each of them once', async () => {
     const { world, time, floor: tracker, a } = await started(10, 'a');
     expect(tracker.loads()).toEqual({ a: 10 });
     expect(tracker.starts).toBe(10);
@@ -121,7 +130,7 @@ describe('shards', () => {
     expect(tracker.starts).toBe(60);
   });
 
-  it('move only to a joining member, each with a short handover', async () => {
+  it('move only to the new member when one joins, and are idle only briefly during the move', async () => {
     const { floor: tracker } = await started(60, 'a', 'b', 'c');
     const before = tracker.owners();
     tracker.starts = 0;
@@ -131,7 +140,7 @@ describe('shards', () => {
     expect(new Set(moved)).toEqual(new Set(['d']));
     expect(moved.length).toBeGreaterThan(8);
     expect(tracker.starts).toBe(moved.length);
-    // The gap is the time that the work takes to stop, plus one lock handoff.
+    // No shard may be without a worker for long: handing over its lock takes only a few milliseconds.
     expect(tracker.longestIdle).toBeLessThan(50);
     expect(tracker.reasons).toHaveLength(moved.length);
     expect(tracker.reasons[0]).toMatchObject({ code: 'ABORTED' });
@@ -178,7 +187,8 @@ describe('shards', () => {
     expect(tracker.starts).toBe(1_000);
     expect(Math.max(...Object.values(tracker.loads()))).toBeLessThanOrEqual(60);
     const writes = world.requests.filter(({ verb }) => !['get', 'watch'].includes(verb));
-    // One write for each shard, a few for each member, and the session renewals.
+    // The limit of 1,200 writes allows one for each of the 1,000 shards, a few for each member, and the session
+    // renewals.
     expect(writes.length).toBeLessThan(1_200);
 
     const before = tracker.owners();
@@ -246,7 +256,8 @@ describe('shards', () => {
   it('stay with their owner if a new member leaves before it takes them over', async () => {
     const { time, floor: tracker } = await started(20, 'a');
     const b = tracker.enter('b');
-    // Process b is now a member, but still in its startup delay.
+    // After 600 ms, process `b` has joined the group. It has not requested any shard yet, because a new member waits
+    // briefly first.
     await time.advance(600);
     await time.settled(tracker.leave(b), 5_000);
     await time.advance(12_000);
@@ -254,10 +265,10 @@ describe('shards', () => {
     expect(tracker.starts).toBe(20);
   });
 
-  it('stay with their owner until the next one queues, but for at most 10 s if the owner leaves', async () => {
+  it('stay with their owner until the new owner requests them, but for at most 10 s once the old owner is leaving', async () => {
     const { world, time, floor: tracker, a } = await started(8, 'a');
     const b = world.process('b');
-    // Join the group as a shard member that never takes any shard.
+    // Add a member that is assigned shards but never requests them, by joining the group directly.
     await time.settled(b.groups.group('orders.members').join({ metadata: { shards: 8 } }));
     await time.advance(120_000);
     expect(tracker.loads().a).toBe(8);
@@ -292,7 +303,7 @@ describe('shards', () => {
     },
   );
 
-  it('stay with their owner and do not restart when their work returns', async () => {
+  it('stay with their owner, and are not restarted, if their callback returns', async () => {
     const { world, time, a, b } = new World();
     let calls = 0;
     const run = (process: VirtualProcess): Promise<void> =>
@@ -306,7 +317,7 @@ describe('shards', () => {
     expect(world.store.names()).toEqual([]);
   });
 
-  it('restart when their Lease is deleted by hand, but not when the group Lease is', async () => {
+  it('restart if their own Lease is deleted by hand, but keep running if the Lease of the member group is deleted', async () => {
     const { world, time, floor: tracker } = await started(3, 'a');
     world.store.removeByHand('orders.shard-1');
     await time.advance(3_000);
@@ -318,7 +329,7 @@ describe('shards', () => {
     expect(tracker.starts).toBe(4);
   });
 
-  it('do not start while an older member uses a different count', async () => {
+  it('do not start on a new member while an older member uses a different shard count', async () => {
     const { world, time, floor: tracker, a } = await started(6, 'a');
     const begun: number[] = [];
     void world.b.shards.shards('orders', { count: 12 }).run(({ shard, signal }) => {
@@ -333,7 +344,7 @@ describe('shards', () => {
     expect(begun.sort((x, y) => x - y)).toEqual(Array.from({ length: 12 }, (_, shard) => shard));
   });
 
-  it('stop immediately when a member with a different count becomes the oldest', async () => {
+  it('stop on a member as soon as the oldest member uses a different shard count', async () => {
     const { world, time, floor: tracker, a } = await started(6, 'a');
     const begun: number[] = [];
     void world.b.shards.shards('orders', { count: 2 }).run(({ shard, signal }) => {
@@ -346,7 +357,8 @@ describe('shards', () => {
     expect(Object.keys(tracker.loads())).toEqual(['a', 'c']);
     await time.settled(tracker.leave(a), 20_000);
     await time.advance(3_000);
-    // Shards 2 to 5 stop too, although b does not claim them: they do not exist with the new count.
+    // Member `b` is now the oldest and uses a count of 2. Member `c` must stop all its shards, including shards 2 to 5,
+    // which no longer exist.
     expect(tracker.loads()).toEqual({});
     expect(begun.sort()).toEqual([0, 1]);
   });
@@ -362,7 +374,7 @@ describe('shards', () => {
     expect(world.store.names()).toEqual([]);
   });
 
-  it('cost two writes each and no requests while owned, and start at 100 per second', async () => {
+  it('cost two writes each, need no requests while they are owned, and start at a rate of 100 per second', async () => {
     const { world, time } = new World();
     const tracker = new ShardTracker(world, 300);
     const a = tracker.enter('a');
@@ -370,7 +382,7 @@ describe('shards', () => {
     expect(tracker.loads().a).toBeLessThan(200);
     await tracker.expectCompleteAfter(5_000);
     const idle = (await world.sentWithin(60_000)).filter(({ name }) => !name.startsWith('a-'));
-    // The only request is one poll of the group per minute.
+    // Apart from session renewals, an idle member sends one request per minute: a GET of the group's Lease.
     expect(idle.map(({ verb, name }) => `${verb} ${name}`)).toEqual(['get orders.members']);
     await time.settled(tracker.leave(a), 20_000);
     for (const shard of [0, 150, 299]) {
@@ -382,7 +394,7 @@ describe('shards', () => {
     }
   });
 
-  it('reject a second run, a different count, and an invalid count', async () => {
+  it('reject a second run() in the same process, a conflicting shard count, and an invalid shard count', async () => {
     const { time, a } = new World();
     const shards = a.shards.shards('orders', { count: 2 });
     const running = shards.run(() => undefined);
