@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Player, Span } from './player.ts';
 import type { Figure } from './report.ts';
 import { median, quantile } from '../harness/util/statistics.ts';
-import { inTurn, type Contestant, type Rival, type Teams } from './teams.ts';
+import { alternatingOrder, type Contestant, type Rival, type Teams } from './teams.ts';
 
 type Players = readonly [Player, Player, Player];
 
@@ -69,7 +69,7 @@ export function handover(held: string, options: Handover = {}): Contest {
 }
 
 /** Measures the time from the last arrival at a barrier until all parties continue. */
-export async function meeting([last, ...others]: Players): Promise<number[]> {
+export async function barrierLatency([last, ...others]: Players): Promise<number[]> {
   const earlier = others.map((player) => acquire(player, 'barrier'));
   await sleep(waitMilliseconds());
   const arrival = await acquire(last, 'barrier');
@@ -79,7 +79,7 @@ export async function meeting([last, ...others]: Players): Promise<number[]> {
 }
 
 /** Measures the mean time per increment while `processes` processes increment one counter concurrently. */
-export function adding(processes: number): Contest {
+export function concurrentIncrements(processes: number): Contest {
   return async (players) => {
     const adders = players.slice(0, processes);
     const spans = await Promise.all(
@@ -98,7 +98,7 @@ export async function compare(contests: Contests, teams: Teams): Promise<Figure[
   const samples: { name: string; contestant: Contestant; times: number[] }[] = [];
   for (let turn = 0; turn < turns; turn += 1) {
     for (const [name, [, contest, ...peers]] of Object.entries(contests)) {
-      for (const contestant of inTurn(['leasehold', ...peers] as const, turn)) {
+      for (const contestant of alternatingOrder(['leasehold', ...peers] as const, turn)) {
         const times = await contest(teams.get(contestant) as unknown as Players);
         if (turn >= warmUpTurns) samples.push({ name, contestant, times });
       }

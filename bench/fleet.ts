@@ -4,7 +4,7 @@ import { startCluster, type Cluster } from '../harness/cluster/server.ts';
 import { Servers } from './lock-server/servers.ts';
 import { memoryOf } from './proc.ts';
 import type { Figure } from './report.ts';
-import { serverUse, type ServerUse } from './server-use.ts';
+import { serverUsage, type ServerUsage } from './server-use.ts';
 import { Site } from './site.ts';
 import { sum } from '../harness/util/statistics.ts';
 import type { Worker } from '../harness/process/worker.ts';
@@ -15,7 +15,7 @@ const clients = Number(count);
  * The maximum number of clients per API server. Each client has up to four connections, and the server process has a
  * limit on open files.
  */
-const clientsOfApiServer = 4_000;
+const maxClientsPerApiServer = 4_000;
 /** Long enough for an idle session to be deleted, which happens after one to two minutes. */
 const idleSeconds = 125;
 /** Long enough for the holders to open their watches, which they do after holding a lock for one second. */
@@ -24,11 +24,11 @@ const settleSeconds = 3;
  * The duration of the lock server measurement. In this time, each client renews its session four times and reopens each
  * of its watches once.
  */
-const servedSeconds = 1_200;
+const lockServerSeconds = 1_200;
 /**
  * etcd keeps up to ten minutes of history: every five minutes, the API server compacts what is older than five minutes.
  */
-const keptSeconds = 600;
+const etcdHistorySeconds = 600;
 
 const scenarios: Record<string, (fleet: Fleet) => Promise<Figure[]>> = {
   async hourly(fleet) {
@@ -50,7 +50,7 @@ const scenarios: Record<string, (fleet: Fleet) => Promise<Figure[]>> = {
     await using servers = await Servers.start(fleet.site, 'fleet', 1);
     const start = await fleet.hold('served', '15s', servers.environment);
     const which = 'that hold a lock of a lock server';
-    const costs = await fleet.costs('served', which, servedSeconds, clients / 100);
+    const costs = await fleet.costs('served', which, lockServerSeconds, clients / 100);
     const lost = await fleet.lost('served');
     const value = memoryOf(servers.pids[0]);
     await fleet.stop();
@@ -85,7 +85,8 @@ export async function measure(): Promise<Figure[]> {
         '--feature-gates=APIServerIdentity=false,UnknownVersionInteroperabilityProxy=false',
       ],
     });
-    while (cluster.apiServers.length * clientsOfApiServer < clients) await cluster.addApiServer();
+    while (cluster.apiServers.length * maxClientsPerApiServer < clients)
+      await cluster.addApiServer();
     await using site = await Site.on(cluster);
     const found = await scenario(new Fleet(cluster, site));
     // Print the results immediately, because a later scenario may fail.
@@ -148,7 +149,7 @@ class Fleet {
     const before = await this.#use();
     await sleep(seconds * 1_000);
     const after = await this.#use();
-    const rate = (of: Exclude<keyof Use, 'at'>): number =>
+    const rate = (of: Exclude<keyof TotalUsage, 'at'>): number =>
       (after[of] - before[of]) / (after.at - before.at);
     const memory = (after.memory / 2 ** 20).toFixed(0);
     const servers = `${String(this.#cluster.apiServers.length)} API servers with ${memory} MiB`;
@@ -168,7 +169,7 @@ class Fleet {
       { name: `${name}Etcd`, value: rate('etcd') * 100, meaning: '% of a core' },
       {
         name: `${name}File`,
-        value: (rate('file') * keptSeconds) / 1e6,
+        value: (rate('file') * etcdHistorySeconds) / 1e6,
         meaning: "MB in etcd's file, which keeps ten minutes",
       },
     ];
@@ -182,7 +183,7 @@ class Fleet {
     await Promise.all(this.#workers.map((worker) => worker.stop()));
   }
 
-  async #use(): Promise<Use> {
+  async #use(): Promise<TotalUsage> {
     const { connection, apiServers } = this.#cluster;
     const uses = await Promise.all(
       apiServers.map(async ({ port }) => {
@@ -190,10 +191,10 @@ class Fleet {
           ...connection,
           url: `https://127.0.0.1:${String(port)}`,
         });
-        return serverUse(this.#cluster, access).finally(() => access.close());
+        return serverUsage(this.#cluster, access).finally(() => access.close());
       }),
     );
-    const total = (of: (use: ServerUse) => number): number => sum(uses.map(of));
+    const total = (of: (use: ServerUsage) => number): number => sum(uses.map(of));
     return {
       at: performance.now() / 1_000,
       requests: total(({ requests }) => requests.total({ resource: 'leases' })),
@@ -208,7 +209,10 @@ class Fleet {
 }
 
 /** The resource usage of all servers combined. */
-interface Use extends Pick<ServerUse, 'apiServer' | 'etcd' | 'file' | 'memory' | 'watches'> {
+interface TotalUsage extends Pick<
+  ServerUsage,
+  'apiServer' | 'etcd' | 'file' | 'memory' | 'watches'
+> {
   /** The time of the measurement, in seconds. */
   readonly at: number;
   /** The number of Lease requests. */

@@ -38,9 +38,11 @@ export async function supervisedDeaths(
   for (let death = 0; death < deaths; death += 1) {
     const name = `death-${String(death)}`;
     processes.push(await peerDeath(postgres, 'postgres-worker.ts', name));
-    const [theirs, own] = await among(world, kinds, name, (all) => inTurns(world, all));
-    inPods.push(tookOf(theirs));
-    ours.push(tookOf(own));
+    const [theirs, own] = await withPods(world, kinds, name, (all) =>
+      failOverSequentially(world, all),
+    );
+    inPods.push(failoverMs(theirs));
+    ours.push(failoverMs(own));
   }
   const ratios = (peers: readonly number[], name: string, who: string): Figure[] => [
     {
@@ -77,10 +79,10 @@ export async function slowDeaths(world: World, redis: Server, deaths: number): P
   for (let death = 0; death < deaths; death += 1) {
     const kill = (all: readonly Succession[]): Promise<Failover[]> =>
       Promise.all(all.map((one) => one.next((holder) => killHolder(world, holder))));
-    rounds.push(await among(world, kinds, `slow-${String(death)}`, kill));
+    rounds.push(await withPods(world, kinds, `slow-${String(death)}`, kill));
   }
   const figure = (name: string, kind: number, who: string): Figure => {
-    const times = rounds.map((round) => tookOf(round[kind]));
+    const times = rounds.map((round) => failoverMs(round[kind]));
     return { name, value: median(times), meaning: `${who}, ${each(times)}` };
   };
   const ttl = `ttl ${String(ttlMilliseconds)}`;
@@ -103,7 +105,7 @@ export async function reclaimedDeaths(world: World, deaths: number): Promise<Fig
   const ours: Reclaim[] = [];
   const theirs: Reclaim[] = [];
   for (let death = 0; death < deaths; death += 1) {
-    await among(world, kinds, `end-${String(death)}`, async ([own, other]) => {
+    await withPods(world, kinds, `end-${String(death)}`, async ([own, other]) => {
       if (!own || !other) throw new Error('two kinds are needed');
       // Measure client-go first. Meanwhile leasehold's sessions reach the age of a few seconds that the operator
       // requires.
@@ -133,7 +135,7 @@ async function reclaim(world: World, kubelet: KubeletReports, one: Succession): 
 }
 
 function figuresOf(name: string, who: string, deaths: readonly Reclaim[]): Figure[] {
-  const all = deaths.map(tookOf);
+  const all = deaths.map(failoverMs);
   const kubelet = deaths.map(({ killedAt, reportedAt }) => reportedAt - killedAt);
   const rest = deaths.map(({ reportedAt, grantedAt }) => grantedAt - reportedAt);
   const again = deaths.filter(({ isSamePod }) => isSamePod).length;
@@ -169,7 +171,7 @@ async function optIn(world: World, lease: string): Promise<void> {
  * Starts the Pods of all compared systems, runs `work`, and deletes the Pods. The systems start in parallel, because
  * Pods start slowly.
  */
-async function among<Result>(
+async function withPods<Result>(
   world: World,
   kinds: readonly Contender[],
   prefix: string,
@@ -183,7 +185,10 @@ async function among<Result>(
   }
 }
 
-async function inTurns(world: World, successions: readonly Succession[]): Promise<Failover[]> {
+async function failOverSequentially(
+  world: World,
+  successions: readonly Succession[],
+): Promise<Failover[]> {
   const passings: Failover[] = [];
   for (const one of successions) {
     passings.push(await one.next((holder) => killHolder(world, holder)));
@@ -203,7 +208,7 @@ async function killHolder(world: World, { pod, pid }: Line): Promise<number> {
   return killedAt;
 }
 
-function tookOf(passing: Failover | undefined): number {
+function failoverMs(passing: Failover | undefined): number {
   return passing ? passing.grantedAt - passing.killedAt : Number.NaN;
 }
 

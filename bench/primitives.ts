@@ -1,4 +1,11 @@
-import { adding, compare, cycle, handover, meeting, type Contests } from './contests.ts';
+import {
+  concurrentIncrements,
+  compare,
+  cycle,
+  handover,
+  barrierLatency,
+  type Contests,
+} from './contests.ts';
 import { checkPeers } from '../harness/databases/programs.ts';
 import type { Figure } from './report.ts';
 import { Site } from './site.ts';
@@ -30,11 +37,11 @@ const contests: Contests = {
     handover('shutting', { wanted: 'passing', waiters: 2 }),
     'curator',
   ],
-  barrier: ['last arrival until all 3 parties continue', meeting, 'curator'],
+  barrier: ['last arrival until all 3 parties continue', barrierLatency, 'curator'],
   add: ['increment a counter', cycle('counter'), 'curator', 'redis', 'postgres'],
   addOfThree: [
     'increment a counter from 3 processes at once',
-    adding(3),
+    concurrentIncrements(3),
     'curator',
     'redis',
     'postgres',

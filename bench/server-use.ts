@@ -7,7 +7,7 @@ import type { Cluster } from '../harness/cluster/server.ts';
 const longRunning = /^apiserver_longrunning_requests\{([^}]*)\} (\S+)$/gm;
 
 /** The resource usage of an API server and its etcd since they started, from their metrics. */
-export interface ServerUse {
+export interface ServerUsage {
   readonly requests: RequestCounts;
   /** The number of open Lease watches. */
   readonly watches: number;
@@ -27,10 +27,10 @@ export interface ServerUse {
  *
  * @param server - one of the cluster's API servers
  */
-export async function serverUse(
+export async function serverUsage(
   cluster: Cluster,
   server: ClusterAccess = cluster,
-): Promise<ServerUse> {
+): Promise<ServerUsage> {
   const [apiServer, etcd] = await Promise.all([server.metrics(), etcdMetrics(cluster)]);
   return {
     requests: RequestCounts.parse(apiServer),

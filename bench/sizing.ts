@@ -5,7 +5,7 @@ import { HOLDER_PREFIX, NEVER_EXPIRES, QUEUE_PREFIX } from '../src/protocol/reco
 import { newSessionLease } from '../src/protocol/session-lease.ts';
 import { startCluster, type Cluster } from '../harness/cluster/server.ts';
 import type { Figure } from './report.ts';
-import { serverUse } from './server-use.ts';
+import { serverUsage } from './server-use.ts';
 
 const sessions = 100;
 const renewals = 5_000;
@@ -109,7 +109,7 @@ async function storage(
   write: (at: number) => Promise<void>,
   concurrency = writers,
 ): Promise<{ put: number; file: number }> {
-  const before = await serverUse(cluster);
+  const before = await serverUsage(cluster);
   let next = 0;
   const worker = async (): Promise<void> => {
     // Each writer updates its own Leases, so that no write conflicts.
@@ -119,7 +119,7 @@ async function storage(
   await Promise.all(Array.from({ length: concurrency }, worker));
   // etcd commits writes to its database file in batches. Wait for the last batch.
   await sleep(1_000);
-  const after = await serverUse(cluster);
+  const after = await serverUsage(cluster);
   return {
     put: (after.stored - before.stored) / writes,
     file: (after.file - before.file) / writes,

@@ -75,7 +75,7 @@ export async function startTeams(
 /**
  * Reverses the order in every second round, so that changes in the machine's load affect all compared systems equally.
  */
-export function inTurn<T>(contestants: Iterable<T>, round: number): readonly T[] {
+export function alternatingOrder<T>(contestants: Iterable<T>, round: number): readonly T[] {
   const all = [...contestants];
   return round % 2 === 0 ? all : all.toReversed();
 }

@@ -11,7 +11,7 @@ import {
   RESTORE,
   ENTER_ALT_SCREEN,
 } from './screen-codes.ts';
-import { isSound, summaryLines } from './summary.ts';
+import { hasNoOverlaps, summaryLines } from './summary.ts';
 
 const REDRAW_EVERY_MS = 100;
 const { stdout } = process;
@@ -21,7 +21,7 @@ export async function play(options: Options, signal: AbortSignal): Promise<numbe
   const figures = await runWithView(options, signal);
   const lines = ['', ...summaryLines(figures), '', `  seed ${String(options.seed)}`, ''];
   stdout.write(lines.join('\n'));
-  return isSound(figures) ? 0 : 1;
+  return hasNoOverlaps(figures) ? 0 : 1;
 }
 
 async function runWithView(options: Options, signal: AbortSignal): Promise<Stats> {

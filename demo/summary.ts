@@ -3,7 +3,7 @@ import { counted, durationText } from './events.ts';
 import type { Stats, Interruption } from './history.ts';
 
 /** Whether the run was correct: no two holders ever overlapped. */
-export function isSound({ overlaps }: Stats): boolean {
+export function hasNoOverlaps({ overlaps }: Stats): boolean {
   return overlaps === 0;
 }
 

@@ -50,7 +50,7 @@ const packages = new Map<string, Map<string, Message>>();
  * Returns a function that looks up a field's protobuf number in generated.proto. For a field of an embedded Go struct,
  * it also returns the number of the field that embeds the struct.
  */
-function places(definition: string): (name: string) => Json {
+function fieldNumberLookup(definition: string): (name: string) => Json {
   const [, root = '', path = '', message = ''] =
     /^io\.k8s\.(api|apimachinery)\.(.+)\.(\w+)$/.exec(definition) ?? [];
   const messages = messagesOf(root, path.replaceAll('.', '/'));
@@ -148,7 +148,7 @@ for (let name = open.pop(); name !== undefined; name = open.pop()) {
   if (name in schemas) continue;
   const definition = definitions[name];
   if (!definition) throw new Error(`the API server has no ${name}`);
-  const schema = converted(definition, places(name));
+  const schema = converted(definition, fieldNumberLookup(name));
   schemas[name] = schema;
   for (const [, reference = ''] of JSON.stringify(schema).matchAll(/"ref":"([^"]+)"/g)) {
     open.push(reference);

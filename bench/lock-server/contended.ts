@@ -1,7 +1,7 @@
 import type { Figure } from '../report.ts';
 import type { Site } from '../site.ts';
 import { jainIndex, median, monotonic, sum } from '../../harness/util/statistics.ts';
-import { startTeams, inTurn, rivals, type Contestant } from '../teams.ts';
+import { startTeams, alternatingOrder, rivals, type Contestant } from '../teams.ts';
 import { Servers } from './servers.ts';
 
 const processes = 32;
@@ -17,7 +17,7 @@ export async function contended(site: Site): Promise<Figure[]> {
   const teams = await startTeams(cleanup, processes, () => servers.worker('player.ts'), ...rivals);
   const turns = new Map<Contestant, number[][]>();
   for (let round = 0; round < rounds; round += 1) {
-    for (const [name, team] of inTurn(teams, round)) {
+    for (const [name, team] of alternatingOrder(teams, round)) {
       const from = monotonic() + leadMilliseconds;
       const until = from + windowMilliseconds;
       const had = await Promise.all(

@@ -25,19 +25,19 @@ export async function crowd(site: Site): Promise<Figure[]> {
   const theirs = Array.from({ length: processes }, () =>
     startClient(redis, '../lock-server/redis-crowd-worker.ts', environment),
   );
-  const ofRedis = async (): Promise<Use> => ({
+  const ofRedis = async (): Promise<MemoryUsage> => ({
     server: resident(redis.pid),
     clients: await used(theirs),
   });
   await callAll(theirs, 'open', clientsOfEach);
   const redisBefore = await ofRedis();
   await callAll(theirs, 'hold', locksOfClient);
-  const redisHeld = grown(redisBefore, await ofRedis());
+  const redisHeld = growthPerLock(redisBefore, await ofRedis());
   await Promise.all(theirs.map((worker) => worker.stop()));
 
   const ours: Worker[] = [];
   while (ours.length < processes) ours.push(await servers.worker('crowd-worker.ts'));
-  const own = async (): Promise<Use> => {
+  const own = async (): Promise<MemoryUsage> => {
     await sleep(settledMilliseconds);
     return {
       server: sum(servers.pids.map(resident)),
@@ -51,8 +51,8 @@ export async function crowd(site: Site): Promise<Figure[]> {
   const requests = await requestsASecond(site);
   await callAll(ours, 'wait', locksOfClient);
   const waiting = await own();
-  const held = grown(before, holding);
-  const waited = grown(holding, waiting);
+  const held = growthPerLock(before, holding);
+  const waited = growthPerLock(holding, waiting);
   const what = `bytes, with ${String(locks)} locks`;
   return [
     {
@@ -87,13 +87,13 @@ export async function crowd(site: Site): Promise<Figure[]> {
 }
 
 /** Memory usage, in bytes. */
-interface Use {
+interface MemoryUsage {
   readonly server: number;
   readonly clients: number;
 }
 
 /** Returns the memory growth per lock. */
-function grown(before: Use, after: Use): Use {
+function growthPerLock(before: MemoryUsage, after: MemoryUsage): MemoryUsage {
   return {
     server: (after.server - before.server) / locks,
     clients: (after.clients - before.clients) / locks,

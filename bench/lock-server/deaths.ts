@@ -21,14 +21,17 @@ const settledMilliseconds = (): number => 1_000 + Math.random() * 1_000;
 export async function killed(site: Site): Promise<Figure[]> {
   await using servers = await Servers.start(site, 'killed', replicas);
   const group = killableGroupOf(servers, 1, (server) => servers.crash(server));
-  return await measured('killed', 'the process of one of 3 servers', group, { ms: 300, lost: 0 });
+  return await measureFailovers('killed', 'the process of one of 3 servers', group, {
+    ms: 300,
+    lost: 0,
+  });
 }
 
 /** Measures the failover when a server and its supervisor are killed, so that no process reports the death. */
 export async function vanished(site: Site): Promise<Figure[]> {
   await using servers = await Servers.start(site, 'vanished', replicas);
   const group = killableGroupOf(servers, 1, (server) => servers.vanish(server));
-  return await measured('vanished', 'one of 3 servers and its supervisor', group, {
+  return await measureFailovers('vanished', 'one of 3 servers and its supervisor', group, {
     ms: 5_000,
     lost: 0,
   });
@@ -53,19 +56,23 @@ export async function outage(site: Site): Promise<Figure[]> {
     starts.push(performance.now() - start);
   };
   const all = 'all 3 servers and their supervisors';
-  const figures = await measured('outage', all, { ...group, kill }, { lost: 0 });
+  const figures = await measureFailovers('outage', all, { ...group, kill }, { lost: 0 });
   const meaning = 'time from the kill until the new servers listened';
   return [...figures, { name: 'outageStartMs', value: median(starts), atMost: 3_000, meaning }];
 }
 
 export async function killedEtcd(): Promise<Figure[]> {
   await using etcd = await EtcdMembers.start();
-  return await measured('etcd', 'the leader of 3 members of etcd', etcd);
+  return await measureFailovers('etcd', 'the leader of 3 members of etcd', etcd);
 }
 
 export async function killedRedis(): Promise<Figure[]> {
   await using redis = await RedisSentinel.start();
-  return await measured('redis', 'the master of Redis with 2 replicas and 3 Sentinels', redis);
+  return await measureFailovers(
+    'redis',
+    'the master of Redis with 2 replicas and 3 Sentinels',
+    redis,
+  );
 }
 
 /** @param count - the number of servers to kill at once, oldest first */
@@ -92,7 +99,7 @@ function killableGroupOf(
 }
 
 /** Kills servers repeatedly, and reports how long callers waited for free locks and how many held locks were lost. */
-async function measured(
+async function measureFailovers(
   name: string,
   what: string,
   group: KillableGroup,

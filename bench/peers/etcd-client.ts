@@ -37,7 +37,7 @@ export function field(number: number, value: Buffer | number): Buffer {
 }
 
 /** Returns the value of the second protobuf field in an etcd response. The first field is the response header. */
-export function second(response: Buffer): Buffer {
+export function secondField(response: Buffer): Buffer {
   const at = 2 + (response[1] ?? 0);
   return response.subarray(at + 2, at + 2 + (response[at + 1] ?? 0));
 }

@@ -1,6 +1,6 @@
 import { connect } from 'node:http2';
 import { play } from '../player.ts';
-import { call, field, second } from './etcd-client.ts';
+import { call, field, secondField } from './etcd-client.ts';
 
 /** The TTL of the etcd lease that owns the locks, in seconds. It outlasts the benchmark. */
 const ttl = 3_600;
@@ -19,7 +19,7 @@ play(
     mutex: {
       async acquire() {
         const request = Buffer.concat([field(1, Buffer.from('mutex')), field(2, lease)]);
-        key = second(await call(session, '/v3lockpb.Lock/Lock', request));
+        key = secondField(await call(session, '/v3lockpb.Lock/Lock', request));
       },
       release: () => call(session, '/v3lockpb.Lock/Unlock', field(1, key)),
     },

@@ -1,7 +1,7 @@
 import { connect, type ClientHttp2Session } from 'node:http2';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { steady } from '../steady.ts';
-import { call, field, second } from './etcd-client.ts';
+import { call, field, secondField } from './etcd-client.ts';
 
 /** The defaults of etcd's own client: the session TTL in seconds, and the reconnect delay in milliseconds. */
 const ttl = 60;
@@ -45,11 +45,11 @@ setInterval(
 steady(
   async (name) => {
     const request = Buffer.concat([field(1, Buffer.from(name)), field(2, lease)]);
-    const key = second(await send('/v3lockpb.Lock/Lock', request));
+    const key = secondField(await send('/v3lockpb.Lock/Lock', request));
     return {
       get valid() {
         return send('/etcdserverpb.KV/Range', field(1, key)).then(
-          (response) => second(response).length > 0,
+          (response) => secondField(response).length > 0,
         );
       },
       release: () => send('/v3lockpb.Lock/Unlock', field(1, key)),

@@ -10,7 +10,7 @@ const [DATA, ERROR] = [0, 1];
  * The sizes in bytes of the chunks into which data is split. They are irregular, so that some chunks end inside a
  * WebSocket frame header.
  */
-const PIECES = [1, 2, 5, 1, 300, 3, 1_000, 7];
+const CHUNK_SIZES = [1, 2, 5, 1, 300, 3, 1_000, 7];
 
 /**
  * Emulates the port forwarding of API server and kubelet, with the protocol `v4.channel.k8s.io`. Local programs act as
@@ -45,7 +45,7 @@ export class PortForwarding {
         respond(socket, rejection);
         return;
       }
-      this.#sockets.handleUpgrade(request, inPieces(socket), head, (client) => {
+      this.#sockets.handleUpgrade(request, chunkedSocket(socket), head, (client) => {
         this.#sockets.clients.add(client);
         this.#forward(client, `${pod}:${port}`);
       });
@@ -88,7 +88,7 @@ export class PortForwarding {
 
 /** Sends the bytes in several messages, some of which are fragmented. */
 function send(client: WebSocket, channel: number, bytes: Buffer): void {
-  for (const [index, piece] of piecesOf(bytes).entries()) {
+  for (const [index, piece] of chunksOf(bytes).entries()) {
     const message = Buffer.concat([Buffer.of(channel), piece]);
     const middle = index % 2 === 0 ? message.length : Math.floor(message.length / 2);
     if (middle < message.length) client.send(message.subarray(0, middle), { fin: false });
@@ -96,10 +96,10 @@ function send(client: WebSocket, channel: number, bytes: Buffer): void {
   }
 }
 
-function piecesOf(bytes: Buffer): Buffer[] {
+function chunksOf(bytes: Buffer): Buffer[] {
   const pieces: Buffer[] = [];
   for (let at = 0; at < bytes.length;) {
-    const size = PIECES[pieces.length % PIECES.length] ?? 1;
+    const size = CHUNK_SIZES[pieces.length % CHUNK_SIZES.length] ?? 1;
     pieces.push(bytes.subarray(at, at + size));
     at += size;
   }
@@ -107,12 +107,12 @@ function piecesOf(bytes: Buffer): Buffer[] {
 }
 
 /** Wraps a socket so that each write reaches the peer in small chunks. */
-function inPieces(socket: Duplex): Duplex {
+function chunkedSocket(socket: Duplex): Duplex {
   const stream = new Duplex({
     allowHalfOpen: false,
     read: () => void socket.resume(),
     write: (bytes: Buffer, _, done) => {
-      const pieces = piecesOf(bytes);
+      const pieces = chunksOf(bytes);
       const next = (): void => {
         const piece = pieces.shift();
         if (piece) socket.write(piece, () => setImmediate(next));

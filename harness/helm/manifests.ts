@@ -4,7 +4,7 @@ import type { PolicyRule } from '../cluster/objects.ts';
 export const EVERYTHING = ['-f', 'test/cluster/chart/everything.yaml'];
 
 /** Helm options that set the free-form values, which the chart passes through unchanged or leaves to the user. */
-export const FREE = ['-f', 'test/cluster/chart/free.yaml'];
+export const FREE_FORM_VALUES = ['-f', 'test/cluster/chart/free.yaml'];
 
 /** Helm options for lock servers, both with default values and with every value set. */
 export const LOCK_SERVERS = ['-f', 'test/cluster/chart/lock-servers.yaml'];

@@ -76,7 +76,7 @@ export class Program {
     environment: Readonly<Record<string, string>>,
   ): Program {
     return new Program(
-      spawn(command, args, { env: { ...asUser(), ...environment }, stdio: 'pipe' }),
+      spawn(command, args, { env: { ...environmentWithoutCi(), ...environment }, stdio: 'pipe' }),
     );
   }
 
@@ -220,7 +220,7 @@ function quoted(word: string): string {
 }
 
 /** Returns the environment without `CI`, because Node.js disables terminal colours when that variable is set. */
-function asUser(): NodeJS.ProcessEnv {
+function environmentWithoutCi(): NodeJS.ProcessEnv {
   const { CI: _, ...environment } = process.env;
   return environment;
 }

@@ -1,7 +1,7 @@
 import { load } from 'js-yaml';
 
 /** A chart value and the description from its comment. */
-interface Explained {
+interface DocumentedValue {
   /** The path of the value, such as `image.tag`. */
   readonly key: string;
   readonly description: string;
@@ -12,8 +12,8 @@ interface Explained {
  *
  * @throws Error if a value has no comment
  */
-function explainedValues(values: string): Explained[] {
-  const rows: Explained[] = [];
+function explainedValues(values: string): DocumentedValue[] {
+  const rows: DocumentedValue[] = [];
   /** The parent keys of the current line, with their indentation. */
   let path: { readonly depth: number; readonly key: string; readonly explained: boolean }[] = [];
   let comment: string[] = [];

@@ -28,7 +28,7 @@ export class Describer {
   describe(name: string, declaration: ts.Declaration, isValue: boolean): Entry {
     const headings = new Map([[name, name]]);
     const parts = [`## ${name}`];
-    const catalogue = catalogueOf(declaration);
+    const catalogue = longUnionMembers(declaration);
     if (ts.isFunctionDeclaration(declaration)) {
       parts.push(code(name + this.#signature(declaration)), comment(declaration));
     } else if (
@@ -170,7 +170,7 @@ function isHidden(member: ts.ClassElement | ts.TypeElement): boolean {
  * Returns the members of a union type with more than ten members, and otherwise nothing. The reference does not
  * describe them, because the union's comment links to a page that does.
  */
-function catalogueOf(declaration: ts.Declaration): readonly ts.TypeNode[] {
+function longUnionMembers(declaration: ts.Declaration): readonly ts.TypeNode[] {
   const type = ts.isTypeAliasDeclaration(declaration) ? declaration.type : undefined;
   return type && ts.isUnionTypeNode(type) && type.types.length > 10 ? type.types : [];
 }

@@ -89,18 +89,18 @@ function onSignal(received: NodeJS.Signals): void {
     closing += 1;
     void client.close().then(() => {
       closing -= 1;
-      if (closing === 0) released(signal, isHeardByOthers);
+      if (closing === 0) onAllClosed(signal, isHeardByOthers);
     });
   }
-  if (signal === 'SIGHUP') ignoreErrorsOfOutput();
+  if (signal === 'SIGHUP') ignoreOutputErrors();
 }
 
 /** After the terminal has closed, writes to stdout and stderr fail. These errors must not crash the process. */
-function ignoreErrorsOfOutput(): void {
+function ignoreOutputErrors(): void {
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
 }
 
-function released(signal: EndingSignal, isHeardByOthers: boolean): void {
+function onAllClosed(signal: EndingSignal, isHeardByOthers: boolean): void {
   listenWhereNeeded();
   // Resend the signal so that it terminates the process, unless the application handles it. If new clients were created
   // during the shutdown, the resent signal closes them too.

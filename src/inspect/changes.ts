@@ -220,9 +220,9 @@ export class ChangeTracker {
 
   /** Reports a change of a semaphore's limit. Deleting the Lease does not count as such a change. */
   #resizing(before: LockFacts | undefined, after: LockFacts | undefined): void {
-    const [was, is] = [before?.resized, after?.resized];
-    const now = is ?? was;
-    if (!after || !now || isSameResizing(was, is)) return;
+    const [oldResizing, is] = [before?.resized, after?.resized];
+    const now = is ?? oldResizing;
+    if (!after || !now || isSameResizing(oldResizing, is)) return;
     const { stated } = now;
     this.#emit(after, 'resized', {
       mode: 'permit',

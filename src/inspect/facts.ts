@@ -36,23 +36,23 @@ import type { LeaseNames } from './views.ts';
 export type Facts =
   LockFacts | ElectionFacts | SessionFacts | ScheduleFacts | StateFacts | ServerFacts | OtherFacts;
 
-interface Identified extends LeaseNames {
+interface LeaseIdentity extends LeaseNames {
   readonly uid: string;
 }
 
-export interface LockFacts extends Identified, Omit<LockRecord, 'lease' | 'version'> {
+export interface LockFacts extends LeaseIdentity, Omit<LockRecord, 'lease' | 'version'> {
   readonly kind: 'lock';
   /** When the lock was last granted, by the clock of the process that wrote the grant. */
   readonly grantedAt: number | undefined;
   /** Set if the lock is in the memory of a lock server and has no Lease. */
-  readonly served?: Served;
+  readonly served?: ServerLockTotals;
 }
 
 /**
  * The server name and the totals for a lock on a lock server. The totals are needed because the server truncates its
  * lists of holders and waiters.
  */
-interface Served {
+interface ServerLockTotals {
   readonly server: string;
   readonly holding: number;
   readonly waiting: number;
@@ -62,13 +62,13 @@ interface Served {
 export type ElectionFacts = ReturnType<typeof electionFacts>;
 export type SessionFacts = ReturnType<typeof sessionFacts>;
 /** A lock server. Its members and partition owners are stored in other Leases: see `server-view.ts`. */
-export type ServerFacts = Identified & { readonly kind: 'server' };
+export type ServerFacts = LeaseIdentity & { readonly kind: 'server' };
 export type StateFacts = ReturnType<typeof stateFacts>;
 export type OtherFacts = ReturnType<typeof otherFacts>;
 
 export interface ScheduleFacts
   extends
-    Identified,
+    LeaseIdentity,
     Pick<ScheduleRecord, 'createdAt' | 'plan' | 'run' | 'last' | 'earlier' | 'pausing'> {
   readonly kind: 'schedule';
   /** The error message, if the schedule cannot be parsed. */
@@ -127,13 +127,13 @@ function describeNonElection(lease: Lease): string | undefined {
   return spec?.holderIdentity ? 'heartbeat' : 'empty';
 }
 
-function lockFacts(lease: Lease, identified: Identified): LockFacts {
+function lockFacts(lease: Lease, identified: LeaseIdentity): LockFacts {
   // Drop the full Lease from the record to save memory.
   const { lease: _, version: _version, ...record } = parseRecord(lease);
   return { kind: 'lock', ...record, ...identified, grantedAt: parseTime(lease.spec?.acquireTime) };
 }
 
-function scheduleFacts(lease: Lease, identified: Identified): ScheduleFacts {
+function scheduleFacts(lease: Lease, identified: LeaseIdentity): ScheduleFacts {
   const facts = { kind: 'schedule', ...identified } as const;
   try {
     const { createdAt, plan, run, last, earlier, pausing, isNewer } = parseSchedule(lease);
@@ -145,7 +145,7 @@ function scheduleFacts(lease: Lease, identified: Identified): ScheduleFacts {
   }
 }
 
-function stateFacts(lease: Lease, identified: Identified) {
+function stateFacts(lease: Lease, identified: LeaseIdentity) {
   const parties = Object.entries(lease.metadata.annotations ?? {}).flatMap(([key, text]) =>
     key.startsWith(PARTY_PREFIX) ? (parseEntry(key.slice(PARTY_PREFIX.length), text) ?? []) : [],
   );
@@ -164,7 +164,7 @@ function stateFacts(lease: Lease, identified: Identified) {
   } as const;
 }
 
-function electionFacts(lease: Lease, identified: Identified) {
+function electionFacts(lease: Lease, identified: LeaseIdentity) {
   const { spec } = lease;
   const free = isFree(lease);
   return {
@@ -189,7 +189,7 @@ function electionFacts(lease: Lease, identified: Identified) {
   } as const;
 }
 
-function sessionFacts(lease: Lease, identified: Identified) {
+function sessionFacts(lease: Lease, identified: LeaseIdentity) {
   const { metadata, spec } = lease;
   return {
     kind: 'session',
@@ -216,7 +216,7 @@ function sessionFacts(lease: Lease, identified: Identified) {
   } as const;
 }
 
-function otherFacts(lease: Lease, identified: Identified, description: string) {
+function otherFacts(lease: Lease, identified: LeaseIdentity, description: string) {
   return {
     kind: 'other',
     ...identified,

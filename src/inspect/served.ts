@@ -12,7 +12,7 @@ export interface LockServerRef {
 }
 
 /** Queries one lock. Returns undefined if it has no holders and no waiters. */
-export async function findServed(
+export async function findServerLock(
   server: LockServer,
   name: string,
 ): Promise<LockSnapshot | undefined> {
@@ -23,7 +23,7 @@ export async function findServed(
  * Lists the locks in these partitions of a lock server. Returns the first `max` locks in name order, the total number
  * of locks, and the partitions that are recovering from a crash.
  */
-export async function listServed(
+export async function listServerLocks(
   server: LockServer,
   partitions: readonly number[],
   max: number,
@@ -58,7 +58,7 @@ export function entriesOf({ holders, queue }: LockSnapshot): EntryInfo[] {
  *
  * To find them, it queries each affected lock again: a session that ended gracefully has left the lock.
  */
-export async function endedMeanwhile(
+export async function gracefullyEndedSessions(
   server: LockServer,
   reported: readonly LockSnapshot[],
   sessions: ReadonlyMap<string, SessionFacts>,
@@ -66,19 +66,19 @@ export async function endedMeanwhile(
   const missingIn = (lock: LockSnapshot): string[] =>
     entriesOf(lock).flatMap(({ session }) => (sessions.has(session) ? [] : [session]));
   const suspect = reported.filter((lock) => missingIn(lock).length > 0);
-  const again = await Promise.all(suspect.map(({ lock }) => findServed(server, lock)));
+  const again = await Promise.all(suspect.map(({ lock }) => findServerLock(server, lock)));
   const dead = new Set(again.flatMap((lock) => (lock ? missingIn(lock) : [])));
   return suspect.flatMap(missingIn).filter((session) => !dead.has(session));
 }
 
 /** Builds a snapshot of these locks and the sessions of their namespace. */
-export function snapshotOfServed(
+export function serverLockSnapshot(
   reported: readonly LockSnapshot[],
   serverRef: LockServerRef,
   sessions: ReadonlyMap<string, SessionFacts>,
   at: number,
 ): { snapshot: Snapshot; locks: readonly LockFacts[] } {
-  const locks = reported.map((lock) => factsOfServed(lock, serverRef, sessions));
+  const locks = reported.map((lock) => serverLockFacts(lock, serverRef, sessions));
   return { snapshot: new Snapshot([...sessions.values(), ...locks], at), locks };
 }
 
@@ -86,7 +86,7 @@ export function snapshotOfServed(
  * Converts a lock reported by a lock server to the form of a lock in a Lease, so that both are displayed in the same
  * way.
  */
-export function factsOfServed(
+export function serverLockFacts(
   reported: LockSnapshot,
   { namespace, server }: LockServerRef,
   sessions: ReadonlyMap<string, SessionFacts>,

@@ -38,7 +38,7 @@ export class Snapshot {
   readonly at: number;
   readonly #sessions = new Map<string, SessionFacts>();
   readonly #locks = new Map<string, LockFacts>();
-  readonly #roles = new Map<string, SessionLocks>();
+  readonly #locksBySession = new Map<string, SessionLocks>();
 
   constructor(facts: readonly Facts[], at: number) {
     this.facts = facts;
@@ -47,8 +47,8 @@ export class Snapshot {
       if (fact.kind === 'session') this.#sessions.set(keyOf(fact.namespace, fact.lease), fact);
       if (fact.kind !== 'lock') continue;
       this.#locks.set(keyOf(fact.namespace, fact.lease), fact);
-      for (const entry of fact.holders) this.#rolesOf(fact, entry).holds.add(fact.name);
-      for (const entry of fact.queue) this.#rolesOf(fact, entry).waitsFor.add(fact.name);
+      for (const entry of fact.holders) this.#sessionLocksOf(fact, entry).holds.add(fact.name);
+      for (const entry of fact.queue) this.#sessionLocksOf(fact, entry).waitsFor.add(fact.name);
     }
   }
 
@@ -225,7 +225,7 @@ export class Snapshot {
 
   session(facts: SessionFacts) {
     const { process, pod, ttlSeconds } = facts;
-    const roles = this.#roles.get(roleKey(facts.namespace, facts.lease, facts.uid));
+    const roles = this.#locksBySession.get(sessionKey(facts.namespace, facts.lease, facts.uid));
     return {
       kind: 'Session',
       ...namesOf(facts),
@@ -312,12 +312,12 @@ export class Snapshot {
     return Math.max(0, Math.floor((this.at - since) / 1_000));
   }
 
-  #rolesOf(lock: LockFacts, entry: Entry): SessionLocks {
-    const key = roleKey(lock.namespace, entry.session, entry.sessionUid);
-    let roles = this.#roles.get(key);
+  #sessionLocksOf(lock: LockFacts, entry: Entry): SessionLocks {
+    const key = sessionKey(lock.namespace, entry.session, entry.sessionUid);
+    let roles = this.#locksBySession.get(key);
     if (!roles) {
       roles = { holds: new Set(), waitsFor: new Set() };
-      this.#roles.set(key, roles);
+      this.#locksBySession.set(key, roles);
     }
     return roles;
   }
@@ -369,6 +369,6 @@ function keyOf(namespace: string, lease: string): string {
   return `${namespace}/${lease}`;
 }
 
-function roleKey(namespace: string, session: string, uid: string): string {
+function sessionKey(namespace: string, session: string, uid: string): string {
   return `${namespace}/${session}/${uid}`;
 }

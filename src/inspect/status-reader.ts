@@ -6,10 +6,10 @@ import { LeaseholdError, closed } from '../util/errors.ts';
 import { leaseName } from '../protocol/lease-name.ts';
 import type { Status, StatusEntry, StatusOptions, StatusReader } from '../protocol/status.ts';
 import type { LeaseApi } from '../kube/lease/lease-api.ts';
-import { foundBy } from '../kube/status-error.ts';
+import { unlessNotFound } from '../kube/status-error.ts';
 import type { LockSnapshot } from '../lock-server/server/queries.ts';
 import { factsOf, type Facts, type SessionFacts } from './facts.ts';
-import { factsOfServed } from './served.ts';
+import { serverLockFacts } from './served.ts';
 import { Snapshot } from './snapshot.ts';
 import type { EntryView, View } from './views.ts';
 
@@ -77,7 +77,7 @@ export function statusReader(deps: StatusReaderDeps, closing: AbortSignal): Stat
       reading(free.metadata.name, options, async (leases) => {
         const found = await leases.read(free.metadata.name);
         const facts = checkKind(found?.facts, factsOf(free));
-        return { facts, related: await leases.namedBy(facts), version: found?.version };
+        return { facts, related: await leases.readReferenced(facts), version: found?.version };
       }),
     ofServerLock: ({ name, server }, query, options) =>
       reading(name, options, async (leases) => {
@@ -86,7 +86,7 @@ export function statusReader(deps: StatusReaderDeps, closing: AbortSignal): Stat
         const reported = lock ?? freeLock;
         const related = await leases.sessionsOf([...reported.holders, ...reported.queue]);
         const byName = new Map(related.map((session) => [session.lease, session]));
-        const facts = factsOfServed(reported, { namespace, server }, byName);
+        const facts = serverLockFacts(reported, { namespace, server }, byName);
         return { facts, related, version: JSON.stringify(reported) };
       }),
   };
@@ -156,14 +156,14 @@ class LeaseReader {
    */
   async read(name: string): Promise<{ facts: Facts; version: string | undefined } | undefined> {
     const response = await this.#deps.api.get(name, { signal: this.#signal });
-    const found = foundBy(response, `Lease ${name}`);
+    const found = unlessNotFound(response, `Lease ${name}`);
     if (!found) return undefined;
     this.#serverTime ??= found.serverTime;
     return { facts: factsOf(found.body), version: found.body.metadata.resourceVersion };
   }
 
   /** Reads the Leases that `facts` refers to: sessions, and the candidate list of an election. */
-  async namedBy(facts: Facts): Promise<readonly Facts[]> {
+  async readReferenced(facts: Facts): Promise<readonly Facts[]> {
     switch (facts.kind) {
       case 'lock':
         return this.sessionsOf([...facts.holders, ...facts.queue.slice(0, MAX_WAITERS)]);
@@ -173,7 +173,7 @@ class LeaseReader {
         return this.sessionsOf(facts.parties);
       case 'election': {
         const list = await this.read(leaseName(candidatesOf(facts.lease)).lease);
-        return list ? [list.facts, ...(await this.namedBy(list.facts))] : [];
+        return list ? [list.facts, ...(await this.readReferenced(list.facts))] : [];
       }
       default:
         return [];

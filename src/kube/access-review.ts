@@ -1,5 +1,5 @@
 import type { Outcome } from './outcome.ts';
-import { ROUNDS, isStarting, hasNotLoadedRoles } from './transport/denials.ts';
+import { DENIAL_RECHECKS, isStarting, hasNotLoadedRoles } from './transport/denials.ts';
 import type { Requests } from './transport/transport.ts';
 
 /** The resource attributes of a SelfSubjectAccessReview. `group` is the API group. */
@@ -60,7 +60,7 @@ export async function reviewAccess(
     const { allowed, evaluationError } = review.body.status ?? {};
     if (typeof allowed !== 'boolean') return { ...review, body: undefined };
     const isEarly = !allowed && hasNotLoadedRoles({ message: String(evaluationError) });
-    if (!isEarly && (allowed || round === ROUNDS)) return { ...review, body: allowed };
+    if (!isEarly && (allowed || round === DENIAL_RECHECKS)) return { ...review, body: allowed };
     if (isEarly || (await isStarting(requests, LIMITS))) return { ...review, body: undefined };
   }
 }

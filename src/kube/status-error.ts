@@ -56,7 +56,7 @@ function explainUnknown({ error, status }: Unknown): string {
  * @param what - for the error message, such as `lock invoices`
  * @throws LeaseholdError for any other failure
  */
-export function foundBy<T>(read: Outcome<T>, what: string): Done<T> | undefined {
+export function unlessNotFound<T>(read: Outcome<T>, what: string): Done<T> | undefined {
   if (read.kind === 'done') return read;
   if (isMissing(read)) return undefined;
   throw errorOf(read, `read ${what}`);

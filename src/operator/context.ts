@@ -53,13 +53,13 @@ export function bodyOf<T>(
 }
 
 /** Lists Leases and maps each one with `keep`. Reports errors like {@link bodyOf}. */
-export async function listLeases<Kept>(
+export async function listLeases<Item>(
   { requests, report }: Context,
   what: string,
   scope: ListScope,
-  keep: (lease: Lease) => Kept | undefined,
+  keep: (lease: Lease) => Item | undefined,
   signal: AbortSignal,
-): Promise<LeaseList<Kept> | undefined> {
+): Promise<LeaseList<Item> | undefined> {
   const listed = await collectLeases(requests, scope, keep, signal);
   if (listed.kind === 'done') return listed.body;
   const error = listError(listed, scope, ['list']);

@@ -10,8 +10,8 @@ export interface ForeignCron {
 
 const DAYS = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT'] as const;
 /** The highest values for seconds, minutes, hours, days of the month and months. */
-const LAST = [59, 59, 23, 31, 12] as const;
-const WORDS: Record<string, string> = {
+const MAX_FIELD_VALUES = [59, 59, 23, 31, 12] as const;
+const SYSTEMD_SHORTHANDS: Record<string, string> = {
   minutely: '* * * * *',
   hourly: '0 * * * *',
   daily: '0 0 * * *',
@@ -70,7 +70,7 @@ function fromQuartz([second = '0', ...fields]: readonly string[]): string {
   const times = [second, minute, hour, day, month].map((field, index) =>
     field.replace('?', '*').replace(/^(\d+)\//, (_, from: string) => {
       const isAll = Number(from) === (index < 3 ? 0 : 1);
-      return isAll ? '*/' : `${from}-${String(LAST[index])}/`;
+      return isAll ? '*/' : `${from}-${String(MAX_FIELD_VALUES[index])}/`;
     }),
   );
   const days = weekday
@@ -95,7 +95,7 @@ function fromJenkins(field: string, index: number): string {
 }
 
 function fromSystemd(text: string): string | undefined {
-  const word = Object.hasOwn(WORDS, text) ? WORDS[text] : undefined;
+  const word = Object.hasOwn(SYSTEMD_SHORTHANDS, text) ? SYSTEMD_SHORTHANDS[text] : undefined;
   const found =
     /^(?:([A-Z][a-z]{2}(?:(?:\.\.|,)[A-Z][a-z]{2})*)\s*)?(?:\*-(\*|\d+)-(\*|\d+)\s*)?(?:(\*|\d+):(\*|\d+)(?::(\d+))?)?$/.exec(
       text,

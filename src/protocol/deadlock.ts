@@ -1,6 +1,6 @@
 import { FORMAT_VERSION, type Entry } from './entry.ts';
 import { mayHoldBeside } from './mode.ts';
-import type { Resizing } from './permits.ts';
+import type { PermitsOverride } from './permits.ts';
 import type { Wait } from './waits.ts';
 
 /** A lock with its live holders and waiters. */
@@ -12,7 +12,7 @@ export interface ContendedLock {
   readonly holders: readonly Entry[];
   /** In the order in which the waiters will be granted the lock. */
   readonly queue: readonly Entry[];
-  readonly resized: Resizing | undefined;
+  readonly resized: PermitsOverride | undefined;
 }
 
 /**
@@ -44,7 +44,7 @@ export class WaitGraph {
   readonly #locks = new Map<string, ContendedLock>();
   readonly #waits: readonly SessionWait[];
   /** Maps the attempt id of a holder to the waits that must end before it releases its lock. */
-  readonly #during = new Map<string, SessionWait[]>();
+  readonly #waitsByHolder = new Map<string, SessionWait[]>();
   /** The ids of the holders and waiters that cannot proceed. */
   readonly #stuck = new Set<string>();
 
@@ -53,9 +53,9 @@ export class WaitGraph {
     this.#waits = [...waits];
     for (const wait of this.#waits) {
       for (const attempt of wait.keeps) {
-        const others = this.#during.get(attempt);
+        const others = this.#waitsByHolder.get(attempt);
         if (others) others.push(wait);
-        else this.#during.set(attempt, [wait]);
+        else this.#waitsByHolder.set(attempt, [wait]);
       }
     }
     this.#reduce();
@@ -74,8 +74,8 @@ export class WaitGraph {
       const over = this.#lockOf(from);
       for (const { id } of over ? this.#blockersOf(from, over) : []) {
         if (passed.has(id)) continue;
-        const others = (this.#during.get(id) ?? []).filter((other) => mayBlock(from, other));
-        if (others.length === (this.#during.get(id)?.length ?? 0)) passed.add(id);
+        const others = (this.#waitsByHolder.get(id) ?? []).filter((other) => mayBlock(from, other));
+        if (others.length === (this.#waitsByHolder.get(id)?.length ?? 0)) passed.add(id);
         for (const to of others) {
           if (!over || cameBy.has(to) || !this.#isStuck(to)) continue;
           cameBy.set(to, { from, over });
@@ -133,7 +133,7 @@ export class WaitGraph {
 
   #reduceOne({ holders, queue, resized }: ContendedLock): void {
     for (const { id } of holders) {
-      if (!this.#during.get(id)?.some((wait) => this.#isStuck(wait))) this.#stuck.delete(id);
+      if (!this.#waitsByHolder.get(id)?.some((wait) => this.#isStuck(wait))) this.#stuck.delete(id);
     }
     const stuckHolders = holders.filter(({ id }) => this.#stuck.has(id));
     for (const entry of queue) {

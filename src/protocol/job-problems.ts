@@ -1,5 +1,5 @@
 import { unlessThrown } from '../util/errors.ts';
-import { LATE_MS, nextTry } from './pending-run.ts';
+import { MAX_START_DELAY_MS, nextTry } from './pending-run.ts';
 import { isPaused, type LastRun, type ScheduleRecord } from './schedule.ts';
 import { ticksOf } from './ticks.ts';
 
@@ -36,7 +36,7 @@ export function upcomingProblems(job: Job): UpcomingProblem[] {
   const kind = isPaused(job) ? 'paused' : 'late';
   const failed = kind === 'paused' ? undefined : failedSince(job);
   return [
-    ...(due === undefined ? [] : [{ kind, since: due, from: due + LATE_MS } as const]),
+    ...(due === undefined ? [] : [{ kind, since: due, from: due + MAX_START_DELAY_MS } as const]),
     ...(failed === undefined ? [] : [{ kind: 'failing', since: failed, from: failed } as const]),
   ];
 }

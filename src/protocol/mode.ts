@@ -1,5 +1,5 @@
 import { FORMAT_VERSION, type Entry } from './entry.ts';
-import type { Resizing } from './permits.ts';
+import type { PermitsOverride } from './permits.ts';
 
 /** How an entry holds a lock. Unknown modes count as exclusive. */
 export type Mode = 'exclusive' | 'shared' | 'permit';
@@ -8,7 +8,7 @@ export type Mode = 'exclusive' | 'shared' | 'permit';
 export function mayHoldBeside(
   holders: readonly Entry[],
   entry: Entry,
-  resized: Resizing | undefined,
+  resized: PermitsOverride | undefined,
 ): boolean {
   if (entry.version > FORMAT_VERSION) return false;
   const isAlike = (other: Entry): boolean =>
@@ -32,7 +32,7 @@ export function contradicts(
 }
 
 /** The effective number of permits for this entry, taking a resize into account. */
-export function limitOf({ of }: Pick<Entry, 'of'>, resized: Resizing | undefined): number {
+export function limitOf({ of }: Pick<Entry, 'of'>, resized: PermitsOverride | undefined): number {
   return resized && resized.stated === of ? resized.limit : (of ?? 0);
 }
 

@@ -8,7 +8,7 @@ import {
 } from './schedule.ts';
 
 /** How long after a tick or a manual trigger the run may still start, unless the job catches up on missed ticks. */
-export const LATE_MS = 60_000;
+export const MAX_START_DELAY_MS = 60_000;
 /**
  * The minimum time that a retry needs. No retry starts if less time is left before the run's deadline. This is also the
  * smallest allowed `atMost`.
@@ -48,7 +48,7 @@ export function firstTry(
     // case.
     notBefore:
       plan.atLeast === 0 || began === undefined ? -Infinity : Math.min(began, now) + plan.atLeast,
-    until: plan.catchUp === 'skip' ? tick + LATE_MS : Infinity,
+    until: plan.catchUp === 'skip' ? tick + MAX_START_DELAY_MS : Infinity,
     ends: Infinity,
   };
 }
@@ -99,7 +99,7 @@ export function requestedRun(
   now: number,
 ): PendingRun | undefined {
   const { request } = record;
-  if (!request || now - request.at > LATE_MS) return undefined;
+  if (!request || now - request.at > MAX_START_DELAY_MS) return undefined;
   const notBefore = (lastTick(record) ?? -Infinity) + 1;
   return {
     tick: Math.floor(Math.max(now, notBefore)),
@@ -108,7 +108,7 @@ export function requestedRun(
     firstBegan: undefined,
     request: request.id,
     notBefore,
-    until: request.at + LATE_MS,
+    until: request.at + MAX_START_DELAY_MS,
     ends: Infinity,
   };
 }

@@ -1,5 +1,5 @@
 /** An override of a semaphore's number of permits, stored in its record. */
-export interface Resizing {
+export interface PermitsOverride {
   readonly limit: number;
   /**
    * The number of permits that the programs are configured with. The override applies only to programs that use this
@@ -10,12 +10,12 @@ export interface Resizing {
 
 const MAX_PERMITS = 1_000_000;
 
-export function formatResizing({ limit, stated }: Resizing): string {
+export function formatResizing({ limit, stated }: PermitsOverride): string {
   return `limit=${String(limit)} stated=${String(stated)}`;
 }
 
 /** Returns undefined if the text is malformed. */
-export function parseResizing(text: string): Resizing | undefined {
+export function parseResizing(text: string): PermitsOverride | undefined {
   const [, limit, stated] = /^limit=([0-9]{1,7}) stated=([1-9][0-9]{0,6})$/.exec(text) ?? [];
   if (limit === undefined || stated === undefined) return undefined;
   const resized = { limit: Number(limit), stated: Number(stated) };
@@ -32,6 +32,9 @@ export function isLimit(value: number): boolean {
   return value === 0 || isPermits(value);
 }
 
-export function isSameResizing(a: Resizing | undefined, b: Resizing | undefined): boolean {
+export function isSameResizing(
+  a: PermitsOverride | undefined,
+  b: PermitsOverride | undefined,
+): boolean {
   return a?.limit === b?.limit && a?.stated === b?.stated;
 }

@@ -2,7 +2,7 @@ import { unlessThrown } from '../util/errors.ts';
 import { parseEntry, type Entry } from './entry.ts';
 import { foreignLease } from './foreign-lease.ts';
 import { PERMITS_ANNOTATION, ROLE_LABEL, versionOf, type Lease } from './lease.ts';
-import { parseResizing, type Resizing } from './permits.ts';
+import { parseResizing, type PermitsOverride } from './permits.ts';
 
 export const HOLDER_PREFIX = 'holder.leasehold.dev/';
 export const QUEUE_PREFIX = 'queue.leasehold.dev/';
@@ -28,7 +28,7 @@ export interface LockRecord {
   /** Attempt ids of queue annotations that cannot be read. They are ignored. */
   readonly unreadableQueue: readonly string[];
   /** An override of the number of permits. While it is set, the record is kept even without holders or waiters. */
-  readonly resized: Resizing | undefined;
+  readonly resized: PermitsOverride | undefined;
   /** Reasons of requests to release the lock, by attempt id of the holder. */
   readonly releaseRequests: ReadonlyMap<string, string>;
 }

@@ -11,7 +11,7 @@ import {
   RUN_ANNOTATION,
   startOf,
   type LastRun,
-  type Pausing,
+  type JobPause,
   type Plan,
   type RunEntry,
   type RunRequest,
@@ -86,9 +86,9 @@ export function withoutRun(record: ScheduleRecord, before: ScheduleRecord, wall:
   );
 }
 
-export function withPausing({ lease }: ScheduleRecord, pausing: Pausing): Lease {
+export function withPausing({ lease }: ScheduleRecord, pausing: JobPause): Lease {
   const { since, until, by, reason } = pausing;
-  const fields = { since: maybeMoment(since), until: maybeMoment(until), by, reason };
+  const fields = { since: optionalRfc3339(since), until: optionalRfc3339(until), by, reason };
   return annotated(lease, { [PAUSED_ANNOTATION]: json(fields) });
 }
 
@@ -153,7 +153,7 @@ function lastFields(last: LastRun): Fields {
   return {
     tick: rfc3339(tick),
     began: rfc3339(began),
-    ended: maybeMoment(ended),
+    ended: optionalRfc3339(ended),
     process,
     session,
     outcome,
@@ -167,7 +167,7 @@ function tryFields({ tryNumber, retries, firstBegan, request }: Try): Fields {
   return {
     tryNumber: tryNumber === 1 ? undefined : tryNumber,
     retries: retries === 0 ? undefined : retries,
-    firstBegan: maybeMoment(firstBegan),
+    firstBegan: optionalRfc3339(firstBegan),
     request,
   };
 }
@@ -176,7 +176,7 @@ function json(fields: Fields): string {
   return JSON.stringify({ v: FORMAT, ...fields });
 }
 
-function maybeMoment(at: number | undefined): string | undefined {
+function optionalRfc3339(at: number | undefined): string | undefined {
   return at === undefined ? undefined : rfc3339(at);
 }
 

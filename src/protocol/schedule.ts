@@ -74,7 +74,7 @@ const RUN_OUTCOMES = ['done', 'failed', 'timed-out', 'stopped', 'lost'] as const
 export type RunOutcome = (typeof RUN_OUTCOMES)[number];
 
 /** A current or past pause of the job. Times are Unix time in ms. */
-export interface Pausing {
+export interface JobPause {
   /** When the job was paused; undefined if the annotation is malformed. */
   readonly since: number | undefined;
   /** When the job was resumed. Ticks up to then stay skipped. */
@@ -114,7 +114,7 @@ export interface ScheduleRecord {
   readonly last: LastRun | undefined;
   /** The runs before the last one, the latest first. */
   readonly earlier: readonly LastRun[];
-  readonly pausing: Pausing | undefined;
+  readonly pausing: JobPause | undefined;
   readonly request: RunRequest | undefined;
 }
 
@@ -190,7 +190,7 @@ function planOf(fields: Fields): Plan {
   };
 }
 
-function pausingOf(fields: Fields): Pausing {
+function pausingOf(fields: Fields): JobPause {
   // Ignore a malformed `by` or `reason`. Throwing here would also discard `until`, and a resumed job would stay
   // paused.
   const [by, reason] = [fields.by, fields.reason].map((value) => {

@@ -34,14 +34,14 @@ export class DeathDetector {
 
   /** Whether the entry may be removed: its attempt is abandoned, or its session has been dead for the lock-delay. */
   readonly isDead = (entry: Entry): boolean => {
-    const session = this.#known(entry);
+    const session = this.#cachedSession(entry);
     if (!session) return false;
     return session.isAbandoned(entry.id) || (session.deadFor ?? -1) >= lockDelayOf(entry);
   };
 
   /** The remaining lock-delay of the entry in ms; 0 if its session is not known to be dead. */
   delayLeft(entry: Entry): number {
-    const session = this.#known(entry);
+    const session = this.#cachedSession(entry);
     if (session?.deadFor === undefined || session.isAbandoned(entry.id)) return 0;
     // Round up. A timer for a tiny fraction of a millisecond would not advance the virtual clock in tests, so the
     // delay would never end.
@@ -49,7 +49,7 @@ export class DeathDetector {
   }
 
   timeSinceRenewal(entry: Entry): number | undefined {
-    return this.#known(entry)?.timeSinceRenewal;
+    return this.#cachedSession(entry)?.timeSinceRenewal;
   }
 
   follow(entry: Entry, lock: string, turn: number): () => void {
@@ -126,7 +126,7 @@ export class DeathDetector {
    * Returns the cached state of the entry's session. A session that has been dead for `FORGOTTEN_AFTER_MS` is evicted,
    * so that it is checked again.
    */
-  #known(entry: Entry): WatchedSession | undefined {
+  #cachedSession(entry: Entry): WatchedSession | undefined {
     const key = keyOf(entry);
     const session = this.#sessions.get(key);
     const countedFor = (session?.deadFor ?? 0) - lockDelayOf(entry);
@@ -137,7 +137,7 @@ export class DeathDetector {
 
   #sessionOf(entry: Entry, lock?: string): WatchedSession {
     const key = keyOf(entry);
-    const session = this.#known(entry) ?? this.#observe(entry);
+    const session = this.#cachedSession(entry) ?? this.#observe(entry);
     if (lock !== undefined) session.lock = lock;
     // Reinsert the session to keep the map in least-recently-used order.
     this.#sessions.delete(key);

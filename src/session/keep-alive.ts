@@ -65,7 +65,7 @@ export class KeepAlive {
   #requested = 0;
   readonly #abort = new AbortController();
   /** The send time of each renewal with an unknown outcome, by its `renewTime`. */
-  readonly #doubtful = new Map<string, number>();
+  readonly #unconfirmedRenewals = new Map<string, number>();
 
   /** @param sentAt - when the write that returned `lease` was sent */
   constructor(
@@ -199,7 +199,7 @@ export class KeepAlive {
     while (this.#isValid()) {
       const sentAt = this.#clock.now();
       const renewTime = this.#nextRenewTime();
-      this.#doubtful.set(renewTime, sentAt);
+      this.#unconfirmedRenewals.set(renewTime, sentAt);
       const outcome = await this.#api.replace(
         this.#owner.renewal(this.#lease, renewTime),
         this.limits(),
@@ -214,7 +214,7 @@ export class KeepAlive {
         this.#succeeded(outcome.body, sentAt);
         return;
       }
-      if (outcome.kind === 'refused') this.#doubtful.delete(renewTime);
+      if (outcome.kind === 'refused') this.#unconfirmedRenewals.delete(renewTime);
       const shouldRetry = await this.#afterFailure(outcome);
       if (!shouldRetry) return;
     }
@@ -239,7 +239,7 @@ export class KeepAlive {
       return false;
     }
     const lease = read.body;
-    const storedAt = this.#doubtful.get(lease.spec?.renewTime ?? '');
+    const storedAt = this.#unconfirmedRenewals.get(lease.spec?.renewTime ?? '');
     if (storedAt !== undefined && lease.spec?.renewTime !== this.#lease.spec?.renewTime) {
       // The Lease contains our own renewal, whose response was lost.
       this.#succeeded(lease, storedAt);
@@ -268,7 +268,7 @@ export class KeepAlive {
 
   #succeeded(lease: Lease, sentAt: number): void {
     this.#lease = lease;
-    this.#doubtful.clear();
+    this.#unconfirmedRenewals.clear();
     this.#validUntil = Math.max(
       this.#validUntil,
       validUntil(sentAt, this.#times.ttl, this.#times.margin),
@@ -296,7 +296,8 @@ export class KeepAlive {
     let wall = this.#clock.wall();
     for (;;) {
       const renewTime = microTime(wall);
-      const taken = renewTime === this.#lease.spec?.renewTime || this.#doubtful.has(renewTime);
+      const taken =
+        renewTime === this.#lease.spec?.renewTime || this.#unconfirmedRenewals.has(renewTime);
       if (!taken) return renewTime;
       wall += 0.001;
     }

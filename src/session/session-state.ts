@@ -8,7 +8,7 @@ import {
   abandonedAttempts,
 } from '../protocol/session-lease.ts';
 import type { CasContext } from '../kube/lease/compare-and-swap.ts';
-import { foundBy } from '../kube/status-error.ts';
+import { unlessNotFound } from '../kube/status-error.ts';
 
 /** The state of a session after one read or a short observation. */
 export type SessionState =
@@ -37,7 +37,7 @@ export async function readSession(
   name: string,
   uid?: string,
 ): Promise<SessionState> {
-  const outcome = foundBy(await api.get(name), `session ${name}`);
+  const outcome = unlessNotFound(await api.get(name), `session ${name}`);
   if (!outcome) return { state: 'missing' };
   return sessionState(outcome.body, outcome.serverTime, uid);
 }

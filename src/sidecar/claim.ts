@@ -83,7 +83,7 @@ export class Claim {
    * When the client program's work must have stopped: the end of the time that responses have guaranteed, plus a safety
    * margin.
    */
-  #stoppedBy = 0;
+  #workStoppedBy = 0;
   /** The requests to release the lock that a response has already reported to the client program. */
   readonly #reportedRequests = new Set<AbortSignal>();
 
@@ -172,7 +172,7 @@ export class Claim {
     // The safety margin is the time that the program gets to stop its work, normally 20 % of the TTL. For a short
     // `hold` it shrinks: the hold counts as the other 80 % of a shorter TTL.
     const margin = MARGIN * Math.min(this.#ttlMs, this.#holdMs / (1 - MARGIN));
-    this.#stoppedBy = Math.max(this.#stoppedBy, now + heldFor + margin);
+    this.#workStoppedBy = Math.max(this.#workStoppedBy, now + heldFor + margin);
     if (held instanceof Hold) held.promisedUntil = this.#promisedUntil;
     const requests = isReleaseRequested(held)
       ? [held.releaseRequested, this.#closing]
@@ -226,7 +226,7 @@ export class Claim {
       void this.#release(UNDELIVERED);
       return;
     }
-    const delay = Math.max(0, this.#stoppedBy - this.#clock.now()) + lockDelayMs;
+    const delay = Math.max(0, this.#workStoppedBy - this.#clock.now()) + lockDelayMs;
     if (delay === 0) void this.#release(reason);
     else this.#cancelEnd = this.#clock.schedule(delay, () => void this.#release(reason));
   }

@@ -6,7 +6,7 @@ import { CHALLENGE_ANNOTATION, microTime, type Lease } from '../protocol/lease.t
 import { lockDelayOf } from '../protocol/lock-delay.ts';
 import { REVOKER } from '../kube/lease/lease-api.ts';
 import { isConflict, isMissing, type LeaseOutcome } from '../kube/outcome.ts';
-import { errorOf, foundBy } from '../kube/status-error.ts';
+import { errorOf, unlessNotFound } from '../kube/status-error.ts';
 import { deleteRevokedSession, belongsTo, settleLock } from '../admin/repair/revoke.ts';
 import { compareAndSwap, type CasContext } from '../kube/lease/compare-and-swap.ts';
 import { RetryPolicy } from '../kube/lease/retry-policy.ts';
@@ -140,7 +140,7 @@ async function readAndSettle(
   signal: AbortSignal,
 ): Promise<LockResult> {
   const retryPolicy = RetryPolicy.silent(casContext, lock, MAX_BACKOFF_MS);
-  const outcome = foundBy(
+  const outcome = unlessNotFound(
     await retryPolicy.retry(() => read(lock), 'read', signal),
     `lock ${lock}`,
   );
@@ -202,7 +202,10 @@ export async function giveUpTerm(
   const { election } = term;
   const retryPolicy = RetryPolicy.silent(casContext, election, MAX_BACKOFF_MS);
   const readIfInTerm = async (read: () => Promise<LeaseOutcome>): Promise<Lease | undefined> => {
-    const found = foundBy(await retryPolicy.retry(read, 'read', signal), `election ${election}`);
+    const found = unlessNotFound(
+      await retryPolicy.retry(read, 'read', signal),
+      `election ${election}`,
+    );
     return found && isInTerm(term, found.body) ? found.body : undefined;
   };
   const { seen } = term;

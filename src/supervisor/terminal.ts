@@ -21,7 +21,7 @@ export function inputOfCommand(): CommandLine['input'] {
 
 /** Whether a process is in the foreground of its terminal. `true` if unknown. */
 export function isForeground(id = 'self'): boolean {
-  const [, , group, , , foregroundGroup] = statusOf(id);
+  const [, , group, , , foregroundGroup] = procStatFields(id);
   return group === foregroundGroup;
 }
 
@@ -39,7 +39,7 @@ export async function untilForeground(id: string): Promise<void> {
  * of its Unix session.
  */
 export function canBeResumed(): boolean {
-  const [, , , session] = statusOf('self');
+  const [, , , session] = procStatFields('self');
   return session !== String(process.pid);
 }
 
@@ -48,8 +48,8 @@ export function canBeResumed(): boolean {
  * suspended. A script that started this process would wait forever instead.
  */
 export function isJob(): boolean {
-  const [, , group, session] = statusOf('self');
-  const [, , groupOfParent, sessionOfParent] = statusOf(String(process.ppid));
+  const [, , group, session] = procStatFields('self');
+  const [, , groupOfParent, sessionOfParent] = procStatFields(String(process.ppid));
   if (groupOfParent === undefined) return canBeResumed();
   return groupOfParent !== group && sessionOfParent === session;
 }
@@ -58,7 +58,7 @@ export function isJob(): boolean {
  * Returns the fields of `/proc/<id>/stat`, starting with the third. Returns an empty array if `/proc` or the process
  * does not exist.
  */
-export function statusOf(id: string): string[] {
+export function procStatFields(id: string): string[] {
   try {
     const stat = readFileSync(`/proc/${id}/stat`, 'latin1');
     // The second field, the name in parentheses, may contain spaces and parentheses.

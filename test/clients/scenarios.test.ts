@@ -20,7 +20,7 @@ import {
 /** The acquisition timeout and the hold period in milliseconds, long enough not to expire on a busy machine. */
 const [wait, hold] = [200_000, 200_000];
 /** Job options with an interval of 24 days, so that the job has only one tick during a test. */
-const RARELY = { every: 24 * 24 * 3_600_000, atMost: 200_000 };
+const SINGLE_TICK_JOB = { every: 24 * 24 * 3_600_000, atMost: 200_000 };
 
 let cluster: Cluster;
 let sidecar: Sidecar;
@@ -287,16 +287,19 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     expect(await finish()).toMatchObject({ outcome: 'lost' });
   });
 
-  it.for([false, true])('a scheduled job runs only once per tick (callback throws: %s)', async (fail) => {
-    const job = { name: unique('job'), ...RARELY };
-    const run = await enter('job', job);
-    expect(run.tick).toBeLessThanOrEqual(Date.now());
-    const skipped = { outcome: 'ok', ran: 'false' };
-    expect(await driver.call('job', { h: unique('h'), ...job })).toMatchObject(skipped);
-    const result = fail ? { outcome: 'work' } : { outcome: 'ok', ran: 'true' };
-    expect(await run.finish({ fail })).toMatchObject(result);
-    expect(await driver.call('job', { h: unique('h'), ...job })).toMatchObject(skipped);
-  });
+  it.for([false, true])(
+    'a scheduled job runs only once per tick (callback throws: %s)',
+    async (fail) => {
+      const job = { name: unique('job'), ...SINGLE_TICK_JOB };
+      const run = await enter('job', job);
+      expect(run.tick).toBeLessThanOrEqual(Date.now());
+      const skipped = { outcome: 'ok', ran: 'false' };
+      expect(await driver.call('job', { h: unique('h'), ...job })).toMatchObject(skipped);
+      const result = fail ? { outcome: 'work' } : { outcome: 'ok', ran: 'true' };
+      expect(await run.finish({ fail })).toMatchObject(result);
+      expect(await driver.call('job', { h: unique('h'), ...job })).toMatchObject(skipped);
+    },
+  );
 
   it('the next run of a job has a later tick time and a higher fencing token', async () => {
     const job = { name: unique('ticks'), every: 1_000, atMost: 200_000 };
@@ -314,7 +317,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
 
   it('a job call reports an error if its run was lost while the callback ran', async () => {
     const name = unique('lost-run');
-    const { h, finish } = await enter('job', { name, ...RARELY });
+    const { h, finish } = await enter('job', { name, ...SINGLE_TICK_JOB });
     await backend.lose(name);
     await driver.ok('lost', { h });
     expect(await finish()).toMatchObject({ outcome: 'lost' });
@@ -340,7 +343,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     const calls = [
       own.driver.call('acquire', { h: 'a', name, wait: 300 }),
       own.driver.call('try', { h: 'b', name }),
-      own.driver.call('job', { h: 'c', name: unique('job'), ...RARELY }),
+      own.driver.call('job', { h: 'c', name: unique('job'), ...SINGLE_TICK_JOB }),
       own.driver.call('status', { name }),
     ];
     for (const response of await Promise.all(calls)) {

@@ -12,9 +12,9 @@ export const DIST = join(ROOT, 'dist');
 
 /** Builds the package, unless nothing has changed since the last build. */
 export async function buildIfChanged(): Promise<void> {
-  const built = changed(join(DIST, 'package.json'));
+  const built = modifiedAt(join(DIST, 'package.json'));
   const files = globSync(SOURCES, { cwd: ROOT });
-  if (files.every((file) => changed(join(ROOT, file)) < built)) return;
+  if (files.every((file) => modifiedAt(join(ROOT, file)) < built)) return;
   try {
     await promisify(execFile)(process.execPath, ['scripts/build.ts'], { cwd: ROOT });
   } catch (error) {
@@ -24,6 +24,6 @@ export async function buildIfChanged(): Promise<void> {
 }
 
 /** Returns a file's modification time, or 0 if the file does not exist. */
-function changed(file: string): number {
+function modifiedAt(file: string): number {
   return statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 }

@@ -6,13 +6,13 @@ import type { ClusterAccess } from '../../harness/cluster/access.ts';
 import { PortForwarding } from '../../harness/cluster/port-forwarding.ts';
 
 /** A proxy that simulates access from outside a cluster, where Pods can only be reached through the API server. */
-export interface Outside extends AsyncDisposable {
+export interface ClusterProxy extends AsyncDisposable {
   readonly url: string;
   readonly forwarding: PortForwarding;
 }
 
 /** Starts a proxy that forwards all requests to the cluster as the admin, and emulates port forwarding itself. */
-export async function outsideOf(cluster: ClusterAccess): Promise<Outside> {
+export async function startClusterProxy(cluster: ClusterAccess): Promise<ClusterProxy> {
   const pass = (request: IncomingMessage, response: ServerResponse): void => {
     const { method, headers } = request;
     const onward = ask(new URL(request.url ?? '', cluster.url), {

@@ -6,7 +6,7 @@ import type { ExecutionResult, Redlock } from './redlock.ts';
 import type { Settings } from './settings.ts';
 
 /** The state of each lock that this process acquired. A `Lock` that was constructed directly has no entry. */
-export const holdings = new WeakMap<Lock, Holding>();
+export const resourcesByLock = new WeakMap<Lock, HeldResources>();
 
 /** A lock on one or more resources that this process holds. {@link Redlock.acquire} creates it. */
 export class Lock {
@@ -40,7 +40,7 @@ export class Lock {
    * the end of the requested duration.
    */
   get expiration(): number {
-    return Math.min(this.#expiration, holdings.get(this)?.safeUntil ?? 0);
+    return Math.min(this.#expiration, resourcesByLock.get(this)?.safeUntil ?? 0);
   }
 
   set expiration(value: number) {
@@ -59,7 +59,7 @@ export class Lock {
 }
 
 /** The state behind a `Lock`: locks that this process holds until they are released, are lost or expire. */
-export class Holding {
+export class HeldResources {
   /** Whether the locks have an expiry time, which can be extended. */
   readonly hasExpiry: boolean;
   readonly #held: HeldAll;

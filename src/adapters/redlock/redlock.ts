@@ -7,7 +7,7 @@ import type { HeldAll } from '../../primitives/lock/held-all.ts';
 import type { LockAll } from '../../primitives/lock/lock-all.ts';
 import { enclosingHolds } from '../../primitives/lock/run-inside.ts';
 import { ExecutionError, ResourceLockedError, type ExecutionStats } from './errors.ts';
-import { Holding, holdings, Lock } from './lock.ts';
+import { HeldResources, resourcesByLock, Lock } from './lock.ts';
 import { maxWaitMs, mergeSettings, type Settings } from './settings.ts';
 
 export interface ExecutionResult {
@@ -89,7 +89,7 @@ export class Redlock extends EventEmitter {
     } catch (error) {
       throw this.#emitFailure(this.#failure(resources, error));
     }
-    const holding = new Holding(held, this.#client.clock, duration, (reason) => {
+    const holding = new HeldResources(held, this.#client.clock, duration, (reason) => {
       this.emit('error', reason);
     });
     return this.#createLock(holding, { resources, duration, settings });
@@ -103,7 +103,7 @@ export class Redlock extends EventEmitter {
   async release(lock: Lock, _settings?: Settings): Promise<ExecutionResult> {
     const start = Date.now();
     lock.expiration = 0;
-    if (!(await holdings.get(lock)?.release()))
+    if (!(await resourcesByLock.get(lock)?.release()))
       throw this.#emitFailure(this.#failure(lock.resources));
     return { attempts: [this.#vote()], start };
   }
@@ -116,7 +116,7 @@ export class Redlock extends EventEmitter {
    */
   async extend(existing: Lock, duration: number, settings?: Settings): Promise<Lock> {
     checkDuration(duration);
-    const holding = holdings.get(existing);
+    const holding = resourcesByLock.get(existing);
     if (!holding || existing.expiration < this.#client.clock.wall()) {
       throw new ExecutionError('Cannot extend an already-expired lock.', []);
     }
@@ -164,7 +164,7 @@ export class Redlock extends EventEmitter {
       await locks.runHolding(
         () => this.#acquireAll(locks, settings),
         async (held) => {
-          const holding = new Holding(held, this.#client.clock, undefined, onLost);
+          const holding = new HeldResources(held, this.#client.clock, undefined, onLost);
           const lock = this.#createLock(holding, { resources, duration, settings });
           result.resolve(resultOf(() => routine(signal, { lock, extensions: 0 })));
           // Ignore the routine's error here, so that a lost lock is reported instead. Otherwise the routine's result or
@@ -189,14 +189,14 @@ export class Redlock extends EventEmitter {
     return held;
   }
 
-  #createLock(holding: Holding, { resources, duration, settings, value }: LockParams): Lock {
+  #createLock(holding: HeldResources, { resources, duration, settings, value }: LockParams): Lock {
     const { driftFactor } = mergeSettings(settings, this.settings);
     const drift = Math.round(driftFactor * duration) + 2;
     const end = Math.floor(this.#client.clock.wall()) + duration - drift;
     const expiration = holding.hasExpiry ? end : Infinity;
     const name = value ?? randomBytes(16).toString('hex');
     const lock = new Lock(this, resources, name, [this.#vote()], expiration, settings);
-    holdings.set(lock, holding);
+    resourcesByLock.set(lock, holding);
     return lock;
   }
 

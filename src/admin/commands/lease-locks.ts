@@ -1,5 +1,5 @@
 import type { Cluster } from '../../kube/cluster.ts';
-import { foundBy } from '../../kube/status-error.ts';
+import { unlessNotFound } from '../../kube/status-error.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
 import { lockDelayOf } from '../../protocol/lock-delay.ts';
 import { parseRecord } from '../../protocol/record.ts';
@@ -131,7 +131,7 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): LockBackend {
             holders.map(({ id }) => id),
           ),
         async attempts() {
-          const read = foundBy(await casContext.api.get(lease), `lock ${name}`);
+          const read = unlessNotFound(await casContext.api.get(lease), `lock ${name}`);
           return read ? holderIds(parseRecord(read.body)) : [];
         },
         holder: holder && {

@@ -1,6 +1,6 @@
 import { invalid } from '../../util/errors.ts';
 import { weightOf } from '../../protocol/mode.ts';
-import { isLimit, isPermits, type Resizing } from '../../protocol/permits.ts';
+import { isLimit, isPermits, type PermitsOverride } from '../../protocol/permits.ts';
 import {
   findSemaphore,
   hasPermits,
@@ -168,7 +168,7 @@ function unchangedText({ name, limit, stated }: SemaphoreSnapshot): string {
   return `Nothing was changed: semaphore ${name.original} has ${counted(limit, 'permit')} already, ${why}.`;
 }
 
-function conflictText(name: string, resized: Resizing | undefined): string {
+function conflictText(name: string, resized: PermitsOverride | undefined): string {
   const now = resized
     ? `it was changed to ${counted(resized.limit, 'permit')} for programs that state ${String(resized.stated)}`
     : 'a change was cancelled';

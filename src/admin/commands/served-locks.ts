@@ -1,7 +1,7 @@
 import { pause } from '../../util/clock.ts';
 import { isLeaseholdError } from '../../util/errors.ts';
 import type { Cluster } from '../../kube/cluster.ts';
-import { foundBy } from '../../kube/status-error.ts';
+import { unlessNotFound } from '../../kube/status-error.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
 import { parseRecord } from '../../protocol/record.ts';
 import type { Entry } from '../../protocol/entry.ts';
@@ -10,13 +10,13 @@ import type { LockFacts, SessionFacts } from '../../inspect/facts.ts';
 import { listLeases } from '../../inspect/list.ts';
 import {
   attemptOf,
-  endedMeanwhile,
+  gracefullyEndedSessions,
   entriesOf,
-  factsOfServed,
-  findServed,
+  serverLockFacts,
+  findServerLock,
   keyOf,
-  listServed,
-  snapshotOfServed,
+  listServerLocks,
+  serverLockSnapshot,
   placeholderSession,
 } from '../../inspect/served.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
@@ -61,13 +61,16 @@ export async function withServer(
   const { transport, namespace } = cluster;
   const api = leaseApi(transport, namespace, DEADLINE_MS);
   const { service } = serviceNames(name);
-  if (!foundBy(await api.get(service), `lock server ${name}`)) {
+  if (!unlessNotFound(await api.get(service), `lock server ${name}`)) {
     printMessage(
       `no lock server ${printable(name)} in namespace ${namespace}; to list them: ${cmd`leasehold ls --kind server -n ${namespace}`}`,
     );
     return EXIT.noSuchName;
   }
-  const group = foundBy(await api.get(leaseName(membersOf(name)).lease), `lock server ${name}`);
+  const group = unlessNotFound(
+    await api.get(leaseName(membersOf(name)).lease),
+    `lock server ${name}`,
+  );
   const members = group ? parseRecord(group.body).holders : [];
   if (members.length === 0) {
     printMessage(
@@ -129,7 +132,7 @@ function servedLocks(
   return {
     async list({ output }) {
       const max = process.stdout.isTTY && output !== 'json' ? MAX_LOCKS_IN_TERMINAL : Infinity;
-      const { reported, total, recovering } = await listServed(server, partitions, max);
+      const { reported, total, recovering } = await listServerLocks(server, partitions, max);
       const { snapshot, locks } = await snapshotOf(cluster, server, reported);
       const missing = PARTITIONS - partitions.length;
       const partitionsText = (count: number): string =>
@@ -162,7 +165,7 @@ function servedLocks(
     },
 
     async find(name) {
-      const reported = await findServed(server, name);
+      const reported = await findServerLock(server, name);
       if (!reported) {
         printMessage(
           `nobody holds lock ${printable(name)} of ${serverText} in namespace ${namespace}, or waits for it`,
@@ -190,7 +193,7 @@ function servedLocks(
       let before: string | undefined;
       while (!signal.aborted) {
         try {
-          const reported = await findServed(server, name);
+          const reported = await findServerLock(server, name);
           const text = JSON.stringify(reported ?? null);
           if (text !== before) {
             const { snapshot } = await snapshotOf(cluster, server, reported ? [reported] : []);
@@ -210,9 +213,9 @@ function servedLocks(
     },
 
     async held(run, name, { ask, attempt, force }) {
-      const reported = await findServed(server, name);
+      const reported = await findServerLock(server, name);
       const record =
-        reported && factsOfServed(reported, { namespace, server: server.name }, new Map());
+        reported && serverLockFacts(reported, { namespace, server: server.name }, new Map());
       const [entry, ...others] = (record?.holders ?? []).filter(
         ({ id }) => attempt === undefined || id === attempt,
       );
@@ -230,7 +233,7 @@ function servedLocks(
           }
           return asked;
         },
-        attempts: async () => (await findServed(server, name))?.holders.map(attemptOf) ?? [],
+        attempts: async () => (await findServerLock(server, name))?.holders.map(attemptOf) ?? [],
         holder:
           ask || !record || !entry || others.length > 0
             ? undefined
@@ -248,7 +251,7 @@ function servedLocks(
           return suggestOtherLocations(['release', name, ...how], cluster, flags);
         },
         async note(notice) {
-          const found = foundBy(
+          const found = unlessNotFound(
             await run.casContext.api.get(service),
             `lock server ${server.name}`,
           );
@@ -304,7 +307,7 @@ async function snapshotOf(
     const listed = await listLeases(transport, clock, scope);
     ({ at } = listed);
     for (const one of listed.facts) if (one.kind === 'session') sessions.set(one.lease, one);
-    for (const session of await endedMeanwhile(server, reported, sessions)) {
+    for (const session of await gracefullyEndedSessions(server, reported, sessions)) {
       sessions.set(session, placeholderSession(session, namespace, at));
     }
   } catch (error) {
@@ -314,5 +317,5 @@ async function snapshotOf(
       sessions.set(session, placeholderSession(session, namespace, at));
     }
   }
-  return snapshotOfServed(reported, { namespace, server: server.name }, sessions, at);
+  return serverLockSnapshot(reported, { namespace, server: server.name }, sessions, at);
 }

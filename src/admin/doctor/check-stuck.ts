@@ -187,7 +187,7 @@ function jobFindings(facts: ScheduleFacts, at: number, namespace: string): Findi
 }
 
 /** Returns the sessions that hold a lock whose first waiter has waited for at least 30 s. */
-export function blockers(snapshot: Snapshot): SessionFacts[] {
+export function blockingSessions(snapshot: Snapshot): SessionFacts[] {
   return snapshot.facts.flatMap((facts) => {
     if (facts.kind !== 'lock') return [];
     const since = facts.queue[0]?.since;

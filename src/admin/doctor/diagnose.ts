@@ -32,7 +32,7 @@ import {
 } from './check-server.ts';
 import { checkLeases } from './check-leases.ts';
 import { checkLockServers } from './check-lock-servers.ts';
-import { blockers, checkDeadlocks, checkStuck } from './check-stuck.ts';
+import { blockingSessions, checkDeadlocks, checkStuck } from './check-stuck.ts';
 
 export interface DoctorFlags extends ClusterFlags {
   readonly ttl: string;
@@ -140,7 +140,10 @@ async function checkAllLeases(
       if (isAllNamespaces && facts.every(({ kind }) => kind === 'other')) continue;
       const one = new Snapshot(facts, snapshot.at);
       const leases = checkLeases(name, one);
-      const restarted = await restartedSessions(transport, blockers(one).slice(0, MAX_PODS));
+      const restarted = await restartedSessions(
+        transport,
+        blockingSessions(one).slice(0, MAX_PODS),
+      );
       const isBlocked = isDeadlocked || leases.some(({ level }) => level === 'bad');
       const found = [
         ...leases,

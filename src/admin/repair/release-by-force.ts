@@ -10,7 +10,7 @@ import {
 } from '../../protocol/settle.ts';
 import { REQUEST_FIELD_MANAGER, REVOKER } from '../../kube/lease/lease-api.ts';
 import { writeRecord } from '../../kube/lease/write-record.ts';
-import { errorOf, foundBy } from '../../kube/status-error.ts';
+import { errorOf, unlessNotFound } from '../../kube/status-error.ts';
 import { heartbeat } from '../../protocol/session-lease.ts';
 import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-swap.ts';
 import {
@@ -59,7 +59,7 @@ export async function findHolder(
   lock: string,
   attempt?: string,
 ): Promise<{ record: LockRecord | undefined; holder: Holder | undefined }> {
-  const read = foundBy(await casContext.api.get(lock), `lock ${lock}`);
+  const read = unlessNotFound(await casContext.api.get(lock), `lock ${lock}`);
   if (!read) return { record: undefined, holder: undefined };
   const record = parseRecord(read.body);
   const ids = holderIds(record);
@@ -106,7 +106,7 @@ export async function releaseHolder(
     if (!lease || !record || !holderIds(record).includes(holder.id)) {
       return { result: resultIfRemoved(record, inDoubt || isRemoved ? sent : undefined) };
     }
-    const settlement = without(record, holder.id, isDead);
+    const settlement = withoutHolder(record, holder.id, isDead);
     sent = settlement;
     return {
       write: async () => {
@@ -182,7 +182,11 @@ async function deadWaiters(
 }
 
 /** Returns the change that removes one holder from the record, even if its entry is unreadable. */
-function without(record: LockRecord, id: string, isDead: (entry: Entry) => boolean): RecordChange {
+function withoutHolder(
+  record: LockRecord,
+  id: string,
+  isDead: (entry: Entry) => boolean,
+): RecordChange {
   const unreadableHolders = record.unreadableHolders.filter((other) => other !== id);
   const settlement = settle({ ...record, unreadableHolders }, isDead, id);
   if (settlement.action === 'delete') return settlement;

@@ -12,7 +12,7 @@ import { LeaseholdError } from '../../util/errors.ts';
 import { microTime, ROLE_LABEL, type Lease } from '../../protocol/lease.ts';
 import { REQUEST_FIELD_MANAGER } from '../../kube/lease/lease-api.ts';
 import { isMissing } from '../../kube/outcome.ts';
-import { errorOf, foundBy, isTemporary } from '../../kube/status-error.ts';
+import { errorOf, unlessNotFound, isTemporary } from '../../kube/status-error.ts';
 import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-swap.ts';
 
 /** A leader's term, as it was shown to the user. */
@@ -58,7 +58,7 @@ export async function findLeader(
   casContext: CasContext,
   name: string,
 ): Promise<ShownTerm | undefined> {
-  const read = foundBy(await casContext.api.get(name), `election ${name}`);
+  const read = unlessNotFound(await casContext.api.get(name), `election ${name}`);
   if (!read) return undefined;
   const lease = read.body;
   const role = lease.metadata.labels?.[ROLE_LABEL];

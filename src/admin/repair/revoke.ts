@@ -17,7 +17,7 @@ import {
 export type ListLeases = () => Promise<readonly Lease[]>;
 
 /** A lock that a session holds or waits for. */
-export interface Involvement {
+export interface SessionLock {
   readonly record: LockRecord;
   readonly holds: readonly Entry[];
   readonly waits: readonly Entry[];
@@ -55,10 +55,10 @@ export interface SettledLock {
 export async function locksOf(
   list: ListLeases,
   session: { name: string; uid: string },
-): Promise<Involvement[]> {
+): Promise<SessionLock[]> {
   const { locks } = await listLocks(list, undefined);
   return locks
-    .map((record) => involvement(record, session))
+    .map((record) => sessionLockOf(record, session))
     .filter(({ holds, waits }) => holds.length + waits.length > 0);
 }
 
@@ -130,7 +130,7 @@ export async function settleLocks(
   const { locks, isDead } = await listLocks(list, session);
   const settled: SettledLock[] = [];
   for (const record of locks) {
-    const { holds, waits } = involvement(record, session);
+    const { holds, waits } = sessionLockOf(record, session);
     if (holds.length + waits.length === 0) continue;
     const { lease } = record;
     const held = holds.length > 0;
@@ -183,7 +183,7 @@ async function listLocks(
   return { locks, isDead };
 }
 
-function involvement(record: LockRecord, session: { name: string; uid: string }): Involvement {
+function sessionLockOf(record: LockRecord, session: { name: string; uid: string }): SessionLock {
   const isOwnEntry = belongsTo(session);
   return {
     record,

@@ -99,7 +99,7 @@ function loadServer() {
 async function run(flags: DevFlags): Promise<void> {
   const port = flags.port === undefined ? 0 : portOf('--port', flags.port, 1);
   const initialResourceVersion = initialVersionOf(flags);
-  const ended = signalled();
+  const ended = waitForSignal();
   const [{ ApiServer }, { loadState, StateFile }, { clusterOf }, { serveDashboard }] =
     await loadServer();
   const { state: stateFile, verbose } = flags;
@@ -179,7 +179,7 @@ function fileFailure(what: string, error: unknown): Failure {
 }
 
 /** Resolves when the process receives SIGINT, SIGTERM or SIGHUP. */
-function signalled(): Promise<void> {
+function waitForSignal(): Promise<void> {
   return new Promise((done) => {
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => done());
   });
@@ -212,7 +212,7 @@ async function writeKubeconfig(
       wanted === undefined
         ? join(await mkdtemp(join(tmpdir(), 'leasehold-dev-')), 'kubeconfig')
         : resolve(wanted);
-    await assertOurs(file);
+    await assertDevKubeconfig(file);
     await writeFile(file, text, { mode: 0o600 });
     // `writeFile()` applies `mode` only to a new file, so also restrict an existing file.
     await chmod(file, 0o600);
@@ -223,7 +223,7 @@ async function writeKubeconfig(
 }
 
 /** Refuses to overwrite the kubeconfig of another cluster. */
-async function assertOurs(file: string): Promise<void> {
+async function assertDevKubeconfig(file: string): Promise<void> {
   const text = await readFile(file, 'utf8').catch((error: unknown) => {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;

@@ -1,7 +1,7 @@
 import type { V1Pod } from '@kubernetes/client-node';
 import { invalid } from '../../util/errors.ts';
 import { isMissing } from '../../kube/outcome.ts';
-import { errorOf, foundBy } from '../../kube/status-error.ts';
+import { errorOf, unlessNotFound } from '../../kube/status-error.ts';
 import type { Wire } from '../../protocol/wire.ts';
 import { listLeases } from '../../inspect/list.ts';
 import { Snapshot } from '../../inspect/snapshot.ts';
@@ -29,7 +29,7 @@ export async function deletePod(
   const { transport } = run.cluster;
   const { namespace } = run;
   const path = `/api/v1/namespaces/${namespace}/pods/${name}`;
-  const read = foundBy(await transport.request<Pod>({ method: 'GET', path }), `Pod ${name}`);
+  const read = unlessNotFound(await transport.request<Pod>({ method: 'GET', path }), `Pod ${name}`);
   if (!read) {
     run.printError(`there is no Pod ${name} in namespace ${namespace} any more`);
     return EXIT.noSuchName;

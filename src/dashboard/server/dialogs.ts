@@ -145,12 +145,12 @@ export class Dialogs {
     const { namespace, target, lock } = action;
     const name = action.repair === 'ask' ? target : lock;
     const view = name && lockNamed(snapshot, namespace, name);
-    const watch = view ? await this.#watch(action, view, run.kept) : undefined;
+    const watch = view ? await this.#pendingRelease(action, view, run.kept) : undefined;
     return { ...outcome, isDone: watch !== undefined || run.kept.length === 0, watch };
   }
 
   /** Describes the holders that still have the lock after the repair. Undefined if none is known. */
-  async #watch(
+  async #pendingRelease(
     { repair, target }: Action,
     view: LockView,
     kept: readonly string[],

@@ -7,9 +7,9 @@ import type { Leasehold } from '../../index.ts';
 import type { ServerFacts } from '../../inspect/facts.ts';
 import {
   entriesOf,
-  findServed,
-  listServed,
-  snapshotOfServed,
+  findServerLock,
+  listServerLocks,
+  serverLockSnapshot,
   placeholderSession,
 } from '../../inspect/served.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
@@ -135,7 +135,7 @@ export class LockServerQueries {
     const locksInfo = await this.#cached(key, CACHE_TTL_MS, async () => {
       const server = (await this.#client(namespace)).server(name);
       await server.reach(lock);
-      return findServed(server, lock);
+      return findServerLock(server, lock);
     });
     return locksInfo ? this.#views(namespace, name, [locksInfo])[0] : undefined;
   }
@@ -147,7 +147,7 @@ export class LockServerQueries {
       reported: locksInfo,
       total,
       recovering,
-    } = await listServed(server, partitions, MAX_LOCKS);
+    } = await listServerLocks(server, partitions, MAX_LOCKS);
     const api = leaseApi(this.#cluster.transport, namespace, DEADLINE_MS);
     const ends = await Promise.all(
       recovering.map(async (partition) => {
@@ -177,7 +177,7 @@ export class LockServerQueries {
     for (const { session } of locksInfo.flatMap(entriesOf)) {
       if (!sessions.has(session)) sessions.set(session, placeholderSession(session, namespace, at));
     }
-    const { snapshot, locks } = snapshotOfServed(locksInfo, { namespace, server }, sessions, at);
+    const { snapshot, locks } = serverLockSnapshot(locksInfo, { namespace, server }, sessions, at);
     return locks.map((one) => snapshot.view(one));
   }
 

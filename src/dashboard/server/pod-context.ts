@@ -12,7 +12,7 @@ import type { Snapshot } from '../../inspect/snapshot.ts';
 import { eventsOf, readPods, restartedSessions } from '../../inspect/surroundings.ts';
 import type { View } from '../../inspect/views.ts';
 import { collectionPath } from '../../kube/lease/lease-list.ts';
-import { blockers } from '../../admin/doctor/check-stuck.ts';
+import { blockingSessions } from '../../admin/doctor/check-stuck.ts';
 import {
   keyOf,
   parseTimestamp,
@@ -55,7 +55,7 @@ export async function readPodContext(
 ): Promise<PodContext> {
   const [pods, restarted] = await Promise.all([
     servicePods(transport, snapshot),
-    restartedSessions(transport, blockers(snapshot).slice(0, MAX_PODS)),
+    restartedSessions(transport, blockingSessions(snapshot).slice(0, MAX_PODS)),
   ]);
   const damaged = snapshot.facts
     .filter((one) => one.kind === 'lock')

@@ -105,7 +105,7 @@ function problemsOfFinding(
     if (view.kind !== 'Lock') return [];
     if (check === 'unreadable')
       return unreadable(view, remedy, podContext.damage.get(keyOfView(view)));
-    return check === 'locks' ? deserted(view, remedy) : stuckLock(view, finding, remedy);
+    return check === 'locks' ? orphanedLock(view, remedy) : stuckLock(view, finding, remedy);
   });
 }
 
@@ -223,7 +223,7 @@ function stuckLock(view: LockView, { message, data }: Finding, remedy: string): 
   };
 }
 
-function deserted(view: LockView, remedy: string): Problem {
+function orphanedLock(view: LockView, remedy: string): Problem {
   const next =
     view.queue.length === 0
       ? 'The next process that wants the lock gets it after one TTL.'

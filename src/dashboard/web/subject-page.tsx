@@ -84,7 +84,7 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
           ? `, lock server ${decodeURIComponent(lease.split('/')[0] ?? '')}`
           : lease !== name && kind !== 'shards' && `, Lease ${lease}`}
       </p>
-      <Situation problem={problem} next={next} />
+      <StatusBanner problem={problem} next={next} />
       <Actions page={page} problem={problem} />
       {page.deadlock && <Deadlock deadlock={page.deadlock} />}
       {damage.length > 0 && <UnreadableEntries damage={damage} />}
@@ -131,7 +131,7 @@ function useRequest<Result>(
  * Shows the object's current problem. If there is none and the lock has changed holders since the page was opened,
  * shows the new holders.
  */
-function Situation({
+function StatusBanner({
   problem,
   next,
 }: {

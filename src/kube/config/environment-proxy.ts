@@ -10,12 +10,12 @@ export function environmentProxy(env: NodeJS.ProcessEnv, server: string): Proxy 
   const { protocol, hostname, port } = new URL(server);
   const isSecure = protocol === 'https:';
   const name = isSecure ? 'HTTPS_PROXY' : 'HTTP_PROXY';
-  const text = either(env, name);
+  const text = readEnv(env, name);
   if (text === '') return undefined;
   const host = hostname.replace(/^\[|\]$/g, '');
   if (
     isLocal(host) ||
-    isExcluded(host, port || (isSecure ? '443' : '80'), either(env, 'NO_PROXY'))
+    isExcluded(host, port || (isSecure ? '443' : '80'), readEnv(env, 'NO_PROXY'))
   ) {
     return undefined;
   }
@@ -23,7 +23,7 @@ export function environmentProxy(env: NodeJS.ProcessEnv, server: string): Proxy 
   return proxy && { ...proxy, exceptions: 'NO_PROXY' };
 }
 
-function either(env: NodeJS.ProcessEnv, name: string): string {
+function readEnv(env: NodeJS.ProcessEnv, name: string): string {
   return env[name] || (env[name.toLowerCase()] ?? '');
 }
 

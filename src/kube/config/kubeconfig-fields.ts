@@ -33,11 +33,11 @@ export function checkFields(source: string, path: string, fields: Fields, shape:
   for (const [key, kind] of Object.entries(shape)) {
     const value = fields[key];
     if (value === undefined || value === null || isKind(value, kind)) continue;
-    throw configError(source, `${path}${key} ${faultOf(value, kind)}`);
+    throw configError(source, `${path}${key} ${typeErrorText(value, kind)}`);
   }
 }
 
-function faultOf(value: unknown, kind: Kind): string {
+function typeErrorText(value: unknown, kind: Kind): string {
   if (typeof value === 'string' && value.includes(REPLACEMENT_CHARACTER)) return 'is not UTF-8';
   const needsQuotes = value instanceof Unquoted && (kind === 'string' || kind === 'secret');
   const what = needsQuotes && kind === 'string' ? value.source : 'it';

@@ -4,7 +4,7 @@ import {
   collect,
   GONE,
   currentVersion,
-  type Collected,
+  type ListResult,
   type Collection,
   type Listable,
 } from './collection.ts';
@@ -13,7 +13,7 @@ import { noResponse, type Failure } from '../outcome.ts';
 import type { Requests } from '../transport/transport.ts';
 import {
   keepConnected,
-  LATE_END_MS,
+  WATCH_END_GRACE_MS,
   OPEN_DEADLINE_MS,
   readConnection,
   type Ending,
@@ -21,13 +21,13 @@ import {
 import { WatchEvent } from './watch-event.ts';
 import type { WatchStream } from './watch-stream.ts';
 
-export interface CollectionListener<Kept> {
+export interface CollectionListener<Item> {
   /** Receives all objects: at the start, and again whenever changes may have been missed. */
-  listed(listed: Collected<Kept>): void;
+  listed(listed: ListResult<Item>): void;
   /** An object was created or changed. */
-  written(kept: Kept): void;
+  written(kept: Item): void;
   /** An object was deleted. The argument is its last state. */
-  deleted(kept: Kept): void;
+  deleted(kept: Item): void;
   /**
    * Called when the list or watch has failed. No events arrive until `resumed()` or `listed()` is called. If this
    * callback throws, the watch stops.
@@ -70,11 +70,11 @@ const BAD_VERSION_STATUSES: readonly number[] = [GONE, 400];
  * Lists and watches a collection, like client-go's reflector. A new connection resumes from the last resourceVersion.
  * If that version has expired (410), or the connection was dead, the collection is listed again.
  */
-export class CollectionWatch<Kept> {
+export class CollectionWatch<Item> {
   readonly #deps: WatchDeps;
   readonly #collection: Collection;
-  readonly #keep: (item: Listable) => Kept | undefined;
-  readonly #listener: CollectionListener<Kept>;
+  readonly #keep: (item: Listable) => Item | undefined;
+  readonly #listener: CollectionListener<Item>;
   /** The resourceVersion from which the next watch resumes; undefined if a list is needed. */
   #version: string | undefined;
   #everListed = false;
@@ -84,8 +84,8 @@ export class CollectionWatch<Kept> {
   constructor(
     deps: WatchDeps,
     collection: Collection,
-    keep: (item: Listable) => Kept | undefined,
-    listener: CollectionListener<Kept>,
+    keep: (item: Listable) => Item | undefined,
+    listener: CollectionListener<Item>,
   ) {
     this.#deps = deps;
     this.#collection = collection;
@@ -156,7 +156,7 @@ export class CollectionWatch<Kept> {
   #read(stream: WatchStream, lifetime: number, signal: AbortSignal): Promise<CollectionEnding> {
     const { clock } = this.#deps;
     const splitter = new LineSplitter();
-    const endsAt = clock.now() + lifetime + LATE_END_MS;
+    const endsAt = clock.now() + lifetime + WATCH_END_GRACE_MS;
     let isSilent = true;
     const broken = (error: unknown): CollectionEnding => ({
       missed: true,

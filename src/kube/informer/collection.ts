@@ -17,8 +17,8 @@ export interface Listable {
 }
 
 /** The result of a list: a consistent snapshot of the transformed objects. */
-export interface Collected<Kept> {
-  readonly items: readonly Kept[];
+export interface ListResult<Item> {
+  readonly items: readonly Item[];
   /** The API server's time when it returned the first page, in milliseconds since the epoch. */
   readonly serverTime: number | undefined;
   readonly resourceVersion: string;
@@ -35,12 +35,12 @@ export const GONE = 410;
  * Lists objects in pages, and stores only what `keep` returns for each, so that the full objects are never all in
  * memory. Drops an object if `keep` returns undefined. Sends one GET for every 500 objects.
  */
-export async function collect<Kept>(
+export async function collect<Item>(
   requests: Requests,
   collection: Collection,
-  keep: (item: Listable) => Kept | undefined,
+  keep: (item: Listable) => Item | undefined,
   signal?: AbortSignal,
-): Promise<Outcome<Collected<Kept>>> {
+): Promise<Outcome<ListResult<Item>>> {
   for (let restarts = 0; ; restarts += 1) {
     const outcome = await collectOnce(requests, collection, keep, signal);
     const isExpired = outcome.kind === 'refused' && outcome.status === GONE;
@@ -48,13 +48,13 @@ export async function collect<Kept>(
   }
 }
 
-async function collectOnce<Kept>(
+async function collectOnce<Item>(
   requests: Requests,
   { path, selector }: Collection,
-  keep: (item: Listable) => Kept | undefined,
+  keep: (item: Listable) => Item | undefined,
   signal: AbortSignal | undefined,
-): Promise<Outcome<Collected<Kept>>> {
-  const items: Kept[] = [];
+): Promise<Outcome<ListResult<Item>>> {
+  const items: Item[] = [];
   let serverTime: number | undefined;
   let from: string | undefined;
   for (;;) {

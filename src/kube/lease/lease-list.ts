@@ -1,6 +1,6 @@
 import { invalid, LeaseholdError } from '../../util/errors.ts';
 import { LEASE_API_VERSION, type Lease } from '../../protocol/lease.ts';
-import { collect, type Collected } from '../informer/collection.ts';
+import { collect, type ListResult } from '../informer/collection.ts';
 import { asLease } from './lease-shape.ts';
 import type { Failure, Outcome } from '../outcome.ts';
 import { errorOf } from '../status-error.ts';
@@ -14,8 +14,8 @@ export interface ListScope {
 }
 
 /** The result of a list: a consistent snapshot of the Leases, or of values derived from them. */
-export interface LeaseList<Kept = Lease> extends Omit<Collected<Kept>, 'items'> {
-  readonly leases: readonly Kept[];
+export interface LeaseList<Item = Lease> extends Omit<ListResult<Item>, 'items'> {
+  readonly leases: readonly Item[];
 }
 
 export function collectionPath(namespace: string | undefined): string {
@@ -31,12 +31,12 @@ export async function listAllLeases(requests: Requests, namespace: string): Prom
   throw listError(outcome, scope, ['list']);
 }
 
-export async function collectLeases<Kept>(
+export async function collectLeases<Item>(
   requests: Requests,
   { namespace, selector }: ListScope,
-  keep: (lease: Lease) => Kept | undefined,
+  keep: (lease: Lease) => Item | undefined,
   signal?: AbortSignal,
-): Promise<Outcome<LeaseList<Kept>>> {
+): Promise<Outcome<LeaseList<Item>>> {
   const collection = { path: collectionPath(namespace), selector };
   const outcome = await collect(requests, collection, (item) => keep(asLease(item)), signal);
   if (outcome.kind !== 'done') return outcome;

@@ -11,7 +11,7 @@ import {
 } from '../outcome.ts';
 import {
   keepConnected,
-  LATE_END_MS,
+  WATCH_END_GRACE_MS,
   OPEN_DEADLINE_MS,
   readConnection,
   type Ending,
@@ -197,7 +197,7 @@ export function watchLease(
         : { failure: opened, mode: 'refused' };
     }
     listener.opened();
-    const endsAt = clock.now() + lifetime * 1_000 + LATE_END_MS;
+    const endsAt = clock.now() + lifetime * 1_000 + WATCH_END_GRACE_MS;
     const idleTimeout = (): number => (mode.hasBookmarks ? IDLE_TIMEOUT_MS : endsAt - clock.now());
     if (mode.sendsInitialState) return follow(opened.body, idleTimeout, 'told');
     const read = await listener.read(signal);

@@ -34,7 +34,7 @@ const RECONNECT_MS = 2_000;
  * An error older than this counts as resolved: an operation that is still failing retries more often, and so would have
  * recorded a newer error.
  */
-const RECENT_MS = 30_000;
+const RECENT_ERROR_MS = 30_000;
 /** Maximum size of `LeaseApi.recentErrors`. The oldest error is evicted first. */
 const MAX_RECENT_ERRORS = 1_000;
 /** The key in `LeaseApi.recentErrors` for errors of the session, which affect all locks. */
@@ -227,7 +227,7 @@ export function recentErrorOf(
   lease: string,
   since: number,
 ): LeaseholdError | undefined {
-  const from = Math.max(since, deps.clock.now() - RECENT_MS);
+  const from = Math.max(since, deps.clock.now() - RECENT_ERROR_MS);
   const failures = [lease, SESSION_KEY].flatMap((key) => api.recentErrors.get(key) ?? []);
   return failures.find(({ at }) => at >= from)?.error;
 }

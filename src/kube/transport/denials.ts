@@ -7,7 +7,7 @@ const VERBS = ['get', 'watch', 'post', 'put', 'patch', 'delete'];
  * How many times a denial is rechecked before it counts as final. With several API servers, the readiness check may
  * reach a ready replica while one that is still starting has denied the request.
  */
-export const ROUNDS = 4;
+export const DENIAL_RECHECKS = 4;
 const FAILED_CHECK = /^\[-\]\S+ failed/m;
 /**
  * Matches the failed `/readyz` checks that mean the API server is still starting. Other checks, such as `etcd` or
@@ -55,7 +55,7 @@ export class Permissions {
         (await this.#isStarting()) ||
         (this.#granted.size > 0 && !isPermitted(await probe()));
       if (isTransient) return { ...outcome, mayPass: true };
-      if (round > ROUNDS) this.#missing.add(verb);
+      if (round > DENIAL_RECHECKS) this.#missing.add(verb);
       // A denied request had no effect, so it is safe to resend. Another API server may receive it.
       else outcome = await send();
     }

@@ -8,7 +8,7 @@ export const OPEN_DEADLINE_MS = 10_000;
  * Grace period after a watch's `timeoutSeconds`. If the server has not ended the watch by then, the connection is
  * considered dead.
  */
-export const LATE_END_MS = 10_000;
+export const WATCH_END_GRACE_MS = 10_000;
 const FIRST_BACKOFF_MS = 20;
 const MAX_BACKOFF_MS = 5_000;
 

@@ -27,7 +27,7 @@ const CLOSE_TIMEOUT_MS = 1_000;
  * The Map of attempts is rebuilt after about this many deletions. V8 retains the deleted entries of a long-lived Map
  * until a full garbage collection, which would cost a busy client a fifth of its time.
  */
-const FRESH_MAP_AFTER = 64;
+const REBUILD_MAP_AFTER = 64;
 
 /**
  * Tracks the locks that this process holds or waits for in one partition, and how long the held locks stay valid. The
@@ -517,7 +517,7 @@ export class PartitionClient {
     attempt.state = 'over';
     this.#attempts.delete(attempt.number);
     this.#finishedCount += 1;
-    if (this.#finishedCount > FRESH_MAP_AFTER + this.#attempts.size) {
+    if (this.#finishedCount > REBUILD_MAP_AFTER + this.#attempts.size) {
       this.#attempts = new Map(this.#attempts);
       this.#finishedCount = 0;
     }

@@ -182,7 +182,7 @@ export class Admission {
       if (((connection.registered >> number) & 1) === 1) active.add(connection.session);
       connection.registered &= ~(1 << number);
     }
-    const wasPremature = this.#registry.narrow((client) => !active.has(client), locksOf);
+    const wasPremature = this.#registry.markQuietClients((client) => !active.has(client), locksOf);
     this.#checkInterval = wasPremature
       ? 2 * this.#checkInterval
       : Math.max(quietAfterMs, this.#checkInterval / 2);

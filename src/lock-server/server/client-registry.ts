@@ -90,7 +90,10 @@ export class ClientRegistry {
    *
    * @returns whether a quiet client has become active again since the last call
    */
-  narrow(isQuiet: (client: string) => boolean, locksOf: (client: string) => LockHashes): boolean {
+  markQuietClients(
+    isQuiet: (client: string) => boolean,
+    locksOf: (client: string) => LockHashes,
+  ): boolean {
     const wasPremature = this.#wasPremature;
     this.#wasPremature = false;
     let budget = MAX_QUIET_PER_CHECK;

@@ -484,7 +484,7 @@ export class LockServerHost implements ConnectionOwner {
       clock.schedule(recoverFor, () => partition.recovered()),
       clock.schedule(WATCH_DELAY_MS, watch),
       clock.schedule(WAITER_RESERVATION_MS, () => {
-        partition.awaitHolders();
+        partition.dropWaiterReservations();
         watch();
       }),
     ];

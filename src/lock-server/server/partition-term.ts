@@ -39,7 +39,7 @@ export function beganAt(epoch: number): number {
  * @throws LeaseholdError `UNREADABLE_RECORD`
  */
 export function recoveredBy(lease: Lease): number {
-  const { epoch, ttl } = storedIn(lease);
+  const { epoch, ttl } = parseStoredTerm(lease);
   return beganAt(epoch) + ttl;
 }
 
@@ -96,7 +96,7 @@ export async function beginTerm(
     lease,
     undefined,
     (current) => {
-      const stored = current && storedIn(current);
+      const stored = current && parseStoredTerm(current);
       // An earlier write of this call succeeded, but its response was lost.
       if (stored?.by === by) {
         written = current;
@@ -161,7 +161,7 @@ class PartitionTerm implements ClientListStore {
     this.epoch = first.epoch;
     this.awaited = awaited;
     this.recoverFor = first.ttl;
-    this.names = lease && storedIn(lease).clients;
+    this.names = lease && parseStoredTerm(lease).clients;
   }
 
   write(names: ClientList, signal: AbortSignal): Promise<boolean> {
@@ -223,7 +223,7 @@ class PartitionTerm implements ClientListStore {
     return compareAndSwap({ api, clock, ...how }, this.#name, known, (current, inDoubt) => {
       this.#lease = current;
       if (!current) return { result: false };
-      const stored = storedIn(current);
+      const stored = parseStoredTerm(current);
       const isOwn = stored.by === next.by;
       // If another server wrote the stored list, that list may lack clients of this server. Remove the list in that
       // case, so that the next owner does not rely on it.
@@ -337,7 +337,7 @@ function isSame(one: Lease, other: Lease): boolean {
 }
 
 /** @throws LeaseholdError `UNREADABLE_RECORD` */
-function storedIn(lease: Lease): StoredTerm {
+function parseStoredTerm(lease: Lease): StoredTerm {
   const pairs = parsePairs(lease.metadata.annotations?.[PARTITION_ANNOTATION] ?? '');
   const [version, epoch, ttl] = ['v', 'epoch', 'ttl'].map((key) =>
     positiveInteger(pairs?.get(key)),

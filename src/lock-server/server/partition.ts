@@ -135,7 +135,7 @@ export class Partition {
    * Limits the recovery to the previous owner's clients that held a lock. Waiters that report later lose only their
    * position in the queue.
    */
-  awaitHolders(): void {
+  dropWaiterReservations(): void {
     this.#recovery?.forgetWaits();
     this.#advanceRecovery();
   }

@@ -92,13 +92,13 @@ const MAX_HOSTNAME_LENGTH = 63;
  * write them too, and the kubelet writes them while processes are still running.
  */
 export function observedPod(pod: unknown): ObservedPod | undefined {
-  const metadata = at(pod, 'metadata');
+  const metadata = objectAt(pod, 'metadata');
   const namespace = text(metadata.namespace);
   const name = text(metadata.name);
   const uid = text(metadata.uid);
   if (namespace === '' || name === '' || uid === '') return undefined;
-  const spec = at(pod, 'spec');
-  const status = at(pod, 'status');
+  const spec = objectAt(pod, 'spec');
+  const status = objectAt(pod, 'status');
   const writtenAt = statusWrittenAt(metadata);
   const read = (inSpec: string, inStatus: string): ObservedContainer[] => {
     const statuses = list(status[inStatus]);
@@ -111,7 +111,7 @@ export function observedPod(pod: unknown): ObservedPod | undefined {
       return {
         name: containerName,
         isInit,
-        mayRun: !known || !hasEnded(at(known, 'state')),
+        mayRun: !known || !hasEnded(objectAt(known, 'state')),
         runsSince: known ? startOfRun(known) : 0,
         terminations: known ? terminationsOf(known, writtenAt) : [],
       };
@@ -122,7 +122,7 @@ export function observedPod(pod: unknown): ObservedPod | undefined {
     ...read('initContainers', 'initContainerStatuses'),
     ...read('ephemeralContainers', 'ephemeralContainerStatuses'),
   ];
-  const label = text(at(metadata, 'labels')[LEADER_LABEL]);
+  const label = text(objectAt(metadata, 'labels')[LEADER_LABEL]);
   const hostname = hostnameOf(name, spec);
   return {
     namespace,
@@ -133,7 +133,7 @@ export function observedPod(pod: unknown): ObservedPod | undefined {
     node: text(spec.nodeName),
     hostname,
     longHostname: longHostnameOf(hostname, namespace, spec),
-    holdingContainer: text(at(metadata, 'annotations')[CONTAINER_ANNOTATION]) || undefined,
+    holdingContainer: text(objectAt(metadata, 'annotations')[CONTAINER_ANNOTATION]) || undefined,
     deletionCost: deletionCostOf(metadata),
     leads:
       label === ''
@@ -191,13 +191,13 @@ export function withReportTimes(
 }
 
 function deletionCostOf(metadata: Json): ObservedPod['deletionCost'] {
-  if (text(at(metadata, 'annotations')[DELETION_COST]) === '') return undefined;
+  if (text(objectAt(metadata, 'annotations')[DELETION_COST]) === '') return undefined;
   return isWrittenByUs(metadata, 'f:annotations', DELETION_COST) ? 'ours' : 'of-others';
 }
 
 function isWrittenByUs(metadata: Json, kind: 'f:labels' | 'f:annotations', name: string): boolean {
   return list(metadata.managedFields).some(({ manager, fieldsV1 }) => {
-    const fields = at(at(at({ fieldsV1 }, 'fieldsV1'), 'f:metadata'), kind);
+    const fields = objectAt(objectAt(objectAt({ fieldsV1 }, 'fieldsV1'), 'f:metadata'), kind);
     return manager === POD_FIELD_MANAGER && `f:${name}` in fields;
   });
 }
@@ -208,7 +208,7 @@ const STATUSES = ['f:containerStatuses', 'f:initContainerStatuses', 'f:ephemeral
 function statusWrittenAt(metadata: Json): number | undefined {
   const times = list(metadata.managedFields)
     .filter(({ fieldsV1 }) => {
-      const status = at(at({ fieldsV1 }, 'fieldsV1'), 'f:status');
+      const status = objectAt(objectAt({ fieldsV1 }, 'fieldsV1'), 'f:status');
       return STATUSES.some((field) => field in status);
     })
     .map(({ time }) => parseTime(time))
@@ -217,18 +217,18 @@ function statusWrittenAt(metadata: Json): number | undefined {
 }
 
 function terminationsOf(status: Json, writtenAt: number | undefined): Termination[] {
-  const state = at(status, 'state');
+  const state = objectAt(status, 'state');
   const found = [
-    termination(at(state, 'terminated'), writtenAt),
-    termination(at(at(status, 'lastState'), 'terminated'), undefined),
+    termination(objectAt(state, 'terminated'), writtenAt),
+    termination(objectAt(objectAt(status, 'lastState'), 'terminated'), undefined),
   ].filter((one) => one !== undefined);
   // Ignore a contradictory status that reports the same container ID as both running and terminated.
-  const running = state.running === undefined ? undefined : at(state, 'running');
+  const running = state.running === undefined ? undefined : objectAt(state, 'running');
   if (running && found.some(({ containerID }) => containerID === text(status.containerID)))
     return [];
   // A container can restart only after its previous instance has ended. If the timestamps show the opposite, the node's
   // clock was set back, so ignore the terminations.
-  const latest = running ?? at(state, 'terminated');
+  const latest = running ?? objectAt(state, 'terminated');
   const began = parseTime(latest.startedAt);
   const earlier = found.filter(({ containerID }) => containerID !== latest.containerID);
   if (running && began === undefined) return [];
@@ -237,14 +237,14 @@ function terminationsOf(status: Json, writtenAt: number | undefined): Terminatio
 }
 
 function startOfRun(status: Json): number {
-  const state = at(status, 'state');
+  const state = objectAt(status, 'state');
   const isWaiting = state.running === undefined && state.terminated === undefined;
-  if (isWaiting && hasEnded(at(status, 'lastState'))) return Infinity;
-  return parseTime(at(state, 'running').startedAt) ?? 0;
+  if (isWaiting && hasEnded(objectAt(status, 'lastState'))) return Infinity;
+  return parseTime(objectAt(state, 'running').startedAt) ?? 0;
 }
 
 function hasEnded(state: Json): boolean {
-  const terminated = at(state, 'terminated');
+  const terminated = objectAt(state, 'terminated');
   return text(terminated.containerID) !== '' && isObservedExit(terminated);
 }
 
@@ -279,7 +279,7 @@ function parseTime(value: unknown): number | undefined {
   return Number.isNaN(time) || time <= 0 ? undefined : time;
 }
 
-function at(value: unknown, key: string): Json {
+function objectAt(value: unknown, key: string): Json {
   const found = isObject(value) ? value[key] : undefined;
   return isObject(found) ? found : {};
 }

@@ -286,7 +286,7 @@ function lost({
   ];
 }
 
-const BEHIND: Readonly<Record<StuckBehind, string>> = {
+const STUCK_REASON_TEXTS: Readonly<Record<StuckBehind, string>> = {
   alive: 'which renews, so its process is at work or hangs',
   silent: 'which does not renew but was not revoked',
   blank: 'which was revoked, but its lock was not settled',
@@ -304,7 +304,7 @@ function stuck({
   ...report
 }: ReportOf<'stuck'>): SubjectNotice[] {
   const others = waiting > 1 ? ` (${String(waiting)} wait)` : '';
-  const what = `${holder === undefined ? '' : `behind session ${holder}, `}${BEHIND[behind]}`;
+  const what = `${holder === undefined ? '' : `behind session ${holder}, `}${STUCK_REASON_TEXTS[behind]}`;
   const message = `the queue does not move: session ${session} is next${others}, ${what}`;
   const onPod = `first in the queue of lock ${report.lock}, which does not move: ${what}`;
   return [

@@ -30,7 +30,7 @@ export function operatorLog(logger: EventLogger, clock: Clock): Reporter {
   };
 }
 
-const WHEN: Readonly<Record<Doubt, string>> = {
+const CLOCK_SKEW_TEXTS: Readonly<Record<Doubt, string>> = {
   beginning: 'when it was created',
   renewal: 'when it was last renewed',
   end: 'when its container ended',
@@ -53,7 +53,7 @@ function logReport(logger: EventLogger, report: Exclude<Report, { type: 'failed'
     logger.info({ event, namespace, lease, proof: withIsoTimes(proof), tookMs }, message);
   } else if (report.type === 'doubtful') {
     const { namespace, lease, holder, why, proof } = report;
-    const message = `Lease ${lease} has to expire: the clocks of its node and of the API server disagreed ${WHEN[why]}`;
+    const message = `Lease ${lease} has to expire: the clocks of its node and of the API server disagreed ${CLOCK_SKEW_TEXTS[why]}`;
     logger.warn({ event, namespace, lease, holder, why, proof: withIsoTimes(proof) }, message);
   } else if (report.type === 'leader-label') {
     const { change, namespace, pod, election } = report;

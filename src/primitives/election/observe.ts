@@ -15,7 +15,7 @@ import { Wakeup } from '../../util/wakeup.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { isMissing } from '../../kube/outcome.ts';
-import { foundBy } from '../../kube/status-error.ts';
+import { unlessNotFound } from '../../kube/status-error.ts';
 import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import { isKnownDead, readSession } from '../../session/session-state.ts';
 import { Observation } from '../../util/observation.ts';
@@ -154,7 +154,7 @@ function leaderOf(lease: Lease | undefined): Leader | undefined {
  */
 export async function listCandidates(api: LeaseApi, election: string): Promise<Candidate[]> {
   const { lease } = leaseName(candidatesOf(election));
-  const read = foundBy(await api.get(lease), `Lease ${lease}`);
+  const read = unlessNotFound(await api.get(lease), `Lease ${lease}`);
   if (!read) return [];
   const listed = await Promise.all(
     parseRecord(read.body).holders.map(async (entry) => {

@@ -2,7 +2,7 @@ import { linked, unlessAborted } from '../../util/abort.ts';
 import { inBackground, pause } from '../../util/clock.ts';
 import { closed, isLeaseholdError, LeaseholdError } from '../../util/errors.ts';
 import { Wakeup } from '../../util/wakeup.ts';
-import { foundBy } from '../../kube/status-error.ts';
+import { unlessNotFound } from '../../kube/status-error.ts';
 import { leaseName, newMetadata } from '../../protocol/lease-name.ts';
 import { formatMetadata, MEMBER_FIELD, type Metadata } from '../../protocol/metadata.ts';
 import { parseRecord, recordIn } from '../../protocol/record.ts';
@@ -236,7 +236,10 @@ export class Group {
 
   async #read(signal: AbortSignal | undefined): Promise<readonly Member[]> {
     const { context, name } = this.#target;
-    const outcome = foundBy(await context.api.get(name.lease, { signal }), this.#description);
+    const outcome = unlessNotFound(
+      await context.api.get(name.lease, { signal }),
+      this.#description,
+    );
     return outcome ? membersOf(parseRecord(outcome.body), context.deaths.isDead) : [];
   }
 

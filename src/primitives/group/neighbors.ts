@@ -19,12 +19,12 @@ const WATCHED_NEIGHBORS = 2;
  * found. Members on one node often die together, and this wider watch finds them in parallel. A new member of a group
  * up to this size also starts a wider watch, because all earlier members may be dead.
  */
-const WATCHED_NEIGHBORS_IN_ALARM = 16;
+const WIDE_WATCH_NEIGHBORS = 16;
 /**
  * How long a member watches additional sessions after it has found a dead member, in TTLs. Members that died together
  * are found within one TTL.
  */
-const ALARM_TTLS = 3;
+const WIDE_WATCH_TTLS = 3;
 /**
  * The set of watched sessions is updated at most once per this interval, because many members may join and leave at
  * once.
@@ -43,7 +43,7 @@ export class NeighborMonitor {
   readonly #stopping = new AbortController();
   /** The ids of recently found dead members. Each one increases the number of watched sessions by one. */
   readonly #deadIds = new Set<string>();
-  #alarmUntil = 0;
+  #wideWatchUntil = 0;
   /** Whether etcd was restored from a backup. The group's Lease may then list members that left after the backup. */
   #isRestored = false;
   #version = 0n;
@@ -72,7 +72,7 @@ export class NeighborMonitor {
       () => void this.#removeDead(),
     );
     const { holders } = recordIn(view.state()?.lease) ?? { holders: [] };
-    if (holders.length <= WATCHED_NEIGHBORS_IN_ALARM) this.#startAlarm(holders);
+    if (holders.length <= WIDE_WATCH_NEIGHBORS) this.#startWideWatch(holders);
     // Defer the first check until construction is complete. The check may find that this process's session is lost,
     // which calls `stop()`.
     soon(() => this.#check());
@@ -97,9 +97,9 @@ export class NeighborMonitor {
     const record = recordIn(this.#target.view.state()?.lease);
     if (!record || this.#stopping.signal.aborted) return;
     const { sessions, deps } = this.#target.context;
-    const isAlarm = deps.clock.now() < this.#alarmUntil;
-    if (!isAlarm) this.#deadIds.clear();
-    const limit = isAlarm ? WATCHED_NEIGHBORS_IN_ALARM + this.#deadIds.size : WATCHED_NEIGHBORS;
+    const isWideWatch = deps.clock.now() < this.#wideWatchUntil;
+    if (!isWideWatch) this.#deadIds.clear();
+    const limit = isWideWatch ? WIDE_WATCH_NEIGHBORS + this.#deadIds.size : WATCHED_NEIGHBORS;
     const at = record.holders.findIndex(({ id }) => id === this.#ownId);
     const others = [...record.holders.slice(at + 1), ...record.holders.slice(0, at + 1)].filter(
       (entry) => entry.version <= FORMAT_VERSION && !sessions.isCurrentEntry(entry),
@@ -107,7 +107,7 @@ export class NeighborMonitor {
     const next = others.slice(0, limit);
     this.#followed.follow(next);
     const postponed = this.#isRestored ? next.filter((entry) => !this.#challenge(entry)) : [];
-    if (isAlarm || postponed.length > 0) this.#scheduleCheck();
+    if (isWideWatch || postponed.length > 0) this.#scheduleCheck();
     sessions.abandonStaleEntries(record.holders);
     void this.#removeDead();
   }
@@ -161,13 +161,13 @@ export class NeighborMonitor {
   #onDeaths(dead: readonly Entry[]): void {
     if (dead.every(({ id }) => this.#deadIds.has(id))) return;
     for (const { id } of dead) this.#deadIds.add(id);
-    this.#startAlarm(dead);
+    this.#startWideWatch(dead);
     this.#scheduleCheck();
   }
 
-  #startAlarm(entries: readonly Entry[]): void {
+  #startWideWatch(entries: readonly Entry[]): void {
     const ttl = Math.max(0, ...entries.map((entry) => entry.ttl)) * 1_000;
-    this.#alarmUntil = this.#target.context.deps.clock.now() + ALARM_TTLS * ttl;
+    this.#wideWatchUntil = this.#target.context.deps.clock.now() + WIDE_WATCH_TTLS * ttl;
   }
 }
 

@@ -268,7 +268,7 @@ function intersectScans({ scans, lasting: before, renewed }: Evidence, seen: Sca
     return had && isSameResizing(had.resized, lock.resized) ? intersectEntries(had, lock) : [];
   });
   const waits = seen.waits.flatMap((wait) => {
-    const had = before.waits.find((one) => isSame(one, wait));
+    const had = before.waits.find((one) => isSameWait(one, wait));
     return had ? { ...wait, keeps: wait.keeps.filter((id) => had.keeps.includes(id)) } : [];
   });
   return { scans: scans + 1, lasting: { ...seen, locks, waits }, renewed: new Map(renewals) };
@@ -350,7 +350,7 @@ function intersectEntries(had: ContendedLock, has: ContendedLock): ContendedLock
   };
 }
 
-function isSame(a: SessionWait, b: SessionWait): boolean {
+function isSameWait(a: SessionWait, b: SessionWait): boolean {
   return (
     a.session === b.session &&
     a.number === b.number &&

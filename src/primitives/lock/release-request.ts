@@ -2,7 +2,7 @@ import { annotated } from '../../protocol/lease.ts';
 import { RELEASE_PREFIX, parseRecord } from '../../protocol/record.ts';
 import { REQUEST_FIELD_MANAGER } from '../../kube/lease/lease-api.ts';
 import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-swap.ts';
-import { foundBy } from '../../kube/status-error.ts';
+import { unlessNotFound } from '../../kube/status-error.ts';
 
 /**
  * Requests that the holders of a lock release it. Each holder decides whether to comply. Sends one GET, and one PUT
@@ -17,7 +17,7 @@ export async function writeReleaseRequests(
   reason: string,
   attempts?: readonly string[],
 ): Promise<readonly string[]> {
-  const read = foundBy(await casContext.api.get(lock), `lock ${lock}`);
+  const read = unlessNotFound(await casContext.api.get(lock), `lock ${lock}`);
   if (!read) return [];
   return compareAndSwap<readonly string[]>(casContext, lock, { lease: read.body }, (lease) => {
     if (!lease) return { result: [] };

@@ -8,13 +8,13 @@ import {
   isLimit,
   isPermits,
   isSameResizing,
-  type Resizing,
+  type PermitsOverride,
 } from '../../protocol/permits.ts';
 import { parseRecord, type LockRecord } from '../../protocol/record.ts';
 import { lockSpec } from '../../protocol/settle.ts';
 import { writeRecord } from '../../kube/lease/write-record.ts';
 import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-swap.ts';
-import { foundBy } from '../../kube/status-error.ts';
+import { unlessNotFound } from '../../kube/status-error.ts';
 import { isKnownDead, readSession } from '../../session/session-state.ts';
 
 /** A snapshot of a semaphore, as shown to the user before a resize. */
@@ -44,13 +44,13 @@ export type ResizeResult =
     }
   | { readonly kind: 'already' }
   /** Another client resized the semaphore after the snapshot was read, so nothing was written. */
-  | { readonly kind: 'changed'; readonly resized: Resizing | undefined };
+  | { readonly kind: 'changed'; readonly resized: PermitsOverride | undefined };
 
 /**
  * The field manager for resizes. It has its own name so that the operator does not mistake a resize for the end of a
  * hold.
  */
-const RESIZER = 'leasehold-resize';
+const RESIZE_FIELD_MANAGER = 'leasehold-resize';
 
 /**
  * Reads a semaphore, and finds the number of permits that its applications declare. Sends one GET. If entries declare
@@ -67,7 +67,7 @@ export async function findSemaphore(
     throw outOfRange('the number of permits that its programs state', 1, stated);
   }
   const named = leaseName(name);
-  const read = foundBy(await casContext.api.get(named.lease), `semaphore ${name}`);
+  const read = unlessNotFound(await casContext.api.get(named.lease), `semaphore ${name}`);
   if (!read) {
     return stated === undefined
       ? undefined
@@ -130,10 +130,10 @@ function write(
   casContext: CasContext,
   name: LeaseName,
   record: LockRecord | undefined,
-  wanted: Resizing | undefined,
+  wanted: PermitsOverride | undefined,
 ) {
   const { api, clock } = casContext;
-  const limits = { fieldManager: RESIZER };
+  const limits = { fieldManager: RESIZE_FIELD_MANAGER };
   const permits = { [PERMITS_ANNOTATION]: wanted && formatResizing(wanted) };
   if (!record) {
     const metadata = newMetadata('lock', name, api.namespace);
@@ -141,7 +141,7 @@ function write(
     return api.create(annotated(lease, permits), limits);
   }
   if (shouldDelete(record, wanted)) {
-    return writeRecord(casContext, record, { action: 'delete' }, RESIZER).then(
+    return writeRecord(casContext, record, { action: 'delete' }, RESIZE_FIELD_MANAGER).then(
       ({ outcome }) => outcome,
     );
   }
@@ -149,7 +149,10 @@ function write(
 }
 
 /** Whether the semaphore's Lease can be deleted: it has no holders or waiters, and no resize to store. */
-function shouldDelete(record: LockRecord | undefined, wanted: Resizing | undefined): boolean {
+function shouldDelete(
+  record: LockRecord | undefined,
+  wanted: PermitsOverride | undefined,
+): boolean {
   if (!record || wanted) return false;
   return record.holders.length + record.queue.length + record.unreadableHolders.length === 0;
 }

@@ -9,7 +9,7 @@ import { change, type Decision } from '../../kube/lease/compare-and-swap.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { RetryPolicy } from '../../kube/lease/retry-policy.ts';
 import { isConflict, type Outcome } from '../../kube/outcome.ts';
-import { errorOf, foundBy } from '../../kube/status-error.ts';
+import { errorOf, unlessNotFound } from '../../kube/status-error.ts';
 import { checkNoConflictingSpec, hasConflictingSpec } from './spec-conflict.ts';
 import type { Attempt, Grant, LockContext, LockTarget } from './context.ts';
 import { locateAttempt } from './attempt-position.ts';
@@ -44,7 +44,8 @@ export async function tryOnce(
   const maxRounds = target.spec.mode === 'exclusive' ? MAX_ROUNDS : Number.POSITIVE_INFINITY;
   try {
     for (let round = 0; round < maxRounds && !signal?.aborted; round += 1) {
-      const found = (await createOnce(target, attempt)) ?? (await contend(target, attempt, signal));
+      const found =
+        (await createOnce(target, attempt)) ?? (await tryExistingLease(target, attempt, signal));
       if (found === 'taken') break;
       if (found === 'again') continue;
       if (session.valid) return found;
@@ -76,7 +77,7 @@ async function createOnce(target: LockTarget, attempt: Attempt): Promise<Grant |
   if (!isConflict(failure) && !isDoubtful) {
     throw errorOf(failure, `create lock ${target.name.lease}`);
   }
-  foundBy(await target.view.read(), `lock ${target.name.lease}`);
+  unlessNotFound(await target.view.read(), `lock ${target.name.lease}`);
   const found = locateAttempt(target.view, attempt);
   if (found.kind === 'holding') return { attempt, version: found.version, how: 'created' };
   // The lock is free, but the CREATE failed, so report the error.
@@ -95,7 +96,7 @@ type RoundResult = Grant | 'again' | 'taken';
  * Handles a lock whose Lease exists: adds this attempt to the holders if the mode allows it, and otherwise removes dead
  * entries.
  */
-async function contend(
+async function tryExistingLease(
   target: LockTarget,
   attempt: Attempt,
   signal: AbortSignal | undefined,

@@ -168,10 +168,9 @@ export class WaitMonitor {
       const challenge = this.#challenges.get(entry.id) ?? { since: this.#now, wait: 2 * ttl };
       this.#challenges.set(entry.id, challenge);
       // Compute the due time on each check, because it depends on the queue position, which may have changed.
-      const dueSettlement =
-        (challenge.challenged ?? challenge.since) + challenge.wait * (1 + index);
-      if (this.#now < dueSettlement) {
-        this.#scheduleCheck(dueSettlement);
+      const dueAt = (challenge.challenged ?? challenge.since) + challenge.wait * (1 + index);
+      if (this.#now < dueAt) {
+        this.#scheduleCheck(dueAt);
         continue;
       }
       // A session's Lease can store only one challenge (a request to confirm an entry). Postpone a second challenge

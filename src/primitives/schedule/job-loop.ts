@@ -2,7 +2,7 @@ import { linked } from '../../util/abort.ts';
 import { pause } from '../../util/clock.ts';
 import {
   firstTry,
-  LATE_MS,
+  MAX_START_DELAY_MS,
   nextTry,
   requestedRun,
   type PendingRun,
@@ -76,7 +76,9 @@ export class JobLoop {
     const handled = lastTick(record) ?? (Number.isNaN(createdAt) ? now : createdAt);
     // With `catchUp: 'skip'`, ignore ticks that are too old to run. Otherwise every process would report them as missed
     // at startup.
-    return this.#target.plan.catchUp === 'skip' ? Math.max(handled, now - LATE_MS) : handled;
+    return this.#target.plan.catchUp === 'skip'
+      ? Math.max(handled, now - MAX_START_DELAY_MS)
+      : handled;
   }
 
   /**
@@ -170,7 +172,7 @@ export class JobLoop {
 
   #isLate(due: number): boolean {
     const { plan, clock } = this.#target;
-    return plan.catchUp === 'skip' && clock.now() - due > LATE_MS;
+    return plan.catchUp === 'skip' && clock.now() - due > MAX_START_DELAY_MS;
   }
 
   /**

@@ -1,17 +1,17 @@
 import { pause } from '../../util/clock.ts';
 import { LeaseholdError } from '../../util/errors.ts';
-import { LATE_MS } from '../../protocol/pending-run.ts';
+import { MAX_START_DELAY_MS } from '../../protocol/pending-run.ts';
 import {
   isPaused,
   parseSchedule,
-  type Pausing,
+  type JobPause,
   type RunEntry,
   type RunRequest,
   type ScheduleRecord,
 } from '../../protocol/schedule.ts';
 import { withPausing, withRequest } from '../../protocol/schedule-writes.ts';
 import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-swap.ts';
-import { foundBy } from '../../kube/status-error.ts';
+import { unlessNotFound } from '../../kube/status-error.ts';
 
 /** A snapshot of a scheduled job, as shown to the user. */
 export interface JobSnapshot {
@@ -45,7 +45,7 @@ export async function findJob(
   { api, clock }: Pick<CasContext, 'api' | 'clock'>,
   name: string,
 ): Promise<JobSnapshot | undefined> {
-  const read = foundBy(await api.get(name), `job ${name}`);
+  const read = unlessNotFound(await api.get(name), `job ${name}`);
   if (!read) return undefined;
   const readAt = clock.now();
   const { serverTime = clock.wall() } = read;
@@ -65,7 +65,7 @@ export function setPaused(
   casContext: CasContext,
   name: string,
   at: number,
-  wanted: Pick<Pausing, 'by' | 'reason'> | undefined,
+  wanted: Pick<JobPause, 'by' | 'reason'> | undefined,
 ): Promise<JobChange> {
   return compareAndSwap<JobChange>(casContext, name, undefined, (lease, inDoubt) => {
     if (!lease) return { result: 'missing' };
@@ -98,7 +98,7 @@ export function requestRun(
   return compareAndSwap<RunRequest | undefined>(casContext, name, undefined, (lease, inDoubt) => {
     if (!lease) return { result: undefined };
     const record = checkKnownVersion(parseSchedule(lease));
-    const isOpen = record.request && request.at - record.request.at <= LATE_MS;
+    const isOpen = record.request && request.at - record.request.at <= MAX_START_DELAY_MS;
     if (isOpen) return { result: record.request };
     // The response was lost, but the request was stored and a process has already started the run.
     if (inDoubt && runOf(record, request)) return { result: request };
@@ -121,9 +121,9 @@ export async function awaitRun(
   request: RunRequest,
 ): Promise<RequestOutcome> {
   const { api, clock } = casContext;
-  const until = clock.now() + LATE_MS;
+  const until = clock.now() + MAX_START_DELAY_MS;
   while (clock.now() < until) {
-    const found = foundBy(await api.get(name), `job ${name}`);
+    const found = unlessNotFound(await api.get(name), `job ${name}`);
     const record = found && parseSchedule(found.body);
     if (record?.request?.id !== request.id) return { kind: 'began', run: runOf(record, request) };
     await pause(clock, POLL_MS);

@@ -76,7 +76,7 @@ export class Counter {
    * @throws LeaseholdError as {@link Counter.add}, except `UNKNOWN_OUTCOME`
    */
   async get(options: WaitOptions = {}): Promise<number> {
-    return this.#cell().look(options);
+    return this.#cell().readWithDeadline(options);
   }
 
   /**

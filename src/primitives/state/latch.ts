@@ -77,7 +77,7 @@ export class Latch {
    * @throws LeaseholdError as {@link Latch.countDown}, except `UNKNOWN_OUTCOME`
    */
   async count(options: WaitOptions = {}): Promise<number> {
-    const state = await this.#cell().look(options);
+    const state = await this.#cell().readWithDeadline(options);
     checkAgreed(this.name, this.size, state);
     return state.left;
   }

@@ -10,7 +10,7 @@ import type { LeaseApi } from '../../kube/lease/lease-api.ts';
 import { change } from '../../kube/lease/compare-and-swap.ts';
 import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { isConflict, type LeaseOutcome } from '../../kube/outcome.ts';
-import { foundBy } from '../../kube/status-error.ts';
+import { unlessNotFound } from '../../kube/status-error.ts';
 import { Wakeup } from '../../util/wakeup.ts';
 import { RetryPolicy, recentErrorOf } from '../../kube/lease/retry-policy.ts';
 import { Batch, unknownOutcome, type PendingOperation } from './batch.ts';
@@ -203,7 +203,7 @@ export class StateCell<State, Operation, Result> {
   }
 
   /** Like {@link read}, with the caller's timeout and signal. */
-  async look(options: WaitOptions): Promise<State> {
+  async readWithDeadline(options: WaitOptions): Promise<State> {
     return (await withDeadline(this.subject, options, (signal) => this.read(signal))).state;
   }
 
@@ -235,7 +235,7 @@ export class StateCell<State, Operation, Result> {
       const send = (): Promise<LeaseOutcome> => this.#view.read({ signal: over.signal });
       const outcome = await retryPolicy.retry(send, 'read', over.signal);
       this.#checkOpen(signal);
-      const found = foundBy(outcome, `Lease ${this.name.lease}`);
+      const found = unlessNotFound(outcome, `Lease ${this.name.lease}`);
       retryPolicy.reset();
       return this.#stateIn(found?.body);
     } finally {
@@ -321,15 +321,15 @@ export class StateCell<State, Operation, Result> {
     // Add the waiting operations to the batch even if the client is closing. They are then rejected with the batch,
     // instead of waiting forever.
     batch.take(this.#waiting);
-    const isSettled = await change<boolean>(options, (lease, look) => {
+    const isSettled = await change<boolean>(options, (lease, readWithDeadline) => {
       const isMore = batch.take(this.#waiting);
       if (batch.isOver) return over;
-      if (isReadFirst && !look.isFresh) return 'read';
+      if (isReadFirst && !readWithDeadline.isFresh) return 'read';
       if (isReadFirst) this.#isShared = view.version !== version;
       isReadFirst = false;
       // A read counts as fresh only if it happened after all operations of the batch were submitted.
-      const isFresh = look.isFresh && !isMore;
-      const reading = this.#reading(lease, isFresh);
+      const isFresh = readWithDeadline.isFresh && !isMore;
+      const reading = this.#tryParse(lease, isFresh);
       if (reading === 'doubtful') return 'read';
       batch.learn(reading?.record, this.#writer, this.name.lease);
       if (!batch.isInDoubt) this.#clearUnknown();
@@ -361,7 +361,7 @@ export class StateCell<State, Operation, Result> {
    * Parses the Lease. If that fails, throws for a freshly read Lease, and returns `doubtful` for a cached one. The
    * cache may hold a deleted Lease with the same name.
    */
-  #reading(
+  #tryParse(
     lease: Lease | undefined,
     isFresh: boolean,
   ): ParsedState<State> | undefined | 'doubtful' {

@@ -29,12 +29,12 @@ type CommandOutcome =
  * After a lock is lost, a safety margin passes before another process can take it. The command gets this fraction of
  * that time to exit after SIGTERM. The rest is reserved for SIGKILL and late timers.
  */
-const SHARE_OF_SIGTERM = 0.5;
+const SIGTERM_GRACE_FRACTION = 0.5;
 /**
  * How long the watchdog may be late with SIGKILL before it counts as stuck. The value is a fraction of the safety
  * margin between losing the lock and another process taking it.
  */
-const SHARE_OF_SIGKILL = 0.1;
+const SIGKILL_DELAY_FRACTION = 0.1;
 const MIN_POLL_MS = 10;
 /**
  * The watchdog may die after starting the command but before reporting its PID. This is how long to search for such a
@@ -192,7 +192,7 @@ export class CommandGuard implements SignalReceiver {
   #deadline(): Deadline {
     const now = machineNow();
     const validUntil = now + (this.#protection?.validFor ?? 0);
-    return { validUntil, killAt: validUntil + this.#margin * SHARE_OF_SIGTERM };
+    return { validUntil, killAt: validUntil + this.#margin * SIGTERM_GRACE_FRACTION };
   }
 
   /**
@@ -211,7 +211,7 @@ export class CommandGuard implements SignalReceiver {
     this.#send({ type: 'end', killAt });
     // If the watchdog does not kill the command in time, for example because it is stopped, kill the watchdog.
     // {@link #onWatchdogExit} then kills the command.
-    const backstop = killAt - machineNow() + this.#margin * SHARE_OF_SIGKILL;
+    const backstop = killAt - machineNow() + this.#margin * SIGKILL_DELAY_FRACTION;
     setTimeout(() => this.#watchdog.kill('SIGKILL'), Math.max(0, backstop)).unref();
   }
 
@@ -234,7 +234,7 @@ export class CommandGuard implements SignalReceiver {
 
   /** The time by which the command must be dead if its termination starts now. */
   get #latestKillAt(): number {
-    return Math.min(this.#sent.killAt, machineNow() + this.#margin * SHARE_OF_SIGTERM);
+    return Math.min(this.#sent.killAt, machineNow() + this.#margin * SIGTERM_GRACE_FRACTION);
   }
 
   #send(message: ToWatchdog, sent?: () => void): void {

@@ -1,6 +1,6 @@
 import { readFileSync, readdirSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
-import { statusOf } from '../terminal.ts';
+import { procStatFields } from '../terminal.ts';
 
 const POLL_MS = 10;
 /**
@@ -11,7 +11,7 @@ const MARK_PREFIX = 'LEASEHOLD_UNDER_';
  * The environment variable that identifies a watchdog process. Its value is the Unix session ID of the `leasehold exec`
  * that started the watchdog. The command does not inherit it.
  */
-const WATCHES_IN = 'LEASEHOLD_WATCHES_IN';
+const EXEC_SESSION_VARIABLE = 'LEASEHOLD_WATCHES_IN';
 
 interface LiveProcess {
   readonly group: number;
@@ -76,7 +76,7 @@ export class CommandProcesses {
       for (const group of this.#groups()) {
         // Do not kill the watchdog of a nested `leasehold exec`, because it still has to kill its own command. It
         // exits after that. Send it SIGCONT in case it is suspended.
-        signalGroup(group, watchesIn(group) === undefined ? 'SIGKILL' : 'SIGCONT');
+        signalGroup(group, execSessionOf(group) === undefined ? 'SIGKILL' : 'SIGCONT');
       }
       await delay(POLL_MS);
     }
@@ -96,7 +96,7 @@ export class CommandProcesses {
       if (session !== id || !isMarked(id, this.#mark)) return false;
       // Include the watchdog of a nested `leasehold exec` only if that `leasehold exec` is still in the command's
       // Unix session.
-      const watched = watchesIn(id);
+      const watched = execSessionOf(id);
       return watched !== undefined && (watched === this.#group || watched === own?.session);
     };
     const found = ids.flatMap((id) => {
@@ -123,7 +123,7 @@ export function isNested(): boolean {
 }
 
 export function watchdogVariables(): Record<string, string> {
-  return { [WATCHES_IN]: String(liveProcess(process.pid)?.session) };
+  return { [EXEC_SESSION_VARIABLE]: String(liveProcess(process.pid)?.session) };
 }
 
 /**
@@ -167,7 +167,7 @@ function processIds(): number[] {
  * container whose PID 1 does not reap orphans.
  */
 function liveProcess(id: number): LiveProcess | undefined {
-  const [state, , group, session] = statusOf(String(id));
+  const [state, , group, session] = procStatFields(String(id));
   if (state === undefined || state === 'Z' || state === 'X') return undefined;
   return { group: Number(group), session: Number(session) };
 }
@@ -180,8 +180,8 @@ function isMarked(id: number, mark: string): boolean {
  * If the process is a watchdog, returns the Unix session ID of the `leasehold exec` that started it. Otherwise returns
  * undefined.
  */
-function watchesIn(id: number): number | undefined {
-  const start = `${WATCHES_IN}=`;
+function execSessionOf(id: number): number | undefined {
+  const start = `${EXEC_SESSION_VARIABLE}=`;
   const variable = environmentOf(id).find((one) => one.startsWith(start));
   return variable === undefined ? undefined : Number(variable.slice(start.length));
 }

@@ -48,7 +48,7 @@ function receive(message: ToWatchdog): void {
       start(message.line);
       break;
     case 'extend':
-      if (mayTakeLonger()) deadline = toOwnClock(message.deadline);
+      if (mayExtendDeadline()) deadline = toOwnClock(message.deadline);
       break;
     case 'end':
       isEndRequested ||= command?.ending === false;
@@ -99,7 +99,7 @@ function watch(): void {
  * Whether a renewal may still postpone the deadline. That includes a command that was asked to exit, as long as its
  * main process runs. Child processes that it leaves behind get no extra time.
  */
-function mayTakeLonger(): boolean {
+function mayExtendDeadline(): boolean {
   return !command?.ending || (isEndRequested && command.isMainProcessAlive);
 }
 

@@ -103,19 +103,22 @@ function readConfig(body: string, resource: Resource): Json {
   }
   const unknown = decoded.problems.map((found) => /^unknown field "(.*)"$/.exec(found)?.[1]);
   if (unknown[0] !== undefined) throw problemWith(`.${unknown[0]}: field not declared in schema`);
-  return declared(value, decoded.value);
+  return onlySentFields(value, decoded.value);
 }
 
 /**
  * Returns only those decoded fields that the client sent. The field manager must not own the defaults that the decoder
  * added.
  */
-function declared(sent: Json, decoded: Json): Json {
+function onlySentFields(sent: Json, decoded: Json): Json {
   const entries = Object.entries(decoded).filter(([key]) => sent[key] !== undefined);
   return Object.fromEntries(
     entries.map(([key, value]) => {
       const inner = sent[key];
-      return [key, isJsonObject(value) && isJsonObject(inner) ? declared(inner, value) : value];
+      return [
+        key,
+        isJsonObject(value) && isJsonObject(inner) ? onlySentFields(inner, value) : value,
+      ];
     }),
   );
 }

@@ -266,7 +266,7 @@ function qosClass(spec: Json): string {
 }
 
 /** The spec fields, by resource, that keep their stored value if an update omits them. */
-const KEPT: Readonly<Record<string, readonly string[]>> = {
+const KEPT_SPEC_FIELDS: Readonly<Record<string, readonly string[]>> = {
   services: ['clusterIP', 'clusterIPs', 'ipFamilies', 'ipFamilyPolicy'],
   pods: [
     'serviceAccountName',
@@ -284,7 +284,7 @@ export function withKeptFields(
   previous: KubeObject,
   storage: string,
 ): KubeObject {
-  const kept = KEPT[storage];
+  const kept = KEPT_SPEC_FIELDS[storage];
   if (!kept) return next;
   const spec: Record<string, unknown> = { ...objectAt(next, 'spec') };
   const old = objectAt(previous, 'spec');

@@ -50,18 +50,18 @@ class LabelSelectorParser {
     const operator = this.#peek();
     if (operator === '' || operator === ',') return (labels) => labels[key] !== undefined;
     this.#take();
-    const among =
+    const matchesValues =
       (values: readonly string[], isWanted: boolean): LabelSelector =>
       ({ [key]: value }) =>
         (value !== undefined && values.includes(value)) === isWanted;
     switch (operator) {
       case 'in':
       case 'notin':
-        return among(this.#values(), operator === 'in');
+        return matchesValues(this.#values(), operator === 'in');
       case '=':
       case '==':
       case '!=':
-        return among([this.#value(key)], operator !== '!=');
+        return matchesValues([this.#value(key)], operator !== '!=');
       case '>':
       case '<': {
         const limit = this.#integer();

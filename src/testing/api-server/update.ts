@@ -158,7 +158,7 @@ function nextObject(
     creationTimestamp: old.creationTimestamp,
     deletionTimestamp: given.deletionTimestamp ?? old.deletionTimestamp,
     deletionGracePeriodSeconds: given.deletionGracePeriodSeconds ?? old.deletionGracePeriodSeconds,
-    managedFields: basedOn(given.managedFields, old.managedFields),
+    managedFields: effectiveManagedFields(given.managedFields, old.managedFields),
   };
   if (subresource === 'status') {
     const { labels, annotations, finalizers } = given;
@@ -184,7 +184,7 @@ function nextObject(
 }
 
 /** `managedFields` from the client replace the stored ones. If the client sends none, the stored ones are kept. */
-function basedOn(
+function effectiveManagedFields(
   given: readonly ManagedFieldsEntry[] = [],
   old: readonly ManagedFieldsEntry[] | undefined,
 ): readonly ManagedFieldsEntry[] | undefined {
@@ -229,7 +229,7 @@ function validateKindUpdate(
   );
 }
 
-const CHANGEABLE = [
+const MUTABLE_POD_FIELDS = [
   'activeDeadlineSeconds',
   'tolerations',
   'terminationGracePeriodSeconds',
@@ -246,7 +246,7 @@ function validatePodUpdate(next: KubeObject, existing: KubeObject): Cause[] {
 
 function fixedSpec(pod: KubeObject): object {
   const spec: Record<string, unknown> = { ...objectAt(pod, 'spec') };
-  for (const key of CHANGEABLE) Reflect.deleteProperty(spec, key);
+  for (const key of MUTABLE_POD_FIELDS) Reflect.deleteProperty(spec, key);
   for (const key of ['containers', 'initContainers']) {
     spec[key] = listAt(spec, key).map((container) => ({ ...container, image: '' }));
   }

@@ -150,6 +150,6 @@ export class VirtualHost implements Clock {
   }
 }
 
-export function wallOf(time: VirtualTime): number {
+export function wallTimeOf(time: VirtualTime): number {
   return EPOCH + time.now;
 }

@@ -27,7 +27,7 @@ export class VirtualTime {
   /**
    * @param drain - waits until all pending asynchronous work is done; the default waits for one turn of the event loop
    */
-  constructor(drain = byEventLoop) {
+  constructor(drain = nextEventLoopTurn) {
     this.#drain = drain;
   }
 
@@ -108,7 +108,7 @@ export class VirtualTime {
 const immediate = setImmediate;
 
 /** Waits until all pending microtasks have run. Node always runs them before a `setImmediate()` callback. */
-function byEventLoop(): Promise<void> {
+function nextEventLoopTurn(): Promise<void> {
   return new Promise((resolve) => immediate(resolve));
 }
 

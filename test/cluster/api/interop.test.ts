@@ -3,7 +3,7 @@ import type { Lease } from '../../../src/protocol/lease.ts';
 import { useSharedFixture } from '../../support/fixture.ts';
 import { eventually } from '../../../harness/process/program.ts';
 import type { Leadership } from '../../../src/index.ts';
-import { notesOf } from '../../standalone/unit/notes-of.ts';
+import { electionAnnotations } from '../../standalone/unit/notes-of.ts';
 import { goCandidate, type ElectionTimings } from './go-candidate.ts';
 import { waitForLeader, runCandidate } from '../../integration/any-server/elections.ts';
 import { client, leasePath, until, type Client } from '../../../harness/cluster/helpers.ts';
@@ -100,7 +100,7 @@ describe('an election shared with client-go', () => {
     await go.quit();
     const next = await own.leasehold.election(name, LONG).acquire();
     const taken = await fixture().lease(name);
-    expect(taken && notesOf(taken)).toEqual({});
+    expect(taken && electionAnnotations(taken)).toEqual({});
     await next.resign();
   });
 

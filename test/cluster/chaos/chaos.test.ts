@@ -40,7 +40,7 @@ function countsOf(figures: Figures): Record<string, number> {
  * @param seen - returns how often each required situation occurred in a run
  * @param minimums - the required count of a situation; the default is 1
  */
-async function expectSound(
+async function expectNoViolations(
   options: Omit<ChaosOptions, 'seed' | 'workers'>,
   seen: (figures: Figures) => Record<string, number>,
   minimums: Readonly<Record<string, number>>,
@@ -67,7 +67,7 @@ async function expectSound(
 test(
   'locks on Leases keep mutual exclusion and permit limits under random faults',
   () =>
-    expectSound({ locks: 'leases', milliseconds: 60_000, ttl: 5 }, countsOf, {
+    expectNoViolations({ locks: 'leases', milliseconds: 60_000, ttl: 5 }, countsOf, {
       handoffs: 300,
       faults: 25,
     }),
@@ -77,7 +77,7 @@ test(
 test(
   'lock servers keep mutual exclusion and serve every waiter under random faults',
   () =>
-    expectSound(
+    expectNoViolations(
       // 4 s is the shortest TTL at which lock servers still renew their sessions in time under the load of this test.
       { locks: 'servers', milliseconds: 35_000, ttl: 4 },
       (figures) => ({ handoffs: figures.handoffs, faults: faultsOf(figures) }),

@@ -65,7 +65,7 @@ const SIDECAR_EVERY = 6;
 const FIRST_SIDECAR = 2;
 const REPLICAS = 3;
 /** The clients' TTL as a multiple of the servers' TTL. Must match `src/lock-server/server/serve.ts`. */
-const CLIENT_TTLS = 3;
+const CLIENT_TTL_FACTOR = 3;
 const MAX_TIMELINES = 5;
 const DAY_MS = 86_400_000;
 /**
@@ -192,7 +192,7 @@ async function onLockServers(
   ttl: number,
 ): Promise<Scenario> {
   const options = { service: SERVICE, namespace, directory, ttl, replicas: REPLICAS };
-  const silence = ttl * CLIENT_TTLS * 1_000;
+  const silence = ttl * CLIENT_TTL_FACTOR * 1_000;
   return {
     servers: [cluster],
     lockServers: await LockServers.start(cluster, options),

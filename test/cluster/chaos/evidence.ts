@@ -28,7 +28,7 @@ export function recoveryLimit(ttl: number): number {
 }
 
 /** A calm period: no fault is injected, and the machine does not stall for long enough to make a session expire. */
-export interface Calm {
+export interface CalmPeriod {
   readonly from: number;
   /** The deadline by which the system must have recovered. */
   readonly dueAt: number;
@@ -37,9 +37,9 @@ export interface Calm {
 }
 
 /** Returns the calm (fault-free) periods in time order. The last one lasts until `Infinity`. */
-export function calmsOf({ storms, faults, ttl }: Evidence): Calm[] {
+export function calmPeriodsOf({ storms, faults, ttl }: Evidence): CalmPeriod[] {
   const disruptions = [...storms, ...faults.filter(isHarmful)].toSorted((a, b) => a.at - b.at);
-  const calms: Calm[] = [];
+  const calms: CalmPeriod[] = [];
   let from = 0;
   for (const [index, disruption] of disruptions.entries()) {
     from = Math.max(from, disruption.until);
@@ -54,7 +54,7 @@ export function calmsOf({ storms, faults, ttl }: Evidence): Calm[] {
  * Returns the fault-free periods that are long enough to check recovery: the recovery deadline passes before the next
  * fault begins and before the workers shut down.
  */
-export function judgedCalms(evidence: Evidence): Calm[] {
+export function checkableCalmPeriods(evidence: Evidence): CalmPeriod[] {
   const { endedAt = Infinity } = evidence;
-  return calmsOf(evidence).filter(({ dueAt, until }) => dueAt <= Math.min(until, endedAt));
+  return calmPeriodsOf(evidence).filter(({ dueAt, until }) => dueAt <= Math.min(until, endedAt));
 }

@@ -13,7 +13,7 @@ import type { WorkerSlot } from './workers.ts';
  * Duration of a fault that is injected alone, as a multiple of the target's TTL. It exceeds 1 so that the target's
  * session expires.
  */
-const SINGLE_LENGTH = 1.5;
+const SINGLE_FAULT_TTLS = 1.5;
 /** Before it injects a fault alone, the scheduler waits at most this long for some worker to hold a lock. */
 const HOLD_TIMEOUT_MS = 3_000;
 /**
@@ -22,7 +22,7 @@ const HOLD_TIMEOUT_MS = 3_000;
  */
 const MAX_CALM_EXTENSION_MS = 20_000;
 /** Probability of choosing a kind of fault that has not been injected yet. */
-const FRESH = 0.5;
+const NEW_KIND_PROBABILITY = 0.5;
 
 /** A period in which injected faults were active. A fault-free period follows it. */
 export interface Storm {
@@ -140,7 +140,7 @@ export class FaultScheduler {
 
   #kind(): FaultKind {
     const fresh = this.#kinds.filter(([kind]) => !this.faults.some((fault) => fault.kind === kind));
-    const isFresh = fresh.length > 0 && this.#random.chance(FRESH);
+    const isFresh = fresh.length > 0 && this.#random.chance(NEW_KIND_PROBABILITY);
     return this.#random.weighted(isFresh ? fresh : this.#kinds);
   }
 
@@ -294,7 +294,7 @@ export class FaultScheduler {
 
   /** Picks the duration of a fault, in milliseconds. `min` and `max` are multiples of the target's TTL. */
   #length({ ttl }: { readonly ttl: number }, min: number, max: number): number {
-    return (this.#single ? SINGLE_LENGTH : this.#random.between(min, max)) * ttl * 1_000;
+    return (this.#single ? SINGLE_FAULT_TTLS : this.#random.between(min, max)) * ttl * 1_000;
   }
 
   /** Sleeps, but wakes early when the current period of faults ends. */

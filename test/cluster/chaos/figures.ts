@@ -1,6 +1,6 @@
 import { median } from '../../../harness/util/statistics.ts';
 import type { Checker } from './checker.ts';
-import { judgedCalms } from './evidence.ts';
+import { checkableCalmPeriods } from './evidence.ts';
 import { isStall, stalledWithin } from './stalls.ts';
 import type { GrantGap } from './grant-gaps.ts';
 import { countOf, type Mode, type ModeCounts } from './tally.ts';
@@ -47,7 +47,7 @@ interface Cost {
  * A period in which a lock has waiters but no holder is attributed to a fault even if it starts up to this long before
  * the fault.
  */
-const BEFORE_MS = 100;
+const ATTRIBUTION_WINDOW_MS = 100;
 
 /** @param checker - must have read all histories */
 export function figuresOf(checker: Checker): Figures {
@@ -60,7 +60,7 @@ export function figuresOf(checker: Checker): Figures {
     outcomes,
     longestWait,
     processes: evidence.processes.length,
-    calms: judgedCalms(evidence).length,
+    calms: checkableCalmPeriods(evidence).length,
     faults: countOf(evidence.faults.map(({ kind }) => kind)),
     slowestRecovery: gaps.slowest,
     longestGap: gaps.found.toSorted((a, b) => lengthOf(b) - lengthOf(a))[0],
@@ -77,13 +77,15 @@ function costsOf({ evidence, gaps, tally }: Checker): Cost[] {
   const { faults, storms } = evidence;
   const singles = storms.flatMap(({ at, until, single }, index) => {
     const fault = faults.find((one) => one.at >= at && one.at <= until && !isStall(one));
-    const end = (storms[index + 1]?.at ?? Infinity) - BEFORE_MS;
+    const end = (storms[index + 1]?.at ?? Infinity) - ATTRIBUTION_WINDOW_MS;
     return single && fault ? [{ fault, end }] : [];
   });
   return [...Map.groupBy(singles, ({ fault }) => fault.kind)].map(([kind, group]) => {
     const longest = group.map(({ fault, end }) =>
       gaps.found
-        .filter(({ at, until }) => until > fault.at && at >= fault.at - BEFORE_MS && at < end)
+        .filter(
+          ({ at, until }) => until > fault.at && at >= fault.at - ATTRIBUTION_WINDOW_MS && at < end,
+        )
         .map(({ at, until }) => until - at - stalledWithin(faults, at, until))
         .reduce((most, length) => Math.max(most, length), 0),
     );

@@ -1,5 +1,5 @@
 import type { Claim, ClaimChange } from './claims.ts';
-import { calmsOf, recoveryLimit, type Calm, type Evidence } from './evidence.ts';
+import { calmPeriodsOf, recoveryLimit, type CalmPeriod, type Evidence } from './evidence.ts';
 import type { Entry } from './history.ts';
 import { DefaultMap, Rule } from './rule.ts';
 import { dueAfter } from './stalls.ts';
@@ -39,13 +39,13 @@ export class GrantGaps extends Rule {
   readonly #locks = new DefaultMap<string, LockState>(() => new LockState());
   readonly #evidence: Evidence;
   readonly #waits: Waits;
-  readonly #calms: readonly Calm[];
+  readonly #calms: readonly CalmPeriod[];
 
   constructor(evidence: Evidence, waits: Waits) {
     super();
     this.#evidence = evidence;
     this.#waits = waits;
-    this.#calms = calmsOf(evidence);
+    this.#calms = calmPeriodsOf(evidence);
   }
 
   see(_entry: Entry, { began, ended }: ClaimChange): void {

@@ -22,7 +22,7 @@ const PROBE_MS = 100;
 /** The exit code of `leasehold server` if it cannot reach the API server. */
 const UNREACHABLE = 69;
 /** Expected exit codes after SIGTERM: the server shut down cleanly, or had not started serving yet. */
-const ENDED: readonly unknown[] = [0, UNREACHABLE, 128 + constants.signals.SIGTERM];
+const SHUTDOWN_EXIT_CODES: readonly unknown[] = [0, UNREACHABLE, 128 + constants.signals.SIGTERM];
 const RESTART_MS = 500;
 
 export interface LockServersOptions {
@@ -151,7 +151,7 @@ export class LockServer {
       this.#child = undefined;
       // The test has stopped the server, so this exit is expected. That includes death by signal: a server that has
       // just started has no SIGTERM handler yet.
-      if (this.#isEnding && (signal !== null || ENDED.includes(code))) return;
+      if (this.#isEnding && (signal !== null || SHUTDOWN_EXIT_CODES.includes(code))) return;
       // Outside of a Pod, the server exits if the API server is unreachable. Restart it, as Kubernetes would.
       if (code === UNREACHABLE) {
         await sleep(RESTART_MS);

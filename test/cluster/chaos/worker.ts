@@ -24,7 +24,7 @@ const DOWNGRADES = 0.3;
 const READING: Sharing = { mode: 'shared' };
 
 /** A lock, or a fixed number of permits of a semaphore. */
-interface Grantor {
+interface Acquirable {
   readonly name: string;
   /** How the hold is shared with others. Undefined for an exclusive hold. */
   readonly beside?: Sharing;
@@ -78,7 +78,7 @@ async function contend(locks: Locks): Promise<void> {
       else await use(lock.write, lock);
     }
     const rest = random.chance(0.7) ? random.between(0, 5) : random.between(5, 50);
-    await sleep(lockServers ? LOCK_SERVER_SLEEP_FACTOR * rest : Math.max(rest, leftOfBreak()));
+    await sleep(lockServers ? LOCK_SERVER_SLEEP_FACTOR * rest : Math.max(rest, remainingBreakMs()));
   }
 }
 
@@ -86,7 +86,7 @@ async function contend(locks: Locks): Promise<void> {
  * Returns the milliseconds left in the current break, or a negative number between breaks. All callers in this process
  * take a periodic break together, so that they resume at about the time the idle session is being ended.
  */
-function leftOfBreak(): number {
+function remainingBreakMs(): number {
   return BREAK_MS - ((performance.now() + firstBreak) % BREAK_EVERY_MS);
 }
 
@@ -94,7 +94,7 @@ function leftOfBreak(): number {
  * Returns an object that acquires the lock through the sidecar. For a semaphore it requests one permit, because the
  * sidecar API grants only one per request.
  */
-function ofSidecar(locks: SidecarLocks, wanted: Wanted): Grantor {
+function ofSidecar(locks: SidecarLocks, wanted: Wanted): Acquirable {
   const { kind, name } = wanted;
   let [how, beside]: [string, Sharing?] = ['mode=write'];
   if (kind === 'semaphore') {
@@ -112,7 +112,7 @@ function ofSidecar(locks: SidecarLocks, wanted: Wanted): Grantor {
 }
 
 /** Usually requests one or two permits. Sometimes requests up to all of them, which excludes other holders. */
-function permitsOf(locks: Locks, name: string, limit: number): Grantor {
+function permitsOf(locks: Locks, name: string, limit: number): Acquirable {
   const semaphore = locks.semaphore(name, { permits: limit });
   const max = random.chance(0.3) ? limit : 2;
   const permits = 1 + Math.floor(random.between(0, max));
@@ -124,7 +124,7 @@ function permitsOf(locks: Locks, name: string, limit: number): Grantor {
   };
 }
 
-function readerOf({ read }: ReadWriteLock): Grantor {
+function readerOf({ read }: ReadWriteLock): Acquirable {
   return {
     name: read.name,
     beside: READING,
@@ -134,9 +134,9 @@ function readerOf({ read }: ReadWriteLock): Grantor {
 }
 
 /** Tries once to acquire the lock. If the lock is granted, holds it for a random time and releases it. */
-async function use(grantor: Grantor, toDowngrade?: ReadWriteLock): Promise<void> {
+async function use(grantor: Acquirable, toDowngrade?: ReadWriteLock): Promise<void> {
   const { name: lock, beside } = grantor;
-  const { how, grant } = wayTo(grantor);
+  const { how, grant } = pickAcquireMethod(grantor);
   const call = beginCall({ lock, how, beside });
   const held = await granted(call, grant());
   if (!held) return;
@@ -150,7 +150,7 @@ async function use(grantor: Grantor, toDowngrade?: ReadWriteLock): Promise<void>
   } else await release(call, () => held.release());
 }
 
-function wayTo(grantor: Grantor): {
+function pickAcquireMethod(grantor: Acquirable): {
   readonly how: string;
   readonly grant: () => Promise<Held | undefined>;
 } {

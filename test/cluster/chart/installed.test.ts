@@ -8,7 +8,7 @@ import { chart, render } from '../../../harness/helm/helm.ts';
 import { ChartCluster, leasehold } from './installed.ts';
 import {
   EVERYTHING,
-  FREE,
+  FREE_FORM_VALUES,
   LOCK_SERVERS,
   find,
   type Manifest,
@@ -26,7 +26,7 @@ interface Pod {
 }
 
 /** The objects that remain after an uninstall. */
-const KEPT = [
+const RETAINED_OBJECTS = [
   'ClusterRole /leasehold-application',
   'ClusterRole /leasehold-repair',
   'ClusterRole /leasehold-viewer',
@@ -54,7 +54,7 @@ describe('the API server', () => {
   test.each([
     ['the defaults', []],
     ['all features enabled', EVERYTHING],
-    ['pass-through values', FREE],
+    ['pass-through values', FREE_FORM_VALUES],
     ['lock servers', LOCK_SERVERS],
   ])('accepts the chart rendered with %s', async (_, options) => {
     // Skip the Pod of `helm test`, which needs an existing ServiceAccount.
@@ -271,7 +271,7 @@ describe('a release', () => {
     // Uninstall while an operator replica is still running.
     await site.helm('uninstall', 'leasehold', '-n', 'leasehold');
     await operator.end();
-    expect(await site.list(RELEASE)).toEqual(KEPT);
+    expect(await site.list(RELEASE)).toEqual(RETAINED_OBJECTS);
     const worker = await site.podKubeconfig('billing', 'worker', 'after');
     const lock = await leasehold(worker, 'exec', 'invoices', '-n', 'billing', '--', 'true');
     expect(lock).toMatchObject({ code: 0, errors: '' });
@@ -307,13 +307,13 @@ describe('releases of the same name in several namespaces', () => {
     await site.helm(...install, 'locks');
     await site.helm(...install, 'shop');
     const all = await site.list(RELEASE);
-    expect(all).toEqual(expect.arrayContaining(KEPT));
+    expect(all).toEqual(expect.arrayContaining(RETAINED_OBJECTS));
     await site.helm('uninstall', 'leasehold', '-n', 'shop');
     const left = all.filter((each) => !/ shop\/|\.shop$/.test(each));
     expect(left.length).toBeLessThan(all.length - 8);
     expect(await site.list(RELEASE)).toEqual(left);
     await site.helm('uninstall', 'leasehold', '-n', 'locks');
-    expect(await site.list(RELEASE)).toEqual(KEPT);
+    expect(await site.list(RELEASE)).toEqual(RETAINED_OBJECTS);
   });
 
   test('fail if a RoleBinding to change belongs to another release, and print a kubectl command that fixes this', async () => {

@@ -4,12 +4,12 @@ import { PARTITION_ANNOTATION } from '../../../src/lock-server/server/partition-
 import { expectSeries, testAlerts } from './alerts.ts';
 import { LockServerWorld, type MonitoredServer } from './lock-server-world.ts';
 
-interface Scene {
+interface AlertFixture {
   readonly world: LockServerWorld;
   readonly servers: readonly [MonitoredServer, MonitoredServer];
 }
 
-async function start(): Promise<Scene> {
+async function start(): Promise<AlertFixture> {
   const world = new LockServerWorld();
   const servers = [world.server('server-a'), world.server('server-b')] as const;
   await world.advance(2);
@@ -17,14 +17,14 @@ async function start(): Promise<Scene> {
 }
 
 /** An application acquires a lock and then requests it `times` more times. */
-async function requestAgain({ world: { cluster } }: Scene, times: number): Promise<void> {
+async function requestAgain({ world: { cluster } }: AlertFixture, times: number): Promise<void> {
   const lock = cluster.process('app').leasehold.server('orders').lock('order-17');
   await cluster.settled(lock.acquire());
   for (let time = 0; time < times; time += 1) lock.acquire().catch(() => undefined);
 }
 
 /** Lets an application acquire a lock, and then cuts its network for the given number of seconds. */
-async function disconnectHolder(scene: Scene, seconds: number): Promise<void> {
+async function disconnectHolder(scene: AlertFixture, seconds: number): Promise<void> {
   const { cluster } = scene.world;
   const app = cluster.process('cut');
   await cluster.settled(app.leasehold.server('orders').lock('order-17').acquire());

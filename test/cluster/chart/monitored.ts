@@ -4,7 +4,7 @@ import { ELECTION, ELECTION_TIMES } from '../../../src/operator/run-operator.ts'
 import { Metrics } from '../../../src/operator/metrics/metrics.ts';
 import { Manager } from '../../../src/operator/manager.ts';
 import type { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
-import { wallOf, type VirtualHost } from '../../../src/testing/virtual/host.ts';
+import { wallTimeOf, type VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { OperatorWorld } from '../../standalone/unit/operator-world.ts';
 import type { Scrape } from './prometheus.ts';
 
@@ -34,7 +34,7 @@ export class MonitoredWorld extends OperatorWorld {
   }
 
   get now(): number {
-    return wallOf(this.time);
+    return wallTimeOf(this.time);
   }
 
   advance(minutes: number): Promise<void> {

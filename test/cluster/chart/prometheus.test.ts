@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { HOLDER_PREFIX } from '../../../src/protocol/record.ts';
-import { wallOf } from '../../../src/testing/virtual/host.ts';
+import { wallTimeOf } from '../../../src/testing/virtual/host.ts';
 import type { TestPod } from '../../standalone/unit/operator-world.ts';
 import { allFirings, expectSeries, firings, testAlerts } from './alerts.ts';
 import { MonitoredWorld, type Replica } from './monitored.ts';
@@ -12,13 +12,13 @@ const START_MS = 90_000;
 const SWEEP_MS = 330_000;
 
 /** The state of one test: a simulated cluster with two operator replicas that have just started. */
-interface Scene {
+interface AlertFixture {
   readonly world: MonitoredWorld;
   readonly leader: Replica;
   readonly standby: Replica;
 }
 
-async function start(): Promise<Scene> {
+async function start(): Promise<AlertFixture> {
   const world = new MonitoredWorld();
   const leader = world.replica('operator-a');
   await world.time.advance(1_000);
@@ -27,10 +27,14 @@ async function start(): Promise<Scene> {
   return { world, leader, standby };
 }
 
-type Action = (scene: Scene) => unknown;
+type Action = (scene: AlertFixture) => unknown;
 
 /** Returns an action that calls `begin`, advances the virtual time by `minutes`, and then calls `end`. */
-function briefly(minutes: number, begin: Action, end: Action): (scene: Scene) => Promise<void> {
+function briefly(
+  minutes: number,
+  begin: Action,
+  end: Action,
+): (scene: AlertFixture) => Promise<void> {
   return async (scene) => {
     await begin(scene);
     await scene.world.advance(minutes);
@@ -38,25 +42,25 @@ function briefly(minutes: number, begin: Action, end: Action): (scene: Scene) =>
   };
 }
 
-function refusing(refused: string, status?: number): (scene: Scene) => void {
+function refusing(refused: string, status?: number): (scene: AlertFixture) => void {
   return ({ leader, standby }) => {
     leader.refuse = standby.refuse = (verb) => (verb === refused ? status : undefined);
   };
 }
 
-function cut(isCut: boolean): (scene: Scene) => void {
+function cut(isCut: boolean): (scene: AlertFixture) => void {
   return ({ leader, standby }) => {
     leader.host.cut = standby.host.cut = isCut;
   };
 }
 
-function stopAll({ leader, standby }: Scene): void {
+function stopAll({ leader, standby }: AlertFixture): void {
   leader.stop();
   standby.stop();
 }
 
 /** Starts processes that each hold one lock. */
-async function holders({ world }: Scene, count: number, app = 'app'): Promise<TestPod[]> {
+async function holders({ world }: AlertFixture, count: number, app = 'app'): Promise<TestPod[]> {
   const pods: TestPod[] = [];
   for (let number = 0; number < count; number += 1) {
     const pod = await world.pod(`${app}-${String(number)}`);
@@ -67,32 +71,32 @@ async function holders({ world }: Scene, count: number, app = 'app'): Promise<Te
   return pods;
 }
 
-async function killed(scene: Scene, count: number, app?: string): Promise<void> {
+async function killed(scene: AlertFixture, count: number, app?: string): Promise<void> {
   for (const pod of await holders(scene, count, app)) {
     scene.world.crash(pod);
-    await scene.world.reportEnd(pod);
+    await scene.world.reportTermination(pod);
   }
 }
 
 /** A process waits `count` minutes for a lock and then acquires it. */
-async function wait({ world }: Scene, count: number): Promise<void> {
+async function wait({ world }: AlertFixture, count: number): Promise<void> {
   const { holder, next } = await world.holderAndWaiter(count * MINUTE_MS);
   await world.time.settled(holder.leasehold.close());
   await world.time.settled(next);
 }
 
 /** A holder dies, and its kubelet reports the termination `seconds` later. */
-async function reportedLate({ world }: Scene, seconds: number): Promise<void> {
+async function reportedLate({ world }: AlertFixture, seconds: number): Promise<void> {
   const { holder, next } = await world.holderAndWaiter();
   world.crash(holder);
-  const finishedAt = new Date(wallOf(world.time)).toISOString().replace(/\.\d+Z$/, 'Z');
+  const finishedAt = new Date(wallTimeOf(world.time)).toISOString().replace(/\.\d+Z$/, 'Z');
   await world.time.advance(seconds * 1_000);
-  await world.reportEnd(holder, { finishedAt });
+  await world.reportTermination(holder, { finishedAt });
   await world.time.settled(next);
 }
 
 /** Starts a process that runs a job every minute, and advances past the second tick. */
-async function startJobWorker({ world }: Scene, work: () => unknown): Promise<TestPod> {
+async function startJobWorker({ world }: AlertFixture, work: () => unknown): Promise<TestPod> {
   const worker = world.process('worker', '');
   void worker.leasehold.job('report', { every: '1m', atMost: '30s' }).run(work);
   await world.time.advance(2 * MINUTE_MS);
@@ -103,7 +107,7 @@ function fail(): never {
   throw new Error('no paper');
 }
 
-function damagedLock({ world }: Scene): Promise<void> {
+function damagedLock({ world }: AlertFixture): Promise<void> {
   const annotations = { [`${HOLDER_PREFIX}0a-1`]: 'garbled' };
   const labels = { 'leasehold.dev/role': 'lock' };
   return world.createLease({ metadata: { name: 'damaged', labels, annotations } });
@@ -284,7 +288,7 @@ testAlerts('operator.enabled=true', 'leasehold', start, {
 });
 
 describe('LeaseholdJobTrouble', () => {
-  const troubles = async (scene: Scene): Promise<unknown[]> => {
+  const troubles = async (scene: AlertFixture): Promise<unknown[]> => {
     const found = await firings(scene.world, 'LeaseholdJobTrouble');
     return found.map(({ labels }) => labels.trouble);
   };
@@ -302,7 +306,7 @@ describe('LeaseholdJobTrouble', () => {
   test('fires for a job that has been paused for two days', async () => {
     const scene = await start();
     const twoDaysMs = 2 * 24 * 60 * MINUTE_MS;
-    const since = new Date(wallOf(scene.world.time) - twoDaysMs + 10 * MINUTE_MS).toISOString();
+    const since = new Date(wallTimeOf(scene.world.time) - twoDaysMs + 10 * MINUTE_MS).toISOString();
     const last = { tick: since, began: since, process: 'a', session: 'a', outcome: 'done' };
     const annotations = {
       'schedule.leasehold.dev/plan': '{"v":1,"everyMs":60000,"atMostMs":1000,"atLeastMs":0}',
@@ -331,7 +335,7 @@ test('a stale gauge of a former leader fires no alert, even if Prometheus adds n
   leader.host.cut = true;
   await scene.world.advance(1);
   leader.host.cut = false;
-  await world.reportEnd(pod);
+  await world.reportTermination(pod);
   await scene.world.advance(30);
   expect(await leader.metrics.registry.metrics()).toContain(
     'leasehold_sessions{state="silent"} 1\n',

@@ -41,15 +41,18 @@ export function largeVersions(): void {
       await expectRejected(locked, joined, 'entry');
     });
 
-    test.each([-1n, 1n])('are not granted the lock with a fencing token that is off by %i', async (offset) => {
-      const waiter = await attempt(thief, 'shared', LARGE_VERSION);
-      const locked = await createLockWith([await attempt(victim, 'shared')], [waiter]);
-      const resourceVersion = String(BigInt(locked.metadata.resourceVersion ?? 0) + offset);
-      const grant = grantTo(
-        { ...locked, metadata: { ...locked.metadata, resourceVersion } },
-        waiter,
-      );
-      await expectRejected(locked, await put(thief, locked, grant), 'fence');
-    });
+    test.each([-1n, 1n])(
+      'are not granted the lock with a fencing token that is off by %i',
+      async (offset) => {
+        const waiter = await attempt(thief, 'shared', LARGE_VERSION);
+        const locked = await createLockWith([await attempt(victim, 'shared')], [waiter]);
+        const resourceVersion = String(BigInt(locked.metadata.resourceVersion ?? 0) + offset);
+        const grant = grantTo(
+          { ...locked, metadata: { ...locked.metadata, resourceVersion } },
+          waiter,
+        );
+        await expectRejected(locked, await put(thief, locked, grant), 'fence');
+      },
+    );
   });
 }

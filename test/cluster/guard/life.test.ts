@@ -42,7 +42,7 @@ function dead(mode: string, ttl = 2): Promise<Attempt> {
 }
 
 /** Creates a lock whose holders are all dead, and returns its name. */
-async function leftBy(...gone: readonly [Attempt, ...Attempt[]]): Promise<string> {
+async function createAbandonedLock(...gone: readonly [Attempt, ...Attempt[]]): Promise<string> {
   return (await createLockWith(gone)).metadata.name;
 }
 
@@ -58,7 +58,7 @@ async function expectGone(name: string, ...clients: readonly Client[]): Promise<
 }
 
 test('a waiter revokes a dead holder, and acquires the lock after its lock-delay', async () => {
-  const name = await leftBy(await dead('exclusive delay=4'));
+  const name = await createAbandonedLock(await dead('exclusive delay=4'));
   const b = await join(thief);
   const lock = b.leasehold.lock(name, { lockDelay: '1h' });
   const granted = await lock.acquire({ timeout: '60s', metadata: { why: 'x'.repeat(244) } });
@@ -68,7 +68,7 @@ test('a waiter revokes a dead holder, and acquires the lock after its lock-delay
 });
 
 test('tryAcquire also recovers the lock of a dead holder', async () => {
-  const name = await leftBy(await dead('exclusive'));
+  const name = await createAbandonedLock(await dead('exclusive'));
   const b = await join(thief);
   await until(() => b.leasehold.lock(name).tryAcquire(), Boolean);
   await expectGone(name, b);
@@ -76,7 +76,7 @@ test('tryAcquire also recovers the lock of a dead holder', async () => {
 
 test('a waiting writer removes a dead reader, and acquires the lock after the live reader releases it', async () => {
   const gone = await dead('shared');
-  const name = await leftBy(gone);
+  const name = await createAbandonedLock(gone);
   const [a, b] = await Promise.all([thief, other].map(join));
   const reading = await a?.leasehold.readWriteLock(name).read.acquire({ timeout: '60s' });
   const writing = b?.leasehold.readWriteLock(name).write.acquire({ timeout: '120s' });
@@ -106,7 +106,10 @@ test('a waiting reader removes a dead writer ahead of it in the queue, and joins
 });
 
 test('the permits of dead holders are recovered by both acquire and tryAcquire', async () => {
-  const name = await leftBy(await dead('permit weight=2 of=3'), await dead('permit weight=1 of=3'));
+  const name = await createAbandonedLock(
+    await dead('permit weight=2 of=3'),
+    await dead('permit weight=1 of=3'),
+  );
   const [a, b] = await Promise.all([join(thief), join(other)]);
   const permits = ({ leasehold }: Client) => leasehold.semaphore(name, { permits: 3 });
   const two = await permits(a).acquire({ permits: 2, timeout: '120s' });
@@ -117,7 +120,7 @@ test('the permits of dead holders are recovered by both acquire and tryAcquire',
 
 test('a lock with a dead reader becomes free after the live reader releases it', async () => {
   const gone = await dead('shared');
-  const name = await leftBy(gone);
+  const name = await createAbandonedLock(gone);
   const a = await join(thief);
   const lock = a.leasehold.readWriteLock(name);
   const reading = await lock.read.acquire({ timeout: '60s' });
@@ -137,7 +140,7 @@ function command(...words: readonly string[]): Promise<Finished> {
 
 test('`leasehold revoke` frees the lock of a dead holder, even if it has no waiters', async () => {
   const gone = await dead('exclusive');
-  const name = await leftBy(gone);
+  const name = await createAbandonedLock(gone);
   await until(
     () => command('revoke', gone.session.metadata.name, '--now'),
     ({ code }) => code === 0,
@@ -147,7 +150,7 @@ test('`leasehold revoke` frees the lock of a dead holder, even if it has no wait
 
 test('revoking or releasing a live holder is rejected immediately, with an error that names the verb steal', async () => {
   const lives = await dead('exclusive', 600);
-  const name = await leftBy(lives);
+  const name = await createAbandonedLock(lives);
   const revoked = await command('revoke', lives.session.metadata.name, '--now');
   expect(revoked.code).not.toBe(0);
   expect(revoked.errors).toMatch(/held: .* may be revoked 602 s later.*the verb steal/);

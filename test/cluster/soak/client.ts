@@ -78,9 +78,9 @@ const workloads: readonly (readonly [every: number, work: () => Promise<void>])[
   [200, tryOnce],
   [1_500, campaign],
   [1_500, observe],
-  [4_000, waitInARow],
-  [10_000, connectAnew],
-  [15_000, inherit],
+  [4_000, waitForManyLocks],
+  [10_000, runShortLivedClient],
+  [15_000, takeOverDeadHolder],
 ];
 
 /** Uses lock names that were never used before, to check that no state is retained per name. */
@@ -152,7 +152,7 @@ async function observe(): Promise<void> {
  * Waits for 40 held locks at once. That is more than the client has watch connections, so some waits must share a
  * watch.
  */
-async function waitInARow(): Promise<void> {
+async function waitForManyLocks(): Promise<void> {
   const controller = new AbortController();
   const { signal } = controller;
   const waits = Array.from({ length: BLOCKED_ROW }, (_, index) =>
@@ -164,7 +164,7 @@ async function waitInARow(): Promise<void> {
 }
 
 /** Runs the whole lifecycle of a new client, from loading the kubeconfig to `close`. */
-async function connectAnew(): Promise<void> {
+async function runShortLivedClient(): Promise<void> {
   await count('connect', async () => {
     const own = await connect({
       kubeconfig,
@@ -190,7 +190,7 @@ async function connectAnew(): Promise<void> {
 }
 
 /** Takes over the lock of a dead process. */
-async function inherit(): Promise<void> {
+async function takeOverDeadHolder(): Promise<void> {
   const lock = newName('dead');
   await new Promise<void>((resolve) => {
     deadHolderCallbacks.set(lock, resolve);

@@ -130,7 +130,7 @@ export async function soak(
   if (lapsed > (faults.counts['API server silent'] ?? 0)) {
     complaints.push(`${String(lapsed)} sessions were not deleted by close()`);
   }
-  const leases = leftIn(stored, unwritten);
+  const leases = leakedLeases(stored, unwritten);
   if (leases.length > 0) complaints.push(`Leases left behind: ${leases.slice(0, 10).join(', ')}`);
   return { milliseconds, samples, verdicts, load, lapsed, faults: faults.counts, end, complaints };
 }
@@ -141,7 +141,7 @@ export async function soak(
  *
  * @param unwritten - sessions that a client reported as not deleted; they are ignored because they expire by their TTL
  */
-function leftIn(leases: readonly Lease[], unwritten: readonly string[]): string[] {
+function leakedLeases(leases: readonly Lease[], unwritten: readonly string[]): string[] {
   const sessions = leases.filter((lease) => {
     return isSession(lease) && !isSessionRevoked(lease) && !unwritten.includes(lease.metadata.name);
   });

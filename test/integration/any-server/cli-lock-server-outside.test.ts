@@ -6,12 +6,12 @@ import { applicationRules } from '../../../harness/cluster/application.ts';
 import { renderKubeconfig } from '../../../harness/cluster/kubeconfig.ts';
 import { freePort } from '../../../harness/process/ports.ts';
 import { useSharedFixture } from '../../support/fixture.ts';
-import { outsideOf, type Outside } from '../../support/outside.ts';
+import { startClusterProxy, type ClusterProxy } from '../../support/outside.ts';
 import { Program, eventually, type Finished } from '../../../harness/process/program.ts';
 import { client } from '../../../harness/cluster/helpers.ts';
 
 const fixture = useSharedFixture();
-let outside: Outside;
+let outside: ClusterProxy;
 let held: Held;
 /** Whether new direct connections to the servers' advertised addresses succeed. */
 let areReachable = true;
@@ -71,7 +71,7 @@ beforeAll(async () => {
   const { cluster, namespace } = fixture();
   const subject = { kind: 'ServiceAccount', name: 'orders', namespace } as const;
   await cluster.grant(namespace, subject, applicationRules());
-  outside = await outsideOf(cluster);
+  outside = await startClusterProxy(cluster);
   const stops = await Promise.all([
     startServer('orders', 'orders-0', (socket) => socket.destroy()),
     startServer('orders', 'orders-1', () => undefined),

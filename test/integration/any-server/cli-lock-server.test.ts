@@ -123,14 +123,17 @@ describe('the locks of a lock server', () => {
     ]);
   });
 
-  onlyIf(!isEmbedded).test('are not suggested in error hints if the user may not list Leases', async () => {
-    const { cluster, namespace } = fixture();
-    const application = ['--kubeconfig', await applicationKubeconfig(cluster, namespace)];
-    expect(await fixture().run('release', 'order-99', '--ask', ...application)).toMatchObject({
-      code: 66,
-      errors: `leasehold: nobody holds lock order-99 in namespace ${namespace}\n`,
-    });
-  });
+  onlyIf(!isEmbedded).test(
+    'are not suggested in error hints if the user may not list Leases',
+    async () => {
+      const { cluster, namespace } = fixture();
+      const application = ['--kubeconfig', await applicationKubeconfig(cluster, namespace)];
+      expect(await fixture().run('release', 'order-99', '--ask', ...application)).toMatchObject({
+        code: 66,
+        errors: `leasehold: nobody holds lock order-99 in namespace ${namespace}\n`,
+      });
+    },
+  );
 
   test('that the servers use internally are shown by `watch` only with --kind all', async () => {
     const watch = async (...words: string[]): Promise<Program> => {

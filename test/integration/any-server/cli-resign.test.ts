@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { useFixture } from '../../support/fixture.ts';
 import { lastTerm } from '../../../src/protocol/last-term.ts';
-import { notesOf } from '../../standalone/unit/notes-of.ts';
+import { electionAnnotations } from '../../standalone/unit/notes-of.ts';
 import { until } from '../../../harness/cluster/helpers.ts';
 
 const fixture = useFixture();
@@ -30,7 +30,7 @@ test('resign times out if the leader does not react, and --force then releases t
   expect(forced).toMatchObject({ result: 'resigned', forced: true });
   await candidate.printed(/pid/);
   const taken = await fixture().mustLease('silent');
-  expect(notesOf(taken)).toEqual({});
+  expect(electionAnnotations(taken)).toEqual({});
   expect(lastTerm(taken)).toMatchObject({ leader: 'old', reason: 'forced' });
   expect(taken.spec?.leaseTransitions).toBe(5);
   expect(await candidate.goOn()).toMatchObject({ code: 0 });

@@ -8,7 +8,7 @@ const fixture = useSharedFixture();
  * Schedules a job every second, to keep the tests short. The time limit `atMost` is long, so that no run times out on a
  * busy machine.
  */
-const OFTEN: OnceOptions = { every: '1s', atMost: '5m' };
+const EVERY_SECOND: OnceOptions = { every: '1s', atMost: '5m' };
 let clients: Client[];
 
 beforeAll(async () => {
@@ -40,7 +40,7 @@ async function annotation(name: string, part: string): Promise<object | undefine
 }
 
 test('each scheduled run happens in exactly one process, with an increasing fencing token', async () => {
-  const seen = await runs('each-second', OFTEN, 4);
+  const seen = await runs('each-second', EVERY_SECOND, 4);
   const ticks = seen.map(({ tick }) => tick.getTime());
   expect(new Set(ticks).size).toBe(ticks.length);
   expect(ticks).toEqual([...ticks].sort((x, y) => x - y));
@@ -53,7 +53,7 @@ test('each scheduled run happens in exactly one process, with an increasing fenc
 });
 
 test('a run that throws is recorded as failed, and `leasehold describe` and `leasehold ls` show the failure', async () => {
-  const failing = clients[0]?.leasehold.once('failing', OFTEN).tryRun(() => {
+  const failing = clients[0]?.leasehold.once('failing', EVERY_SECOND).tryRun(() => {
     throw new Error('no paper');
   });
   await expect(failing).rejects.toThrow('no paper');

@@ -11,7 +11,7 @@ const RUN = fileURLToPath(new URL('../../../demo/run.ts', import.meta.url));
 /**
  * Arguments that make the demo run longer than any test. Each test stops the demo once it has seen the expected output.
  */
-const LONG = ['--seconds', '3600', '--seed', '7'];
+const LONG_RUN_ARGS = ['--seconds', '3600', '--seed', '7'];
 
 let directory: string;
 let started: Program[];
@@ -40,7 +40,7 @@ async function portOf(program: Program): Promise<number> {
 
 describe('npm run demo', () => {
   it('shows crashes, a freeze and a rejected write, without overlapping holders', async () => {
-    const demo = start(...LONG);
+    const demo = start(...LONG_RUN_ARGS);
     const [, killed] = await demo.printed(/(worker-\d+) is killed \(SIGKILL\) while it holds/);
     await demo.printed(
       new RegExp(`RECOVERED in .*: the lock of ${String(killed)} goes to worker-`),
@@ -74,7 +74,7 @@ describe('npm run demo', () => {
   ] as const)(
     'leaves no processes or files behind after %s %s',
     async (signal, _, moment, times) => {
-      const demo = start(...LONG);
+      const demo = start(...LONG_RUN_ARGS);
       const port = await portOf(demo);
       await demo.printed(moment);
       const pids = childrenOf(demo.pid);
@@ -90,7 +90,7 @@ describe('npm run demo', () => {
   );
 
   it('shuts down cleanly on SIGINT during startup', async () => {
-    const demo = start(...LONG);
+    const demo = start(...LONG_RUN_ARGS);
     await eventually('the first file', async () => (await readdir(directory)).length > 0);
     const caretaker = childrenOf(demo.pid);
     expect(await demo.end('SIGINT')).toMatchObject({ code: 0, errors: '' });
@@ -99,7 +99,7 @@ describe('npm run demo', () => {
   });
 
   it('replaces workers that are stopped externally, and cleans up when it is killed itself', async () => {
-    const demo = start(...LONG);
+    const demo = start(...LONG_RUN_ARGS);
     const [, kubeconfig = ''] = await demo.printed(/--kubeconfig (\S+) get leases/);
     const port = await portOf(demo);
     // Stop the leader's Pod. The first two faults that the demo injects never hit the leader, so they cannot interfere.
@@ -121,7 +121,7 @@ describe('npm run demo', () => {
   });
 
   it('exits when its stdout is closed', async () => {
-    const demo = start(...LONG);
+    const demo = start(...LONG_RUN_ARGS);
     const port = await portOf(demo);
     await demo.printed(/holds the lock .* after worker-/);
     const pids = childrenOf(demo.pid);

@@ -45,18 +45,21 @@ needs(installed('bash'), installed('curl')).describe('leasehold_run in bash', ()
   ] as const;
   const asFunction = (child: string): string => `work() { ${child} read -r _; return 7; }`;
 
-  it.for(children)('releases the lock only after killing a leftover child process %s', async ([name, child]) => {
-    const script = start(`${asFunction(child)}; leasehold_run '${name}' work`);
-    const pid = await pidIn(script);
-    script.write('end\n');
-    const next = await node.lock(name).acquire();
-    expect(isAlive(pid)).toBe(false);
-    await next.release();
-    expect(await script.finished).toMatchObject({
-      code: 7,
-      errors: expect.stringContaining('ended what the command had left running') as string,
-    });
-  });
+  it.for(children)(
+    'releases the lock only after killing a leftover child process %s',
+    async ([name, child]) => {
+      const script = start(`${asFunction(child)}; leasehold_run '${name}' work`);
+      const pid = await pidIn(script);
+      script.write('end\n');
+      const next = await node.lock(name).acquire();
+      expect(isAlive(pid)).toBe(false);
+      await next.release();
+      expect(await script.finished).toMatchObject({
+        code: 7,
+        errors: expect.stringContaining('ended what the command had left running') as string,
+      });
+    },
+  );
 
   it.for(children)('kills a child process %s when the lock is lost', async ([name, child]) => {
     const lock = `lost ${name}`;

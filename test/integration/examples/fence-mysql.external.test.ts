@@ -2,7 +2,14 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished }
 import type { PeerServer } from '../../../harness/databases/peer-server.ts';
 import { eventually, Program } from '../../../harness/process/program.ts';
 import { needs } from '../../support/conditions.ts';
-import { columnRecipe, LARGE, pipe, releasedScript, removal, script } from './fence-scripts.ts';
+import {
+  columnRecipe,
+  LARGE_TOKENS,
+  pipe,
+  releasedScript,
+  uninstallStatements,
+  script,
+} from './fence-scripts.ts';
 import {
   clientOptions,
   findMariadb,
@@ -117,7 +124,7 @@ function defineTests(installation: Installation): void {
     await before.printed(/balances\t2,1/);
     expect(before.errors.match(/shown no fencing token \(lock account-2\)/g)).toHaveLength(2);
 
-    sql(removal(...scripts));
+    sql(uninstallStatements(...scripts));
     expect(sql('show procedure status where db = database()')).toBe('');
     sql('update prices set price = 5; delete from account;');
   });
@@ -144,11 +151,11 @@ function defineTests(installation: Installation): void {
 
     it('compares tokens beyond 64 bits exactly, and rejects what is not an integer', async () => {
       install(await script('mysql', '--table', 'prices'));
-      writePrice(LARGE.stale);
-      writePrice(`'${LARGE.current}'`);
-      for (const token of [LARGE.stale, `'${LARGE.stale}'`]) {
+      writePrice(LARGE_TOKENS.stale);
+      writePrice(`'${LARGE_TOKENS.current}'`);
+      for (const token of [LARGE_TOKENS.stale, `'${LARGE_TOKENS.stale}'`]) {
         expect(() => writePrice(token)).toThrow(
-          `stale fencing token ${LARGE.stale}: ${LARGE.current} has been used since`,
+          `stale fencing token ${LARGE_TOKENS.stale}: ${LARGE_TOKENS.current} has been used since`,
         );
       }
       for (const token of ['1.2e23', "'undefined'", "''", 'null', '9'.repeat(66)]) {
@@ -159,7 +166,7 @@ function defineTests(installation: Installation): void {
     it('rejects a token that the table cannot store', async () => {
       install(await script('mysql', '--table', 'prices'));
       sql('alter table leasehold_fences modify token bigint not null');
-      expect(() => writePrice(LARGE.current)).toThrow(/Out of range|does not fit/);
+      expect(() => writePrice(LARGE_TOKENS.current)).toThrow(/Out of range|does not fit/);
     });
 
     it('uses hex for a binary primary key in the lock name, even if the bytes are valid text', async () => {
@@ -196,24 +203,24 @@ function defineTests(installation: Installation): void {
       running.write(transaction(3));
       await running.printed(/has\t3/);
       writePrice('81252', 'app');
-      writePrice(LARGE.current, 'app');
+      writePrice(LARGE_TOKENS.current, 'app');
 
       // Install the old script again, as an application would after a rollback.
       install(releasedScript('mysql'));
-      writePrice(LARGE.current, 'app');
-      expect(() => writePrice(LARGE.stale, 'app')).toThrow('stale fencing token');
+      writePrice(LARGE_TOKENS.current, 'app');
+      expect(() => writePrice(LARGE_TOKENS.stale, 'app')).toThrow('stale fencing token');
     });
   });
 
   it("reports and replaces fencing tokens that the last release's SQL script has clamped to 64 bits", async () => {
     sql(`set global sql_mode = '${NOT_STRICT}'`);
     install(releasedScript('mysql'));
-    writePrice(LARGE.current);
+    writePrice(LARGE_TOKENS.current);
     expect(sql('select token from leasehold_fences')).toBe(String(2n ** 63n - 1n));
     const text = await script('mysql');
     expect(install(text)).toContain('The token of lock prices was clamped to 64 bits.');
-    writePrice(LARGE.current);
-    expect(() => writePrice(LARGE.stale)).toThrow('stale fencing token');
+    writePrice(LARGE_TOKENS.current);
+    expect(() => writePrice(LARGE_TOKENS.stale)).toThrow('stale fencing token');
     expect(install(text)).toBe('');
   });
 
@@ -232,7 +239,7 @@ function defineTests(installation: Installation): void {
     sql('create user migrator; grant all on shop.* to migrator');
     install(releasedScript('mysql').split('-- To allow writes')[0] ?? '', 'migrator');
     install(await script('mysql'), 'migrator');
-    writePrice(LARGE.current, 'migrator');
+    writePrice(LARGE_TOKENS.current, 'migrator');
   });
 
   it('the token column and UPDATE statement in the docs reject a large token that is too low by one', () => {
@@ -241,6 +248,6 @@ function defineTests(installation: Installation): void {
       sql(`set @token = '${token}'; prepare recipe from '${update}';
         execute recipe using @token, @token; select row_count()`);
     sql(`alter table account add ${definition}; insert into account (id) values (7)`);
-    expect([LARGE.current, LARGE.stale].map(write)).toEqual(['1', '0']);
+    expect([LARGE_TOKENS.current, LARGE_TOKENS.stale].map(write)).toEqual(['1', '0']);
   });
 }

@@ -4,7 +4,14 @@ import type { PeerServer } from '../../../harness/databases/peer-server.ts';
 import { startPostgres } from '../../../harness/databases/postgres.ts';
 import { eventually } from '../../../harness/process/program.ts';
 import { needs, POSTGRES } from '../../support/conditions.ts';
-import { columnRecipe, LARGE, pipe, releasedScript, removal, script } from './fence-scripts.ts';
+import {
+  columnRecipe,
+  LARGE_TOKENS,
+  pipe,
+  releasedScript,
+  uninstallStatements,
+  script,
+} from './fence-scripts.ts';
 
 needs(POSTGRES).describe('leasehold fence postgres', () => {
   const NO_TOKEN = /^this transaction has shown no fencing token/;
@@ -127,7 +134,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
     await client.query('reset role');
     await expect(client.query("select leasehold.fence('o''clock', 6)")).rejects.toThrow(/^stale/);
 
-    await client.query(removal(text));
+    await client.query(uninstallStatements(text));
     await client.query(writes.join(';'));
   });
 
@@ -155,10 +162,14 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
   it('compares tokens beyond 64 bits exactly, however they are passed', async () => {
     const client = await connect();
     psql(await script('postgres'));
-    await client.query("select leasehold.fence('prices', $1)", [BigInt(LARGE.current)]);
-    for (const token of [LARGE.stale, `'${LARGE.stale}'`, `'${LARGE.stale}'::text::numeric`]) {
+    await client.query("select leasehold.fence('prices', $1)", [BigInt(LARGE_TOKENS.current)]);
+    for (const token of [
+      LARGE_TOKENS.stale,
+      `'${LARGE_TOKENS.stale}'`,
+      `'${LARGE_TOKENS.stale}'::text::numeric`,
+    ]) {
       await expect(client.query(`select leasehold.fence('prices', ${token})`)).rejects.toThrow(
-        `stale fencing token ${LARGE.stale}: ${LARGE.current} has been used since`,
+        `stale fencing token ${LARGE_TOKENS.stale}: ${LARGE_TOKENS.current} has been used since`,
       );
     }
   });
@@ -178,8 +189,8 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
     const { definition, update } = columnRecipe('PostgreSQL');
     await client.query(`create table account (id int, balance int, ${definition});
       insert into account (id) values (7)`);
-    expect(await client.query(update, [LARGE.current])).toMatchObject({ rowCount: 1 });
-    expect(await client.query(update, [LARGE.stale])).toMatchObject({ rowCount: 0 });
+    expect(await client.query(update, [LARGE_TOKENS.current])).toMatchObject({ rowCount: 1 });
+    expect(await client.query(update, [LARGE_TOKENS.stale])).toMatchObject({ rowCount: 0 });
   });
 
   describe.each([
@@ -218,7 +229,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
         await client.query(`begin; ${show}; ${writesTo(table).join(';')}; rollback`);
       }
 
-      await client.query(removal(text).replace(/DROP SCHEMA.*/, ''));
+      await client.query(uninstallStatements(text).replace(/DROP SCHEMA.*/, ''));
       await client.query(`${writesTo('leaf').join(';')}; truncate prices`);
     });
 
@@ -270,8 +281,8 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
       await expect(show('81240')).rejects.toThrow('81240: 81252 has been used since');
       await expect(client.query('delete from account')).rejects.toThrow(NO_TOKEN);
       await releasedProgram();
-      await show(LARGE.current);
-      await expect(show(LARGE.stale)).rejects.toThrow(/^stale/);
+      await show(LARGE_TOKENS.current);
+      await expect(show(LARGE_TOKENS.stale)).rejects.toThrow(/^stale/);
     });
 
     it('protects all partitions of a table, including one that already had its own triggers', async () => {

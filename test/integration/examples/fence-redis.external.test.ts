@@ -5,7 +5,7 @@ import { startRedis } from '../../../harness/databases/redis.ts';
 import { eventually } from '../../../harness/process/program.ts';
 import { freePort } from '../../../harness/process/ports.ts';
 import { needs, REDIS } from '../../support/conditions.ts';
-import { LARGE, pipe, script } from './fence-scripts.ts';
+import { LARGE_TOKENS, pipe, script } from './fence-scripts.ts';
 
 /** Starts a Redis Cluster of two primaries on loopback, and returns their ports. */
 async function startRedisCluster(): Promise<number[]> {
@@ -64,8 +64,8 @@ needs(REDIS).describe('leasehold fence redis', () => {
     await expect(write('999', 'GET', 'prices')).rejects.toThrow(/^STALE/);
     await expect(write('SET', 'prices', '19')).rejects.toThrow(/has to be a fencing token/);
     expect(await write('9007199254740993', 'GET', 'prices')).toBe('18');
-    expect(await write(LARGE.current, 'SET', 'prices', '20')).toBe('OK');
-    for (const stale of [LARGE.stale, '9'.repeat(23)]) {
+    expect(await write(LARGE_TOKENS.current, 'SET', 'prices', '20')).toBe('OK');
+    for (const stale of [LARGE_TOKENS.stale, '9'.repeat(23)]) {
       await expect(write(stale, 'SET', 'prices', '21')).rejects.toThrow(/^STALE/);
     }
     await redis.function('DELETE', 'leasehold');
@@ -87,8 +87,8 @@ needs(REDIS).describe('leasehold fence redis', () => {
       expect(cli(port, call)).toMatch(/^OK$/m);
     }
     for (const port of ports) {
-      expect(cli(port, call.replace('81240', LARGE.current))).toMatch(/^OK$/m);
-      expect(cli(port, call.replace('81240', LARGE.stale))).toMatch(/^STALE/m);
+      expect(cli(port, call.replace('81240', LARGE_TOKENS.current))).toMatch(/^OK$/m);
+      expect(cli(port, call.replace('81240', LARGE_TOKENS.stale))).toMatch(/^STALE/m);
     }
   });
 });

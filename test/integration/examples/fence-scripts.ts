@@ -7,7 +7,7 @@ import { Program } from '../../../harness/process/program.ts';
  * Two consecutive fencing tokens from a cluster with 19-digit resourceVersions, such as GKE. They are equal when
  * converted to a double.
  */
-export const LARGE = {
+export const LARGE_TOKENS = {
   stale: '115579056352643713662976',
   current: '115579056352643713662977',
 } as const;
@@ -34,7 +34,7 @@ export function releasedScript(database: 'postgres' | 'mysql'): string {
 }
 
 /** Extracts the uninstall statements from the comments of the scripts. */
-export function removal(...texts: readonly string[]): string {
+export function uninstallStatements(...texts: readonly string[]): string {
   const pattern = /^--.*?((?:(?:DROP|CALL) [^;\n]+; ?)+)$/gm;
   const found = texts.flatMap((text) => [...text.matchAll(pattern)]);
   return [...new Set(found.map(([, statements = '']) => statements))].toReversed().join('\n');

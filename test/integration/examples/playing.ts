@@ -12,7 +12,7 @@ const RUN = fileURLToPath(new URL('../../../examples/run.ts', import.meta.url));
 type OnTestFinished = TestContext['onTestFinished'];
 
 /** Runs an example to completion, checks that it leaves no files behind, and returns its output. */
-export async function played(example: string, onTestFinished: OnTestFinished): Promise<string> {
+export async function runExample(example: string, onTestFinished: OnTestFinished): Promise<string> {
   const { program, directory } = await started(example, onTestFinished);
   const { code, output, errors } = await program.finished;
   expect({ code, errors }).toEqual({ code: 0, errors: '' });

@@ -1,21 +1,25 @@
 import { describe, expect } from 'vitest';
 import { installed, needs, POSTGRES, REDIS, type Requirement } from '../../support/conditions.ts';
-import { played } from './playing.ts';
+import { runExample } from './playing.ts';
 
 /** Defines a test that runs the example and passes its output to `check`. */
-function plays(example: string, requirement: Requirement, check: (output: string) => void): void {
+function testExample(
+  example: string,
+  requirement: Requirement,
+  check: (output: string) => void,
+): void {
   describe.concurrent(example, () => {
     needs(requirement).test(
       'the example exits cleanly and prints the expected results',
       async ({ onTestFinished }) => {
-        check(await played(example, onTestFinished));
+        check(await runExample(example, onTestFinished));
       },
     );
   });
 }
 
 // A flash sale does not oversell if it uses a lock and a fencing token.
-plays('coupons', POSTGRES, (output) => {
+testExample('coupons', POSTGRES, (output) => {
   expect(output).toMatch(/^naive\.ts +sold \d+: OVERSOLD by /m);
   expect(output).toMatch(/^locked\.ts +sold 40: not oversold$/m);
   expect(output).toMatch(/^locked\.ts, shop-1 frozen in mid-sale +sold \d+: OVERSOLD by /m);
@@ -25,7 +29,7 @@ plays('coupons', POSTGRES, (output) => {
 });
 
 // Only one process recomputes an expired cache entry.
-plays('cache', REDIS, (output) => {
+testExample('cache', REDIS, (output) => {
   const made = [...output.matchAll(/^(\w+\.ts, [\w ]+?) {2,}.* reports made: (\d+)$/gm)];
   expect(made.map(([, what, times]) => [what, Number(times)])).toEqual([
     // Without a lock, every request recomputes the entry, except those that arrive after it is cached.
@@ -42,7 +46,7 @@ plays('cache', REDIS, (output) => {
 });
 
 // One replica runs the database migrations, and another one continues them when the first dies.
-plays('migration', POSTGRES, (output) => {
+testExample('migration', POSTGRES, (output) => {
   expect(output).toMatch(/^replica-1 {2}IS KILLED in the middle$/m);
   const migrating = [...output.matchAll(/^(replica-\d) {2}version (\d): /gm)];
   const versions = (name: string | undefined): string[] => {
@@ -59,7 +63,7 @@ plays('migration', POSTGRES, (output) => {
 });
 
 // Each day gets exactly one report, even if Pods are killed or frozen.
-plays('scheduled-job', POSTGRES, (output) => {
+testExample('scheduled-job', POSTGRES, (output) => {
   expect(output).toMatch(/^pod-1 {2}IS KILLED in the middle$/m);
   expect(output).toMatch(/^pod-2 {2}IS FROZEN in the middle$/m);
   expect(output).toMatch(/^pod-2 {2}is too late: the report already exists$/m);
@@ -74,7 +78,7 @@ plays('scheduled-job', POSTGRES, (output) => {
 });
 
 // Each invoice is sent once, although a frozen process repeats a request.
-plays('send-once', POSTGRES, (output) => {
+testExample('send-once', POSTGRES, (output) => {
   expect(output).toMatch(/^pod-1 {2}IS FROZEN in the middle$/m);
   expect(output).toMatch(/^pod-2 {2}sends invoice 2$/m);
   expect(output).toMatch(/^pod-1 {2}stops: a later holder has invoice 2$/m);
@@ -82,7 +86,7 @@ plays('send-once', POSTGRES, (output) => {
 });
 
 // No money is lost between two databases, even if a process is killed or frozen.
-plays('transfer', POSTGRES, (output) => {
+testExample('transfer', POSTGRES, (output) => {
   expect(output).toMatch(/^naive\.ts, .* killed halfway +390 of 400: \w+\/\d HAS 10 TOO LITTLE$/m);
   const completed = '400 of 400: each account is right; completed by another';
   expect(output).toMatch(new RegExp(`^main\\.ts, .* killed halfway +${completed}$`, 'm'));
@@ -92,7 +96,7 @@ plays('transfer', POSTGRES, (output) => {
 });
 
 // Each order is sent once and in sequence, while consumers start, stop, freeze and crash.
-plays('sharded-consumer', POSTGRES, (output) => {
+testExample('sharded-consumer', POSTGRES, (output) => {
   for (const [name, fate] of [
     ['consumer-3', 'FROZEN'],
     ['consumer-4', 'KILLED'],
@@ -109,7 +113,7 @@ plays('sharded-consumer', POSTGRES, (output) => {
 });
 
 // A repeating job is skipped while another worker still runs it, and a stopping worker finishes its job.
-plays('bullmq', REDIS, (output) => {
+testExample('bullmq', REDIS, (output) => {
   expect(output).toMatch(/^worker-\d {2}skips a job: another one still runs$/m);
   const [, told = ''] = /^(worker-\d) receives SIGTERM$/m.exec(output) ?? [];
   const makers = [...output.matchAll(/^(worker-\d) {2}has made the report$/gm)];
@@ -118,14 +122,14 @@ plays('bullmq', REDIS, (output) => {
 });
 
 // One replica runs the Prisma migrations, and all replicas serve afterwards.
-plays('prisma', POSTGRES, (output) => {
+testExample('prisma', POSTGRES, (output) => {
   expect(output.match(/runs prisma migrate deploy$/gm)).toHaveLength(1);
   expect(output.match(/^replica-\d {2}serves$/gm)).toHaveLength(3);
   expect(output).toMatch(/^2 migrations were applied$/m);
 });
 
 // A Python program uses the sidecar to work in one Pod at a time. The work fails over to a second Pod.
-plays('sidecar', installed('python3'), (output) => {
+testExample('sidecar', installed('python3'), (output) => {
   const reports = [...output.matchAll(/^(reports-\d) program: sends the report of ([\d.]+)$/gm)];
   const times = (name: string): number[] =>
     reports.filter(([, who]) => who === name).map(([, , at]) => Number(at));

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { played } from './playing.ts';
+import { runExample } from './playing.ts';
 
 test.concurrent(
   'the shutdown example finishes requests that hold locks, and exits within its deadline',
   async ({ onTestFinished }) => {
-    const output = await played('shutdown', onTestFinished);
+    const output = await runExample('shutdown', onTestFinished);
     for (const framework of ['express', 'fastify']) {
       const lines = output.split('\n').filter((line) => line.startsWith(`${framework}  `));
       const messages = lines.map((line) => line.slice(framework.length + 2));
@@ -37,7 +37,7 @@ test.concurrent(
 test.concurrent(
   'the orders example loses no update when it uses a lock server',
   async ({ onTestFinished }) => {
-    const output = await played('orders', onTestFinished);
+    const output = await runExample('orders', onTestFinished);
     expect(output).toMatch(/^main\.ts +3000 of 3000 items are there$/m);
   },
 );

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { childrenOf, eventually, isAlive } from '../../../harness/process/program.ts';
 import { isEmbedded } from '../../../harness/cluster/shared.ts';
 import { onlyIf } from '../../support/conditions.ts';
-import { played, started } from './playing.ts';
+import { runExample, started } from './playing.ts';
 
 test('npm run example lists the available examples if the name is invalid', async () => {
   const pages = globSync('*/README.md', { cwd: join(import.meta.dirname, '../../../examples') });
@@ -39,7 +39,7 @@ for (const signal of ['SIGINT', 'SIGKILL'] as const) {
 onlyIf(isEmbedded).test(
   'the Service in the leader-service example routes to the new leader after a failover',
   async () => {
-    const output = await played('leader-service', onTestFinished);
+    const output = await runExample('leader-service', onTestFinished);
     const tickets = [...output.matchAll(/^ {2}ticket (\d+)\.(\d+) from (tickets-\d)$/gm)];
     expect(tickets.map(([, , number]) => number)).toEqual(['1', '2', '3', '1', '2', '3']);
     const [first, later] = [tickets[0], tickets[3]];

@@ -13,7 +13,7 @@ const MAX_KEYWORDS = ['maximum', 'maxLength', 'maxItems'];
 /** Schema keywords that a later version must keep unchanged or drop. */
 const FIXED_KEYWORDS = ['pattern', 'uniqueItems'];
 /** Maps a regular expression in the released schema to a newer one that accepts at least the same strings. */
-const WIDER: Readonly<Record<string, string>> = {
+const WIDENED_PATTERNS: Readonly<Record<string, string>> = {
   '^[0-9]+(ms|s|m|h)$': '^([0-9]+h)?([0-9]+m)?([0-9]+s)?([0-9]+ms)?$',
 };
 
@@ -55,7 +55,7 @@ function incompatibilities(
       ? limit(now, name, -Infinity) > limit(before, name, -Infinity)
       : MAX_KEYWORDS.includes(name)
         ? limit(now, name, Infinity) < limit(before, name, Infinity)
-        : ![undefined, before[name], WIDER[String(before[name])]].includes(now[name]);
+        : ![undefined, before[name], WIDENED_PATTERNS[String(before[name])]].includes(now[name]);
     if (isTighter) found.push(`${at} has the ${name} ${String(now[name])}`);
   }
   const needed = (now.required ?? []).filter((name) => !before.required?.includes(name));

@@ -70,13 +70,13 @@ function shortened(text: string): string {
  * and internal members are removed, because they would make all classes incompatible. Methods become function
  * properties, because the compiler checks only the parameters of those strictly.
  */
-export function openDeclarations(version: Version, directory: string): void {
+export function copyComparableDeclarations(version: Version, directory: string): void {
   const from = join(PACKAGES[version], 'dist');
   const printer = ts.createPrinter({ removeComments: true });
   for (const file of globSync('**/*.d.ts', { cwd: from })) {
     const text = ts.sys.readFile(join(from, file)) ?? '';
     const source = ts.createSourceFile(file, text, ts.ScriptTarget.ESNext, true);
-    const { transformed } = ts.transform(source, [opened]);
+    const { transformed } = ts.transform(source, [comparableTransformer]);
     const target = join(directory, version, file);
     mkdirSync(dirname(target), { recursive: true });
     for (const one of transformed) writeFileSync(target, printer.printFile(one));
@@ -84,7 +84,7 @@ export function openDeclarations(version: Version, directory: string): void {
   cpSync(join(PACKAGES[version], 'package.json'), join(directory, version, 'package.json'));
 }
 
-function opened(context: ts.TransformationContext): ts.Transformer<ts.SourceFile> {
+function comparableTransformer(context: ts.TransformationContext): ts.Transformer<ts.SourceFile> {
   const { factory } = context;
   const visit = (node: ts.Node): ts.Node => {
     const child = ts.visitEachChild(node, visit, context);

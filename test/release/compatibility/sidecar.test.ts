@@ -6,7 +6,7 @@ import { BOTH_WAYS, PACKAGES, VERSIONS, type Version } from './builds.ts';
 import { MixedCluster } from './mixed-cluster.ts';
 
 /** Fields whose values differ between runs or are human-readable text. Only their types are compared. */
-const VARIABLE =
+const VARYING_FIELDS =
   /^(fence|heldFor|waited|message|process|session|since|serverTime|.*Seconds|leasehold-(fence|held-for|waited))$/;
 
 interface Exchange {
@@ -44,7 +44,9 @@ function send(version: Version, request: string, init: RequestInit = {}): Promis
 }
 
 function comparable(json: string): unknown {
-  return JSON.parse(json, (name, value: unknown) => (VARIABLE.test(name) ? typeof value : value));
+  return JSON.parse(json, (name, value: unknown) =>
+    VARYING_FIELDS.test(name) ? typeof value : value,
+  );
 }
 
 async function exchange(version: Version, request: string, init?: RequestInit): Promise<Exchange> {

@@ -2,18 +2,23 @@ import { cpSync, existsSync, globSync, readFileSync, writeFileSync } from 'node:
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { PACKAGES, VERSIONS } from './builds.ts';
-import { emptyDirectory, exportsOf, compileErrorsOf, openDeclarations } from './declarations.ts';
+import {
+  emptyDirectory,
+  exportsOf,
+  compileErrorsOf,
+  copyComparableDeclarations,
+} from './declarations.ts';
 
 const { released, current } = PACKAGES;
 
 /** Union types that may gain members in a new version, but must keep the existing ones. */
-const GROWING = ['LeaseholdEvent', 'LeaseholdErrorCode'] as const;
+const EXTENSIBLE_UNIONS = ['LeaseholdEvent', 'LeaseholdErrorCode'] as const;
 
 it('the type declarations are compatible with the released ones and have all their exports', () => {
   const directory = emptyDirectory('declarations');
-  for (const version of VERSIONS) openDeclarations(version, directory);
+  for (const version of VERSIONS) copyComparableDeclarations(version, directory);
   const old = join(directory, 'released');
-  const declaring = GROWING.map((name) => {
+  const declaring = EXTENSIBLE_UNIONS.map((name) => {
     const files = globSync('**/*.d.ts', { cwd: old }).map((file) => join(old, file));
     const path = files.find((one) => readFileSync(one, 'utf8').includes(`export type ${name} =`));
     if (path === undefined) throw new Error(`nothing declares ${name}`);

@@ -16,7 +16,7 @@ const PHASE_MS = 30_000;
  * The maximum time that the operator needs to detect a watch that delivers no events. A watch behaves like that if it
  * resumes from a corrupted resourceVersion that is in the future.
  */
-const SILENCE_MS = 100_000;
+const STALE_WATCH_MS = 100_000;
 const MAX_REQUESTS_PER_SECOND = 60;
 
 /** Creates a simulated cluster, and an API client for `user` whose responses are corrupted. */
@@ -58,7 +58,7 @@ describe('with corrupted API responses,', () => {
       expect(requests.sent / (PHASE_MS / 1_000)).toBeLessThan(MAX_REQUESTS_PER_SECOND);
       await time.settled(waiting);
       requests.isGarbling = false;
-      await time.advance(SILENCE_MS);
+      await time.advance(STALE_WATCH_MS);
 
       const next3 = third.leasehold.lock('lock').acquire();
       await time.advance(1_000);

@@ -20,7 +20,7 @@ const TIMES = { leaseDuration: '4s', renewDeadline: '3s', retryPeriod: '500ms' }
 const MAX_REQUESTS_PER_SECOND = 120;
 
 /** A simulated process that uses a lock and an election, and whose API responses can be corrupted. */
-class Fuzzed {
+class FuzzedProcess {
   readonly host: VirtualHost;
   readonly requests: GarbledRequests;
   readonly leasehold: Leasehold;
@@ -103,8 +103,8 @@ describe('corrupted API responses', () => {
   it('cause no double holder, busy loop or crash, and the client recovers afterwards', () =>
     forAll(25, [corruptions], async (choices) => {
       const { time, handler } = new TestApiServer();
-      const healthy = new Fuzzed({ time, handler }, 'sound', []);
-      const fuzzed = new Fuzzed({ time, handler }, 'fuzzed', choices);
+      const healthy = new FuzzedProcess({ time, handler }, 'sound', []);
+      const fuzzed = new FuzzedProcess({ time, handler }, 'fuzzed', choices);
       let overlaps = 0;
       time.afterStep(() => {
         if (healthy.isValid() && fuzzed.isValid()) overlaps += 1;

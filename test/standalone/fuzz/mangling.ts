@@ -10,7 +10,7 @@ export type Mangling =
 const at = fc.double({ min: 0, max: 1, noNaN: true });
 
 /** Replacement values for corrupting a Lease. Each one is invalid in at least some of its fields. */
-const odd = fc.constantFrom<unknown>(
+const invalidValues = fc.constantFrom<unknown>(
   null,
   true,
   0,
@@ -56,7 +56,7 @@ const PAGES = [
 ] as const;
 
 export const mangling: fc.Arbitrary<Mangling> = fc.oneof(
-  fc.record({ how: fc.constant('replace' as const), at, by: odd }),
+  fc.record({ how: fc.constant('replace' as const), at, by: invalidValues }),
   fc.record({ how: fc.constantFrom('remove', 'rename', 'wrap', 'truncate', 'repeat'), at }),
   fc.record({ how: fc.constant('flip' as const), at, bits: fc.integer({ min: 1, max: 255 }) }),
   fc.constantFrom(...PAGES).map((text) => ({ how: 'instead' as const, text })),
@@ -81,7 +81,7 @@ export function mangle(bytes: Buffer, how: Mangling): Buffer {
   }
 }
 
-interface Spot {
+interface JsonLocation {
   readonly parent: Record<string, unknown>;
   readonly key: string;
 }
@@ -93,7 +93,7 @@ function mangleJson(
   how: { readonly by: unknown } | 'remove' | 'rename' | 'wrap',
 ): Buffer {
   const root = { value: parsed(bytes) };
-  const spots = [...spotsIn(root)];
+  const spots = [...locationsIn(root)];
   const spot = spots[Math.min(spots.length - 1, Math.floor(at * spots.length))];
   if (!spot) return bytes;
   const { parent, key } = spot;
@@ -107,11 +107,11 @@ function mangleJson(
   return Buffer.from(root.value === undefined ? '' : JSON.stringify(root.value));
 }
 
-function* spotsIn(parent: Record<string, unknown>): Generator<Spot> {
+function* locationsIn(parent: Record<string, unknown>): Generator<JsonLocation> {
   for (const [key, value] of Object.entries(parent)) {
     yield { parent, key };
     if (typeof value === 'object' && value !== null) {
-      yield* spotsIn(value as Record<string, unknown>);
+      yield* locationsIn(value as Record<string, unknown>);
     }
   }
 }

@@ -1,5 +1,5 @@
 import { Worker } from 'node:worker_threads';
-import { NOTHING, sum, type Tally } from './scenario.ts';
+import { EMPTY_TALLY, sum, type Tally } from './scenario.ts';
 import { simulate, traceTimers, type Failure, type Run } from './simulate.ts';
 
 export interface CampaignOptions {
@@ -28,7 +28,7 @@ export interface Job {
 export async function campaign(options: CampaignOptions): Promise<Outcome> {
   const { first, seeds, operations, minutes, scenario, workers } = options;
   const startedAt = performance.now();
-  let tally = NOTHING;
+  let tally = EMPTY_TALLY;
   let failure: Failure | undefined;
   let next = first;
   const nextJob = (): Job | undefined => {

@@ -8,7 +8,7 @@ import { timelineOf } from './timeline.ts';
 /** Few seeds are enough here: CI also runs a million operations of these scenarios with `npm run sim`. */
 const SEEDS = 2;
 /** The number of seeds for each scenario that `npm run sim` runs only with `--scenario`. */
-const NAMED = {
+const OPT_IN_SEEDS = {
   operator: 4,
   jobs: 4,
   shards: 4,
@@ -20,7 +20,7 @@ const NAMED = {
 /** `npm run sim -- --seed 2 --scenario locks` replays one run. */
 it.each([
   ...DEFAULT_SCENARIOS.map(({ name }): [string, number] => [name, SEEDS]),
-  ...Object.entries(NAMED),
+  ...Object.entries(OPT_IN_SEEDS),
 ])('%s: keeps all invariants, and a seed replays identically', async (scenario, seeds) => {
   const first = await run(1, scenario);
   expect(await run(1, scenario)).toBe(first);

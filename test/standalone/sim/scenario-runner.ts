@@ -32,7 +32,7 @@ const TTLS = [3, 5, 8];
 /** After the faults stop, all waiters must be served within this time. */
 const DRAIN_TIMEOUT_MS = 240_000;
 /** Time for requests that were in flight at shutdown to finish or time out. */
-const AFTERMATH_MS = 60_000;
+const IN_FLIGHT_TIMEOUT_MS = 60_000;
 /**
  * The time in which a holder must notice that an administrator took its lock away, while no faults are injected. It is
  * three times the longest TTL of 8 s, plus 3 s for clock drift.
@@ -81,9 +81,9 @@ export class ScenarioRunner {
     const waiting = Promise.allSettled([...this.#processes.values()].flat());
     await within(world, DRAIN_TIMEOUT_MS, 'everybody who waits is served', waiting);
     await shutDownAndCheck(world, this.#processes.keys(), DRAIN_TIMEOUT_MS);
-    await world.time.advance(AFTERMATH_MS);
-    for (const { name } of this.#processes.keys()) this.#leasesOf(name);
-    await this.#last();
+    await world.time.advance(IN_FLIGHT_TIMEOUT_MS);
+    for (const { name } of this.#processes.keys()) this.#checkNoSessionsLeft(name);
+    await this.#checkLocksRecoverable();
   }
 
   /** Starts a process and its workers. */
@@ -113,7 +113,7 @@ export class ScenarioRunner {
     this.#startProcess();
   }
 
-  #leasesOf(name: string): void {
+  #checkNoSessionsLeft(name: string): void {
     const { store, registry } = this.#world;
     for (const lease of store.names().filter((left) => left.startsWith(`${name}-`))) {
       const { metadata, spec } = store.peek(lease) ?? {};
@@ -133,7 +133,7 @@ export class ScenarioRunner {
    * Checks that a new process can acquire the locks that crashed processes left, and that each lock's Lease is deleted
    * after the release.
    */
-  async #last(): Promise<void> {
+  async #checkLocksRecoverable(): Promise<void> {
     const world = this.#world;
     const last = world.process('last', { ttl: 3 });
     for (const lock of this.#config.locks) {

@@ -24,7 +24,7 @@ export interface Scenario {
   run(world: World, seed: number): Promise<void>;
 }
 
-export const NOTHING: Tally = {
+export const EMPTY_TALLY: Tally = {
   seeds: 0,
   operations: 0,
   simulated: 0,

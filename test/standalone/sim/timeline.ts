@@ -1,10 +1,10 @@
-import { wallOf } from '../../../src/testing/virtual/host.ts';
+import { wallTimeOf } from '../../../src/testing/virtual/host.ts';
 import type { SentRequest } from './world/network.ts';
 import type { World } from './world/world.ts';
 
 /** Returns the history of a run in time order, with one line per request, event and fault. */
 export function timelineOf(world: World): string[] {
-  const begin = wallOf(world.time) - world.time.now;
+  const begin = wallTimeOf(world.time) - world.time.now;
   const reported = world.processes.flatMap(({ name, events }) =>
     events.map(({ at, type, ...details }) => ({ at, line: `${name}  ${type} ${text(details)}` })),
   );

@@ -9,7 +9,7 @@ import { processWarnings } from './diagnostics.ts';
 const WARNING = 'leasehold-guard/principal: would be refused';
 
 /** Makes a client receive the same warning twice. Returns the process warnings that were emitted. */
-async function beWarned(options: ConnectOptions): Promise<string[]> {
+async function receiveWarningTwice(options: ConnectOptions): Promise<string[]> {
   const warnings = processWarnings();
   const server = createServer((_, answer) => {
     answer.writeHead(404, { warning: `299 - "${WARNING}"` }).end('{ "kind": "Status" }');
@@ -27,12 +27,12 @@ async function beWarned(options: ConnectOptions): Promise<string[]> {
 it('logs a warning of the API server once', async () => {
   const [logged, ignored] = [vi.fn(), vi.fn()];
   const logger = { debug: ignored, info: ignored, warn: logged, error: ignored };
-  expect(await beWarned({ logger })).toEqual([]);
+  expect(await receiveWarningTwice({ logger })).toEqual([]);
   expect(logged.mock.calls).toEqual([
     [{ type: 'api-warning', warning: WARNING }, `the API server warns: ${WARNING}`],
   ]);
 });
 
 it('emits a warning of the API server as a process warning if there is no logger', async () => {
-  expect(await beWarned({})).toEqual([`leasehold: the API server warns: ${WARNING}`]);
+  expect(await receiveWarningTwice({})).toEqual([`leasehold: the API server warns: ${WARNING}`]);
 });

@@ -8,13 +8,16 @@ const lease: Lease = { metadata: { name: 'x', uid: 'u', resourceVersion: '1' } }
 const clock = systemClock();
 const backoff = { onFailure: () => 0, onConflict: () => 0, reset: () => undefined };
 
-function sight(known: Lease | undefined, read: () => ReturnType<LeaseSource['read']>): LeaseSource {
+function fakeLeaseSource(
+  known: Lease | undefined,
+  read: () => ReturnType<LeaseSource['read']>,
+): LeaseSource {
   return { name: 'x', version: 1n, changes: 1, state: () => ({ lease: known }), read };
 }
 
 it('change() sends the write synchronously after its callback has decided on it', async () => {
   const happened: string[] = [];
-  const view = sight(lease, () => Promise.reject(new Error('not read')));
+  const view = fakeLeaseSource(lease, () => Promise.reject(new Error('not read')));
   await change<undefined>({ view, clock, backoff }, () => {
     queueMicrotask(() => happened.push('something else'));
     return {
@@ -29,7 +32,7 @@ it('change() sends the write synchronously after its callback has decided on it'
 });
 
 it('change() does not mark a cached Lease as up to date after a read has returned 404', async () => {
-  const view = sight(lease, () => Promise.resolve(notFound('x')));
+  const view = fakeLeaseSource(lease, () => Promise.resolve(notFound('x')));
   const looks: boolean[] = [];
   await change<undefined>({ view, clock, backoff }, (_, { isFresh }) => {
     looks.push(isFresh);

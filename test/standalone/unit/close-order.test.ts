@@ -9,7 +9,7 @@ const ONE = { permits: 1 } as const;
 const noop = (): void => undefined;
 const untilAborted = ({ signal }: { signal: AbortSignal }): Promise<void> =>
   new Promise((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
-const untilOver = async (observed: AsyncIterable<unknown>): Promise<void> => {
+const drain = async (observed: AsyncIterable<unknown>): Promise<void> => {
   for await (const _ of observed);
 };
 
@@ -31,8 +31,8 @@ const WAITS: Record<string, Wait> = {
 
 /** Calls that loop over `observe()` until the client is closed. */
 const LOOPS: Record<string, Wait> = {
-  'the next leader': (client) => untilOver(client.election('busy-election').observe()),
-  'a change of a group': (client) => untilOver(client.group('workers').observe()),
+  'the next leader': (client) => drain(client.election('busy-election').observe()),
+  'a change of a group': (client) => drain(client.group('workers').observe()),
 };
 
 /** All calls that are rejected while the client is closing, including those that never block. */
@@ -151,20 +151,23 @@ describe('a pending call resolves or rejects only after the client has cleaned u
 it.each([
   ['inside the work', '1s'],
   ['outside the work', '6s'],
-])('close() does not deadlock if work under a lock awaits a second lock that was requested %s', async (where, within) => {
-  await using cluster = new TestCluster();
-  const { leasehold } = await startTwoProcesses(cluster);
-  const wait = (): Promise<unknown> => leasehold.lock('busy').acquire();
-  const outside = where === 'outside the work' ? wait() : undefined;
-  const working = leasehold.lock('work').run(() => outside ?? wait());
-  const refused = working.catch((error: unknown) => error);
-  await cluster.advance('1s');
-  let isClosed = false;
-  void leasehold.close().then(() => (isClosed = true));
-  await cluster.advance(within);
-  expect(isClosed).toBe(true);
-  expect(await refused).toMatchObject({ code: 'CLOSED' });
-});
+])(
+  'close() does not deadlock if work under a lock awaits a second lock that was requested %s',
+  async (where, within) => {
+    await using cluster = new TestCluster();
+    const { leasehold } = await startTwoProcesses(cluster);
+    const wait = (): Promise<unknown> => leasehold.lock('busy').acquire();
+    const outside = where === 'outside the work' ? wait() : undefined;
+    const working = leasehold.lock('work').run(() => outside ?? wait());
+    const refused = working.catch((error: unknown) => error);
+    await cluster.advance('1s');
+    let isClosed = false;
+    void leasehold.close().then(() => (isClosed = true));
+    await cluster.advance(within);
+    expect(isClosed).toBe(true);
+    expect(await refused).toMatchObject({ code: 'CLOSED' });
+  },
+);
 
 it('close() eventually rejects a pending wait even if the API server is unreachable', async () => {
   await using cluster = new TestCluster();

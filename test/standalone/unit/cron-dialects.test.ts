@@ -27,13 +27,16 @@ it.each([
   ['Mon..Fri *-*-* 10:00:00', "cron: '0 10 * * MON-FRI'"],
   ['Mon,Thu 08:30', "cron: '30 8 * * MON,THU'"],
   ['*-*-01 04:00:30', "cron: '30 0 4 1 * *'"],
-])('the schedule %s, in the syntax of another scheduler, is rejected with the suggestion %s', (cron, options) => {
-  const job = (): unknown => planOf('report', { cron, atMost: '1m' }, 0);
-  expect(job).toThrow(failure('INVALID_ARGUMENT', options));
-  const line = /^cron: '(.*?)'/.exec(options)?.[1];
-  if (line !== undefined)
-    expect(ticksOf({ every: undefined, cron: line, timeZone: 'UTC' }).next(0)).toBeGreaterThan(0);
-});
+])(
+  'the schedule %s, in the syntax of another scheduler, is rejected with the suggestion %s',
+  (cron, options) => {
+    const job = (): unknown => planOf('report', { cron, atMost: '1m' }, 0);
+    expect(job).toThrow(failure('INVALID_ARGUMENT', options));
+    const line = /^cron: '(.*?)'/.exec(options)?.[1];
+    if (line !== undefined)
+      expect(ticksOf({ every: undefined, cron: line, timeZone: 'UTC' }).next(0)).toBeGreaterThan(0);
+  },
+);
 
 describe('a cron expression', () => {
   const number = (max: number): fc.Arbitrary<string> =>

@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { blockers, checkDeadlocks, checkStuck } from '../../../src/admin/doctor/check-stuck.ts';
+import {
+  blockingSessions,
+  checkDeadlocks,
+  checkStuck,
+} from '../../../src/admin/doctor/check-stuck.ts';
 import { judgeGuard } from '../../../src/admin/doctor/check-guard.ts';
 import { checkTtl, latencyOf, rateLatency } from '../../../src/admin/doctor/check-latency.ts';
 import { checkLeases } from '../../../src/admin/doctor/check-leases.ts';
@@ -264,7 +268,7 @@ describe('the check for stuck objects', () => {
 
   it('reports a holder whose container has restarted', () => {
     const snapshot = snapshotOf(...SESSIONS, waited(100, 90));
-    expect(blockers(snapshot)).toMatchObject([{ lease: 'a-1' }]);
+    expect(blockingSessions(snapshot)).toMatchObject([{ lease: 'a-1' }]);
     expect(checkStuck('billing', snapshot, false, new Set(['a-1']))).toMatchObject([
       { message: containing('has ended: its container was restarted') },
     ]);

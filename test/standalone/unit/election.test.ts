@@ -12,7 +12,7 @@ import {
 import { type Lease, LAST_TERM_ANNOTATION } from '../../../src/protocol/lease.ts';
 import { matchesCandidate, takeoverDelay } from '../../../src/primitives/election/campaign.ts';
 import { entryWith } from './leases.ts';
-import { notesOf } from './notes-of.ts';
+import { electionAnnotations } from './notes-of.ts';
 import { byPriority, candidateOf } from '../../../src/protocol/candidates.ts';
 import { lastTerm } from '../../../src/protocol/last-term.ts';
 
@@ -45,26 +45,26 @@ describe('an election Lease in the format of client-go', () => {
     expect(takenOver(held, 'me', 10, T1).spec).toEqual(expected);
     expect(takenOver(released(held, T1, 'resigned'), 'me', 10, T1).spec).toEqual(expected);
     expect(takenOver({ metadata: held.metadata }, 'me', 10, T1).spec?.leaseTransitions).toBe(1);
-    expect(notesOf(takenOver(held, 'me', 10, T1))).toEqual(held.metadata.annotations);
+    expect(electionAnnotations(takenOver(held, 'me', 10, T1))).toEqual(held.metadata.annotations);
   });
 
   it('keeps the transfer annotation until the next takeover', () => {
     const note = released(held, T1, 'resigned', 'b');
     expect(transferTarget(note)).toBe('b');
-    expect(notesOf(note)).toEqual({ note: 'kept', 'leasehold.dev/transfer-to': 'b' });
+    expect(electionAnnotations(note)).toEqual({ note: 'kept', 'leasehold.dev/transfer-to': 'b' });
     expect(transferTarget(released(note, T1, 'resigned'))).toBeUndefined();
     const taken = takenOver(note, 'c', 15, T1);
-    expect(notesOf(taken)).toEqual({ note: 'kept' });
+    expect(electionAnnotations(taken)).toEqual({ note: 'kept' });
     // The transfer annotation is ignored while the Lease has a holder.
     expect(transferTarget({ ...note, spec: { holderIdentity: 'x' } })).toBeUndefined();
   });
 
   it('keeps the annotation that says how long the last leader was a candidate, until the next takeover', () => {
     const free = withCandidacyAge(released(held, T1, 'resigned'), 61_999);
-    expect(notesOf(free)).toEqual({ note: 'kept', 'leasehold.dev/stood': '61' });
+    expect(electionAnnotations(free)).toEqual({ note: 'kept', 'leasehold.dev/stood': '61' });
     expect(lastCandidacyAge(free)).toBe(61_000);
     expect(lastCandidacyAge(released(held, T1, 'resigned'))).toBeUndefined();
-    expect(notesOf(takenOver(free, 'c', 15, T1))).toEqual({ note: 'kept' });
+    expect(electionAnnotations(takenOver(free, 'c', 15, T1))).toEqual({ note: 'kept' });
     // The annotation is ignored if it is malformed or if the Lease has a holder.
     const annotated = (stood: string): Lease => ({
       metadata: { name: 'x', annotations: { 'leasehold.dev/stood': stood } },
@@ -143,7 +143,7 @@ describe('the entry of a candidate', () => {
 const T2 = '2026-01-01T00:00:09.000000Z';
 
 /** Simulates a write by another election library, which keeps the annotations. */
-function byOthers(lease: Lease, spec: Lease['spec']): Lease {
+function writtenByOtherLibrary(lease: Lease, spec: Lease['spec']): Lease {
   return { ...lease, spec: { ...lease.spec, ...spec } };
 }
 
@@ -151,14 +151,16 @@ describe("the record of the previous leader's term", () => {
   it('ends at the last renewal if the leader stopped renewing', () => {
     const ended = Date.parse(T1);
     const silent = { leader: 'a', since: Date.parse(T0), ended, reason: 'silent' };
-    expect(lastTerm(takenOver(byOthers(held, { renewTime: T1 }), 'b', 15, T2))).toEqual(silent);
+    expect(
+      lastTerm(takenOver(writtenByOtherLibrary(held, { renewTime: T1 }), 'b', 15, T2)),
+    ).toEqual(silent);
   });
 
   it('is unknown after a leader of another library has released the Lease', () => {
     const free = released(held, T2, 'resigned');
-    const led = byOthers(free, { holderIdentity: 'go', leaseTransitions: 5 });
+    const led = writtenByOtherLibrary(free, { holderIdentity: 'go', leaseTransitions: 5 });
     expect(lastTerm(led)?.leader).toBe('a');
-    const left = byOthers(led, { holderIdentity: '' });
+    const left = writtenByOtherLibrary(led, { holderIdentity: '' });
     expect(lastTerm(left)).toBeUndefined();
     expect(lastTerm(takenOver(left, 'b', 15, T2))).toBeUndefined();
     expect(lastTerm(takenOver(led, 'b', 15, T2))?.leader).toBe('go');

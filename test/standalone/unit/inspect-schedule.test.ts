@@ -121,9 +121,12 @@ describe('the view of a schedule', () => {
     ['overdue', [session(40)]],
     ['missing', []],
     ['blank', [session(1, '')]],
-  ] as const)('has the state %s if the session of the current run has that state', (state, sessions) => {
-    expect(shown(running, ...sessions).view).toMatchObject({ state });
-  });
+  ] as const)(
+    'has the state %s if the session of the current run has that state',
+    (state, sessions) => {
+      expect(shown(running, ...sessions).view).toMatchObject({ state });
+    },
+  );
 
   it('shows a run that never recorded its end as lost once the next run has started', () => {
     const next = { ...RUN, id: '1f9a3c21-2', tick: TICK + 86_400_000 };

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { factsOfServed, placeholderSession } from '../../../src/inspect/served.ts';
+import { serverLockFacts, placeholderSession } from '../../../src/inspect/served.ts';
 import { listing } from '../../../src/admin/output/listing.ts';
 import type { SessionFacts } from '../../../src/inspect/facts.ts';
 import { Snapshot } from '../../../src/inspect/snapshot.ts';
@@ -22,7 +22,7 @@ function entry(session: string, id: number, more: Partial<EntryInfo> = {}): Entr
 }
 
 function shown(reported: LockSnapshot, sessions = new Map<string, SessionFacts>()) {
-  const facts = factsOfServed(reported, { namespace: 'shop', server: 'orders' }, sessions);
+  const facts = serverLockFacts(reported, { namespace: 'shop', server: 'orders' }, sessions);
   const snapshot = new Snapshot([...sessions.values(), facts], AT);
   return {
     line: [...listing(snapshot, [facts], { namespaces: false, wide: false })][1],

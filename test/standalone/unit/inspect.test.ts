@@ -133,9 +133,12 @@ describe('the view of a lock', () => {
     ['missing', []],
     ['missing', [session('s-aa', 1, { uid: 'another' })]],
     ['void', [session('s-aa', 1, { annotations: { 'leasehold.dev/void': 'aa-1' } })]],
-  ] as const)('shows the lock state "%s" when the session of the holder indicates it', (state, sessions) => {
-    expect(lockView(lock('lock', held), ...sessions).state).toBe(state);
-  });
+  ] as const)(
+    'shows the lock state "%s" when the session of the holder indicates it',
+    (state, sessions) => {
+      expect(lockView(lock('lock', held), ...sessions).state).toBe(state);
+    },
+  );
 
   it('shows the state "unreadable" for a malformed holder entry, but not for a malformed waiter entry', () => {
     const view = lockView(lock('lock', { ...held, 'holder/bb-1': 'v=0' }), session('s-aa'));
@@ -210,12 +213,15 @@ describe('the view of an election', () => {
     ['overdue', { ...led, renewTime: ago(16) }],
     ['free', { ...led, holderIdentity: '' }],
     ['free', { ...led, holderIdentity: null }],
-  ] as const)('shows the election state "%s" when the holder and renewTime of the Lease indicate it', (state, spec) => {
-    const leader = state === 'free' ? null : 'a';
-    expect(views(lease('e', {}, spec))).toMatchObject([
-      { kind: 'Election', state, transitions: 3, leader },
-    ]);
-  });
+  ] as const)(
+    'shows the election state "%s" when the holder and renewTime of the Lease indicate it',
+    (state, spec) => {
+      const leader = state === 'free' ? null : 'a';
+      expect(views(lease('e', {}, spec))).toMatchObject([
+        { kind: 'Election', state, transitions: 3, leader },
+      ]);
+    },
+  );
 
   it('shows that the leader was asked to resign, and in favor of which candidate', () => {
     const annotations = { 'leasehold.dev/resign': 'a/3', 'leasehold.dev/resign-to': 'b' };
@@ -261,9 +267,12 @@ describe('the view of an election', () => {
       'of leasehold, with role state',
       lease('s', { labels: { 'leasehold.dev/role': 'state' } }, led),
     ],
-  ])('does not treat a Lease as an election if the Lease is classified as "%s"', (description, other) => {
-    expect(views(other)).toMatchObject([{ kind: 'Other', description }]);
-  });
+  ])(
+    'does not treat a Lease as an election if the Lease is classified as "%s"',
+    (description, other) => {
+      expect(views(other)).toMatchObject([{ kind: 'Other', description }]);
+    },
+  );
 
   it('treats a Lease with spec.strategy (coordinated leader election) as an election', () => {
     const strategy = 'OldestEmulationVersion';

@@ -65,11 +65,14 @@ it.each<[RunOutcome, boolean]>([
   ['failed', true],
   ['timed-out', true],
   ['lost', true],
-])('if the last run of a job ended as "%s", then "the job is failing" is %s', (outcome, isFailing) => {
-  const earlier = [ended(10, 'failed'), ended(0, 'done')];
-  const found = problems(22, { last: ended(20, outcome), earlier });
-  expect(found).toEqual(isFailing ? [['failing', 11]] : []);
-});
+])(
+  'if the last run of a job ended as "%s", then "the job is failing" is %s',
+  (outcome, isFailing) => {
+    const earlier = [ended(10, 'failed'), ended(0, 'done')];
+    const found = problems(22, { last: ended(20, outcome), earlier });
+    expect(found).toEqual(isFailing ? [['failing', 11]] : []);
+  },
+);
 
 it('a failed run that will be retried marks the job as failing only if the previous tick failed too', () => {
   const plan = { ...PLAN, retries: 2 };

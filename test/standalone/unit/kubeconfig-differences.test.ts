@@ -124,7 +124,9 @@ const DIFFERENCES: readonly Difference[] = [
     name: 'the path of an exec plugin is relative to the kubeconfig',
     write: (files) => {
       symlinkSync('/bin/sh', files.path('plugin'));
-      return [withUser(files, { exec: { ...EXEC, command: './plugin', args: printing('a') } })];
+      return [
+        withUser(files, { exec: { ...EXEC, command: './plugin', args: printTokenArgs('a') } }),
+      ];
     },
     headers: { authorization: 'Bearer a' },
     clientNode: /ENOENT/,
@@ -133,7 +135,7 @@ const DIFFERENCES: readonly Difference[] = [
     name: 'an exec plugin gets KUBERNETES_EXEC_INFO',
     write: (files) => [
       withUser(files, {
-        exec: { ...EXEC, command: 'sh', args: printing('info-${KUBERNETES_EXEC_INFO:+set}') },
+        exec: { ...EXEC, command: 'sh', args: printTokenArgs('info-${KUBERNETES_EXEC_INFO:+set}') },
       }),
     ],
     headers: { authorization: 'Bearer info-set' },
@@ -142,7 +144,7 @@ const DIFFERENCES: readonly Difference[] = [
 ];
 
 /** Returns arguments for `sh` that make it print an ExecCredential with this token. */
-function printing(token: string): string[] {
+function printTokenArgs(token: string): string[] {
   const credential = { apiVersion: EXEC.apiVersion, kind: 'ExecCredential', status: { token } };
   return ['-c', `cat <<END\n${JSON.stringify(credential)}\nEND`];
 }
@@ -155,13 +157,18 @@ async function clientNodeHeaders(): Promise<unknown> {
   return options.headers;
 }
 
-it.each(DIFFERENCES)('leasehold follows kubectl where client-node does not: $name', async ({ write, headers, clientNode }) => {
-  vi.stubEnv('KUBECONFIG', write(filesForTest()).join(delimiter));
-  const access = await kubeconfigAccess(
-    { kubeconfig: undefined, context: undefined },
-    systemClock(),
-  );
-  expect({ ...access.headers, authorization: await access.authorization(false) }).toEqual(headers);
-  if (clientNode instanceof RegExp) await expect(clientNodeHeaders()).rejects.toThrow(clientNode);
-  else expect(await clientNodeHeaders()).toEqual(clientNode);
-});
+it.each(DIFFERENCES)(
+  'leasehold follows kubectl where client-node does not: $name',
+  async ({ write, headers, clientNode }) => {
+    vi.stubEnv('KUBECONFIG', write(filesForTest()).join(delimiter));
+    const access = await kubeconfigAccess(
+      { kubeconfig: undefined, context: undefined },
+      systemClock(),
+    );
+    expect({ ...access.headers, authorization: await access.authorization(false) }).toEqual(
+      headers,
+    );
+    if (clientNode instanceof RegExp) await expect(clientNodeHeaders()).rejects.toThrow(clientNode);
+    else expect(await clientNodeHeaders()).toEqual(clientNode);
+  },
+);

@@ -29,12 +29,12 @@ afterEach(() => {
 });
 
 /** Opens a kubeconfig with this text. */
-function accessBy(text: string): Promise<ClusterAccess> {
+function openKubeconfigText(text: string): Promise<ClusterAccess> {
   return kubeconfigAccess({ kubeconfig: files.write('config', text), context: undefined }, clock);
 }
 
 function access(cluster: string, user: string): Promise<ClusterAccess> {
-  return accessBy(`
+  return openKubeconfigText(`
 apiVersion: v1
 kind: Config
 current-context: here
@@ -206,7 +206,7 @@ describe('the server of a kubeconfig', () => {
     ['10.0.0.1:6443', 'http://10.0.0.1:6443', undefined],
     ['"[fd00::1]:6443"', 'http://[fd00::1]:6443', undefined],
   ])('%s is normalized to %s, with authorization %s', async (written, server, authorization) => {
-    const credentials = await accessBy(kubeconfigFor(written));
+    const credentials = await openKubeconfigText(kubeconfigFor(written));
     expect(credentials.server).toBe(server);
     expect(await credentials.authorization(false)).toBe(authorization);
     expect(credentials.headers).toEqual({ 'impersonate-user': 'joe' });
@@ -215,7 +215,7 @@ describe('the server of a kubeconfig', () => {
   it.each(['ftp://10.0.0.1', '10.0.0.1:6443/k8s', 'https://'])(
     'is rejected if it is %s',
     async (written) => {
-      await expect(accessBy(kubeconfigFor(written))).rejects.toThrow(
+      await expect(openKubeconfigText(kubeconfigFor(written))).rejects.toThrow(
         /is not an http or https address/,
       );
     },
@@ -226,11 +226,14 @@ describe('the server of a kubeconfig', () => {
     'tokenFile: /missing',
     'username: jane, password: secret',
     'exec: { command: /missing }',
-  ])('receives the impersonation headers, but not the credentials { %s }, if it uses plain HTTP', async (user) => {
-    const credentials = await accessBy(kubeconfigFor('http://10.0.0.1', user));
-    expect(await credentials.authorization(false)).toBeUndefined();
-    expect(credentials.headers).toEqual({ 'impersonate-user': 'joe' });
-  });
+  ])(
+    'receives the impersonation headers, but not the credentials { %s }, if it uses plain HTTP',
+    async (user) => {
+      const credentials = await openKubeconfigText(kubeconfigFor('http://10.0.0.1', user));
+      expect(await credentials.authorization(false)).toBeUndefined();
+      expect(credentials.headers).toEqual({ 'impersonate-user': 'joe' });
+    },
+  );
 
   function kubeconfigFor(server: string, user = 'token: t'): string {
     return `{ current-context: a, contexts: [{ name: a, context: { cluster: c, user: u } }],
@@ -274,7 +277,7 @@ describe('an invalid kubeconfig', () => {
       /context a has no cluster with a server/,
     ],
   ])('fails with a specific message: %s', async (yaml, message) => {
-    await expect(accessBy(yaml)).rejects.toEqual(failure('CONFIGURATION', message));
+    await expect(openKubeconfigText(yaml)).rejects.toEqual(failure('CONFIGURATION', message));
   });
 
   it.each([

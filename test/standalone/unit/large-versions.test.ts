@@ -40,17 +40,20 @@ describe('the embedded API server at a 19-digit resourceVersion', () => {
   it.each([
     [1n, 1],
     [LARGE_VERSION, 2],
-  ])('saves resourceVersion %s in state file format %i, and can load that file', async (version, format) => {
-    await using directory = await mkdtempDisposable(join(tmpdir(), 'leasehold-state-'));
-    const path = join(directory.path, 'state.json');
-    await using first = await ApiServer.start({ initialResourceVersion: version });
-    const file = new StateFile(path, () => first.state(), console.error);
-    file.touch();
-    await file.save();
-    expect(JSON.parse(await readFile(path, 'utf8'))).toMatchObject({ format });
-    await using second = await ApiServer.start({ state: await loadState(path) });
-    expect(second.handler.store.version).toBe(first.handler.store.version + 1_000n);
-  });
+  ])(
+    'saves resourceVersion %s in state file format %i, and can load that file',
+    async (version, format) => {
+      await using directory = await mkdtempDisposable(join(tmpdir(), 'leasehold-state-'));
+      const path = join(directory.path, 'state.json');
+      await using first = await ApiServer.start({ initialResourceVersion: version });
+      const file = new StateFile(path, () => first.state(), console.error);
+      file.touch();
+      await file.save();
+      expect(JSON.parse(await readFile(path, 'utf8'))).toMatchObject({ format });
+      await using second = await ApiServer.start({ state: await loadState(path) });
+      expect(second.handler.store.version).toBe(first.handler.store.version + 1_000n);
+    },
+  );
 });
 
 describe('TestCluster with initialResourceVersion', () => {
@@ -64,9 +67,12 @@ describe('TestCluster with initialResourceVersion', () => {
     expect((await cluster.settled(next)).fence).toBeGreaterThan(held.fence);
   });
 
-  it.each(['', '0', '-1', '1e18', '0x10', 2n ** 63n])('rejects the invalid initialResourceVersion %o', (initialResourceVersion) => {
-    expect(() => new TestCluster({ initialResourceVersion })).toThrow(/an integer from 1 to/);
-  });
+  it.each(['', '0', '-1', '1e18', '0x10', 2n ** 63n])(
+    'rejects the invalid initialResourceVersion %o',
+    (initialResourceVersion) => {
+      expect(() => new TestCluster({ initialResourceVersion })).toThrow(/an integer from 1 to/);
+    },
+  );
 
   it('rejects an initialResourceVersion of type number, which cannot hold 19 digits', () => {
     const initialResourceVersion = Number(LARGE_VERSION) as unknown as bigint;

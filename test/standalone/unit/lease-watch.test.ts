@@ -113,7 +113,7 @@ describe('a lagging watch', () => {
    * Makes the API server reject WatchList, and replaces the plain watch that the client opens instead with a fake
    * stream. Returns a function that sends an event on that stream.
    */
-  function watchByHand(): (type: string, version: number) => void {
+  function stubWatch(): (type: string, version: number) => void {
     served.handler.watchDialect = 'no-watch-list';
     const old = new VirtualStream(() => undefined);
     recorded.stubs.push(
@@ -148,7 +148,7 @@ describe('a lagging watch', () => {
   });
 
   it('verifies a burst of hundreds of stale events with only two reads', async () => {
-    const sendEvent = watchByHand();
+    const sendEvent = stubWatch();
     view.startWatch();
     await served.time.advance(100);
     recorded.all.length = 0;
@@ -158,7 +158,7 @@ describe('a lagging watch', () => {
   });
 
   it('is not trusted after a DELETED event: a following ADDED event is ignored if a GET returns 404', async () => {
-    const sendEvent = watchByHand();
+    const sendEvent = stubWatch();
     recorded.stubs.push(missing, missing);
     const seen: boolean[] = [];
     view.subscribe(() => seen.push(view.state()?.lease !== undefined));

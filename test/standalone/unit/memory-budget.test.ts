@@ -13,9 +13,12 @@ describe('the memory limit of a lock server', () => {
     expect(memoryLimitOf(undefined, 0)).toBe(Infinity);
   });
 
-  it.for(['', '512', '512m', '0Mi', '-1Gi', '1 Gi'])('rejects the invalid value "%s" for --memory-limit', (flag) => {
-    expect(() => memoryLimitOf(flag)).toThrow(/^--memory-limit must be an amount such as 512Mi/);
-  });
+  it.for(['', '512', '512m', '0Mi', '-1Gi', '1 Gi'])(
+    'rejects the invalid value "%s" for --memory-limit',
+    (flag) => {
+      expect(() => memoryLimitOf(flag)).toThrow(/^--memory-limit must be an amount such as 512Mi/);
+    },
+  );
 
   it.for([160, 256, 512, 800, 1_024, 4_096])(
     'of %d MiB is enough for the maximum number of sockets that the server then accepts',

@@ -29,7 +29,7 @@ export const ended = (finish = '11:30:00', more: object = {}): object => ({
 });
 export const running = (start: string): object => ({ running: { startedAt: time(start) } });
 
-interface Given {
+interface PodOverrides {
   readonly metadata?: object;
   readonly spec?: object;
   readonly status?: object;
@@ -37,7 +37,7 @@ interface Given {
 }
 
 /** Returns a Pod. By default it has one container, `main`, which has terminated. */
-export function pod(given: Given = {}): ObservedPod {
+export function pod(given: PodOverrides = {}): ObservedPod {
   const statuses = given.statuses ?? { main: { state: ended() } };
   const containers = Object.keys(statuses).map((name) => ({ name }));
   const containerStatuses = Object.entries(statuses).map(([name, one]) => ({ name, ...one }));
@@ -119,7 +119,7 @@ export function proof(given: ObservedPod, lease = session('11:00:00.500000')): P
   return verdict?.kind === 'dead' ? verdict.proof : undefined;
 }
 
-interface Held {
+interface LeaderLeaseOverrides {
   readonly holder?: string;
   readonly acquired?: string;
   readonly renewed?: string;
@@ -133,7 +133,7 @@ interface Held {
 }
 
 /** The Lease of a leader in the namespace `billing`. */
-export function held(given: Held = {}): Lease {
+export function held(given: LeaderLeaseOverrides = {}): Lease {
   const { annotations = {}, labels = {}, renewed = '11:29:58.500000' } = given;
   const stored = renewedAt(given.stored ?? renewed.slice(0, 8));
   return {

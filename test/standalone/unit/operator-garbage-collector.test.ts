@@ -82,7 +82,7 @@ describe('the garbage collector', () => {
     await world.time.advance(5_000);
     world.crash(job);
     // The node's clock is an hour ahead when the container terminates.
-    await world.reportEnd(job, { finishedAt: seconds(job.host.wall() + 3_600_000) });
+    await world.reportTermination(job, { finishedAt: seconds(job.host.wall() + 3_600_000) });
     await world.time.advance(SOON_MS);
     expect(reports.map(({ type }) => type)).toEqual(['doubtful']);
     await world.time.advance(3 * SWEEP_MS);
@@ -93,22 +93,19 @@ describe('the garbage collector', () => {
   it.each([
     ['shortened by hand', 1],
     ['removed by hand', null],
-  ])(
-    'does not revoke a session early if its leaseDurationSeconds was %s',
-    async (_, seconds) => {
-      const { reports } = world.leader();
-      const slow = world.process('slow', '', undefined, 3_600);
-      await world.time.settled(slow.leasehold.lock('kept').acquire());
-      const name = world.lease('kept')?.spec?.holderIdentity ?? '';
-      await world.time.advance(SWEEP_MS);
-      await world.patchLease(name, { spec: { leaseDurationSeconds: seconds } });
-      // Disconnect the process, so that no renewal restores its TTL of one hour in the Lease.
-      slow.host.cut = true;
-      await world.time.advance(3 * SWEEP_MS);
-      expect(revocations(reports)).toEqual([]);
-      expect(world.lease('kept')?.spec?.holderIdentity).toBe(name);
-    },
-  );
+  ])('does not revoke a session early if its leaseDurationSeconds was %s', async (_, seconds) => {
+    const { reports } = world.leader();
+    const slow = world.process('slow', '', undefined, 3_600);
+    await world.time.settled(slow.leasehold.lock('kept').acquire());
+    const name = world.lease('kept')?.spec?.holderIdentity ?? '';
+    await world.time.advance(SWEEP_MS);
+    await world.patchLease(name, { spec: { leaseDurationSeconds: seconds } });
+    // Disconnect the process, so that no renewal restores its TTL of one hour in the Lease.
+    slow.host.cut = true;
+    await world.time.advance(3 * SWEEP_MS);
+    expect(revocations(reports)).toEqual([]);
+    expect(world.lease('kept')?.spec?.holderIdentity).toBe(name);
+  });
 
   it("never revokes a renewing session, even if the API server's clock is wrong", async () => {
     const { reports, requests } = world.leader();

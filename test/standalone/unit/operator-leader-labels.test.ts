@@ -6,7 +6,7 @@ import { done, unknown } from '../sim/world/responses.ts';
 import {
   OperatorWorld,
   failures,
-  ledLease,
+  electionLease,
   type TestOperator,
   intercept,
 } from './operator-world.ts';
@@ -167,7 +167,7 @@ describe('the leader label', () => {
   it('is removed when the leader stops renewing, and restored when it renews again', async () => {
     const { reports } = leading();
     const leader = await world.pod('web-0');
-    await world.createLease(ledLease('web', 'web-0_1f9a3c21', ENABLED.metadata.labels));
+    await world.createLease(electionLease('web', 'web-0_1f9a3c21', ENABLED.metadata.labels));
     expect(await labelsAfter(SOON_MS)).toEqual({ 'web-0': 'web' });
     expect(await labelsAfter(13_000)).toEqual({ 'web-0': 'web' });
     expect(await labelsAfter(8_000)).toEqual({});

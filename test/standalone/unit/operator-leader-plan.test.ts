@@ -18,7 +18,7 @@ function pod(name: string, label?: string, isOurs = true): ObservedPod {
 }
 
 /** Applies all changes that `planLabels()` returns. Returns the resulting leader label of each Pod, by Pod name. */
-function written(
+function labelsAfterPlan(
   elections: readonly LabeledElection[],
   pods: readonly ObservedPod[],
 ): Map<string, string> {
@@ -66,7 +66,7 @@ describe('planLabels', () => {
           value,
           leader: pods.find(({ name }) => name === leaders[at]),
         }));
-        const after = written(elections, pods);
+        const after = labelsAfterPlan(elections, pods);
         for (const [name, value] of after) {
           const election = elections.find((one) => one.value === value);
           // A Pod may keep a leader label only if it leads that election, or if the election is unknown and the

@@ -34,7 +34,7 @@ describe('when many sessions die at once, those with the oldest waiters are revo
     await world.time.advance(5_000);
     const end = async (): Promise<void> => {
       for (const pod of pods) world.crash(pod);
-      for (const pod of pods) await world.reportEnd(pod);
+      for (const pod of pods) await world.reportTermination(pod);
     };
     return { world, waits: Promise.all(waiting), end };
   }
@@ -106,18 +106,21 @@ describe('RevocationQueue', () => {
   it.each([
     ['last', 59_000, 20],
     ['in the tenth slot if it has been queued for a minute', 61_000, 9],
-  ])('orders the revocation of a session whose locks have no waiters %s', async (_, delay, turn) => {
-    void add('unawaited');
-    await time.advance(delay);
-    // Queue 20 revocations whose waiters report a start time decades ahead, as a wrong clock would.
-    for (let at = 0; at < 20; at += 1) void add(String(at), clock.wall() + 1e12 - at);
-    void queue.run(stopping.signal);
-    await time.advance(0);
-    expect(began.indexOf('unawaited')).toBe(turn);
-    const others = began.filter((name) => name !== 'unawaited').map(Number);
-    expect(others).toEqual(others.toSorted((a, b) => b - a));
-    expect(others).toHaveLength(20);
-  });
+  ])(
+    'orders the revocation of a session whose locks have no waiters %s',
+    async (_, delay, turn) => {
+      void add('unawaited');
+      await time.advance(delay);
+      // Queue 20 revocations whose waiters report a start time decades ahead, as a wrong clock would.
+      for (let at = 0; at < 20; at += 1) void add(String(at), clock.wall() + 1e12 - at);
+      void queue.run(stopping.signal);
+      await time.advance(0);
+      expect(began.indexOf('unawaited')).toBe(turn);
+      const others = began.filter((name) => name !== 'unawaited').map(Number);
+      expect(others).toEqual(others.toSorted((a, b) => b - a));
+      expect(others).toHaveLength(20);
+    },
+  );
 
   it('drops queued revocations when leadership ends', async () => {
     const lasts = queue.run(stopping.signal);
@@ -174,7 +177,7 @@ it('a revocation that the guard policy denies is retried later, and does not blo
     return Promise.resolve(refused(403, 'Forbidden', message));
   });
   for (const pod of pods) world.crash(pod);
-  for (const pod of pods) await world.reportEnd(pod);
+  for (const pod of pods) await world.reportTermination(pod);
   const [guarded, free] = waits;
   await world.time.settled(free ?? Promise.reject(new Error('there are two')), 100);
   // Each retry is denied again. The work queue backs off, so only a few retries happen in two seconds.

@@ -78,16 +78,19 @@ it.each([
     },
   ],
   ['is found missing', () => settler.drop(lock, ['b-1'])],
-])('passes the lock on to the next waiter if the first waiter %s while the lock is being granted to it', async (_, settleAgain) => {
-  let second: Promise<boolean> | undefined;
-  duringNextWrite(() => {
-    second = settleAgain();
-  });
-  settler.markDead(session('a'), undefined);
-  await world.time.settled(settler.settleLocksOf(session('a')));
-  expect(await world.time.settled(second ?? Promise.resolve(false))).toBe(true);
-  expect(entries()).toEqual(['holder.leasehold.dev/c-1']);
-});
+])(
+  'passes the lock on to the next waiter if the first waiter %s while the lock is being granted to it',
+  async (_, settleAgain) => {
+    let second: Promise<boolean> | undefined;
+    duringNextWrite(() => {
+      second = settleAgain();
+    });
+    settler.markDead(session('a'), undefined);
+    await world.time.settled(settler.settleLocksOf(session('a')));
+    expect(await world.time.settled(second ?? Promise.resolve(false))).toBe(true);
+    expect(entries()).toEqual(['holder.leasehold.dev/c-1']);
+  },
+);
 
 it('removing an entry from one lock does not remove an entry with the same ID from another lock', async () => {
   const { annotations = {} } = world.lease('invoices')?.metadata ?? {};

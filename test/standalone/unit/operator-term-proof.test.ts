@@ -154,13 +154,18 @@ describe('a leader whose identity stays the same after a container restart', () 
     ['the uid of the Pod', `controller-0_${UUID}`, UUID],
     ['the uid of the Pod in capitals', `controller-0_${UUID}`, UUID.toUpperCase()],
     ['the beginning of the uid', `controller-0_${UUID.slice(0, 8)}`, UUID],
-  ])('is recognized even if the suffix of the identity looks random but is %s', (_, identity, uid) => {
-    const again = { ...restarted, uid };
-    // This renewal may come from the restarted process, which has the same identity. So the leader is not considered
-    // dead.
-    expect(proof(held({ holder: identity, renewed: '11:30:00.900000' }), [again])).toBeUndefined();
-    expect(proof(held({ holder: identity }), [again])).toBeDefined();
-  });
+  ])(
+    'is recognized even if the suffix of the identity looks random but is %s',
+    (_, identity, uid) => {
+      const again = { ...restarted, uid };
+      // This renewal may come from the restarted process, which has the same identity. So the leader is not considered
+      // dead.
+      expect(
+        proof(held({ holder: identity, renewed: '11:30:00.900000' }), [again]),
+      ).toBeUndefined();
+      expect(proof(held({ holder: identity }), [again])).toBeDefined();
+    },
+  );
 
   it('is recognized if the "unique" group of a custom holder pattern matches text from a Pod\'s name or UID', () => {
     const own = holderPatterns(['^(?<pod>.+)/(?<unique>.+)$']);

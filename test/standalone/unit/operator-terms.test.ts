@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { microTime } from '../../../src/protocol/lease.ts';
 import type { Report } from '../../../src/operator/events/report.ts';
 import { unknown } from '../sim/world/responses.ts';
-import { OperatorWorld, ledLease, intercept } from './operator-world.ts';
+import { OperatorWorld, electionLease, intercept } from './operator-world.ts';
 
 /**
  * A timeout far below the lease duration of 15 s. If a candidate takes over this quickly, the operator released the
@@ -59,9 +59,9 @@ describe('the Lease of a leader whose container has terminated', () => {
   it('becomes free, with leaseTransitions unchanged, if there is no other candidate', async () => {
     world.leader();
     const leader = await world.pod('leader');
-    await world.createLease(ledLease('controller', leader.name, OPTED_IN));
+    await world.createLease(electionLease('controller', leader.name, OPTED_IN));
     await world.time.advance(2_000);
-    await world.reportEnd(leader);
+    await world.reportTermination(leader);
     await world.time.advance(SOON_MS);
     const { spec } = world.lease('controller') ?? {};
     expect(spec).toMatchObject({
@@ -82,7 +82,7 @@ describe('the Lease of a leader whose container has terminated', () => {
     await world.patchLease('controller', {
       metadata: { labels: { 'leasehold.dev/reclaim': 'disabled' } },
     });
-    await world.reportEnd(leader, { exitCode: 1 });
+    await world.reportTermination(leader, { exitCode: 1 });
     await world.time.advance(SOON_MS);
     expect(holder()).toMatch(/^leader_/);
     expect(releases(reports)).toEqual([]);
@@ -92,7 +92,7 @@ describe('the Lease of a leader whose container has terminated', () => {
     world.leader();
     await world.labelNamespace(OPTED_IN);
     const { leader, next } = await leaderAndSuccessor();
-    await world.createLease(ledLease('of-the-living', 'successor'));
+    await world.createLease(electionLease('of-the-living', 'successor'));
     const heartbeat = { holderIdentity: 'leader', renewTime: '2026-01-01T00:16:41.000000Z' };
     await world.createLease({ metadata: { name: 'heartbeat' }, spec: heartbeat });
     await world.die(leader);
@@ -134,9 +134,9 @@ describe('the Lease of a leader whose container has terminated', () => {
     });
     lead();
     const leader = await world.pod('leader');
-    await world.createLease(ledLease('controller', leader.name, OPTED_IN));
+    await world.createLease(electionLease('controller', leader.name, OPTED_IN));
     await world.time.advance(2_000);
-    await world.reportEnd(leader);
+    await world.reportTermination(leader);
     await world.time.advance(SOON_MS);
     expect(holder()).toBe('');
     expect(writes).toBe(1);
@@ -165,7 +165,7 @@ describe('a leader that is not proven dead', () => {
       }
       return outcome;
     });
-    await world.reportEnd(leader);
+    await world.reportTermination(leader);
     await world.time.advance(5_000);
     expect(host.state).toBe('running');
     expect(holder()).toBe('leader');
@@ -186,7 +186,7 @@ describe('a leader that is not proven dead', () => {
       }
       return send();
     });
-    await world.reportEnd(leader);
+    await world.reportTermination(leader);
     lead();
     await world.time.advance(5_000);
     expect(renewed).not.toBe('');

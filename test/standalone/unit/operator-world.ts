@@ -8,7 +8,7 @@ import { Manager } from '../../../src/operator/manager.ts';
 import type { Report } from '../../../src/operator/events/report.ts';
 import { ApiHandler } from '../../../src/testing/api-server/handler.ts';
 import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
-import { VirtualHost, wallOf } from '../../../src/testing/virtual/host.ts';
+import { VirtualHost, wallTimeOf } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 
 const NAMESPACE = 'default';
@@ -80,7 +80,7 @@ export class OperatorWorld {
       { namespace: NAMESPACE, identity: { name, owner, container }, ttl },
       () => undefined,
     );
-    return { name, uid, leasehold, host, requests, startedAt: wallOf(this.time) };
+    return { name, uid, leasehold, host, requests, startedAt: wallTimeOf(this.time) };
   }
 
   crash({ host, requests }: Pick<TestPod, 'host' | 'requests'>): void {
@@ -89,14 +89,14 @@ export class OperatorWorld {
   }
 
   /** Reports, as the kubelet, that the container has just terminated. Returns the `terminated` state. */
-  async reportEnd(pod: TestPod, more: object = {}): Promise<object> {
+  async reportTermination(pod: TestPod, more: object = {}): Promise<object> {
     this.#containers += 1;
     const terminated = {
       containerID: `containerd://${String(this.#containers)}`,
       exitCode: 137,
       reason: 'Error',
       startedAt: seconds(pod.startedAt - 1_000),
-      finishedAt: seconds(wallOf(this.time)),
+      finishedAt: seconds(wallTimeOf(this.time)),
       ...more,
     };
     await this.status(pod, { containerStatuses: [this.containerStatus({ terminated })] });
@@ -106,7 +106,7 @@ export class OperatorWorld {
   /** Crashes the Pod's process and reports the termination at once. */
   die(pod: TestPod): Promise<object> {
     this.crash(pod);
-    return this.reportEnd(pod);
+    return this.reportTermination(pod);
   }
 
   containerStatus(state: object): object {
@@ -280,7 +280,7 @@ function asRead(stored: object): Lease {
 }
 
 /** An election Lease whose term began at the start of virtual time. */
-export function ledLease(name: string, holderIdentity: string, labels = {}): object {
+export function electionLease(name: string, holderIdentity: string, labels = {}): object {
   const now = '2026-01-01T00:16:40.000000Z';
   const times = { acquireTime: now, renewTime: now, leaseDurationSeconds: 15 };
   return { metadata: { name, labels }, spec: { holderIdentity, ...times, leaseTransitions: 7 } };

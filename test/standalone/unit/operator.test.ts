@@ -13,7 +13,7 @@ const SOON_MS = 1_000;
  * being reported. This is the renewal interval (TTL/3), plus TTL/10, plus 2 s because timestamps are truncated to
  * seconds. It is less than the TTL of 15 s.
  */
-const SILENT_MS = 8_500;
+const MISSED_RENEWAL_MS = 8_500;
 /** The longest time for which the API server keeps one watch of the operator open. */
 const MAX_WATCH_MS = 130_000;
 
@@ -27,7 +27,7 @@ describe('the operator', () => {
   it("does nothing if a container's status is unknown or its Pod is deleted", async () => {
     const { reports } = world.leader();
     const { holder } = await world.holderAndWaiter();
-    await world.reportEnd(holder, { reason: 'ContainerStatusUnknown' });
+    await world.reportTermination(holder, { reason: 'ContainerStatusUnknown' });
     await world.deletePod(holder);
     await world.time.advance(5_000);
     expect(reports).toEqual([]);
@@ -78,7 +78,7 @@ describe('the operator', () => {
       if (object.metadata.labels?.['leasehold.dev/role'] !== 'session') return;
       if (spec?.holderIdentity === '') first.host.crash();
     });
-    await world.reportEnd(holder);
+    await world.reportTermination(holder);
     await world.time.advance(SOON_MS);
     unsubscribe();
     expect(world.isRevoked(holder)).toBe(true);
@@ -100,7 +100,7 @@ describe('the operator', () => {
     const waits = pods.map(({ name }) => waiter.leasehold.lock(`own-${name}`).acquire());
     await world.time.advance(5_000);
     for (const pod of pods) world.crash(pod);
-    for (const pod of pods) await world.reportEnd(pod);
+    for (const pod of pods) await world.reportTermination(pod);
     await world.time.settled(Promise.all(waits), 5_000);
     const revoked = operators.flatMap(({ reports }) => revocations(reports));
     expect(revoked).toHaveLength(20);
@@ -143,16 +143,19 @@ it.each<[WatchDialect, number]>([
   ['no-watch-list', 0],
   ['no-watch-progress', 0],
   ['held-back', MAX_WATCH_MS],
-])('the operator sees a new Pod if the API server\'s watch support is "%s"', async (dialect, most) => {
-  world.handler.watchDialect = dialect;
-  const { operator, stop } = world.operator();
-  await world.time.advance(300_000);
-  await world.pod('late');
-  await world.time.advance(most);
-  expect(operator.cache.pods.size).toBe(1);
-  stop();
-  world.handler.close();
-});
+])(
+  'the operator sees a new Pod if the API server\'s watch support is "%s"',
+  async (dialect, most) => {
+    world.handler.watchDialect = dialect;
+    const { operator, stop } = world.operator();
+    await world.time.advance(300_000);
+    await world.pod('late');
+    await world.time.advance(most);
+    expect(operator.cache.pods.size).toBe(1);
+    stop();
+    world.handler.close();
+  },
+);
 
 it('a session is not revoked if a later Pod status contradicts the termination', async () => {
   const { holder } = await world.holderAndWaiter();
@@ -171,7 +174,7 @@ it('a session is not revoked if a later Pod status contradicts the termination',
     lastState: { terminated },
   };
   await world.status(holder, { containerStatuses: [next] });
-  await world.time.advance(SILENT_MS);
+  await world.time.advance(MISSED_RENEWAL_MS);
   expect(revocations(reports)).toEqual([]);
 });
 
@@ -179,7 +182,7 @@ it('a session is not revoked if a later Pod status contradicts the termination',
  * Crashes a lock holder, and calls `act` with the name of its session just before the operator revokes that session.
  * `isObserved` selects whether the operator is already watching when the container's termination is reported.
  */
-async function dyingWhile(
+async function crashAndInterceptRevocation(
   isObserved: boolean,
   act: (session: string) => Promise<void>,
 ): Promise<void> {
@@ -187,7 +190,7 @@ async function dyingWhile(
   await world.time.advance(5_000);
   const name = world.lease('kept')?.spec?.holderIdentity ?? '';
   world.crash(holder);
-  if (!isObserved) await world.reportEnd(holder);
+  if (!isObserved) await world.reportTermination(holder);
   await world.time.advance(10);
   const { requests } = world.leader();
   let isDone = false;
@@ -199,13 +202,13 @@ async function dyingWhile(
     return send();
   });
   await world.time.advance(10);
-  if (isObserved) await world.reportEnd(holder);
-  await world.time.advance(SILENT_MS);
+  if (isObserved) await world.reportTermination(holder);
+  await world.time.advance(MISSED_RENEWAL_MS);
   expect(isDone).toBe(true);
 }
 
 it('a session that loses its role label during revocation keeps its locks, because it may still be renewed', async () => {
-  await dyingWhile(true, (name) =>
+  await crashAndInterceptRevocation(true, (name) =>
     world.patchLease(name, { metadata: { labels: { 'leasehold.dev/role': null } } }),
   );
   expect(world.lease('kept')).toBeDefined();
@@ -215,12 +218,12 @@ it('a session that is renewed during its revocation keeps its locks if the opera
   // Simulate a live process on a node whose clock was set back: its renewTime falls in the same second as the
   // container's termination.
   const spec = { renewTime: '2026-01-01T00:16:45.500000Z' };
-  await dyingWhile(false, (name) => world.patchLease(name, { spec }));
+  await crashAndInterceptRevocation(false, (name) => world.patchLease(name, { spec }));
   expect(world.lease('kept')).toBeDefined();
 });
 
 it('a session that is deleted during its revocation keeps its locks for at least a TTL if the operator started after the container terminated', async () => {
-  await dyingWhile(false, (name) => world.deleteLease(name));
+  await crashAndInterceptRevocation(false, (name) => world.deleteLease(name));
   expect(world.lease('kept')).toBeDefined();
   // Wait for two runs of the garbage collector, which runs about every five minutes.
   await world.time.advance(700_000);
@@ -228,7 +231,7 @@ it('a session that is deleted during its revocation keeps its locks for at least
 });
 
 it('a session that is deleted during its revocation loses its locks immediately if the operator saw the container terminate', async () => {
-  await dyingWhile(true, (name) => world.deleteLease(name));
+  await crashAndInterceptRevocation(true, (name) => world.deleteLease(name));
   expect(world.lease('kept')).toBeUndefined();
 });
 
@@ -247,7 +250,7 @@ describe('the session of a restarted container, on a node whose clock was set ba
       const again = world.process(holder.name, holder.uid, 'main');
       const held = await world.time.settled(again.leasehold.lock('other').acquire());
       await world.time.advance(10);
-      await world.reportEnd(holder, { finishedAt: seconds(again.host.wall() + ahead) });
+      await world.reportTermination(holder, { finishedAt: seconds(again.host.wall() + ahead) });
       if (!leads) lead();
       await world.time.settled(next, 20_000);
       await world.time.advance(Math.max(700_000, 2 * ahead));
@@ -274,7 +277,7 @@ describe('the session of a restarted container, on a node whose clock was set ba
       }
       return send();
     });
-    await world.reportEnd(holder);
+    await world.reportTermination(holder);
     await world.time.advance(1_000);
     expect(renewals).toBe(2);
     expect(world.isRevoked(holder)).toBe(false);

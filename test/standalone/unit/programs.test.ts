@@ -125,10 +125,13 @@ it.each([
     ['fish', ':4'],
   ],
   [['unknown', ''], [':4']],
-])('shell completion offers the right suggestions for the arguments %j', async (words, expected) => {
-  const { output } = await run('__complete', ...words);
-  expect(output.trimEnd().split('\n')).toEqual(expected);
-});
+])(
+  'shell completion offers the right suggestions for the arguments %j',
+  async (words, expected) => {
+    const { output } = await run('__complete', ...words);
+    expect(output.trimEnd().split('\n')).toEqual(expected);
+  },
+);
 
 it('sends the impersonation headers with every request, including watches', async () => {
   const flags = ['--as', 'jane', '--as-group', 'a', '--as-group=b', '--as-uid', '7'];

@@ -70,9 +70,12 @@ it.each<[string, (session: KubeObject) => KubeRequest]>([
     (s) => ({ ...request(renewal(s)), query: { fieldManager: 'leasehold-ask' } }),
   ],
   ['another method', (session) => ({ ...request(renewal(session)), method: 'PATCH' })],
-])('the embedded API server does not use its renewal fast path for a request with %s', (_, make) => {
-  const served = withSession();
-  const session = stored(served);
-  expect(renew(served.handler.store, make(session), 0)).toBeUndefined();
-  expect(stored(served)).toBe(session);
-});
+])(
+  'the embedded API server does not use its renewal fast path for a request with %s',
+  (_, make) => {
+    const served = withSession();
+    const session = stored(served);
+    expect(renew(served.handler.store, make(session), 0)).toBeUndefined();
+    expect(stored(served)).toBe(session);
+  },
+);

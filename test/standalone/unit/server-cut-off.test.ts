@@ -24,7 +24,7 @@ function server(address: string, pod: string | null, remainingSeconds = 5): Stat
  * Starts a lock server that runs outside the cluster. `servers` are the other lock servers of its service, and it can
  * connect only to the addresses in `reachable`.
  */
-function outside(servers: StatusEntry[], ...reachable: string[]) {
+function startOutsideCluster(servers: StatusEntry[], ...reachable: string[]) {
   const time = new VirtualTime();
   const dial = ({ address }: Endpoint, listener: ChannelListener) => {
     queueMicrotask(() => {
@@ -63,16 +63,18 @@ function outside(servers: StatusEntry[], ...reachable: string[]) {
 
 describe('a lock server outside of the cluster', () => {
   it('does not start if it cannot reach any of the lock servers that run in Pods', async () => {
-    const { time, seen, over } = outside([server('10.0.0.7:7118', 'orders-1')]);
+    const { time, seen, over } = startOutsideCluster([server('10.0.0.7:7118', 'orders-1')]);
     const error = await time.settled(over);
     expect(error).toMatchObject({ code: 'SERVER_UNREACHABLE' });
-    expect(String(error)).toMatch(/10\.0\.0\.7:7118: no response.*kubectl scale deployment -n shop/);
+    expect(String(error)).toMatch(
+      /10\.0\.0\.7:7118: no response.*kubectl scale deployment -n shop/,
+    );
     expect(seen.began).toBe(false);
   });
 
   it('stops when a lock server that it cannot reach starts in a Pod', async () => {
     const servers: StatusEntry[] = [];
-    const { time, seen, over } = outside(servers);
+    const { time, seen, over } = startOutsideCluster(servers);
     await time.advance(60_000);
     expect(seen).toEqual({ began: true, ended: false });
     servers.push(server('10.0.0.7:7118', 'orders-1'));
@@ -85,7 +87,7 @@ describe('a lock server outside of the cluster', () => {
     ['one Pod can be reached', [server('a:1', 'a'), server('b:1', 'b')], ['b:1']],
     ['the Pods have died', [server('a:1', 'a', -1)], []],
   ])('keeps running if %s', async (_, servers, reachable) => {
-    const { time, seen, over, end } = outside(servers, ...reachable);
+    const { time, seen, over, end } = startOutsideCluster(servers, ...reachable);
     await time.advance(60_000);
     expect(seen).toEqual({ began: true, ended: false });
     end.abort();

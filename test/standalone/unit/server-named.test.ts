@@ -41,7 +41,7 @@ describe('the client registry of a partition', () => {
   it('requires an idle ("quiet") client to be stored in the client list again before it gets another lock', () => {
     const registry = registryWith('quiet', 'busy');
     const narrow = (locks: readonly number[]): boolean =>
-      registry.narrow(
+      registry.markQuietClients(
         (client) => client === 'quiet',
         () => new Set(locks),
       );
@@ -62,7 +62,7 @@ describe('the client registry of a partition', () => {
   it('marks at most 10 clients as idle per check, and considers recently reactivated clients last', () => {
     const registry = registryWith(...clientNames(15));
     const quiet = (): readonly [wasHasty: boolean, clients: number] => {
-      const wasHasty = registry.narrow(
+      const wasHasty = registry.markQuietClients(
         () => true,
         () => new Set(),
       );

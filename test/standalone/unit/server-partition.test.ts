@@ -19,7 +19,7 @@ function claim(id: number, lock: string, counter = id): Claim {
  * Creates a partition that a lock server has just taken over, so it waits for clients to report their locks. `awaited`
  * is the client list that the previous owner stored, if any.
  */
-function after(awaited?: Clients): { partition: Partition; heard: unknown[][] } {
+function recoveringPartition(awaited?: Clients): { partition: Partition; heard: unknown[][] } {
   const heard: unknown[][] = [];
   const partition = new Partition({
     number: 0,
@@ -46,19 +46,19 @@ const MISSING: Clients = new Map([
 
 describe("a partition that is taken over with the previous owner's client list", () => {
   it('blocks only the locks of listed clients that have not reconnected yet', () => {
-    const { partition, heard } = after(MISSING);
+    const { partition, heard } = recoveringPartition(MISSING);
     for (const [id, lock] of ['free', 'held', 'waited'].entries()) {
       partition.get('other', ask(id, lock), false);
     }
     expect(drain(heard)).toEqual(['other got 0', 'other queued 1', 'other queued 2']);
-    partition.awaitHolders();
+    partition.dropWaiterReservations();
     expect(drain(heard)).toEqual(['other got 2']);
     partition.forget('missing');
     expect(drain(heard)).toEqual(['other got 1', 'recovered']);
   });
 
   it('restores a reconnecting client as holder only of the locks that the client list records for it', () => {
-    const { partition, heard } = after(MISSING);
+    const { partition, heard } = recoveringPartition(MISSING);
     partition.hello('missing', [claim(1, 'held'), claim(2, 'free')], []);
     expect(partition.locks.get('held')?.holders).toMatchObject([{ client: 'missing' }]);
     expect(partition.locks.get('free')).toBeUndefined();
@@ -66,7 +66,7 @@ describe("a partition that is taken over with the previous owner's client list",
   });
 
   it('responds to a pending tryAcquire as soon as the previous holder has reconnected', () => {
-    const { partition, heard } = after(MISSING);
+    const { partition, heard } = recoveringPartition(MISSING);
     partition.get('other', ask(1, 'held'), true);
     partition.hello('missing', [claim(1, 'held')], []);
     expect(drain(heard)).toContain('other taken 1');
@@ -106,7 +106,7 @@ describe('clients that report conflicting holds after a partition takeover', () 
   it.each(orders)(
     'lose only a hold that conflicts with more recent grants, if they reconnect in the order %s, %s, %s',
     (...order) => {
-      const { partition } = after();
+      const { partition } = recoveringPartition();
       for (const client of order)
         partition.hello(client, [claims.get(client) ?? permits(1, 0)], []);
       const holders = partition.locks.get('slots')?.holders.map(({ client }) => client);
@@ -115,7 +115,7 @@ describe('clients that report conflicting holds after a partition takeover', () 
   );
 
   it('leave the lock with the more recent holder, even if removing the older holder briefly empties it', () => {
-    const { partition } = after();
+    const { partition } = recoveringPartition();
     partition.hello('stale', [claim(1, 'order', 3)], []);
     partition.hello('holder', [], [claim(1, 'order', 9)]);
     partition.hello('holder', [claim(2, 'order', 4)], []);
@@ -124,7 +124,7 @@ describe('clients that report conflicting holds after a partition takeover', () 
 });
 
 it('a partition grants no permits to a waiter while a holder declares a different size of the semaphore', () => {
-  const { partition, heard } = after();
+  const { partition, heard } = recoveringPartition();
   partition.get('other', [1, 'slots', 'permit', 1, 9, null], false);
   partition.hello('holder', [permits(3, 1)], []);
   partition.recovered();
@@ -134,7 +134,7 @@ it('a partition grants no permits to a waiter while a holder declares a differen
 });
 
 it('a partition resends a pending release request when the holder reconnects', () => {
-  const { partition, heard } = after();
+  const { partition, heard } = recoveringPartition();
   partition.hello('holder', [claim(1, 'order')], []);
   for (const holder of partition.locks.get('order')?.holders ?? [])
     partition.requestRelease(holder, 'an update');
@@ -144,7 +144,7 @@ it('a partition resends a pending release request when the holder reconnects', (
 });
 
 it('a partition sends a queue position to each reconnecting waiter that does not have one yet', () => {
-  const { partition, heard } = after();
+  const { partition, heard } = recoveringPartition();
   partition.hello('holder', [claim(1, 'order')], []);
   partition.hello('first', [], [[...ask(1, 'order'), 0, 0]]);
   partition.hello('second', [], [[...ask(1, 'order'), 0, 0]]);

@@ -26,7 +26,7 @@ function loadsOf(owners: readonly string[]): Map<string, number> {
  * Counts the shards that moved from one of the `staying` members to another. `before` and `after` list the owner of
  * each shard.
  */
-function movedAmong(
+function countMovedShards(
   staying: readonly string[],
   before: readonly string[],
   after: readonly string[],
@@ -79,7 +79,7 @@ describe('the assignment of shards', () => {
       const ids = membersOf(20, 1 + round * 20);
       const before = assign(ids, 1_000);
       const staying = ids.filter((_, index) => index !== round % 20);
-      const moved = movedAmong(staying, before, assign(staying, 1_000));
+      const moved = countMovedShards(staying, before, assign(staying, 1_000));
       others += moved;
       max = Math.max(max, moved);
     }
@@ -97,7 +97,7 @@ describe('the assignment of shards', () => {
       const taken = after.filter((owner) => owner === ids[0]).length;
       expect(taken).toBeLessThanOrEqual(1.2 * (1_000 / 21));
       expect(taken).toBeGreaterThan(0.6 * (1_000 / 21));
-      expect(movedAmong(ids.slice(1), before, after)).toBeLessThanOrEqual(5);
+      expect(countMovedShards(ids.slice(1), before, after)).toBeLessThanOrEqual(5);
     }
   });
 });

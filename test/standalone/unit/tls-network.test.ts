@@ -96,7 +96,7 @@ describe('lock server connections', () => {
   const silent = { received: () => undefined, closed: () => undefined };
 
   /** Connects to this address, and resolves with the reason why the connection closed. */
-  function endOf(address: string): Promise<string> {
+  function closeReasonOf(address: string): Promise<string> {
     return new Promise((closed) => {
       tlsNetwork().dial({ address, key: 'k' }, { ...silent, closed });
     });
@@ -104,11 +104,11 @@ describe('lock server connections', () => {
 
   it('fail with a link to the service mesh docs if they are reset or the server has the wrong certificate', async () => {
     const cutting = createServer((socket) => socket.once('data', () => socket.destroy()));
-    expect(await endOf(`127.0.0.1:${String(await listen(cutting))}`)).toMatch(
+    expect(await closeReasonOf(`127.0.0.1:${String(await listen(cutting))}`)).toMatch(
       /mesh: see docs\/lock-server\.md#/,
     );
     const other = await tlsNetwork({ port: 0, host: '127.0.0.1' }).listen(() => silent);
-    expect(await endOf(other.address)).toMatch(/another server .* docs\/lock-server\.md#/);
+    expect(await closeReasonOf(other.address)).toMatch(/another server .* docs\/lock-server\.md#/);
     other.close();
   });
 

@@ -17,44 +17,44 @@ const ignored = (what: string, option: string, where: string): string =>
   `leasehold: ${what} has no option ${option}, and ignores it; it is an option of ${where}`;
 
 /** Casts options so that TypeScript accepts unknown keys, which a JavaScript caller can pass. */
-const given = (options: object): never => options as never;
+const untyped = (options: object): never => options as never;
 
 it.each<[string, string, (client: Leasehold) => unknown, string]>([
-  ['lock()', 'ttl', (it) => it.lock('a', given({ ttl: '5s' })), 'connect()'],
-  ['readWriteLock()', 'ttl', (it) => it.readWriteLock('a', given({ ttl: '5s' })), 'connect()'],
-  ['lockAll()', 'ttl', (it) => it.lockAll(['a'], given({ ttl: '5s' })), 'connect()'],
+  ['lock()', 'ttl', (it) => it.lock('a', untyped({ ttl: '5s' })), 'connect()'],
+  ['readWriteLock()', 'ttl', (it) => it.readWriteLock('a', untyped({ ttl: '5s' })), 'connect()'],
+  ['lockAll()', 'ttl', (it) => it.lockAll(['a'], untyped({ ttl: '5s' })), 'connect()'],
   [
     'semaphore()',
     'timeout',
-    (it) => it.semaphore('a', given({ permits: 1, timeout: '5s' })),
+    (it) => it.semaphore('a', untyped({ permits: 1, timeout: '5s' })),
     'run(), acquire() of a lock',
   ],
-  ['election()', 'ttl', (it) => it.election('a', given({ ttl: '5s' })), 'connect()'],
+  ['election()', 'ttl', (it) => it.election('a', untyped({ ttl: '5s' })), 'connect()'],
   [
     'job()',
     'ttl',
-    (it) => it.job('a', given({ every: '1h', atMost: '1m', ttl: '5s' })),
+    (it) => it.job('a', untyped({ every: '1h', atMost: '1m', ttl: '5s' })),
     'connect()',
   ],
-  ['shards()', 'ttl', (it) => it.shards('a', given({ count: 1, ttl: '5s' })), 'connect()'],
-  ['latch()', 'parties', (it) => it.latch('a', given({ count: 1, parties: 2 })), 'barrier()'],
-  ['barrier()', 'count', (it) => it.barrier('a', given({ parties: 1, count: 2 })), 'shards()'],
+  ['shards()', 'ttl', (it) => it.shards('a', untyped({ count: 1, ttl: '5s' })), 'connect()'],
+  ['latch()', 'parties', (it) => it.latch('a', untyped({ count: 1, parties: 2 })), 'barrier()'],
+  ['barrier()', 'count', (it) => it.barrier('a', untyped({ parties: 1, count: 2 })), 'shards()'],
   [
     'run() of a lock',
     'lockDelay',
-    (it) => it.lock('a').run(() => undefined, given({ lockDelay: '5s' })),
+    (it) => it.lock('a').run(() => undefined, untyped({ lockDelay: '5s' })),
     'lock()',
   ],
   [
     'tryAcquire() of a lock',
     'timeout',
-    (it) => it.lock('a').tryAcquire(given({ timeout: 5 })),
+    (it) => it.lock('a').tryAcquire(untyped({ timeout: 5 })),
     'run(), acquire() of a lock',
   ],
   [
     'add() of a counter',
     'metadata',
-    (it) => it.counter('a').add(1, given({ metadata: {} })),
+    (it) => it.counter('a').add(1, untyped({ metadata: {} })),
     'run(), acquire(), tryAcquire() of a lock',
   ],
 ])(
@@ -68,7 +68,7 @@ it.each<[string, string, (client: Leasehold) => unknown, string]>([
 
 it('connect() warns about an option that no function accepts', async () => {
   const options = { kubeconfig: '/nonexistent/kubeconfig', tries: 3, namespace: undefined };
-  await expect(connect(given(options))).rejects.toMatchObject({ code: 'CONFIGURATION' });
+  await expect(connect(untyped(options))).rejects.toMatchObject({ code: 'CONFIGURATION' });
   expect(warnings).toEqual(['leasehold: connect() has no option tries, and ignores it']);
 });
 

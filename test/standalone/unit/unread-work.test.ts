@@ -75,7 +75,7 @@ async function outcomeOf(work: Work): Promise<unknown> {
   return await cluster.settled(running.catch((error: unknown) => error));
 }
 
-const OWN = import.meta.filename;
+const THIS_FILE = import.meta.filename;
 const endless = (): ReadableStream<string> =>
   new ReadableStream({ pull: (controller) => controller.enqueue('row') });
 
@@ -120,13 +120,13 @@ describe('run() rejects and closes the result if its callback returns something 
   });
 
   it('a stream', async () => {
-    const stream = createReadStream(OWN);
+    const stream = createReadStream(THIS_FILE);
     expect(await outcomeOf(() => stream)).toMatchObject({ code: 'INVALID_ARGUMENT' });
     expect(stream.destroyed).toBe(true);
   });
 
   it('a stream whose file does not exist, without an unhandled error', async () => {
-    const stream = createReadStream(`${OWN}.missing`);
+    const stream = createReadStream(`${THIS_FILE}.missing`);
     expect(await outcomeOf(() => stream)).toMatchObject({ code: 'INVALID_ARGUMENT' });
     await new Promise<void>((resolve) =>
       stream.closed ? resolve() : stream.once('close', () => resolve()),
@@ -134,7 +134,7 @@ describe('run() rejects and closes the result if its callback returns something 
   });
 
   it('the last stream of a pipeline, whose source streams are closed too', async () => {
-    const source = createReadStream(OWN);
+    const source = createReadStream(THIS_FILE);
     const work = (): Readable => source.pipe(createGzip()).pipe(new PassThrough());
     expect(await outcomeOf(work)).toMatchObject({ code: 'INVALID_ARGUMENT' });
     await (source.closed || once(source, 'close'));
@@ -199,7 +199,7 @@ describe('run() passes on the result of its callback unchanged if it is', () => 
     const ended = Readable.from(['row']).resume();
     await once(ended, 'end');
     expect(await outcomeOf(() => ended)).toBe(ended);
-    const destroyed = createReadStream(OWN).destroy();
+    const destroyed = createReadStream(THIS_FILE).destroy();
     expect(await outcomeOf(() => destroyed)).toBe(destroyed);
   });
 });

@@ -100,19 +100,22 @@ describe.each(Object.entries(WAITS))('a waiting call: %s', (_, begin) => {
   it.each([
     ['that rejects the credentials', UNAUTHORIZED, '401'],
     ['that is unavailable', UNAVAILABLE, '503'],
-  ])('emits an api-trouble event within seconds when it calls an API server %s', async (__, fault, status) => {
-    const { world, a, stop } = await rejectingWith(fault);
-    const waiting = begin(a);
-    await world.time.advance(3_000);
-    const reported = a.eventsOf('api-trouble');
-    expect(reported[0]?.error).toContain(status);
-    await world.time.advance(MINUTE);
-    expect(a.eventsOf('api-trouble').length).toBeLessThan(5);
-    await world.time.advance(10 * MINUTE);
-    expect(a.eventsOf('api-trouble').length).toBeGreaterThan(reported.length);
-    stop();
-    await world.time.settled(waiting, 20_000);
-  });
+  ])(
+    'emits an api-trouble event within seconds when it calls an API server %s',
+    async (__, fault, status) => {
+      const { world, a, stop } = await rejectingWith(fault);
+      const waiting = begin(a);
+      await world.time.advance(3_000);
+      const reported = a.eventsOf('api-trouble');
+      expect(reported[0]?.error).toContain(status);
+      await world.time.advance(MINUTE);
+      expect(a.eventsOf('api-trouble').length).toBeLessThan(5);
+      await world.time.advance(10 * MINUTE);
+      expect(a.eventsOf('api-trouble').length).toBeGreaterThan(reported.length);
+      stop();
+      await world.time.settled(waiting, 20_000);
+    },
+  );
 });
 
 describe('an API error', () => {
@@ -166,18 +169,21 @@ describe('a call that is already waiting when the credentials expire', () => {
     barrier: (process) => process.shared.barrier('phase', { parties: 2 }).arrive(),
   };
 
-  it.each(Object.entries(behind))('emits an api-trouble event with the 401 within seconds: %s', async (_, wait) => {
-    const { world, time, a, b } = new World();
-    await time.settled(b.lock('x').acquire());
-    await time.settled(b.election('led').acquire());
-    wait(a).catch(() => undefined);
-    await time.advance(30_000);
-    expect(a.eventsOf('api-trouble')).toEqual([]);
-    world.inject(({ process }) => (process === 'a' ? UNAUTHORIZED : undefined));
-    for (const watch of a.requests.watches) watch.cut();
-    await time.advance(6_000);
-    expect(a.eventsOf('api-trouble')[0]?.error).toContain('401');
-  });
+  it.each(Object.entries(behind))(
+    'emits an api-trouble event with the 401 within seconds: %s',
+    async (_, wait) => {
+      const { world, time, a, b } = new World();
+      await time.settled(b.lock('x').acquire());
+      await time.settled(b.election('led').acquire());
+      wait(a).catch(() => undefined);
+      await time.advance(30_000);
+      expect(a.eventsOf('api-trouble')).toEqual([]);
+      world.inject(({ process }) => (process === 'a' ? UNAUTHORIZED : undefined));
+      for (const watch of a.requests.watches) watch.cut();
+      await time.advance(6_000);
+      expect(a.eventsOf('api-trouble')[0]?.error).toContain('401');
+    },
+  );
 });
 
 describe('a 403 response', () => {
@@ -249,17 +255,20 @@ describe('the error of a call that gives up', () => {
   it.each<[string, (process: VirtualProcess, how: WaitOptions) => Promise<unknown>]>([
     ['another process holds the lock', (process, how) => process.lock('x').acquire(how)],
     ['the latch is closed', (process, how) => process.shared.latch('y', { count: 1 }).wait(how)],
-  ])('does not name an API error that has since cleared, if the call times out because %s', async (_, wait) => {
-    const { world, a } = await warmedUp();
-    await world.time.settled(world.process('b').acquire('x'));
-    const stop = world.inject(({ process }) => (process === 'a' ? UNAVAILABLE : undefined));
-    const waiting = rejection(wait(a, { timeout: '10s' }));
-    await world.time.advance(2_000);
-    expect(a.eventsOf('api-trouble')).not.toEqual([]);
-    stop();
-    const error = await world.time.settled(waiting);
-    expect(codes(error)).toEqual(['TIMEOUT']);
-  });
+  ])(
+    'does not name an API error that has since cleared, if the call times out because %s',
+    async (_, wait) => {
+      const { world, a } = await warmedUp();
+      await world.time.settled(world.process('b').acquire('x'));
+      const stop = world.inject(({ process }) => (process === 'a' ? UNAVAILABLE : undefined));
+      const waiting = rejection(wait(a, { timeout: '10s' }));
+      await world.time.advance(2_000);
+      expect(a.eventsOf('api-trouble')).not.toEqual([]);
+      stop();
+      const error = await world.time.settled(waiting);
+      expect(codes(error)).toEqual(['TIMEOUT']);
+    },
+  );
 
   it('is FORBIDDEN without any retry if the call is tryAcquire()', async () => {
     const { world, a } = await rejectingWith(FORBIDDEN);

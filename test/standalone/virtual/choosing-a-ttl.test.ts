@@ -14,7 +14,7 @@ const STEPS = 300;
  * Extra time allowed for a takeover. Waiters add short delays before they check a session or write the lock, so that
  * they do not all act at once.
  */
-const TURN_MS = 200;
+const WAITER_STAGGER_MS = 200;
 
 interface Row {
   readonly ttl: number;
@@ -58,14 +58,17 @@ describe('the TTL table in docs/sizing.md', () => {
     }
   });
 
-  it.each(rows)('TTL $ttl ms: a waiter gets the lock of a crashed holder within the documented range of $crash ms', async (row) => {
-    const costs: number[] = [];
-    for (const at of phases(row)) costs.push(await costOfCrash(row.ttl, at));
-    const [least, most] = row.crash;
-    // Allow 2 % below the documented minimum, because the table rounds its times to one decimal place.
-    expect(Math.min(...costs)).toBeGreaterThanOrEqual(least * 0.98);
-    expect(Math.max(...costs)).toBeLessThanOrEqual(most + TURN_MS + row.ttl / STEPS);
-  });
+  it.each(rows)(
+    'TTL $ttl ms: a waiter gets the lock of a crashed holder within the documented range of $crash ms',
+    async (row) => {
+      const costs: number[] = [];
+      for (const at of phases(row)) costs.push(await crashRecoveryTime(row.ttl, at));
+      const [least, most] = row.crash;
+      // Allow 2 % below the documented minimum, because the table rounds its times to one decimal place.
+      expect(Math.min(...costs)).toBeGreaterThanOrEqual(least * 0.98);
+      expect(Math.max(...costs)).toBeLessThanOrEqual(most + WAITER_STAGGER_MS + row.ttl / STEPS);
+    },
+  );
 });
 
 function phases({ ttl }: Row): number[] {
@@ -86,7 +89,7 @@ async function survives(ttl: number, begin: number, outage: number): Promise<boo
 }
 
 /** The time from a holder's crash until a waiter that was already queued gets the lock. */
-async function costOfCrash(ttl: number, at: number): Promise<number> {
+async function crashRecoveryTime(ttl: number, at: number): Promise<number> {
   await using cluster = new TestCluster();
   const [holder, waiter] = [cluster.process('holder', { ttl }), cluster.process('waiter', { ttl })];
   await holder.leasehold.lock('x').acquire();

@@ -48,7 +48,7 @@ const CALLS: Record<string, Call> = {
 };
 
 /** Calls that do not reject on a closed client: observers just end, and `resign` and `close` have nothing to do. */
-const QUIET: Record<string, Call> = {
+const NON_REJECTING_CALLS: Record<string, Call> = {
   'election.observe': (client) => end(client.election('c').observe()),
   'election.resign': (client) => client.election('c').resign(),
   'group.observe': (client) => end(client.group('f').observe()),
@@ -57,7 +57,7 @@ const QUIET: Record<string, Call> = {
 
 it.each([
   ...Object.entries(CALLS).map(([name, call]) => [name, call, 'CLOSED'] as const),
-  ...Object.entries(QUIET).map(([name, call]) => [name, call, undefined] as const),
+  ...Object.entries(NON_REJECTING_CALLS).map(([name, call]) => [name, call, undefined] as const),
 ])('%s sends no request after the client is closed', async (_, call, code) => {
   await using cluster = new TestCluster();
   const { leasehold } = cluster.process('first');

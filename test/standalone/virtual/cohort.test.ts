@@ -197,13 +197,16 @@ describe('closing a client', () => {
     ['several locks', (process) => process.locks.lockAll(['x', 'y']).acquire()],
     ['a read lock', (process) => process.lock('x', { mode: 'shared' }).acquire()],
     ['a permit', (process) => process.locks.semaphore('x', 1).acquire()],
-  ])('finishes promptly even if the client has just requested %s that another process holds', async (_, acquire) => {
-    const { world, time, b } = await locked();
-    const waiting = rejection(acquire(b));
-    await time.settled(b.close(), 1_000);
-    expect(await time.settled(waiting)).toMatchObject({ code: 'CLOSED' });
-    expect(world.queue('x')).toEqual([]);
-  });
+  ])(
+    'finishes promptly even if the client has just requested %s that another process holds',
+    async (_, acquire) => {
+      const { world, time, b } = await locked();
+      const waiting = rejection(acquire(b));
+      await time.settled(b.close(), 1_000);
+      expect(await time.settled(waiting)).toMatchObject({ code: 'CLOSED' });
+      expect(world.queue('x')).toEqual([]);
+    },
+  );
 
   it('interrupts a tryAcquire() that is waiting a full TTL to confirm that the holder is dead', async () => {
     const { world, time, a, b } = await locked();

@@ -89,10 +89,16 @@ const IN_LEASES: Record<string, EntryPoint> = {
 
 const ON_LOCK_SERVERS = onBackend((leasehold) => leasehold.server(SERVICE), `/servers/${SERVICE}`);
 
-describe.each(Object.entries(IN_LEASES))('the lock guarantees of %s, stored in Leases', (_, entryPoint) => {
-  testGuarantees(() => VirtualEnvironment.create(entryPoint));
-});
+describe.each(Object.entries(IN_LEASES))(
+  'the lock guarantees of %s, stored in Leases',
+  (_, entryPoint) => {
+    testGuarantees(() => VirtualEnvironment.create(entryPoint));
+  },
+);
 
-describe.each(Object.entries(ON_LOCK_SERVERS))('the lock guarantees of %s, on a lock server', (_, entryPoint) => {
-  testGuarantees(() => VirtualEnvironment.create(entryPoint, { hasServer: true }));
-});
+describe.each(Object.entries(ON_LOCK_SERVERS))(
+  'the lock guarantees of %s, on a lock server',
+  (_, entryPoint) => {
+    testGuarantees(() => VirtualEnvironment.create(entryPoint, { hasServer: true }));
+  },
+);

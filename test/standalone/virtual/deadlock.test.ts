@@ -25,7 +25,7 @@ function nested(
   return outcomeOf(running);
 }
 
-function circle(world: World, options: readonly AcquireOptions[]): Promise<string>[] {
+function startLockCycle(world: World, options: readonly AcquireOptions[]): Promise<string>[] {
   const names = options.map((_, index) => `l${String(index)}`);
   return options.map((option, index) => {
     const process = world.process(String.fromCharCode(97 + index));
@@ -40,7 +40,7 @@ const warnings = (process: VirtualProcess | undefined) => process?.eventsOf('dea
 describe('deadlock detection', () => {
   it.each([2, 3, 5])('fails exactly one wait in a cycle of %i processes', async (count) => {
     const { world } = new World();
-    const ends = circle(world, Array<AcquireOptions>(count).fill(DETECT));
+    const ends = startLockCycle(world, Array<AcquireOptions>(count).fill(DETECT));
     const { value: results, took } = await world.timed(Promise.all(ends), 4 * TTL);
     expect(took).toBeLessThan(2 * TTL + 2_000);
     expect(results.filter((end) => end === 'DEADLOCK')).toHaveLength(1);

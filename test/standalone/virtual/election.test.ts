@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { firstAbort } from '../../../src/util/abort.ts';
 import type { Leadership } from '../../../src/primitives/election/term.ts';
 import { editInLoop } from '../sim/life/edit-loop.ts';
-import { notesOf } from '../unit/notes-of.ts';
+import { electionAnnotations } from '../unit/notes-of.ts';
 import { candidate, contested, withLeader, leaseOf, withoutLeader } from './world/candidates.ts';
 import { guardDenial, on, rejection } from './world/helpers.ts';
 import { LEASE_DURATION, RENEW_DEADLINE, RETRY_PERIOD } from './world/times.ts';
@@ -95,7 +95,7 @@ describe('an election', () => {
         expect(time.now - transferredAt).toBeGreaterThanOrEqual(RETRY_PERIOD);
         expect(time.now - transferredAt).toBeLessThan(RETRY_PERIOD + 100);
       }
-      expect(notesOf(leaseOf(world))).toEqual({});
+      expect(electionAnnotations(leaseOf(world))).toEqual({});
     }
   });
 

@@ -49,7 +49,7 @@ async function pair(): Promise<{ world: World; a: Sidecar; b: Sidecar }> {
  * Polls the `/leader` endpoints of both candidates until `b` leads. Returns the time between the last "I am the leader"
  * response of `a` and that moment. Also asserts that `a` names itself as leader only while it leads.
  */
-async function untilNext(world: World, a: Sidecar, b: Sidecar): Promise<number> {
+async function pollUntilTakeover(world: World, a: Sidecar, b: Sidecar): Promise<number> {
   let lastOfA = Number.NaN;
   while (!leads(b)) {
     const isA = leads(a);
@@ -84,7 +84,7 @@ describe('the leader endpoint', () => {
   it('stops reporting a partitioned leader well before the next one takes over', async () => {
     const { world, a, b } = await pair();
     a.process.host.cut = true;
-    expect(await untilNext(world, a, b)).toBeGreaterThanOrEqual(RESPONSE_VALIDITY_MS);
+    expect(await pollUntilTakeover(world, a, b)).toBeGreaterThanOrEqual(RESPONSE_VALIDITY_MS);
     expect([reportedName(a), reportedName(b)]).toEqual(['', b.election.identity]);
     a.process.host.cut = false;
     await world.time.advance(60_000);
@@ -111,7 +111,7 @@ describe('the leader endpoint', () => {
       }
       a.process.host.cut = true;
       const responseValidityMs = times.leaseDuration - times.renewDeadline;
-      expect(await untilNext(world, a, b)).toBeGreaterThanOrEqual(responseValidityMs);
+      expect(await pollUntilTakeover(world, a, b)).toBeGreaterThanOrEqual(responseValidityMs);
     },
   );
 
@@ -137,7 +137,7 @@ describe('the leader endpoint', () => {
       const askedAt = world.time.now;
       end(a);
       expect(leads(a)).toBe(false);
-      await untilNext(world, a, b);
+      await pollUntilTakeover(world, a, b);
       expect(world.time.now - askedAt).toBeGreaterThanOrEqual(RESPONSE_VALIDITY_MS);
       expect(world.time.now - askedAt).toBeLessThan(RESPONSE_VALIDITY_MS + 1_000);
     }

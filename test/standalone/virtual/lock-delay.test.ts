@@ -13,7 +13,7 @@ const delayedSpec = { mode: 'exclusive', lockDelay: 30 } as const;
 const delayedReadSpec = { ...delayedSpec, mode: 'shared' } as const;
 
 /** Returns the time at which `process` first revoked the session of a dead process. */
-function sawDeath(process: VirtualProcess): number {
+function revocationTime(process: VirtualProcess): number {
   const [revoked] = process.eventsOf('session-revoked');
   if (!revoked) throw new Error(`${process.name} has revoked nobody`);
   return revoked.at;
@@ -24,8 +24,8 @@ describe('a lock with a lock-delay', () => {
     const { world, time, a, b, waiting } = await contended(5_000, { ask: delayedSpec });
     a.crash();
     const next = await time.settled(waiting, 2 * TTL + DELAY);
-    expect(time.now - sawDeath(b)).toBeGreaterThanOrEqual(DELAY);
-    expect(time.now - sawDeath(b)).toBeLessThan(DELAY + 1_000);
+    expect(time.now - revocationTime(b)).toBeGreaterThanOrEqual(DELAY);
+    expect(time.now - revocationTime(b)).toBeLessThan(DELAY + 1_000);
     await time.settled(next.release());
     expect(world.store.peek('x')).toBeUndefined();
   });
@@ -75,7 +75,7 @@ describe('a lock with a lock-delay', () => {
     await time.advance(3 * TTL);
     const held = await time.settled(b.lock('x').tryAcquire(), 2 * TTL + DELAY);
     expect(held?.valid).toBe(true);
-    expect(time.now - sawDeath(b)).toBeGreaterThanOrEqual(DELAY);
+    expect(time.now - revocationTime(b)).toBeGreaterThanOrEqual(DELAY);
     await time.settled(held?.release() ?? Promise.resolve());
   });
 
@@ -103,7 +103,7 @@ describe('a lock with a lock-delay', () => {
     await time.advance(2_000);
     await time.settled(reading.release());
     const held = await time.settled(writing, 2 * TTL + DELAY);
-    expect(time.now - sawDeath(c)).toBeGreaterThanOrEqual(DELAY);
+    expect(time.now - revocationTime(c)).toBeGreaterThanOrEqual(DELAY);
     await time.settled(held.release());
   });
 

@@ -10,7 +10,10 @@ function listIn({ partitionState }: ServerWorld): string | undefined {
 }
 
 /** Starts a second server, then disconnects the client and crashes the first server. */
-async function loseBoth(world: ReturnType<typeof served>, client: VirtualProcess): Promise<void> {
+async function disconnectClientAndCrashServer(
+  world: ReturnType<typeof served>,
+  client: VirtualProcess,
+): Promise<void> {
   await world.serveFor('second', 1_500);
   world.cutOff(client);
   world.crash(world.first);
@@ -45,7 +48,7 @@ describe('after the crash of a lock server', () => {
     world.injectEach(on('first', 'replace', PARTITION), late);
     let held: Awaited<ReturnType<typeof acquire>> | undefined;
     void acquire(a).then((it) => (held = it));
-    await loseBoth(world, a);
+    await disconnectClientAndCrashServer(world, a);
     const next = await time.settled(acquire(b), 30_000);
     expect([next.valid, held?.valid ?? false]).toEqual([true, false]);
   });
@@ -96,7 +99,7 @@ describe('after the crash of a lock server', () => {
     await time.settled(acquire(b, 'order-18'));
     store.removeByHand(PARTITION);
     const held = await time.settled(acquire(a));
-    await loseBoth(world, a);
+    await disconnectClientAndCrashServer(world, a);
     await world.untilNext(held, acquire(c));
   });
 });
@@ -154,7 +157,7 @@ describe('the list of clients in the Lease of a partition', () => {
     world.injectOnce(on('first', 'replace', PARTITION), fault);
     const held = await time.settled(acquire(a), 3_000);
     expect(world.requests.some((request) => request.fault)).toBe(true);
-    await loseBoth(world, a);
+    await disconnectClientAndCrashServer(world, a);
     await world.untilNext(held, acquire(b));
   });
 
@@ -168,7 +171,7 @@ describe('the list of clients in the Lease of a partition', () => {
     const held = await time.settled(acquire(a));
     expect(listIn(world)).toBeUndefined();
     world.partitionState = 'v=1 epoch=7 ttl=12500';
-    await loseBoth(world, a);
+    await disconnectClientAndCrashServer(world, a);
     await world.untilNext(held, acquire(b));
   });
 });
@@ -201,13 +204,16 @@ describe('a lock service that starts for the first time', () => {
   it.each<[string, Fault]>([
     ...FAULTS,
     ['rejected by a quota', { kind: 'refuse', status: 409, reason: 'Conflict' }],
-  ])('grants locks without waiting for previous holders, even if the CREATE of a partition Lease is %s', async (_, fault) => {
-    const { world, time } = new ServerWorld();
-    world.injectOnce(isCreate, fault);
-    world.serve('server');
-    await time.settled(acquire(world.client('client')), 2_500);
-    expect(world.requests.filter(isCreate).length).toBeGreaterThan(1);
-  });
+  ])(
+    'grants locks without waiting for previous holders, even if the CREATE of a partition Lease is %s',
+    async (_, fault) => {
+      const { world, time } = new ServerWorld();
+      world.injectOnce(isCreate, fault);
+      world.serve('server');
+      await time.settled(acquire(world.client('client')), 2_500);
+      expect(world.requests.filter(isCreate).length).toBeGreaterThan(1);
+    },
+  );
 
   it("grants the locks of other partitions if one partition's Lease cannot be created", async () => {
     const { world, time } = new ServerWorld();

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { TestCluster, type TestProcess } from '../../../src/testing/index.ts';
 import { leaseName } from '../../../src/protocol/lease-name.ts';
 import type { Duration, Lock } from '../../../src/index.ts';
-import { listServed } from '../../../src/inspect/served.ts';
+import { listServerLocks } from '../../../src/inspect/served.ts';
 import { PARTITIONS } from '../../../src/lock-server/server/messages.ts';
 import type { LockSnapshot } from '../../../src/lock-server/server/queries.ts';
 import { on } from './world/helpers.ts';
@@ -157,7 +157,9 @@ describe('admin queries to a lock server', () => {
       servers: [{ trouble: undefined }, { trouble: undefined }],
       partitions: { length: PARTITIONS },
     });
-    const { reported } = await cluster.settled(listServed(admin, reached.partitions, Infinity));
+    const { reported } = await cluster.settled(
+      listServerLocks(admin, reached.partitions, Infinity),
+    );
     expect(reported.map(({ lock }) => lock).sort()).toEqual(names.sort());
     expect(reported.filter(({ holders: [holder] }) => holder?.data?.includes(text))).toHaveLength(
       3_000,

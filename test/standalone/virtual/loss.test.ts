@@ -182,17 +182,20 @@ describe('a lost session', () => {
     },
   );
 
-  it.each(['joined', 'left'])('leaves no member entry behind in a group that the process has %s', async (what) => {
-    const { world, time, a } = new World();
-    const membership = await time.settled(a.groups.group('x').join());
-    a.host.cut = true;
-    if (what === 'left') void membership.leave();
-    await time.advance(4 * TTL);
-    a.host.cut = false;
-    world.heal();
-    await time.advance(2 * TTL);
-    expect(world.store.peek('x')).toBeUndefined();
-  });
+  it.each(['joined', 'left'])(
+    'leaves no member entry behind in a group that the process has %s',
+    async (what) => {
+      const { world, time, a } = new World();
+      const membership = await time.settled(a.groups.group('x').join());
+      a.host.cut = true;
+      if (what === 'left') void membership.leave();
+      await time.advance(4 * TTL);
+      a.host.cut = false;
+      world.heal();
+      await time.advance(2 * TTL);
+      expect(world.store.peek('x')).toBeUndefined();
+    },
+  );
 
   const read = async (a: VirtualProcess) =>
     (await a.acquire('x', {}, { mode: 'shared' })).release();
@@ -208,22 +211,25 @@ describe('a lost session', () => {
     ['a tryAcquire', tried, 'fail'],
     ['a reader', read, 'hang'],
     ['a group join', join, 'hang'],
-  ])('leaves no entry behind for %s that was interrupted by a long API outage (case %#)', async (_, ask, requests) => {
-    const { world, time, a, held } = await locked();
-    await time.settled(held.release());
-    world.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 10 });
-    const asking = outcomeOf(ask(a));
-    await time.runUntil(() => world.holders('x').length > 0, 100);
-    a.host.cut = requests === 'hang';
-    const heal = a.host.cut ? undefined : world.injectEach(() => true, { kind: 'unsent' });
-    await time.advance(8 * TTL);
-    heal?.();
-    a.host.cut = false;
-    world.heal();
-    await time.settled(asking);
-    await time.advance(4 * TTL);
-    expect(world.store.peek('x')).toBeUndefined();
-  });
+  ])(
+    'leaves no entry behind for %s that was interrupted by a long API outage (case %#)',
+    async (_, ask, requests) => {
+      const { world, time, a, held } = await locked();
+      await time.settled(held.release());
+      world.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 10 });
+      const asking = outcomeOf(ask(a));
+      await time.runUntil(() => world.holders('x').length > 0, 100);
+      a.host.cut = requests === 'hang';
+      const heal = a.host.cut ? undefined : world.injectEach(() => true, { kind: 'unsent' });
+      await time.advance(8 * TTL);
+      heal?.();
+      a.host.cut = false;
+      world.heal();
+      await time.settled(asking);
+      await time.advance(4 * TTL);
+      expect(world.store.peek('x')).toBeUndefined();
+    },
+  );
 
   it('is eventually deleted, even after many write conflicts', async () => {
     const { world, time, a, held } = await locked();

@@ -12,7 +12,10 @@ function listLease(world: World): string {
 }
 
 /** Sets up an election whose only candidate is process `a`, with the given priority. */
-async function ledWith(priority: number | undefined, duration = 1_000): Promise<World> {
+async function withLeaderOfPriority(
+  priority: number | undefined,
+  duration = 1_000,
+): Promise<World> {
   const world = new World();
   runCandidate(world, 'a', priority === undefined ? {} : { priority });
   await world.time.advance(duration);
@@ -21,7 +24,7 @@ async function ledWith(priority: number | undefined, duration = 1_000): Promise<
 
 describe('a candidate of higher priority', () => {
   it('takes over gracefully after preemptAfter', async () => {
-    const { world, time } = await ledWith(1, 5_000);
+    const { world, time } = await withLeaderOfPriority(1, 5_000);
     const b = runCandidate(world, 'b', { priority: 2 });
     const c = runCandidate(world, 'c', {});
     await time.advance(PREEMPT_AFTER - 200);
@@ -37,7 +40,7 @@ describe('a candidate of higher priority', () => {
   it('preempts the leader with one read of the candidate list and one PATCH', async () => {
     // Start the second candidate after 5.5 s, so that its requests do not coincide with the leader's renewals every 2
     // s.
-    const { world, time } = await ledWith(1, 5_500);
+    const { world, time } = await withLeaderOfPriority(1, 5_500);
     runCandidate(world, 'b', { priority: 2 });
     await time.advance(10_000);
     const before = world.requests.length;
@@ -50,7 +53,7 @@ describe('a candidate of higher priority', () => {
 
   it('does not preempt a leader with the same priority or with none', async () => {
     for (const priority of [2, undefined]) {
-      const { world, time } = await ledWith(priority);
+      const { world, time } = await withLeaderOfPriority(priority);
       const b = runCandidate(world, 'b', { priority: 2 });
       await time.advance(300_000);
       expect(leaseOf(world).spec).toMatchObject({ holderIdentity: 'a_1', leaseTransitions: 0 });
@@ -59,14 +62,14 @@ describe('a candidate of higher priority', () => {
   });
 
   it('takes over in a single transition if it has the highest priority of several', async () => {
-    const { world, time } = await ledWith(-5);
+    const { world, time } = await withLeaderOfPriority(-5);
     for (const priority of [3, 9, 7]) runCandidate(world, `p${String(priority)}`, { priority });
     await time.advance(PREEMPT_AFTER + 3 * RETRY_PERIOD);
     expect(leaseOf(world).spec).toMatchObject({ holderIdentity: 'p9_1', leaseTransitions: 1 });
   });
 
   it('still takes over if a candidate with an even higher priority is not allowed to preempt the leader', async () => {
-    const { world, time } = await ledWith(1);
+    const { world, time } = await withLeaderOfPriority(1);
     const best = runCandidate(world, 'best', { priority: 9 });
     runCandidate(world, 'b', { priority: 2 });
     world.injectEach(on('best', 'patch', 'controller'), guardDenial('held'));
@@ -76,7 +79,7 @@ describe('a candidate of higher priority', () => {
   });
 
   it('preempts at most once per preemptAfter', async () => {
-    const { world, time } = await ledWith(1);
+    const { world, time } = await withLeaderOfPriority(1);
     const { election } = runCandidate(world, 'b', { priority: 2 });
     for (let round = 0; round < 20; round += 1) {
       await time.advance(15_000);
@@ -89,7 +92,7 @@ describe('a candidate of higher priority', () => {
   });
 
   it('asks the leader to resign again if its first requests were lost', async () => {
-    const { world, time } = await ledWith(1);
+    const { world, time } = await withLeaderOfPriority(1);
     const b = runCandidate(world, 'b', { priority: 2 });
     let lost = 0;
     world.inject((request) => {
@@ -104,7 +107,7 @@ describe('a candidate of higher priority', () => {
   });
 
   it('does not affect a later leader if its resign request arrives late', async () => {
-    const { world, time } = await ledWith(1);
+    const { world, time } = await withLeaderOfPriority(1);
     runCandidate(world, 'b', { priority: 2 });
     const c = runCandidate(world, 'c', { priority: 2 });
     world.injectOnce(on('b', 'patch', 'controller'), { kind: 'late', after: 100, lands: 60_000 });

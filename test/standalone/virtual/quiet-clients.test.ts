@@ -11,7 +11,9 @@ const [HELD, FREE] = ['order-17', 'order-5'];
  * Starts a lock server and two clients, and calls `begin`. Then waits two minutes without lock requests, so that the
  * server marks the client `quiet` as idle.
  */
-async function given<T>(begin: (quiet: VirtualProcess, other: VirtualProcess) => Promise<T>) {
+async function withIdleClient<T>(
+  begin: (quiet: VirtualProcess, other: VirtualProcess) => Promise<T>,
+) {
   const { world, time } = new ServerWorld();
   const server = world.serve('server');
   const [quiet, other] = [world.client('quiet'), world.client('other')];
@@ -45,7 +47,7 @@ const die = (process: VirtualProcess): void => process.crash();
 
 describe('a quiet client (one that has requested no lock for a while)', () => {
   it('blocks only its own locks if it crashes together with the server', async () => {
-    const { time, other, crash } = await given((quiet) => acquire(quiet, HELD));
+    const { time, other, crash } = await withIdleClient((quiet) => acquire(quiet, HELD));
     await crash(die);
     await time.settled(acquire(other, FREE), 500);
     let isHeld = false;
@@ -56,7 +58,7 @@ describe('a quiet client (one that has requested no lock for a while)', () => {
   });
 
   it('blocks no lock if it holds none and crashes together with the server', async () => {
-    const { time, other, crash } = await given(async (quiet) =>
+    const { time, other, crash } = await withIdleClient(async (quiet) =>
       (await acquire(quiet, HELD)).release(),
     );
     await crash(die);
@@ -64,7 +66,7 @@ describe('a quiet client (one that has requested no lock for a while)', () => {
   });
 
   it('does not lose its locks when the server crashes', async () => {
-    const { time, other, begun, crash } = await given((quiet) => acquire(quiet, HELD));
+    const { time, other, begun, crash } = await withIdleClient((quiet) => acquire(quiet, HELD));
     await crash(() => undefined);
     await time.settled(acquire(other, FREE), 500);
     await time.advance(MINUTE);
@@ -72,7 +74,7 @@ describe('a quiet client (one that has requested no lock for a while)', () => {
   });
 
   it('stays the only holder of a lock that it was granted while idle, even after a server crash', async () => {
-    const { world, time, other, begun, crash } = await given(async (quiet, other) => {
+    const { world, time, other, begun, crash } = await withIdleClient(async (quiet, other) => {
       const held = await acquire(other, HELD);
       return { held, next: acquire(quiet, HELD) };
     });
@@ -83,7 +85,9 @@ describe('a quiet client (one that has requested no lock for a while)', () => {
   });
 
   it("is listed in the partition's Lease as a possible holder of any lock before it gets a new one", async () => {
-    const { world, time, quiet, other, crash } = await given((quiet) => acquire(quiet, HELD));
+    const { world, time, quiet, other, crash } = await withIdleClient((quiet) =>
+      acquire(quiet, HELD),
+    );
     expect(listed(world)).toMatch(/^\w+:$/);
     const held: Held = await time.settled(acquire(quiet, FREE));
     expect(listed(world)).toBe('*:*');

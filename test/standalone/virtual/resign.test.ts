@@ -8,7 +8,7 @@ import {
   forceResign,
   type ResignWriteResult,
 } from '../../../src/admin/repair/resign.ts';
-import { notesOf } from '../unit/notes-of.ts';
+import { electionAnnotations } from '../unit/notes-of.ts';
 import type { Fault } from '../sim/world/network.ts';
 import {
   soleCandidate,
@@ -54,7 +54,7 @@ describe('a leader that is asked to resign', () => {
     expect(stoppedAt).toBeGreaterThan(askedAt);
     expect(time.now - stoppedAt).toBeLessThan(10);
     expect(next.identity).toBe('b_1');
-    expect(notesOf(leaseOf(world))).toEqual({});
+    expect(electionAnnotations(leaseOf(world))).toEqual({});
     // The former leader is a candidate again, and does not displace the new leader.
     await time.advance(60_000);
     expect(next.valid).toBe(true);
@@ -130,7 +130,7 @@ describe('a leader that is asked to resign', () => {
     expect(term.signal.aborted).toBe(false);
     expect(leaseOf(world).metadata.annotations).toEqual(annotations);
     await time.settled(term.resign());
-    expect(notesOf(leaseOf(world))).toEqual({});
+    expect(electionAnnotations(leaseOf(world))).toEqual({});
     expect(a.process.eventsOf('resign-requested')).toEqual([]);
   });
 
@@ -139,7 +139,7 @@ describe('a leader that is asked to resign', () => {
     a.process.crash();
     requestByHand(world, 'a');
     const next = await time.settled(b.lead());
-    expect(notesOf(leaseOf(world))).toEqual({});
+    expect(electionAnnotations(leaseOf(world))).toEqual({});
     await time.advance(30_000);
     expect(next.signal.aborted).toBe(false);
   });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { notesOf } from '../unit/notes-of.ts';
+import { electionAnnotations } from '../unit/notes-of.ts';
 import {
   soleCandidate,
   candidate,
@@ -17,7 +17,7 @@ function leaderOf(world: World): string | undefined {
 }
 
 /** Creates a candidate that starts campaigning immediately. */
-function standing(world: World, name: string): Candidate {
+function startCandidate(world: World, name: string): Candidate {
   const one = candidate(world, name);
   void one.lead().catch(() => undefined);
   return one;
@@ -39,13 +39,13 @@ describe('a rolling update', () => {
     // time. In a real cluster, new Pods often see it later.
     let latency = 1;
     world.latency = () => (latency = latency === 1 ? 4 : 1);
-    const old = [standing(world, 'a')];
+    const old = [startCandidate(world, 'a')];
     await time.advance(100);
-    old.push(standing(world, 'b'), standing(world, 'c'));
+    old.push(startCandidate(world, 'b'), startCandidate(world, 'c'));
     await time.advance(60_000);
     expect(leaderOf(world)).toBe('a');
     for (const { process } of old.toSorted(by(order))) {
-      standing(world, `instead-of-${process.name}`);
+      startCandidate(world, `instead-of-${process.name}`);
       await time.advance(START_MS);
       await time.settled(process.close());
       await time.advance(START_MS);
@@ -64,7 +64,7 @@ describe('a leader that shuts down', () => {
     expect(time.now - endedAt).toBeGreaterThanOrEqual(100);
     expect(time.now - endedAt).toBeLessThan(110);
     await time.settled(closing);
-    expect(notesOf(leaseOf(world))).toEqual({});
+    expect(electionAnnotations(leaseOf(world))).toEqual({});
   });
 
   it('through its abort signal writes to the Lease how many seconds it has been a candidate', async () => {
@@ -75,7 +75,7 @@ describe('a leader that shuts down', () => {
     stop.abort();
     await time.settled(running);
     const lease = leaseOf(world);
-    expect(notesOf(lease)).toEqual({ 'leasehold.dev/stood': '60' });
+    expect(electionAnnotations(lease)).toEqual({ 'leasehold.dev/stood': '60' });
     await time.settled(process.close());
   });
 });

@@ -493,19 +493,22 @@ describe("a write to a job's Lease that fails or loses its response", () => {
     ['never arrived', { kind: 'lose-request', after: 5_000 }],
     ['was stored', { kind: 'lose-answer', after: 5_000 }],
     ['was throttled', { kind: 'refuse', status: 429, retryAfter: 5_000 }],
-  ] as const)("does not count the delay against the run's atMost limit if the write that starts the run %s", async (_, fault) => {
-    const { world, time, crew } = new World();
-    const wasValid: boolean[] = [];
-    crew.work = async (_by, run) => {
-      await sleep(world, 2_900);
-      wasValid.push(run.valid);
-    };
-    crew.start('a', { every: '1m', atMost: '3s' });
-    world.injectOnce(on('a', 'replace', 'report'), fault);
-    await time.advance(UNTIL_FIRST_MS + 50_000);
-    expect(wasValid).toEqual([true]);
-    expect(crew.annotation('last')).toMatchObject({ outcome: 'done' });
-  });
+  ] as const)(
+    "does not count the delay against the run's atMost limit if the write that starts the run %s",
+    async (_, fault) => {
+      const { world, time, crew } = new World();
+      const wasValid: boolean[] = [];
+      crew.work = async (_by, run) => {
+        await sleep(world, 2_900);
+        wasValid.push(run.valid);
+      };
+      crew.start('a', { every: '1m', atMost: '3s' });
+      world.injectOnce(on('a', 'replace', 'report'), fault);
+      await time.advance(UNTIL_FIRST_MS + 50_000);
+      expect(wasValid).toEqual([true]);
+      expect(crew.annotation('last')).toMatchObject({ outcome: 'done' });
+    },
+  );
 
   it('is repeated with a new run entry if the stored entry is already older than atMost when the process finds it', async () => {
     const { world, time, crew } = new World();
@@ -536,22 +539,28 @@ describe("a write to a job's Lease that fails or loses its response", () => {
   it.each([
     ['is stored much later', { kind: 'late', after: 1_000, lands: 5_000 }],
     ['was stored', { kind: 'lose-answer', after: 1_000 }],
-  ] as const)('lets another process run the tick if the job is aborted and the write that starts the run %s', async (_, fault) => {
-    const { world, time, crew, a } = new World();
-    const stopping = new AbortController();
-    const job = a.schedules.job('report', EVERY_MINUTE);
-    const life = job.run((run) => crew.note('a', run), { signal: stopping.signal });
-    await time.advance(UNTIL_FIRST_MS - 1_000);
-    world.injectOnce(on('a', 'replace', 'report'), fault, () => stopping.abort());
-    await time.settled(life);
-    crew.start('b');
-    await time.advance(MINUTE);
-    // Process a never ran the tick, so the next process runs it.
-    expect(crew.done.map(({ by, tick }) => `${by} ${tick}`)).toEqual(['b 00:17:00', 'b 00:18:00']);
-    await time.settled(a.close());
-    expect(a.host.timers).toBe(0);
-    expect(sessionsIn(world).filter((name) => name.startsWith('a-'))).toEqual([]);
-  });
+  ] as const)(
+    'lets another process run the tick if the job is aborted and the write that starts the run %s',
+    async (_, fault) => {
+      const { world, time, crew, a } = new World();
+      const stopping = new AbortController();
+      const job = a.schedules.job('report', EVERY_MINUTE);
+      const life = job.run((run) => crew.note('a', run), { signal: stopping.signal });
+      await time.advance(UNTIL_FIRST_MS - 1_000);
+      world.injectOnce(on('a', 'replace', 'report'), fault, () => stopping.abort());
+      await time.settled(life);
+      crew.start('b');
+      await time.advance(MINUTE);
+      // Process a never ran the tick, so the next process runs it.
+      expect(crew.done.map(({ by, tick }) => `${by} ${tick}`)).toEqual([
+        'b 00:17:00',
+        'b 00:18:00',
+      ]);
+      await time.settled(a.close());
+      expect(a.host.timers).toBe(0);
+      expect(sessionsIn(world).filter((name) => name.startsWith('a-'))).toEqual([]);
+    },
+  );
 
   it('does not make close() wait for a long Retry-After while the process undoes the start of the run', async () => {
     const { world, time, crew, a } = await withRunningJob(UNTIL_FIRST_MS - 1_000);

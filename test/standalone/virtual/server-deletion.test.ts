@@ -14,7 +14,7 @@ const LOCKS = Array.from({ length: PARTITIONS }, (_, partition) =>
 );
 
 /** The locks in `LOCKS` whose partitions the first server owns. */
-function ofFirst({ store }: ServerWorld): string[] {
+function locksOfFirstServer({ store }: ServerWorld): string[] {
   return LOCKS.filter((_, partition) => {
     const owner = store.peek(`${SERVICE}.server.shard-${String(partition)}`);
     return owner?.spec?.holderIdentity?.startsWith('first-') === true;
@@ -25,13 +25,13 @@ it('a lock server that shuts down hands over one partition at a time, and keeps 
   const { world, time, a } = new ServerWorld();
   const first = world.serve('first');
   await world.serveFor('second', 5_000);
-  const last = must(ofFirst(world).at(-1));
+  const last = must(locksOfFirstServer(world).at(-1));
   await world.acquireAndRelease(acquire(a, last));
   first.handOver();
-  await time.runUntil(() => ofFirst(world).length < PARTITIONS / 2, 1_000);
+  await time.runUntil(() => locksOfFirstServer(world).length < PARTITIONS / 2, 1_000);
   await time.settled(acquire(a, last), 20);
-  expect(ofFirst(world)).toContain(last);
-  await time.runUntil(() => ofFirst(world).length === 0, 500);
+  expect(locksOfFirstServer(world)).toContain(last);
+  await time.runUntil(() => locksOfFirstServer(world).length === 0, 500);
 });
 
 describe('a lock server whose Pod is deleted by force', () => {
@@ -102,7 +102,7 @@ describe('a lock server whose Pod is deleted by force', () => {
     const [first, second] = [world.serve('first'), world.serve('second')];
     connections.apart.push([a.host, first.process.host], [b.host, second.process.host]);
     await time.advance(5_000);
-    const [lock, other] = ofFirst(world);
+    const [lock, other] = locksOfFirstServer(world);
     await time.settled(acquire(b, other));
     deleteSessions(world, first.process);
     await time.settled(acquire(a, lock), 100);

@@ -8,7 +8,7 @@ import {
   PARTITION,
   SERVICE,
   ServerWorld,
-  TURN_MS,
+  HANDOVER_DELAY_MS,
   acquire,
   withWaiter,
   withHolder,
@@ -117,7 +117,7 @@ describe('a lock server', () => {
     await world.serveFor('second', 1_500);
     world.injectEach(on('first', 'replace', PARTITION), { kind: 'slow', there: 1, back: 1_000 });
     first.handOver();
-    await time.advance(TURN_MS + 100);
+    await time.advance(HANDOVER_DELAY_MS + 100);
     let held: Held | undefined;
     void acquire(a).then((it) => (held = it));
     await time.advance(100);
@@ -142,8 +142,8 @@ describe('a lock server', () => {
     await world.acquireAndRelease(acquire(late, 'other'));
     await world.serveFor('second', 1_500);
     first.handOver();
-    for (const connection of connections.openOf(b.host)) connection.hold(TURN_MS + 400);
-    await time.advance(TURN_MS + 50);
+    for (const connection of connections.openOf(b.host)) connection.hold(HANDOVER_DELAY_MS + 400);
+    await time.advance(HANDOVER_DELAY_MS + 50);
     const coming = take(late);
     await time.advance(heldFor);
     await time.settled(held.release());

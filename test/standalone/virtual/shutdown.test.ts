@@ -6,10 +6,10 @@ import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
 /** Returns a callback that keeps running for `stopDelayMs` after its signal aborts, and then returns the time. */
-function slowToStop(world: World, winding: number) {
+function slowToStop(world: World, stopDelayMs: number) {
   return async ({ signal }: { signal: AbortSignal }): Promise<number> => {
     await firstAbort(signal);
-    await sleep(world, winding);
+    await sleep(world, stopDelayMs);
     return world.time.now;
   };
 }
@@ -17,7 +17,7 @@ function slowToStop(world: World, winding: number) {
 type Work = (told: { readonly signal: AbortSignal }) => Promise<void>;
 type Run = (process: VirtualProcess, work: Work) => Promise<unknown>;
 
-const WORKS: Record<string, Run> = {
+const RUNNERS: Record<string, Run> = {
   'a lock': (process, work) => process.lock(`x-${process.name}`).run(work),
   'a read lock': (process, work) => process.lock('x', { mode: 'shared' }).run(work),
   'a semaphore': (process, work) => process.locks.semaphore('x', 2).run(work),
@@ -96,7 +96,7 @@ describe('close() of a client', () => {
     expect(world.store.names()).toEqual([]);
   });
 
-  it.each(Object.entries(WORKS))(
+  it.each(Object.entries(RUNNERS))(
     'does not deadlock when called from the run() callback of %s',
     async (_, run) => {
       const { world, time, a, b } = new World();
@@ -122,7 +122,7 @@ describe('close() of a client', () => {
     },
   );
 
-  it.each(Object.entries(WORKS))(
+  it.each(Object.entries(RUNNERS))(
     'does not deadlock when called from an abort listener that the run() callback of %s awaits',
     async (_, run) => {
       const { time, a } = new World();

@@ -298,21 +298,21 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
     const pods = [pod, cluster.process('second')];
     const sidecars = [sidecar, new Sidecar(pods[1]?.leasehold ?? pod.leasehold, () => undefined)];
     /** Maps each request id to the time until which the sidecar has guaranteed it the lock. */
-    const relied = new Map<string, number>();
+    const guaranteedUntil = new Map<string, number>();
     const known = new Map<string, Sidecar>();
     let grants = 0;
     const check = (): void => {
-      const all = [...relied].filter(([, until]) => until > now());
+      const all = [...guaranteedUntil].filter(([, until]) => until > now());
       if (all.length > 1) throw new Error(`they all rely on x: ${JSON.stringify(all)}`);
     };
     const send = async (id: string, request: string): Promise<void> => {
       const cut = new AbortController();
       if (random() < 0.2) setImmediate(() => cut.abort());
       const { status, until } = await call(request, cut.signal, known.get(id));
-      if (status === 410) relied.delete(id);
+      if (status === 410) guaranteedUntil.delete(id);
       if (status !== 200 || cut.signal.aborted || !known.has(id)) return;
-      if (!relied.has(id)) grants += 1;
-      relied.set(id, Math.max(until, relied.get(id) ?? 0));
+      if (!guaranteedUntil.has(id)) grants += 1;
+      guaranteedUntil.set(id, Math.max(until, guaranteedUntil.get(id) ?? 0));
       check();
     };
     for (let turn = 0; turn < 600; turn += 1) {
@@ -328,7 +328,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
       } else if (dice < 0.3) void send(id, `POST /locks/x?id=${id}`);
       else if (dice < 0.6) void send(id, `PUT /locks/x/${id}?${hold}`);
       else if (dice < 0.7) {
-        relied.delete(id);
+        guaranteedUntil.delete(id);
         const at = known.get(id);
         known.delete(id);
         void call(`DELETE /locks/x/${id}`, undefined, at);

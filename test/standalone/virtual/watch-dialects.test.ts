@@ -13,7 +13,7 @@ interface Held {
 }
 type Take = (client: Leasehold) => Promise<Held>;
 
-const HELD: readonly (readonly [name: string, first: Take, next: Take])[] = [
+const PRIMITIVES: readonly (readonly [name: string, first: Take, next: Take])[] = [
   ['a lock', (client) => client.lock('x').acquire(), (client) => client.lock('x').acquire()],
   [
     'a read lock',
@@ -107,7 +107,7 @@ describe.each<[WatchDialect, Limits]>([
     next = process('next');
   });
 
-  it.each(HELD)('%s goes to the next waiter after a release', async (_, take, takeNext) => {
+  it.each(PRIMITIVES)('%s goes to the next waiter after a release', async (_, take, takeNext) => {
     const held = await served.time.settled(take(first.leasehold));
     const waiting = takeNext(next.leasehold);
     await served.time.advance(30_000);
@@ -115,15 +115,18 @@ describe.each<[WatchDialect, Limits]>([
     expect(await timeOf(waiting)).toBeLessThanOrEqual(limits.release);
   });
 
-  it.each(HELD)('%s goes to the next waiter after the holder dies', async (_, take, takeNext) => {
-    await served.time.settled(take(first.leasehold));
-    const waiting = takeNext(next.leasehold);
-    await served.time.advance(30_000);
-    first.crash();
-    expect(await timeOf(waiting)).toBeLessThanOrEqual(limits.death);
-  });
+  it.each(PRIMITIVES)(
+    '%s goes to the next waiter after the holder dies',
+    async (_, take, takeNext) => {
+      await served.time.settled(take(first.leasehold));
+      const waiting = takeNext(next.leasehold);
+      await served.time.advance(30_000);
+      first.crash();
+      expect(await timeOf(waiting)).toBeLessThanOrEqual(limits.death);
+    },
+  );
 
-  it.each(HELD)('%s is never taken from a live holder', async (_, take, takeNext) => {
+  it.each(PRIMITIVES)('%s is never taken from a live holder', async (_, take, takeNext) => {
     await served.time.settled(take(first.leasehold));
     let isTaken = false;
     const waiting = takeNext(next.leasehold).then(() => (isTaken = true));

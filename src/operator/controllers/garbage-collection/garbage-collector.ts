@@ -140,12 +140,12 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
       const reclaimed = new Set(deadSessions.map(({ session }) => sessionKey(session)));
       const failed = await this.#sessions.reclaim(deadSessions, signal);
       if (failed.length > 0) done = false;
-      for (const lastSweep of sessions) {
+      for (const listedSession of sessions) {
         if (isAborted(signal)) return false;
-        const silentMs = silenceOf(lastSweep, serverTime);
-        if (!lastSweep.blank) oldestMs = Math.max(oldestMs, silentMs);
-        const isReclaimed = reclaimed.has(sessionKey(lastSweep.session));
-        counts[await this.#collect(lastSweep, silentMs, isReclaimed)] += 1;
+        const silentMs = msSinceRenewal(listedSession, serverTime);
+        if (!listedSession.blank) oldestMs = Math.max(oldestMs, silentMs);
+        const isReclaimed = reclaimed.has(sessionKey(listedSession.session));
+        counts[await this.#collect(listedSession, silentMs, isReclaimed)] += 1;
       }
       const present = new Set(sessions.map(({ session }) => sessionKey(session)));
       for (const key of present) seen.add(key);
@@ -192,27 +192,30 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
    * Returns the session with the longest TTL known for it, because another client may have shortened the TTL in its
    * Lease.
    */
-  #withTtl(lastSweep: ListedSession): ListedSession {
-    const key = sessionKey(lastSweep.session);
+  #withTtl(listedSession: ListedSession): ListedSession {
+    const key = sessionKey(listedSession.session);
     const known = this.#ttls.get(key)?.ttl ?? 0;
     const ttl = Math.max(
-      lastSweep.ttl,
+      listedSession.ttl,
       known,
-      this.#context.lockStore.longestTtl(lastSweep.session),
+      this.#context.lockStore.longestTtl(listedSession.session),
     );
-    this.#ttls.set(key, { session: lastSweep.session, ttl: Number.isFinite(ttl) ? ttl : known });
-    return { ...lastSweep, ttl };
+    this.#ttls.set(key, {
+      session: listedSession.session,
+      ttl: Number.isFinite(ttl) ? ttl : known,
+    });
+    return { ...listedSession, ttl };
   }
 
   async #collect(
-    lastSweep: ListedSession,
+    listedSession: ListedSession,
     silentMs: number,
     isReclaimed: boolean,
   ): Promise<SessionState> {
-    const { session, blank, ttl } = lastSweep;
+    const { session, blank, ttl } = listedSession;
     try {
       if (blank) await this.#collectRevoked(session, blank, silentMs > ttl ? silentMs : 0);
-      else if (!isReclaimed && silentMs > 2 * ttl) await this.#collectSilent(lastSweep);
+      else if (!isReclaimed && silentMs > 2 * ttl) await this.#collectSilent(listedSession);
       else this.#silent.delete(sessionKey(session));
     } catch (error) {
       this.#context.report({ type: 'failed', what: `clean up session ${session.name}`, error });
@@ -266,6 +269,6 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
 }
 
 /** Milliseconds since the last renewal, by the server's clock. */
-function silenceOf({ renewedAt }: ListedSession, serverTime: number | undefined): number {
+function msSinceRenewal({ renewedAt }: ListedSession, serverTime: number | undefined): number {
   return renewedAt === undefined || serverTime === undefined ? 0 : serverTime - renewedAt;
 }

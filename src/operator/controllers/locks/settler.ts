@@ -1,5 +1,5 @@
 import { settleLock } from '../../../admin/repair/revoke.ts';
-import { foundBy } from '../../../kube/status-error.ts';
+import { unlessNotFound } from '../../../kube/status-error.ts';
 import { FORMAT_VERSION, type Entry } from '../../../protocol/entry.ts';
 import { lockDelayOf } from '../../../protocol/lock-delay.ts';
 import { parseRecord } from '../../../protocol/record.ts';
@@ -154,7 +154,7 @@ export class Settler {
     const { namespace, name, holders } = lock;
     const { apiOf, clock, report } = this.#context;
     const api = apiOf(namespace);
-    const read = foundBy(await api.get(name), `lock ${name}`);
+    const read = unlessNotFound(await api.get(name), `lock ${name}`);
     if (!read) return;
     const record = parseRecord(read.body);
     const shouldRemove = (one: Entry): boolean => this.#shouldRemove(lock, one);

@@ -2,7 +2,7 @@ import { about, type Case, conform } from '../case.ts';
 import { lease, seenByCache } from '../objects.ts';
 
 /** Rewrites a continue token so that it refers to a compacted revision. */
-function aged(token: string): string {
+function withCompactedRevision(token: string): string {
   const fields = JSON.parse(Buffer.from(token, 'base64url').toString('utf8')) as object;
   return Buffer.from(JSON.stringify({ ...fields, rv: 1 })).toString('base64url');
 }
@@ -49,7 +49,7 @@ export const compactionCases: readonly Case[] = about('compaction', [
     async (api) => {
       for (const name of ['a', 'b', 'c']) await api.post('leases', lease(name));
       const { body } = await api.get('leases?limit=1');
-      const token = aged(body.metadata.continue ?? '');
+      const token = withCompactedRevision(body.metadata.continue ?? '');
       await api.post('leases', lease('bb'));
       const refused = await api.get(`leases?limit=1&continue=${token}`);
       // The error response contains a new continue token, with which the list continues at the current revision.

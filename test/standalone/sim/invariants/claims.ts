@@ -1,7 +1,7 @@
 import { Violation } from './violation.ts';
 
 /** One grant of a lock, or of the leadership of an election. */
-export interface Claim {
+export interface Grant {
   /** The name of the lock or election. */
   readonly name: string;
   readonly who: string;
@@ -44,7 +44,7 @@ interface LatestHolders {
   /** The mode that the holders share; undefined for an exclusive holder. */
   readonly mode: SharedMode['mode'] | undefined;
   /** The grants of these holders that have not ended. */
-  readonly newest: Set<Claim>;
+  readonly newest: Set<Grant>;
   /** `fence` is the highest fence of these holders, and `floor` the highest of all earlier ones. */
   fence: bigint;
   floor: bigint;
@@ -55,21 +55,21 @@ interface LatestHolders {
  * Checks mutual exclusion, and that fences strictly increase. A grant is superseded once a conflicting later grant is
  * made. Mutual exclusion holds if no process still considers a superseded grant valid.
  */
-export class Claims {
+export class GrantChecker {
   readonly #latest = new Map<string, LatestHolders>();
-  readonly #superseded = new Set<Claim>();
+  readonly #superseded = new Set<Grant>();
   /** Grants that a manual action has taken away, even if only temporarily. */
-  readonly #taken = new WeakSet<Claim>();
-  readonly #orders = new WeakMap<Claim, number>();
+  readonly #taken = new WeakSet<Grant>();
+  readonly #orders = new WeakMap<Grant, number>();
   /**
    * For each grant: the number of etcd restores that were over when it was made. A restore is over when its grace
    * period, which allows two holders, has ended.
    */
-  readonly #eras = new WeakMap<Claim, number>();
+  readonly #eras = new WeakMap<Grant, number>();
   /**
    * For each grant that an administrator took away: the time of the first check at which its holder had not noticed.
    */
-  readonly #unaware = new Map<Claim, number>();
+  readonly #unaware = new Map<Grant, number>();
   /**
    * Number of recent etcd restores that are still in their grace period. While it is above 0, two holders are allowed.
    */
@@ -82,7 +82,7 @@ export class Claims {
    *
    * @throws Violation `fence`, `overlap`
    */
-  granted(claim: Claim): void {
+  granted(claim: Grant): void {
     this.grants += 1;
     const { name, fence, who } = claim;
     const last = this.#latest.get(name);
@@ -122,7 +122,7 @@ export class Claims {
   }
 
   /** Called when the grant is released, or its process knows that it is lost. */
-  ended(claim: Claim): void {
+  ended(claim: Grant): void {
     this.#superseded.delete(claim);
     this.#unaware.delete(claim);
     this.#latest.get(claim.name)?.newest.delete(claim);
@@ -133,7 +133,7 @@ export class Claims {
    *
    * @throws Violation `overlap` if there was a later conflicting grant
    */
-  used(claim: Claim): void {
+  used(claim: Grant): void {
     if (this.#restores > 0 || claim.isStolen) return;
     const last = this.#latest.get(claim.name);
     const order = this.orderOf(claim);
@@ -145,7 +145,7 @@ export class Claims {
    * The sequence number of the grant among the grants of its lock, from 1. Undefined if an administrator ever took the
    * grant away.
    */
-  orderOf(claim: Claim): number | undefined {
+  orderOf(claim: Grant): number | undefined {
     return claim.isBroughtBack || this.#taken.has(claim) ? undefined : this.#orders.get(claim);
   }
 
@@ -153,7 +153,7 @@ export class Claims {
    * Whether the grant was made before an etcd restore or during the grace period after it. Such a grant is exempt from
    * checks, because later grants may have lower fences.
    */
-  isForgiven(claim: Claim): boolean {
+  isExemptAfterRestore(claim: Grant): boolean {
     return this.#restores > 0 || this.#eras.get(claim) !== this.#era;
   }
 
@@ -167,7 +167,7 @@ export class Claims {
    *
    * @returns a function that ends the grace period
    */
-  forgive(): () => void {
+  beginRestoreGracePeriod(): () => void {
     this.#restores += 1;
     for (const latest of this.#latest.values()) {
       latest.fence = -1n;
@@ -205,9 +205,9 @@ export class Claims {
    * Handles a grant that an administrator removed and a delayed request restored. If the lock has no other holder,
    * records it as the latest grant and returns true.
    */
-  #isBack(claim: Claim): boolean {
+  #isBack(claim: Grant): boolean {
     if (!this.#taken.has(claim)) return false;
-    const first = { fence: claim.fence, floor: -1n, count: 1, newest: new Set<Claim>() };
+    const first = { fence: claim.fence, floor: -1n, count: 1, newest: new Set<Grant>() };
     const latest = this.#latest.get(claim.name) ?? first;
     if ([...latest.newest].some((other) => !other.isStolen && other.isRelied())) return false;
     for (const earlier of latest.newest) this.#superseded.add(earlier);
@@ -246,7 +246,7 @@ export class Claims {
  * Checks that the holders do not exceed the number of permits. Permits that an administrator took away do not count,
  * even if their holder has not noticed.
  */
-function checkPermits(name: string, claims: readonly Claim[]): void {
+function checkPermits(name: string, claims: readonly Grant[]): void {
   const relied = claims.filter((claim) => !claim.isStolen && claim.isRelied());
   const sum = relied.reduce((total, { beside }) => total + (beside?.weight ?? 0), 0);
   const limit = Math.max(0, ...relied.map(({ beside }) => beside?.limit ?? 0));

@@ -10,7 +10,7 @@ interface Series {
 }
 
 /** Detects hot loops: a process must back off instead of endlessly sending requests that change nothing. */
-export class FutileRequests {
+export class HotLoopDetector {
   readonly #series = new Map<string, Series>();
 
   /**

@@ -1,4 +1,4 @@
-import type { Claim, Claims } from './claims.ts';
+import type { Grant, GrantChecker } from './claims.ts';
 import { Violation } from './violation.ts';
 
 /**
@@ -6,15 +6,15 @@ import { Violation } from './violation.ts';
  * from the end of the lock's validity to the end of its TTL. `GrantChecker` checks only the time in which the lock is
  * valid.
  */
-export class Margins {
-  readonly #claims: Claims;
+export class MarginChecker {
+  readonly #claims: GrantChecker;
   /**
    * For each lock name: the holders that are still working. Each has a function that returns whether other processes
    * must still wait for it.
    */
-  readonly #working = new Map<string, Map<Claim, () => boolean>>();
+  readonly #working = new Map<string, Map<Grant, () => boolean>>();
 
-  constructor(claims: Claims) {
+  constructor(claims: GrantChecker) {
     this.#claims = claims;
   }
 
@@ -24,8 +24,8 @@ export class Margins {
    * @param isProtected - whether other processes must still wait for this holder; once false, it stays false
    * @throws Violation `margin`
    */
-  started(claim: Claim, isProtected: () => boolean): void {
-    const working = this.#working.get(claim.name) ?? new Map<Claim, () => boolean>();
+  started(claim: Grant, isProtected: () => boolean): void {
+    const working = this.#working.get(claim.name) ?? new Map<Grant, () => boolean>();
     this.#working.set(claim.name, working);
     for (const [other, isOtherProtected] of working) {
       if (this.#isExcused(other) || !isOtherProtected()) working.delete(other);
@@ -39,7 +39,7 @@ export class Margins {
     working.set(claim, isProtected);
   }
 
-  stopped(claim: Claim): void {
+  stopped(claim: Grant): void {
     this.#working.get(claim.name)?.delete(claim);
   }
 
@@ -47,13 +47,15 @@ export class Margins {
    * Whether the grant was affected by a manual action or an etcd restore. Overlaps are then allowed, and only the
    * fencing token protects the resource.
    */
-  #isExcused(claim: Claim): boolean {
+  #isExcused(claim: Grant): boolean {
     const claims = this.#claims;
-    return claim.isStolen || claims.orderOf(claim) === undefined || claims.isForgiven(claim);
+    return (
+      claim.isStolen || claims.orderOf(claim) === undefined || claims.isExemptAfterRestore(claim)
+    );
   }
 }
 
-function mayShare(claim: Claim, others: readonly Claim[]): boolean {
+function mayShare(claim: Grant, others: readonly Grant[]): boolean {
   if (others.length === 0) return true;
   const { beside } = claim;
   if (!beside || others.some((other) => other.beside?.mode !== beside.mode)) return false;

@@ -6,7 +6,7 @@ interface Wait {
 }
 
 /** Checks liveness: measures how long a lock has a waiter but no active holder. */
-export class Progress {
+export class LivenessChecker {
   readonly #isRelied: (name: string) => boolean;
   readonly #waits = new Map<string, Set<Wait>>();
   readonly #idleSince = new Map<string, number>();

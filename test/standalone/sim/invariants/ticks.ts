@@ -15,7 +15,7 @@ interface Tries {
  * Checks the ticks of one schedule. Each tick starts once, apart from allowed retries, and none is skipped while no
  * faults are injected. Runs outside of the schedule start only after a trigger.
  */
-export class Ticks {
+export class TickChecker {
   readonly #name: string;
   /** The interval in ms. */
   readonly #every: number;
@@ -72,7 +72,7 @@ export class Ticks {
    *
    * @throws Violation `tick-missed`, `tick-given-up`
    */
-  checkCalm(from: number, to: number): void {
+  checkFaultFreePeriod(from: number, to: number): void {
     const first = Math.ceil(from / this.#every) * this.#every;
     for (let tick = first; tick <= to; tick += this.#every) {
       const tries = this.#begun.get(tick);

@@ -1,14 +1,14 @@
 import type { ScheduledRun } from '../../../../src/primitives/schedule/live-run.ts';
 import type { OnceOptions } from '../../../../src/primitives/schedule/options.ts';
-import type { Claim } from '../invariants/claims.ts';
-import type { Ticks } from '../invariants/ticks.ts';
+import type { Grant } from '../invariants/claims.ts';
+import type { TickChecker } from '../invariants/ticks.ts';
 import { send, sleep, type Actor } from './work.ts';
 
 /** A scheduled job that several processes run. */
 export interface JobSpec {
   readonly name: string;
   readonly options: OnceOptions;
-  readonly ticks: Ticks;
+  readonly ticks: TickChecker;
   /** Whether fault injection has stopped. If so, each run is short, and stops as soon as it is no longer valid. */
   readonly isCalm: () => boolean;
 }
@@ -19,7 +19,7 @@ export function doJob(actor: Actor, { name, options, ticks, isCalm }: JobSpec): 
   const work = async (run: ScheduledRun): Promise<void> => {
     world.operations += 1;
     const who = `${process.name} (${String(run.fence)})`;
-    const claim: Claim = {
+    const claim: Grant = {
       name: `job ${name}`,
       who,
       fence: run.fence,
@@ -50,7 +50,7 @@ export function doJob(actor: Actor, { name, options, ticks, isCalm }: JobSpec): 
 async function write(
   actor: Actor,
   run: ScheduledRun,
-  claim: Claim,
+  claim: Grant,
   isCalm: () => boolean,
 ): Promise<void> {
   const { world, process, dice } = actor;

@@ -1,6 +1,6 @@
 import type { ApiHandler } from '../../../../src/testing/api-server/handler.ts';
 import { DirectRequests } from '../../../../src/testing/virtual/direct-requests.ts';
-import { VirtualHost, wallOf } from '../../../../src/testing/virtual/host.ts';
+import { VirtualHost, wallTimeOf } from '../../../../src/testing/virtual/host.ts';
 import type { World } from '../world/world.ts';
 
 /** A Pod with one container, on a node whose clock is off. */
@@ -19,7 +19,7 @@ export interface Run {
 }
 
 /** The state of a terminated container, as the container runtime reports it. */
-export interface Ended {
+export interface TerminatedState {
   readonly terminated: object;
 }
 
@@ -51,7 +51,7 @@ export class Kubelet {
   }
 
   /** Reports that the container has started, or restarted if `before` is set. */
-  async began(pod: Pod, before: Ended | undefined): Promise<Run> {
+  async began(pod: Pod, before: TerminatedState | undefined): Promise<Run> {
     this.#runs += 1;
     const run = { id: `containerd://${String(this.#runs)}`, startedAt: this.#clockOf(pod) };
     await this.#reportStatus(pod, {
@@ -63,7 +63,7 @@ export class Kubelet {
   }
 
   /** Records that the container has terminated now, and reports it after a delay. */
-  async ended(pod: Pod, { id, startedAt }: Run, reportDelay: number): Promise<Ended> {
+  async ended(pod: Pod, { id, startedAt }: Run, reportDelay: number): Promise<TerminatedState> {
     const finishedAt = this.#clockOf(pod);
     const terminated = { containerID: id, exitCode: 137, reason: 'Error', startedAt, finishedAt };
     await new Promise<void>((resolve) => void this.#world.time.schedule(reportDelay, resolve));
@@ -90,6 +90,6 @@ export class Kubelet {
 
   /** The current time on the Pod's node, truncated to the second. */
   #clockOf({ skew }: Pod): string {
-    return new Date(wallOf(this.#world.time) + skew).toISOString().replace(/\.\d+Z$/, 'Z');
+    return new Date(wallTimeOf(this.#world.time) + skew).toISOString().replace(/\.\d+Z$/, 'Z');
   }
 }

@@ -61,10 +61,10 @@ function take(
   const { process, dice } = actor;
   const isLimited = workload.limits > 0 && dice.chance(workload.limits);
   return acquireRandomly(actor, workload, isLimited, {
-    tryAcquire: (options) => orRefused(process.tryAcquire(lock, options, spec)),
+    tryAcquire: (options) => ignoreForbidden(process.tryAcquire(lock, options, spec)),
     acquire: (options) => {
       const taking = process.acquire(lock, options, spec);
-      return options.timeout === undefined ? taking : orRefused(taking);
+      return options.timeout === undefined ? taking : ignoreForbidden(taking);
     },
   });
 }
@@ -79,7 +79,7 @@ function randomSpec({ reads, permits }: LockWorkload, dice: Dice): HoldSpec | un
  * Returns undefined if the acquisition fails with `FORBIDDEN`. A restarted API server briefly responds with 403, and
  * `tryAcquire` or a wait with a timeout may report that error.
  */
-async function orRefused(taking: Promise<Held | undefined>): Promise<Held | undefined> {
+async function ignoreForbidden(taking: Promise<Held | undefined>): Promise<Held | undefined> {
   try {
     return await taking;
   } catch (error) {

@@ -2,7 +2,7 @@ import type { Dice } from '../world/dice.ts';
 import type { VirtualProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
 import { OnCall } from './on-call.ts';
-import { AnnouncementLog, superviseEnd } from './supervisor.ts';
+import { AnnouncementLog, runSupervisorCleanup } from './supervisor.ts';
 
 export interface SpawnOptions {
   /** The session TTLs in seconds; each process gets one of them at random. */
@@ -58,7 +58,7 @@ export class ProcessSpawner {
   cleanUp(victim: VirtualProcess): void {
     const announcements = this.#announcements.get(victim);
     const cleanUp = announcements
-      ? superviseEnd(this.#world, victim.name, announcements)
+      ? runSupervisorCleanup(this.#world, victim.name, announcements)
       : this.#dice.chance(this.#options.mended ?? 0)
         ? new OnCall(this.#world).revokeCrashed(victim)
         : undefined;

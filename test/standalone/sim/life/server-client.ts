@@ -1,7 +1,7 @@
 import type { Held } from '../../../../src/primitives/lock/held.ts';
 import { runInside } from '../../../../src/primitives/lock/run-inside.ts';
 import type { LockAttempt } from '../../../../src/lock-server/client/lock-attempt.ts';
-import type { Claim } from '../invariants/claims.ts';
+import type { Grant } from '../invariants/claims.ts';
 import type { Dice } from '../world/dice.ts';
 import { randomWorkload, acquireRandomly, tolerate, type Workload } from './workload.ts';
 import { read, sleep, work, type Actor } from './work.ts';
@@ -142,7 +142,7 @@ function tracked(
   const { registry, time } = world;
   const { entry: lockAttempt } = held as unknown as { readonly entry: LockAttempt };
   const attempt = lockAttempt.id;
-  const claim: Claim = {
+  const claim: Grant = {
     name,
     who: `${process.name} (${attempt}, ${String(held.fence)})`,
     fence: held.fence,

@@ -1,6 +1,6 @@
 import { isLeaseholdError } from '../../../../src/util/errors.ts';
 import type { OwnedShard } from '../../../../src/primitives/shards/shard-worker.ts';
-import type { Claim } from '../invariants/claims.ts';
+import type { Grant } from '../invariants/claims.ts';
 import type { VirtualProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
 import { sleep, type Actor } from './work.ts';
@@ -13,7 +13,7 @@ const MAX_STOP_MS = 3_000;
  * restart during this period.
  */
 interface Ownership {
-  readonly claim: Claim;
+  readonly claim: Grant;
   isWorking: boolean;
 }
 
@@ -38,7 +38,7 @@ export class ShardOwners {
     const { invariants, registry } = this.#world;
     const name = `orders.shard-${String(shard)}`;
     const attempt = attemptOf(process, name, fence);
-    const claim: Claim = {
+    const claim: Grant = {
       name,
       who: `${process.name} (${String(fence)})`,
       fence,

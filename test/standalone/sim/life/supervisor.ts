@@ -80,7 +80,7 @@ export class AnnouncementLog implements Announcer {
 }
 
 /** Runs the supervisor's cleanup after its child process has died. */
-export async function superviseEnd(
+export async function runSupervisorCleanup(
   world: World,
   name: string,
   announcements: AnnouncementLog,

@@ -1,6 +1,6 @@
 import type { Held } from '../../../../src/primitives/lock/held.ts';
 import type { Leadership } from '../../../../src/primitives/election/term.ts';
-import type { Claim } from '../invariants/claims.ts';
+import type { Grant } from '../invariants/claims.ts';
 import type { Dice } from '../world/dice.ts';
 import type { VirtualProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
@@ -61,19 +61,19 @@ function write(actor: Actor, held: Held | Leadership): void {
 }
 
 /** Sends a write with the grant's fencing token to the protected resource. The write arrives after a random delay. */
-export function send({ world, process, dice }: Actor, claim: Claim): void {
+export function send({ world, process, dice }: Actor, claim: Grant): void {
   const { invariants, time } = world;
   const order = invariants.orderOf(claim);
   // The process may stall between its validity check and the write.
   process.host.maybeStall();
   const delay = dice.chance(0.9) ? 1 : dice.mostlyShort(MAX_WRITE_DELAY_MS);
   time.schedule(process.host.reached - time.now + delay, () => {
-    if (invariants.isForgiven(claim)) return;
+    if (invariants.isExemptAfterRestore(claim)) return;
     world.check(() => world.resource(claim.name).write(claim.fence, order));
   });
 }
 
-function use({ world, process }: Actor, held: Held | Leadership): Claim | undefined {
+function use({ world, process }: Actor, held: Held | Leadership): Grant | undefined {
   const claim = process.claimOf(held);
   if (claim) world.check(() => world.invariants.used(claim));
   return claim;

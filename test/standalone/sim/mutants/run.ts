@@ -7,7 +7,7 @@ import { parseArgs } from 'node:util';
 import { simulate } from '../simulate.ts';
 import type { Mutant } from './mutant.ts';
 import { MUTANTS } from './rules/index.ts';
-import { failureOf, tryOut, type Verdict } from './trial.ts';
+import { failureOf, runMutant, type Verdict } from './trial.ts';
 
 const usage = `Usage: npm run mutants -- [<name>...] [--workers <n>]
 
@@ -46,7 +46,7 @@ async function main(mutants: readonly Mutant[], workers: number): Promise<void> 
   const queue = mutants.values();
   const work = async (): Promise<void> => {
     for (const mutant of queue) {
-      const one = { mutant, verdict: await tryOut(mutant) };
+      const one = { mutant, verdict: await runMutant(mutant) };
       tried.push(one);
       process.stdout.write(`${line(one)}\n`);
     }
@@ -56,7 +56,7 @@ async function main(mutants: readonly Mutant[], workers: number): Promise<void> 
   for (const { mutant, verdict } of bad) {
     if (verdict.kind === 'failed') process.stdout.write(`\n${mutant.name} ${verdict.why}\n`);
   }
-  const alarms = await falseAlarms(tried);
+  const alarms = await failuresWithoutMutant(tried);
   for (const alarm of alarms) process.stdout.write(`\n${alarm}\n`);
   const seconds = ((performance.now() - startedAt) / 1_000).toFixed(0);
   const killed = tried.length - bad.length;
@@ -83,7 +83,7 @@ function line({ mutant, verdict }: Tried): string {
  * Reruns the seeds and tests that detected a mutant, this time on the unchanged code. Returns those that fail there
  * too, because their failure proves nothing.
  */
-async function falseAlarms(tried: readonly Tried[]): Promise<string[]> {
+async function failuresWithoutMutant(tried: readonly Tried[]): Promise<string[]> {
   const files = new Set<string>();
   const seeds = new Map<string, { readonly seed: number; readonly scenario: string }>();
   for (const { mutant, verdict } of tried) {

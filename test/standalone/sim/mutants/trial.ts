@@ -9,7 +9,8 @@ const COPIED = ['src', 'test', 'harness', 'package.json', 'tsconfig.json', 'vite
 /** The timeout for one mutant. It is enough for all its seeds, even on a slow machine. */
 const TIMEOUT_MS = 600_000;
 /** The failure messages that count as detecting a mutant. Any other failure counts as a crash. */
-const FOUND = /^(AssertionError|NotInTime|Violation|Error: (it was not rejected|there is none))/;
+const DETECTION_MESSAGE =
+  /^(AssertionError|NotInTime|Violation|Error: (it was not rejected|there is none))/;
 
 export type Verdict =
   | {
@@ -25,7 +26,7 @@ export type Verdict =
   | { readonly kind: 'failed'; readonly why: string; readonly seconds: number };
 
 /** Applies a mutant to a copy of the code, and checks whether it is detected. */
-export async function tryOut(mutant: Mutant): Promise<Verdict> {
+export async function runMutant(mutant: Mutant): Promise<Verdict> {
   const startedAt = performance.now();
   const verdict = await inCopy(async (directory): Promise<Finding> => {
     const { files, problems } = mutate(mutant, directory);
@@ -109,7 +110,7 @@ async function test(directory: string, files: readonly string[]): Promise<Findin
   const { testResults } = JSON.parse(readFileSync(reportFile, 'utf8')) as Report;
   const failed = testResults
     .flatMap(({ assertionResults }) => assertionResults)
-    .find((one) => one.failureMessages?.some((message) => FOUND.test(message)));
+    .find((one) => one.failureMessages?.some((message) => DETECTION_MESSAGE.test(message)));
   if (!failed) return { kind: 'failed', why: tail(status, output) };
   return { kind: 'killed', by: failed.title, seed: undefined };
 }

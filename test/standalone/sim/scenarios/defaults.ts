@@ -6,13 +6,13 @@ import type { Scenario } from '../scenario.ts';
 import { Dice } from '../world/dice.ts';
 import { servers } from './servers.ts';
 
-const EVERYTHING = { ...MACHINES, ...SERVERS, ...MANUAL_EDITS };
+const COMMON_FAULTS = { ...MACHINES, ...SERVERS, ...MANUAL_EDITS };
 
 /**
  * The faults that are combined with an etcd restore. None of them keeps a process from noticing the restore for longer
  * than a TTL.
  */
-const AROUND_A_RESTORE = {
+const RESTORE_FAULTS = {
   pause: MACHINES.pause,
   crash: MACHINES.crash,
   'wall clock set': MACHINES['wall clock set'],
@@ -21,7 +21,7 @@ const AROUND_A_RESTORE = {
   ...ETCD,
 };
 
-const USUAL: ScenarioConfig = {
+const BASE_CONFIG: ScenarioConfig = {
   locks: ['x', 'y'],
   elections: [],
   processes: 4,
@@ -34,37 +34,37 @@ const USUAL: ScenarioConfig = {
   // Allows for a stale holder in the Lease. A waiter asks it to confirm its lock after two TTLs, and the response takes
   // up to a third of a TTL. The rest is for clock drift.
   maxIdleMs: 30_000,
-  faults: EVERYTHING,
+  faults: COMMON_FAULTS,
 };
 
 /** The default scenarios. Consecutive seeds rotate through them. */
 export const DEFAULT_SCENARIOS: readonly Scenario[] = [
-  stagedScenario('locks', USUAL),
-  stagedScenario('elections', { ...USUAL, locks: [], elections: ['controller'] }),
-  stagedScenario('supervisor', { ...USUAL, elections: ['controller'], supervised: 1 }),
+  stagedScenario('locks', BASE_CONFIG),
+  stagedScenario('elections', { ...BASE_CONFIG, locks: [], elections: ['controller'] }),
+  stagedScenario('supervisor', { ...BASE_CONFIG, elections: ['controller'], supervised: 1 }),
   stagedScenario('people', {
-    ...USUAL,
+    ...BASE_CONFIG,
     elections: ['controller'],
-    faults: { ...EVERYTHING, ...UNSAFE_ACTIONS },
+    faults: { ...COMMON_FAULTS, ...UNSAFE_ACTIONS },
   }),
   // Allow a longer idle time. A restore can bring back several stale holders and waiters, and each of them blocks the
   // lock for two TTLs in turn.
-  stagedScenario('restore', { ...USUAL, faults: AROUND_A_RESTORE, maxIdleMs: 120_000 }),
+  stagedScenario('restore', { ...BASE_CONFIG, faults: RESTORE_FAULTS, maxIdleMs: 120_000 }),
   stagedScenario('mixed', {
-    ...USUAL,
+    ...BASE_CONFIG,
     locks: ['x', 'y', 'z'],
     elections: ['controller'],
     supervised: 0.4,
-    faults: { ...EVERYTHING, ...UNSAFE_ACTIONS, ...PARTIAL_OUTAGES },
+    faults: { ...COMMON_FAULTS, ...UNSAFE_ACTIONS, ...PARTIAL_OUTAGES },
   }),
   // Many readers and few writers.
-  stagedScenario('readers', { ...USUAL, supervised: 0.3, reads: 0.7 }),
+  stagedScenario('readers', { ...BASE_CONFIG, supervised: 0.3, reads: 0.7 }),
   // Workers request anything from one permit to all of them.
-  stagedScenario('permits', { ...USUAL, supervised: 0.3, permits: 3 }),
+  stagedScenario('permits', { ...BASE_CONFIG, supervised: 0.3, permits: 3 }),
   servers,
 ];
 
-const LIMITED: ScenarioConfig = { ...USUAL, limits: 0.5 };
+const LIMITED: ScenarioConfig = { ...BASE_CONFIG, limits: 0.5 };
 
 /**
  * A scenario in which the `atMost` time limit releases locks while their work continues. It covers locks, read-write
@@ -84,7 +84,7 @@ export const limits: Scenario = {
 };
 
 /** Sessions have a very short idle timeout, so they end and restart constantly. */
-export const rests = stagedScenario('rests', { ...USUAL, supervised: 0.3, restAfter: 300 });
+export const rests = stagedScenario('rests', { ...BASE_CONFIG, supervised: 0.3, restAfter: 300 });
 
 /** Creates a scenario from a configuration. Each seed uses a random subset of its faults. */
 function stagedScenario(name: string, config: ScenarioConfig): Scenario {

@@ -8,7 +8,7 @@ import { shards } from './shards.ts';
 import { shared } from './shared.ts';
 
 /** Scenarios that run only if they are selected by name. */
-const BY_NAME: readonly Scenario[] = [
+const OPT_IN_SCENARIOS: readonly Scenario[] = [
   doubt,
   jobs,
   limits,
@@ -25,7 +25,7 @@ export function scenarioOf(seed: number, name: string | undefined): Scenario {
     const turn = DEFAULT_SCENARIOS[seed % DEFAULT_SCENARIOS.length];
     if (turn) return turn;
   }
-  const all = [...DEFAULT_SCENARIOS, ...BY_NAME];
+  const all = [...DEFAULT_SCENARIOS, ...OPT_IN_SCENARIOS];
   const named = all.find((scenario) => scenario.name === name);
   if (named) return named;
   const names = all.map((scenario) => scenario.name).join(', ');

@@ -1,10 +1,10 @@
-import { wallOf } from '../../../../src/testing/virtual/host.ts';
+import { wallTimeOf } from '../../../../src/testing/virtual/host.ts';
 import type { OnceOptions } from '../../../../src/primitives/schedule/options.ts';
 import { MACHINES } from '../faults/machines.ts';
 import { MANUAL_EDITS } from '../faults/manual-actions.ts';
 import { SERVERS } from '../faults/servers.ts';
 import { withFaults, type FaultOptions } from '../faults/fault-injector.ts';
-import { Ticks } from '../invariants/ticks.ts';
+import { TickChecker } from '../invariants/ticks.ts';
 import { doJob } from '../life/job-worker.ts';
 import type { Scenario } from '../scenario.ts';
 import { Dice } from '../world/dice.ts';
@@ -31,7 +31,7 @@ export const jobs: Scenario = {
   run: async (world, seed) => {
     const dice = new Dice(seed * 6_907);
     const retries = dice.pick([0, 2]) ?? 0;
-    const ticks = new Ticks('report', EVERY_MS, retries);
+    const ticks = new TickChecker('report', EVERY_MS, retries);
     const options: OnceOptions = {
       retries,
       // A short backoff, so that all retries fit between two ticks if each try fails immediately.
@@ -82,9 +82,9 @@ export const jobs: Scenario = {
       });
       isCalm = true;
       await world.time.advance(SETTLED_MS);
-      const from = wallOf(world.time);
+      const from = wallTimeOf(world.time);
       await world.time.advance(CALM_MS);
-      ticks.checkCalm(from, wallOf(world.time) - MAX_LATE_MS);
+      ticks.checkFaultFreePeriod(from, wallTimeOf(world.time) - MAX_LATE_MS);
     }
     await close(world, [...workers.keys()]);
     await within(world, 1_000, 'every job ends', Promise.all(workers.values()));

@@ -4,7 +4,7 @@ import { SERVERS } from '../faults/servers.ts';
 import { FaultFreeChecker } from '../fault-free-checker.ts';
 import { withFaults } from '../faults/fault-injector.ts';
 import { Violation } from '../invariants/violation.ts';
-import type { Ended, Pod, Run } from '../life/kubelet.ts';
+import type { TerminatedState, Pod, Run } from '../life/kubelet.ts';
 import { lockWorkload, workOnLocks } from '../life/lock-worker.ts';
 import { Node } from '../life/node.ts';
 import type { Scenario } from '../scenario.ts';
@@ -113,7 +113,7 @@ class OperatedCluster {
   }
 
   /** Starts the Pod's container and its workers. */
-  async #begin(pod: Pod, before: Ended | undefined): Promise<void> {
+  async #begin(pod: Pod, before: TerminatedState | undefined): Promise<void> {
     const world = this.#world;
     const dice = this.#dice;
     const run = await this.#node.kubelet.began(pod, before);

@@ -41,7 +41,7 @@ export const rollouts: Scenario = {
     }
     const areOver = (): boolean => programs.every(({ isOver }) => isOver);
     await world.time.runUntil(areOver, MAX_EXIT_MS, 'every program ends');
-    checkLeft(world);
+    checkLeftoverEntries(world);
 
     const next = world.process('new', { ttl: TTL_SECONDS });
     const all = { mode: 'permit', weight: 2, of: 2 } as const;
@@ -59,7 +59,7 @@ export const rollouts: Scenario = {
  * Checks that every holder, waiter or barrier party that remains in a Lease has a revoked session. Otherwise other
  * processes would have to wait a TTL for that session to expire.
  */
-function checkLeft({ store }: World): void {
+function checkLeftoverEntries({ store }: World): void {
   for (const name of store.names()) {
     for (const [key, text] of Object.entries(store.peek(name)?.metadata.annotations ?? {})) {
       const session = / session=(\S+)/.exec(text)?.[1] ?? '';

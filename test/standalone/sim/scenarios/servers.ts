@@ -32,7 +32,7 @@ const ROUNDS = [
  * The sets of faults from which each seed picks one. Only one set includes API server faults, because few locks are
  * granted while the API servers fail.
  */
-const KINDS = [
+const FAULT_SETS = [
   { faults: { ...MACHINES, ...CONNECTIONS }, requests: [] },
   { faults: { ...MACHINES, ...CONNECTIONS, ...MANUAL_EDITS }, requests: [] },
   {
@@ -95,7 +95,7 @@ class ServersScenario {
     const ttls = dice.pick([[2], [2, 3, 5]]) ?? [];
     const isSkewed = dice.chance(0.6);
     this.#spawner = new ProcessSpawner(world, dice, { supervised, mended: 0.1, ttls, isSkewed });
-    this.#kind = dice.pick(KINDS) ?? { faults: {}, requests: [] };
+    this.#kind = dice.pick(FAULT_SETS) ?? { faults: {}, requests: [] };
   }
 
   async run(): Promise<void> {

@@ -156,11 +156,11 @@ class SharedStateScenario {
     );
     this.#shared.counted.judge(value);
     await shutDownAndCheck(world, [...this.#processes, last], DRAIN_TIMEOUT_MS);
-    await this.#trips();
+    await this.#checkBarrierOpens();
   }
 
   /** Checks that new parties can pass the barrier, even if crashed processes are still listed in its Lease. */
-  async #trips(): Promise<void> {
+  async #checkBarrierOpens(): Promise<void> {
     const world = this.#world;
     const parties = [1, 2, 3].map((index) => world.process(`later${String(index)}`, { ttl: 3 }));
     const barriers = parties.map(({ shared: own }) => own.barrier(BARRIER, { parties: PARTIES }));

@@ -19,16 +19,16 @@ const MAX_UNAWARE_MS = 60_000;
  * The maximum delay before a resumed process reads the data that arrived during its pause. The delay makes its timers
  * run first.
  */
-const READS_LATE_MS = 5;
+const MAX_READ_DELAY_MS = 5;
 
 /** The parts of a process that the connection simulation needs. */
-export interface Party {
+export interface ConnectedProcess {
   readonly host: VirtualHost;
   readonly requests: { readonly network: { readonly slowness: { readonly there: number } } };
 }
 
 interface Server {
-  readonly party: Party;
+  readonly party: ConnectedProcess;
   readonly accept: (channel: Channel) => ChannelListener;
 }
 
@@ -53,7 +53,7 @@ export class Connections {
   }
 
   /** Returns the `Network` through which this process dials and listens. */
-  of(party: Party): Network {
+  of(party: ConnectedProcess): Network {
     return {
       dial: ({ address, key }, listener) => {
         const pipe = new Pipe(this.#world, this.#dice, party, (it) => this.#open.delete(it));
@@ -96,7 +96,7 @@ type Packet = { readonly leavesAt: number } & (
 /** One side of a connection. */
 class End implements Channel {
   listener: ChannelListener | undefined;
-  party: Party | undefined;
+  party: ConnectedProcess | undefined;
   /** Whether this side's process has closed the connection, or knows that it is closed. */
   isOver = false;
   /** When this side's process crashed. */
@@ -108,7 +108,7 @@ class End implements Channel {
   readonly inbox: Packet[] = [];
   readonly #pipe: Pipe;
 
-  constructor(pipe: Pipe, party?: Party) {
+  constructor(pipe: Pipe, party?: ConnectedProcess) {
     this.#pipe = pipe;
     this.party = party;
   }
@@ -152,7 +152,7 @@ export class Pipe {
   /** Cancels the connect timeout. Called when the handshake has succeeded or the client's side is closed. */
   #opened: () => void = () => undefined;
 
-  constructor(world: World, dice: Dice, party: Party, onOver: (pipe: Pipe) => void) {
+  constructor(world: World, dice: Dice, party: ConnectedProcess, onOver: (pipe: Pipe) => void) {
     this.#world = world;
     this.#dice = dice;
     this.#onOver = onOver;
@@ -295,7 +295,7 @@ export class Pipe {
     if (host.awake) host.run(take);
     else {
       host.run(() => {
-        time.schedule(this.#dice.random() * READS_LATE_MS, () => host.run(take));
+        time.schedule(this.#dice.random() * MAX_READ_DELAY_MS, () => host.run(take));
       });
     }
   }

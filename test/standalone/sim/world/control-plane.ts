@@ -1,4 +1,4 @@
-import { wallOf } from '../../../../src/testing/virtual/host.ts';
+import { wallTimeOf } from '../../../../src/testing/virtual/host.ts';
 import type { VirtualTime } from '../../../../src/testing/virtual/time.ts';
 
 /** One simulated API server, which may be down and has its own clock. */
@@ -52,7 +52,7 @@ export class ControlPlane {
 
   /** The wall clock of the server that is handling the current request. */
   wall(): number {
-    return wallOf(this.#time) + (this.#serving?.skew ?? 0);
+    return wallTimeOf(this.#time) + (this.#serving?.skew ?? 0);
   }
 
   /** Runs `serve` synchronously with the clock of this server. */

@@ -38,7 +38,7 @@ import type { Session } from '../../../../src/session/session.ts';
 import { Sessions } from '../../../../src/session/sessions.ts';
 import { AllShards } from '../../../../src/primitives/shards/shards.ts';
 import { VirtualHost } from '../../../../src/testing/virtual/host.ts';
-import type { Claim } from '../invariants/claims.ts';
+import type { Grant } from '../invariants/claims.ts';
 import { SimulatedRequests, type ProcessRequests } from './requests.ts';
 import type { World } from './world.ts';
 
@@ -92,7 +92,7 @@ export class VirtualProcess {
   readonly #announcer: Announcer | undefined;
   readonly #identity: string;
   #closing: Promise<void> | undefined;
-  readonly #claims = new Map<object, Claim>();
+  readonly #claims = new Map<object, Grant>();
   readonly #byAttempt = new Map<string, Held>();
   /**
    * The held locks, keyed by attempt id and fence. The fence alone is not unique, because two locks may have equal
@@ -268,7 +268,7 @@ export class VirtualProcess {
   }
 
   /** Returns the record that the invariant checkers keep for this held lock or leadership term. */
-  claimOf(held: Held | Leadership): Claim | undefined {
+  claimOf(held: Held | Leadership): Grant | undefined {
     return this.#claims.get(held);
   }
 
@@ -357,7 +357,7 @@ export class VirtualProcess {
    *
    * @param ttl - the minimum time after a renewal for which other processes do not take the lock, in ms
    */
-  holds(held: Held, claim: Claim, ttl = this.#ttl): void {
+  holds(held: Held, claim: Grant, ttl = this.#ttl): void {
     if (!(held instanceof Hold)) throw new TypeError('a reentrant hold cannot be tracked');
     const release = held.release.bind(held);
     held.release = () => {
@@ -398,7 +398,7 @@ export class VirtualProcess {
   }
 
   /** Registers a grant with the invariant checkers. */
-  claim(held: object, claim: Claim): void {
+  claim(held: object, claim: Grant): void {
     this.#claims.set(held, claim);
     try {
       this.#world.invariants.granted(claim);
@@ -424,7 +424,7 @@ export class VirtualProcess {
   }
 }
 
-function sharedModeOf({ mode, weight = 1, of = 0 }: HoldSpec): Pick<Claim, 'beside'> {
+function sharedModeOf({ mode, weight = 1, of = 0 }: HoldSpec): Pick<Grant, 'beside'> {
   return mode === 'exclusive' ? {} : { beside: { mode, weight, limit: of } };
 }
 

@@ -7,7 +7,7 @@ import type { VirtualHost } from '../../../../src/testing/virtual/host.ts';
 import type { VirtualTime } from '../../../../src/testing/virtual/time.ts';
 import type { GroundTruth, Write } from '../invariants/records.ts';
 
-interface Known {
+interface SessionInfo {
   readonly process: string;
   readonly host: VirtualHost;
   readonly session: Session;
@@ -17,9 +17,9 @@ interface Known {
 /** The true state of all sessions, read from the processes without side effects. */
 export class Registry implements GroundTruth {
   readonly #time: VirtualTime;
-  readonly #sessions = new Map<string, Known>();
+  readonly #sessions = new Map<string, SessionInfo>();
   /** The sessions, keyed by the suffix of their name. The id of each lock attempt starts with its session's suffix. */
-  readonly #bySuffix = new Map<string, Known>();
+  readonly #bySuffix = new Map<string, SessionInfo>();
   /**
    * For each administrator process: the ids of the holders and the uids of the sessions that it intends to remove.
    * Undefined if it has declared none.
@@ -76,7 +76,7 @@ export class Registry implements GroundTruth {
    * Whether the process is an administrator that has not declared what it will remove. The writes of such a process are
    * not checked.
    */
-  isUnaccountable(process: string): boolean {
+  isUncheckedAdministrator(process: string): boolean {
     return this.#administrators.has(process) && this.#administrators.get(process) === undefined;
   }
 
@@ -174,12 +174,12 @@ export class Registry implements GroundTruth {
     return HOLDER_PREFIX + id in annotations || QUEUE_PREFIX + id in annotations;
   }
 
-  #isValid({ host, session }: Known): boolean {
+  #isValid({ host, session }: SessionInfo): boolean {
     if (host.state === 'crashed' || session.signal.aborted) return false;
     return host.localOf(this.#time.now) < session.validUntil;
   }
 
-  #ofAttempt(attempt: string): Known | undefined {
+  #ofAttempt(attempt: string): SessionInfo | undefined {
     return this.#bySuffix.get(attempt.split(/[-.]/, 1)[0] ?? '');
   }
 }

@@ -8,7 +8,7 @@ const TICKS_PER_TURN = 1_000;
  * Returns a function that waits until all pending microtasks have run. It calls `process.nextTick` from a microtask,
  * because Node runs that callback only when no microtask is left. This is five times faster than `setImmediate`.
  */
-export function byTicks(): () => Promise<void> {
+export function microtaskDrainer(): () => Promise<void> {
   let ticks = 0;
   return () =>
     new Promise((resolve) => {

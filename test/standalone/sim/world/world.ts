@@ -1,11 +1,11 @@
 import type { Random } from '../../../../src/util/clock.ts';
 import { HOLDER_PREFIX, QUEUE_PREFIX } from '../../../../src/protocol/record.ts';
 import { VirtualTime } from '../../../../src/testing/virtual/time.ts';
-import { Claims } from '../invariants/claims.ts';
+import { GrantChecker } from '../invariants/claims.ts';
 import { FencedResource } from '../invariants/fenced-resource.ts';
-import { FutileRequests } from '../invariants/futile-requests.ts';
-import { Progress } from '../invariants/progress.ts';
-import { Margins } from '../invariants/margins.ts';
+import { HotLoopDetector } from '../invariants/futile-requests.ts';
+import { LivenessChecker } from '../invariants/progress.ts';
+import { MarginChecker } from '../invariants/margins.ts';
 import { checkWrite, type Write } from '../invariants/records.ts';
 import { Violation } from '../invariants/violation.ts';
 import { Connections } from './connections.ts';
@@ -15,14 +15,14 @@ import { READS, type Fault, type SentRequest } from './network.ts';
 import { VirtualProcess, type ProcessOptions } from './process.ts';
 import { seedOf, seeded } from '../../../../harness/util/random.ts';
 import { FIRST_REVISION, LeaseStore } from './store.ts';
-import { byTicks } from './ticks.ts';
+import { microtaskDrainer } from './ticks.ts';
 import type { OpenWatch } from './watch-connection.ts';
 
 /**
  * The invariants that depend on compare-and-swap. They hold only while resourceVersions are never reused, so not after
  * an etcd restore.
  */
-const BY_VERSION = new Set(['kept', 'dropped']);
+const CAS_INVARIANTS = new Set(['kept', 'dropped']);
 /**
  * How long two holders are allowed after an etcd restore. It covers the longest TTL, as measured by the slowest
  * simulated clock.
@@ -41,7 +41,7 @@ export interface WorldOptions {
 
 /** A cluster in virtual time: one etcd, some processes, and a network that can be broken. */
 export class World {
-  readonly time = new VirtualTime(byTicks());
+  readonly time = new VirtualTime(microtaskDrainer());
   readonly controlPlane = new ControlPlane(this.time);
   readonly store = new LeaseStore(() => this.controlPlane.wall());
   readonly random: Random;
@@ -57,10 +57,10 @@ export class World {
   readonly requests: SentRequest[] = [];
   readonly processes: VirtualProcess[] = [];
   readonly registry = new Registry(this.time);
-  readonly invariants = new Claims();
-  readonly margins = new Margins(this.invariants);
-  readonly progress = new Progress((name) => this.invariants.isRelied(name));
-  readonly #futile = new FutileRequests();
+  readonly invariants = new GrantChecker();
+  readonly margins = new MarginChecker(this.invariants);
+  readonly progress = new LivenessChecker((name) => this.invariants.isRelied(name));
+  readonly #futile = new HotLoopDetector();
   readonly #resources = new Map<string, FencedResource>();
   /** Injected faults and other actions, for the timeline. */
   readonly notes: { readonly at: number; readonly line: string }[] = [];
@@ -173,13 +173,13 @@ export class World {
     if (this.restoredAt > -Infinity) this.registry.renewed(write);
     if (this.#restores > 0) return;
     this.registry.wrote(write);
-    if (process === undefined || this.registry.isUnaccountable(process)) return;
+    if (process === undefined || this.registry.isUncheckedAdministrator(process)) return;
     try {
       checkWrite(write, this.registry);
     } catch (error) {
       // Tolerate some violations after a restore. etcd then reuses resourceVersions, so a compare-and-swap can succeed
       // although the Lease has changed.
-      const isOfRepeated = error instanceof Violation && BY_VERSION.has(error.invariant);
+      const isOfRepeated = error instanceof Violation && CAS_INVARIANTS.has(error.invariant);
       if (!isOfRepeated || this.restoredAt === -Infinity) this.fail(error);
     }
   }
@@ -204,7 +204,7 @@ export class World {
     this.store.restore(Math.max(FIRST_REVISION, revision));
     for (const server of servers) server.start(this.store.revision);
     this.restoredAt = this.time.now;
-    const forgiven = this.invariants.forgive();
+    const forgiven = this.invariants.beginRestoreGracePeriod();
     this.#restores += 1;
     this.time.schedule(RESTORE_MS, () => {
       forgiven();

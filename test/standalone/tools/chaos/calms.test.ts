@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { calmsOf, recoveryLimit, type Evidence } from '../../../cluster/chaos/evidence.ts';
+import { calmPeriodsOf, recoveryLimit, type Evidence } from '../../../cluster/chaos/evidence.ts';
 import type { Fault } from '../../../cluster/chaos/history.ts';
 
 const ttl = 2_000;
@@ -17,7 +17,7 @@ function calms(...stalls: [at: number, until: number, target?: string][]): numbe
     until,
   }));
   const evidence: Evidence = { processes: [], ttl, storms, faults };
-  return calmsOf(evidence).map(({ from, dueAt, until }) => [from, dueAt, until]);
+  return calmPeriodsOf(evidence).map(({ from, dueAt, until }) => [from, dueAt, until]);
 }
 
 test('a fault-free period lasts from one burst of faults to the next, and has a recovery deadline', () => {

@@ -29,16 +29,19 @@ describe('the mutual exclusion check', () => {
     ['exclusion', undefined],
     ['exclusion', { mode: 'shared' }],
     ['permits', { mode: 'permit', weight: 4, limit: 4 }],
-  ])('counts a killed process as a holder until its lock expires (rule %s, mode %o)', (rule, mode) => {
-    const dead = killed(
-      history('w0.1', hold(1, 10, 1_000, 2_600, undefined, mode)),
-      ...([1_050, 'alone'] as const),
-    );
-    const next = (from: number): Recorded =>
-      history('w1.1', hold(1, 11, from, 4_000, 2_700, rule === 'permits' ? mode : undefined));
-    expect(rules([dead, next(2_599)])).toEqual([rule]);
-    expect(rules([dead, next(2_601)])).toEqual([]);
-  });
+  ])(
+    'counts a killed process as a holder until its lock expires (rule %s, mode %o)',
+    (rule, mode) => {
+      const dead = killed(
+        history('w0.1', hold(1, 10, 1_000, 2_600, undefined, mode)),
+        ...([1_050, 'alone'] as const),
+      );
+      const next = (from: number): Recorded =>
+        history('w1.1', hold(1, 11, from, 4_000, 2_700, rule === 'permits' ? mode : undefined));
+      expect(rules([dead, next(2_599)])).toEqual([rule]);
+      expect(rules([dead, next(2_601)])).toEqual([]);
+    },
+  );
 
   test('stops counting a killed process as a holder at the kill if its supervisor saw the exit', () => {
     const dead = killed(history('w0.1', hold(1, 10, 1_000, 2_600)), 1_050, 'supervised');

@@ -54,9 +54,9 @@ export async function withLeader(world?: World) {
 }
 
 /** Sets up an election in which `a` leads and `b` has campaigned for `campaignMs` milliseconds. */
-export async function contested(stoodFor: number) {
+export async function contested(campaignMs: number) {
   const given = await withLeader();
   const waiting = given.b.lead();
-  await given.time.advance(stoodFor);
+  await given.time.advance(campaignMs);
   return { ...given, waiting };
 }

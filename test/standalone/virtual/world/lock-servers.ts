@@ -17,7 +17,7 @@ export const PARTITION = `${SERVICE}.server.partition-${String(partitionOf(LOCK)
  * A server that shuts down hands its partitions over one by one. The partition that contains `LOCK` is due after this
  * delay.
  */
-export const TURN_MS = partitionOf(LOCK) * STAGGER_MS;
+export const HANDOVER_DELAY_MS = partitionOf(LOCK) * STAGGER_MS;
 const PARTITION_ANNOTATION = 'leasehold.dev/partition';
 
 /** A lock server that runs until `handOver` is called. */

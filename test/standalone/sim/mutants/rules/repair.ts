@@ -38,8 +38,8 @@ export const repair: Rules = {
     replace: 'holderIds(record).length === 0',
     also: [
       {
-        find: 'without(record, holder.id, isDead)',
-        replace: 'without(record, holderIds(record)[0] ?? holder.id, isDead)',
+        find: 'withoutHolder(record, holder.id, isDead)',
+        replace: 'withoutHolder(record, holderIds(record)[0] ?? holder.id, isDead)',
       },
     ],
     shownBy: { test: 'test/standalone/virtual/release-by-force.test.ts' },
