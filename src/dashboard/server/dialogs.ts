@@ -280,8 +280,8 @@ class DialogRun extends RepairRun {
     return isYes ? undefined : EXIT.declined;
   }
 
-  override report({ asked: prompt = [], kept }: ReleaseResult): Promise<void> {
-    this.#kept = kept ?? prompt;
+  override report({ asked = [], kept }: ReleaseResult): Promise<void> {
+    this.#kept = kept ?? asked;
     return Promise.resolve();
   }
 }
