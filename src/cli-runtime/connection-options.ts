@@ -56,11 +56,11 @@ export function addConnectionOptions(command: Command): Command {
 }
 
 /**
- * Creates a client that prints its warnings to stderr. Imports the library lazily, because loading it is slow.
+ * Creates a client that prints its warnings to stderr. Imports the library lazily, because the import is slow.
  *
- * @param how.isSupervised - whether `leasehold run` may release this process's locks as soon as the process dies. This
- *   must be false if the locks protect a child command, because the child keeps running until the watchdog process
- *   kills it.
+ * @param how.isSupervised - whether `leasehold run` may release this process's locks as soon as the process dies. Must
+ *   be false if the locks protect a child command. Such a child outlives this process until the watchdog process kills
+ *   the child.
  */
 export async function open(
   flags: ConnectionFlags,

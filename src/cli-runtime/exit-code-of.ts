@@ -17,8 +17,8 @@ export function notStarted(
 }
 
 /**
- * Returns the reason why a lock's or a term's signal was aborted, for a message. If the watchdog process noticed the
- * expiry before the library did, the signal has no reason yet and a default text is used.
+ * Returns the abort reason of a lock's or leadership's signal, as text for an error message. The watchdog process may
+ * notice the expiry before the library does. The signal then has no reason yet, so a default text is returned.
  */
 export function reasonOf(signal: AbortSignal): string {
   const reason: unknown = signal.reason;
@@ -59,8 +59,8 @@ export function exitCodeOfError(error: unknown): number {
 }
 
 /**
- * Whether an HTTP server failed to listen on its address. Errors of the client's own connections never match, because
- * the library wraps them in a `LeaseholdError`.
+ * Whether the error means that an HTTP server could not listen on its address. Errors of outgoing connections never
+ * match, because the library wraps those in a `LeaseholdError`.
  */
 function isAddressFailure(error: unknown): error is NodeJS.ErrnoException {
   const { syscall } = (error instanceof Error ? error : {}) as NodeJS.ErrnoException;

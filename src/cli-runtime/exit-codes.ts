@@ -3,8 +3,8 @@ import type { LeaseholdErrorCode } from '../util/errors.ts';
 import { wrapped } from './output/wrapped.ts';
 
 /**
- * The exit codes that leasehold uses when it does not forward the exit code of a child command. They follow sysexits.h
- * where possible. Codes from 79 on are not defined there.
+ * leasehold's own exit codes, as opposed to the forwarded exit code of a child command. The codes follow sysexits.h
+ * where possible. Codes from 79 on are specific to leasehold.
  */
 export const EXIT = {
   /** `leasehold doctor` has found an error. */

@@ -15,12 +15,16 @@ export function withProgramName(text: string): string {
   return text.replace(COMMAND, `${invocation().program} `);
 }
 
-/** Whether the program is installed in a project's `node_modules`, where the user's shell does not find it. */
+/**
+ * Whether the program is installed only in a project's `node_modules`. The user's shell then cannot find the program by
+ * name.
+ */
 export function isLocal(program: string, env: NodeJS.ProcessEnv): boolean {
   if (!program.includes(`${sep}node_modules${sep}`)) return false;
   const projectBin = join('node_modules', '.bin');
-  // Ignore `node_modules/.bin` on the PATH if a package manager started this program, because the user's shell does not
-  // have that entry. Otherwise the entry counts: a container image may set it permanently.
+  // A package manager adds `node_modules/.bin` to the PATH of the programs that it starts. The user's shell lacks that
+  // entry, so ignore the entry in that case. Without a package manager the entry counts, because a container image may
+  // set it permanently.
   const isRunByPackageManager = env.npm_config_user_agent !== undefined;
   return !(env.PATH ?? '')
     .split(delimiter)

@@ -12,7 +12,7 @@ export async function openCluster(flags: ClusterFlags): Promise<Cluster> {
 }
 
 /**
- * Opens the cluster, and records its connection flags. The commands that this process suggests to the user then include
+ * Opens the cluster, and remembers the connection flags. Every command that is later suggested to the user includes
  * these flags.
  */
 export async function openForCommands(flags: ClusterFlags): Promise<Cluster> {
@@ -22,8 +22,9 @@ export async function openForCommands(flags: ClusterFlags): Promise<Cluster> {
 }
 
 /**
- * The connection flags for suggested commands. Includes the context and the `KUBECONFIG` file even if no flag set them,
- * because a command may be pasted into another terminal, or after the current context has changed.
+ * Returns the connection flags for the commands that are suggested to the user. The flags include the context and the
+ * `KUBECONFIG` file, even if the user did not pass them. The user may paste a command into another terminal, or switch
+ * the context first.
  */
 function connectionOf({ access, choice }: Cluster, { requestTimeout }: ClusterFlags): Connection {
   const context = /^kubeconfig .*?, context (.*)$/s.exec(access.source)?.[1];

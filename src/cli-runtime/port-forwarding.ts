@@ -9,8 +9,8 @@ import { dial, tlsNetwork } from '../lock-server/server/tls-network.ts';
 import { podOf } from './pod-of.ts';
 
 /**
- * How long to try a direct connection before also forwarding a port. A reachable Pod accepts the connection within this
- * time.
+ * How long to wait for a direct connection before a port-forward is started in parallel. A reachable Pod accepts the
+ * connection within this time.
  */
 const HEAD_START_MS = 300;
 const PERMISSION = 'apiGroups [""], resources ["pods/portforward"], verbs ["get", "create"]';
@@ -19,20 +19,20 @@ const PERMISSION = 'apiGroups [""], resources ["pods/portforward"], verbs ["get"
 type Forward = (signal: AbortSignal) => Promise<Duplex | undefined>;
 
 /**
- * Connects to lock servers directly, and falls back to port forwarding through the API server. Inside a Pod there is no
- * fallback, because it would hide a network problem that also affects applications.
+ * Connects to lock servers directly, and falls back to port forwarding through the API server. The fallback is disabled
+ * inside a Pod. There it would hide a network problem that also affects applications.
  */
 export function forwardingNetwork(cluster: Cluster): Network {
   const direct = tlsNetwork();
   if (process.env.KUBERNETES_SERVICE_HOST !== undefined) return direct;
   /**
-   * The Pod name of each server. Keyed by the hash of the server's certificate instead of by its session, because a
-   * server may start a new session.
+   * Caches the Pod name of each server. The key is the hash of the server's certificate. The session is not a stable
+   * key, because a server may start a new session.
    */
   const pods = new Map<string, string>();
   /**
-   * The first `FORBIDDEN` error of a port-forward. It is rethrown for all other Pods, whose errors would differ only in
-   * the Pod name.
+   * The first `FORBIDDEN` error of a port-forward. The same error is thrown for all other Pods, to avoid many messages
+   * that differ only in the Pod name.
    */
   let forbiddenError: Error | undefined;
   const forwardTo =
@@ -58,8 +58,8 @@ export function forwardingNetwork(cluster: Cluster): Network {
 }
 
 /**
- * A connection to a lock server. It dials directly first, and also dials through the API server if that fails or is
- * slow. It uses whichever connection opens first.
+ * A connection to a lock server. The channel first dials the server directly. If the direct dial fails or is slow, the
+ * channel also tries a port-forward through the API server. The connection that opens first is used.
  */
 class FallbackChannel implements Channel {
   readonly #endpoint: Endpoint;

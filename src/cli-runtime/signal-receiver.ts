@@ -34,8 +34,8 @@ export interface SignalReceiver {
 
 /**
  * Handles the signals of a CLI process. While leasehold waits for a lock, a signal cancels the wait. While the child
- * command runs, signals are forwarded to it. While leasehold releases the lock, the first signal lets the release
- * finish, and a second signal exits immediately.
+ * command runs, signals are forwarded to the child. While leasehold releases the lock, the first signal does not
+ * interrupt it, but a second signal exits the process immediately.
  */
 export class SignalHandling {
   /** The signal handler of this process. Undefined if the running CLI command has not created one. */

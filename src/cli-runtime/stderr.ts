@@ -14,8 +14,9 @@ export function printMessage(message: string): void {
 export const printApiWarning = onceEach((text) => writeError(`Warning: ${text}\n`));
 
 /**
- * Writes to stderr without blocking. A terminal stopped by Ctrl-S, or a full pipe, must not delay renewals.
- * `process.stderr` is avoided because it would change the blocking mode of a pipe that the child command shares.
+ * Writes to stderr without blocking. A full pipe, or a terminal paused with Ctrl-S, must not delay Lease renewals. Does
+ * not use `process.stderr`, because that would change the blocking mode of the pipe. The child command writes to the
+ * same pipe.
  */
 export function writeError(text: string): void {
   buffered += text;
@@ -23,8 +24,8 @@ export function writeError(text: string): void {
 }
 
 /**
- * Writes the buffered text to stderr. It is also the callback of that write, and ignores write errors such as a closed
- * stderr.
+ * Writes the buffered text to stderr. After each write, this function is called again for any new text. Write errors,
+ * such as a closed stderr, are ignored.
  */
 function writeBuffered(): void {
   const text = buffered;

@@ -5,13 +5,13 @@ import { commandFirst } from './command-first.ts';
 import { addClusterOptions, type ClusterFlags } from '../cli-runtime/connection-options.ts';
 
 /**
- * The last line of the output in kubectl's completion protocol. `:0` lets the shell complete file names if there are no
- * suggestions, and `:4` prevents that.
+ * Directives of kubectl's completion protocol, printed as the last line of the output. With `:0`, the shell completes
+ * file names if there are no suggestions. With `:4`, the shell never completes file names.
  */
 const FILES = ':0';
 const NO_FILES = ':4';
 
-/** For each command, the kinds of Lease that its first argument can refer to. */
+/** For each command, the kinds of objects that the first argument can name. */
 const KINDS_BY_COMMAND: Readonly<Record<string, readonly Facts['kind'][]>> = {
   exec: ['lock'],
   elect: ['election'],
@@ -95,8 +95,8 @@ async function suggestionsFor(
 }
 
 /**
- * Parses the words typed so far into option values, the number of positional arguments, and the option that still needs
- * a value.
+ * Parses the words typed so far. Returns the option values, the number of positional arguments, and any option that
+ * still needs a value.
  */
 function parse(
   { options }: Command,

@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 import { start } from './start.ts';
 
-// kubectl runs this program for Tab completion. It cannot be a symlink to the main program: some package managers use
-// wrapper scripts that hide the link's name, and pressing Tab would then execute the command.
+// kubectl runs this program for Tab completion. A symlink to the main program would be unsafe, because some package
+// managers use wrapper scripts that hide the link's name. The main program would then execute the command instead of
+// completing it.
 void start('kubectl_complete-leasehold');

@@ -16,8 +16,8 @@ import type { Cluster, ClusterChoice, Overrides } from '../kube/cluster.ts';
 import { leasePath, withChecksum } from './lease-file.ts';
 
 /**
- * The environment variable by which `leasehold run` tells its child process where to write the file that lists the
- * child's locks. The value is `<supervisor pid>:<directory>`.
+ * The environment variable that `leasehold run` sets for its child process. The child writes a file with its locks into
+ * the given directory. The value is `<supervisor pid>:<directory>`.
  */
 export const SUPERVISOR_VARIABLE = 'LEASEHOLD_SUPERVISOR';
 
@@ -28,8 +28,8 @@ export const SUPERVISOR_VARIABLE = 'LEASEHOLD_SUPERVISOR';
 export const HEADER_BYTES = 8_192;
 export const SLOT_BYTES = 1_024;
 /**
- * The maximum size of a Lease that is cached on disk for the supervisor. The supervisor reads larger Leases from the
- * API server.
+ * The maximum size of a Lease in the disk cache for the supervisor (`leasehold run`). The supervisor reads larger
+ * Leases from the API server.
  */
 const MAX_LEASE_CHARACTERS = 65_536;
 
@@ -54,8 +54,8 @@ export type AnnouncedItem =
   | ({ readonly kind: 'term' } & AnnouncedTerm);
 
 /**
- * Creates the file in which this process lists its sessions, locks and terms for its supervisor, `leasehold run`.
- * Returns undefined if there is no supervisor, or the file cannot be created.
+ * Creates a file for the supervisor, `leasehold run`. This process lists its sessions, locks and leadership terms in
+ * that file. Returns undefined if there is no supervisor, or the file cannot be created.
  */
 export function announcementOf(env: NodeJS.ProcessEnv, cluster: Cluster): Announcement | undefined {
   const [, directory] = /^\d+:(.+)$/s.exec(env[SUPERVISOR_VARIABLE] ?? '') ?? [];
@@ -89,8 +89,9 @@ export function pidNamespace(): string | undefined {
 }
 
 /**
- * A file that lists everything that the supervisor (`leasehold run`) must release if this process dies. Writes are
- * synchronous: they only go to the page cache, which takes microseconds and survives a crash of the process.
+ * A file that lists the sessions, locks and leadership terms of this process. If the process dies, the supervisor
+ * (`leasehold run`) reads the file and releases them. Writes are synchronous but take only microseconds, because they
+ * go to the page cache. The page cache survives a crash of the process.
  */
 export class Announcement implements Announcer {
   readonly #path: string;
@@ -158,8 +159,8 @@ export class Announcement implements Announcer {
   }
 
   /**
-   * Closes and deletes the file. If a session or a term could not be ended, the file is kept, so that the supervisor
-   * can end it.
+   * Closes and deletes the file. Keeps the file if it still lists a session or a leadership term, so that the
+   * supervisor can clean up.
    */
   close(): void {
     this.#end(this.#sessions.size + this.#terms.size === 0);
@@ -170,15 +171,15 @@ export class Announcement implements Announcer {
     try {
       writeSync(this.#file, text, position);
     } catch {
-      // The disk is full or the supervisor is gone. An incomplete file is useless, so delete it; after a crash, the
-      // locks then expire by TTL.
+      // The disk is full or the supervisor is gone. Delete the file, because an incomplete file is useless. If this
+      // process then crashes, its locks are freed only when the TTL expires.
       this.#end(true);
     }
   }
 
   /**
-   * Writes a session, attempt or term into a slot of the file. An item that is too large is omitted, so after a crash
-   * it is released only when its TTL expires.
+   * Writes a session, lock attempt or leadership term into a slot of the file. An item that does not fit into a slot is
+   * omitted. After a crash, such an item is released only when its TTL expires.
    */
   #put(slots: Map<string, number>, key: string, item: AnnouncedItem): void {
     const text = line(item);

@@ -20,7 +20,7 @@ interface RulesReview {
 
 /**
  * Checks that the client has all permissions that locks need. Sends one SelfSubjectRulesReview. Some authorizers cannot
- * list rules, so it also sends one SelfSubjectAccessReview for each verb that is not listed.
+ * list rules, so each verb that is missing from the response gets its own SelfSubjectAccessReview.
  *
  * @param shouldRetry - called after a failure; resolves with `true` when it is time to retry
  * @returns whether the permissions are known to exist

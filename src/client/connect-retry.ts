@@ -15,8 +15,8 @@ const UNAUTHORIZED_RETRY_MS = 5_000;
 const FIRST_RETRY_MS = 100;
 const MAX_RETRY_MS = 2_000;
 /**
- * Node error codes that a retry cannot fix: a wrong address or a wrong certificate. A certificate that is not yet valid
- * is retried, because the clock of a new machine may still be wrong.
+ * Node error codes that a retry cannot fix: a wrong address or a wrong certificate. The error "certificate not yet
+ * valid" is not in this list, because the clock of a new machine may still be wrong.
  */
 const PERMANENT_ERROR_CODE =
   /^(ENOTFOUND|EPROTO|HPE_|ERR_TLS_|ERR_SSL_|UNABLE_TO_|(?!CERT_NOT_YET_VALID).*CERT)/;
@@ -54,8 +54,8 @@ export function connectError(outcome: Failure): LeaseholdError {
 
 function isPermanent(outcome: Failure): boolean {
   if (outcome.kind === 'refused') return false;
-  // The response did not come from an API server. A status below 500 means that the address belongs to another service,
-  // but a 5xx may be a temporary error of a proxy.
+  // The response did not come from an API server. A status below 500 is permanent: the address belongs to another
+  // service. A 5xx may be a temporary error of a proxy, so it is retried.
   if (outcome.status !== undefined) return outcome.status < 500;
   const { code } = (outcome.error ?? {}) as { code?: unknown };
   return typeof code === 'string' && PERMANENT_ERROR_CODE.test(code);

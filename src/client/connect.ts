@@ -47,8 +47,8 @@ export interface InternalOptions {
   /** Creates the transport to lock servers. The default is direct TLS. */
   readonly networkOf?: (cluster: Cluster) => Network;
   /**
-   * Whether the client holds locks and leadership on behalf of other programs, which may still rely on them after this
-   * process has died.
+   * Whether the client holds locks and leadership on behalf of other programs. Those programs may keep relying on the
+   * locks after this process has died.
    */
   readonly isForOthers?: boolean;
 }
@@ -111,8 +111,8 @@ export async function connectTo(
 }
 
 /**
- * Resolves when this client, and all other clients that are closing at that time, are closed. The caller may then exit
- * the process without interrupting any of them.
+ * Waits until this client has closed, and then for all other clients that are still closing. The caller can then exit
+ * the process without interrupting a client's shutdown.
  */
 async function untilAllClosed(closing: Promise<void>): Promise<void> {
   const closings = sharedByCopies('closings', () => new Set<Promise<void>>());
@@ -120,14 +120,14 @@ async function untilAllClosed(closing: Promise<void>): Promise<void> {
   await closing;
   closings.delete(closing);
   await Promise.all(closings);
-  // Yield once, so that the signal handler that closed the clients terminates the process before the application does.
-  // The exit status then shows the signal.
+  // If a signal handler closed the clients, that handler should terminate the process, so that the exit status shows
+  // the signal. Yield once, so that the application cannot exit first.
   await setImmediate();
 }
 
 /**
- * Retries for 30 s in a Pod, where the network may become ready after the application starts. Elsewhere it fails
- * immediately, so that a developer sees the error.
+ * Returns the default for `connectTimeout`. In a Pod it is 30 s, because the network may become ready after the
+ * application starts. Outside a Pod there is no retry, so that a developer sees the error immediately.
  */
 function defaultConnectTimeout(): Duration {
   return process.env.KUBERNETES_SERVICE_HOST === undefined ? 0 : '30s';

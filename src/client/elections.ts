@@ -47,7 +47,7 @@ export class Elections {
     this.#context = context;
   }
 
-  /** Returns the election with this name, and the same object for the same name. */
+  /** Returns the election with this name. Repeated calls with the same name return the same object. */
   election(name: string, options: ElectionOptions): Election {
     const leased = leaseName(name);
     let known = this.#elections.get(leased.lease);
@@ -92,8 +92,8 @@ function namesOf(options: ElectionOptions): (keyof ElectionOptions)[] {
 }
 
 /**
- * Returns settings that can be compared with `===`. The health check is reduced to a boolean, as each call may pass a
- * new closure.
+ * Converts the settings to values that can be compared with `===`. The health check function becomes a boolean, because
+ * each call may pass a new closure.
  */
 function comparable(settings: ElectionSettings) {
   return { ...settings, health: settings.health !== undefined };
@@ -106,14 +106,14 @@ function conflictingOptionsError(name: string, options: readonly string[]): Leas
 }
 
 /**
- * The delay before a candidate tries again to join the candidate list. It is long because errors there are usually
- * permanent.
+ * How long a candidate waits after it failed to join the candidate list. The delay is long, because such errors are
+ * usually permanent.
  */
 const RETRY_MS = 60_000;
 
 /**
- * Returns a function that keeps a candidate in its election's candidate list. The list is a shared lock that each
- * listed candidate holds, so a candidate's entry expires when its process dies.
+ * Returns a function that keeps a candidate in the election's candidate list. The list is a shared lock, and every
+ * listed candidate is a holder. So a candidate's entry expires when its process dies.
  */
 export function candidateList({ deps, locks }: { deps: Deps; locks: Locks }): KeepListed {
   return async (election, candidate, signal) => {

@@ -34,8 +34,8 @@ interface Claims {
 }
 
 /**
- * Reads this process's Pod from the JWT claims of its service account token, so that the downward API is not needed.
- * Does not verify the signature.
+ * Reads the identity of this process's Pod from the JWT claims of the service account token. This avoids the need for
+ * the downward API. Does not verify the signature.
  */
 export function podClaims(authorization: string | undefined): PodClaims | undefined {
   const [, part = ''] = /^Bearer [^.]+\.([^.]+)\.[^.]*$/.exec(authorization ?? '') ?? [];
@@ -49,11 +49,11 @@ export function podClaims(authorization: string | undefined): PodClaims | undefi
 
 /**
  * Returns the identity of this process. `POD_NAME`, `POD_UID` and `POD_NAMESPACE` override the claims of the token.
- * Outside a Pod, the name is the hostname plus the process id, as a developer may run several processes.
+ * Outside a Pod, the name is the hostname plus the process id, because a developer may run several processes.
  *
- * A Pod can own a session only in its own cluster and namespace. Elsewhere the garbage collector would not find the
- * Pod, and would delete the session. The environment variables describe the cluster that the process runs in; the
- * claims describe the cluster that accepts the token.
+ * The Pod becomes the owner of the session Lease only if both are in the same cluster and namespace. Otherwise the
+ * garbage collector would not find the Pod, and would delete the Lease. So the environment variables select the owner
+ * only if the client connects to the Pod's own cluster. The claims always describe the cluster that accepts the token.
  */
 export function identityOf(
   env: NodeJS.ProcessEnv,
@@ -73,8 +73,8 @@ export function identityOf(
 }
 
 /**
- * Returns the hostname plus the process id. In a Pod it returns only the hostname, which is the Pod name, because the
- * operator finds the Pod by this name.
+ * Returns the hostname plus the process id. In a Pod, returns only the hostname, which is the Pod name. The operator
+ * needs that exact name to find the Pod.
  */
 function processName(env: NodeJS.ProcessEnv): string {
   const isInPod = env.KUBERNETES_SERVICE_HOST !== undefined;
@@ -82,8 +82,8 @@ function processName(env: NodeJS.ProcessEnv): string {
 }
 
 /**
- * Builds a candidate's identity by adding a random suffix to the name. Two candidates with the same identity could both
- * consider themselves the leader.
+ * Builds a candidate's identity by adding a random suffix to the name. Identities must be unique: two candidates with
+ * the same identity could both consider themselves the leader.
  */
 export function candidateIdentity(name: string): string {
   return `${name}_${builtins.crypto.randomBytes(4).toString('hex')}`;
@@ -101,10 +101,11 @@ export function processNameOf(identity: string): string {
 const KUBELET_MOUNT = /\/pods\/([0-9a-f-]{36})\/containers\/([a-z0-9]([-a-z0-9]*[a-z0-9])?)\/\S+ /;
 
 /**
- * The name of this process's container in the Pod's spec. `LEASEHOLD_CONTAINER` overrides the mounts.
+ * Returns the name of this process's container, as in the Pod's spec. Uses `LEASEHOLD_CONTAINER` if set, and otherwise
+ * derives the name from the kubelet's mounts.
  *
  * @param mounts - the text of `/proc/self/mountinfo`
- * @param podUid - uid of our Pod; mounts of other Pods, as in nested containers, do not count
+ * @param podUid - the uid of our Pod. Mounts of other Pods, as in nested containers, are ignored.
  */
 export function containerOf(
   env: NodeJS.ProcessEnv,

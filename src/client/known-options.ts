@@ -159,7 +159,10 @@ function warnAboutUnknown(what: string, known: object, options: unknown): void {
   }
 }
 
-/** Returns the first function that accepts this option, as a hint for the warning. */
+/**
+ * Returns the name of the first function that accepts this option. The warning about an unknown option mentions that
+ * function as a hint.
+ */
 function ownerOf(option: string): string | undefined {
   for (const [name, known] of Object.entries(FUNCTIONS)) {
     if (Object.hasOwn(known, option)) return `${name}()`;

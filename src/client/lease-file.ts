@@ -12,8 +12,8 @@ export function leasePath(path: string, slot: number): string {
 }
 
 /**
- * Serializes a Lease with a checksum. A process that is killed while it writes the file may leave a mix of two
- * versions. The checksum detects this, so that the supervisor does not send such a Lease to the API server and lose
+ * Serializes a Lease with a checksum. If the process is killed during a write, the file may contain a mix of two
+ * versions. The checksum lets the supervisor detect this. Sending such a mixed Lease to the API server could lose
  * changes.
  */
 export function withChecksum(lease: Lease): string {

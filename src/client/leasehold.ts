@@ -44,18 +44,16 @@ import { checkOptions } from './known-options.ts';
 import { SharedState } from './shared-state.ts';
 
 /**
- * The minimum request timeout. With a shorter timeout, many writes to a slow API server would time out, and the client
- * would not know whether they were applied.
+ * The minimum request timeout. With a shorter timeout, many writes to a slow API server would time out. The client
+ * would then not know whether those writes were applied.
  */
 const MIN_DEADLINE_MS = 2_000;
-/**
- * `close()` emits a `close-waits` event if a `run()` callback is still running this long after its signal was aborted.
- */
+/** How long `close()` waits for aborted `run()` callbacks before it emits a `close-waits` event. */
 const CLOSE_WARNING_MS = 5_000;
 
 /**
- * The number of `LockServer` clients that this process has created. It is part of each client's key, so that the locks
- * of two clients are never confused.
+ * The number of `LockServer` clients that this process has created. Each client gets the current count as part of its
+ * key, so that the locks of two clients are never confused.
  */
 let clients = 0;
 
@@ -196,8 +194,8 @@ export class Leasehold implements AsyncDisposable {
   }
 
   /**
-   * Returns a client for the lock server with this name. Its locks are independent of those of `lock(name)`, even if
-   * they have the same name. See `docs/lock-server.md`.
+   * Returns a client for the lock server with this name. A lock on a lock server is independent of `lock(name)`, even
+   * if both have the same name. See `docs/lock-server.md`.
    *
    * @example
    * ```ts
@@ -207,8 +205,8 @@ export class Leasehold implements AsyncDisposable {
    * ```
    */
   server(name: string): LockServer {
-    // Cache by Lease name, because two different names may map to the same Lease and so to the same servers. This
-    // process must have only one client for those servers.
+    // Cache the client by Lease name. Two different server names may map to the same Lease, and therefore to the same
+    // servers. This process must have only one client for those servers.
     const { lease } = leaseName(name);
     const known = this.#services.get(lease);
     if (known) return known;
@@ -268,8 +266,8 @@ export class Leasehold implements AsyncDisposable {
   }
 
   /**
-   * Returns the shards with this name, and the same object for the same name. All processes must pass the same `count`;
-   * see `docs/shards.md`.
+   * Returns the shards with this name. Repeated calls with the same name return the same object. All processes must
+   * pass the same `count`; see `docs/shards.md`.
    */
   shards(name: string, options: ShardsOptions): Shards {
     checkOptions('shards', options);
@@ -297,8 +295,8 @@ export class Leasehold implements AsyncDisposable {
   }
 
   /**
-   * Returns the election with this name, and the same object for the same name. Pass the options before this client
-   * becomes a candidate. Later calls must pass the same options, or none. See `docs/election.md`.
+   * Returns the election with this name. Repeated calls with the same name return the same object. Pass the options
+   * before this client becomes a candidate. Later calls must pass the same options, or none. See `docs/election.md`.
    *
    * @throws LeaseholdError `INVALID_ARGUMENT`; `UNSAFE_CONFIGURATION` with the condition that the durations violate
    */
@@ -319,12 +317,12 @@ export class Leasehold implements AsyncDisposable {
   }
 
   /**
-   * Releases everything and closes all connections. Waiting calls fail with `CLOSED`. Each `run()` callback has its
-   * signal aborted, and keeps its lock until it returns. Resolves when everything is done, and never rejects. See
-   * `docs/api.md`.
+   * Releases everything and closes all connections. Waiting calls fail with `CLOSED`. The signal of each `run()`
+   * callback aborts, and the callback keeps its lock until it returns. Resolves when everything is done, and never
+   * rejects. See `docs/api.md`.
    *
-   * If a `run()` callback calls `close()`, the call does not wait for that callback, or for other callbacks that await
-   * `close()`. So exit the process only after `run()` has returned.
+   * A `run()` callback may call `close()`. That call does not wait for any callback that is itself awaiting `close()`.
+   * So exit the process only after `run()` has returned.
    */
   close(): Promise<void> {
     if (!this.#closing) {

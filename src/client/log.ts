@@ -118,8 +118,8 @@ export function logTo(logger: EventLogger): Observer {
 }
 
 /**
- * The events that become process warnings if the application has no logger. No call rejects with these problems, such
- * as a failed job run, so they would otherwise go unnoticed.
+ * The events that become process warnings if the application has no logger. These problems, such as a failed job run,
+ * do not make any call fail. Without a warning they would go unnoticed.
  */
 const WARN_WITHOUT_LOGGER: ReadonlySet<Type> = new Set([
   'run-failed',

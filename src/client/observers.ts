@@ -6,8 +6,8 @@ import type { LeaseholdEvent, Observer } from '../util/events.ts';
 type Hook = (event: LeaseholdEvent) => unknown;
 
 /**
- * Combines observers. An observer that fails must not break a lock or crash the process; only the first failure is
- * reported.
+ * Combines several observers into one. Errors of an observer are caught, because they must not break a lock or crash
+ * the process. Only the first error is reported.
  */
 export function fanOut(
   observers: readonly Hook[],

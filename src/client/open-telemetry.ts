@@ -46,8 +46,8 @@ function observerOf(meter: Meter, tracer: Tracer): Observer {
     ...SECONDS,
   });
   /**
-   * Records a span that ends now and has the given duration. Spans are created afterwards, because an event arrives
-   * only when its operation has finished.
+   * Records a span that ends now and has the given duration. A span cannot be opened in advance, because the event
+   * arrives only after the operation has finished.
    */
   const span = (name: string, duration: number, attributes: Attributes): void => {
     const end = Date.now();
@@ -74,8 +74,8 @@ function observerOf(meter: Meter, tracer: Tracer): Observer {
 }
 
 /**
- * Returns the metric attributes of a lock. A lock on a lock server is labelled with the server's name, because a label
- * with so many lock names would have too high a cardinality.
+ * Returns the metric attributes of a lock. For a lock on a lock server, the label is the server's name instead of the
+ * lock's name. A server has so many locks that their names would cause high cardinality.
  */
 function metricAttributes({
   lock,

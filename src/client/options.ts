@@ -6,8 +6,9 @@ import type { EventLogger } from './log.ts';
 /** Options of `connect`. */
 export interface ConnectOptions {
   /**
-   * A kubeconfig file, or a `KubeConfig` of `@kubernetes/client-node`, whose credentials may change later. The default is
-   * the service account of a Pod, and elsewhere what kubectl uses: `KUBECONFIG`, or `~/.kube/config`.
+   * A kubeconfig file, or a `KubeConfig` of `@kubernetes/client-node`. The credentials in a `KubeConfig` may change
+   * later. In a Pod, the default is the service account. Elsewhere the default is the same as for kubectl:
+   * `KUBECONFIG`, or `~/.kube/config`.
    */
   readonly kubeconfig?: string | KubeConfigLike;
   /** A context of the kubeconfig. The default is its current context. */
@@ -25,9 +26,9 @@ export interface ConnectOptions {
    */
   readonly ttl?: Duration;
   /**
-   * How long the session may be idle, with no lock held or awaited, before its heartbeat stops. It stops after one to
-   * two times this duration, and the next lock then costs one extra write. At least `'1s'`; `Infinity` keeps the
-   * heartbeat running. The default is `'1m'`.
+   * How long an idle session keeps renewing its Lease. A session is idle if it neither holds nor waits for a lock.
+   * Renewals stop after one to two times this duration, and the next lock then costs one extra write. At least `'1s'`;
+   * with `Infinity`, renewals never stop. The default is `'1m'`.
    */
   readonly restAfter?: Duration;
   /** A pino logger, or one with the same methods. Nothing is logged by default. */
@@ -43,12 +44,12 @@ export interface ConnectOptions {
    */
   readonly connectTimeout?: Duration;
   /**
-   * Call `close()` on SIGTERM, SIGINT (Ctrl-C), SIGHUP (the terminal was closed) and SIGUSR2 (nodemon), and then let
-   * the signal end the process. If the application listens for SIGTERM or SIGINT itself, it has to end the process.
-   * `docs/api.md` has the details. The default is `false`.
+   * Whether to call `close()` on SIGTERM, SIGINT (Ctrl-C), SIGHUP (the terminal was closed) and SIGUSR2 (nodemon).
+   * Afterwards the signal terminates the process. If the application has its own listener for SIGTERM or SIGINT, the
+   * application must exit the process. See `docs/api.md`. The default is `false`.
    *
-   * `'unless-handled'` leaves a signal to the application if it listens for it. The application then has to call
-   * `close()`.
+   * With `'unless-handled'`, leasehold ignores any signal for which the application has a listener. The application
+   * must then call `close()`.
    */
   readonly releaseOnSignals?: boolean | 'unless-handled';
   /**

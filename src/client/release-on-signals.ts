@@ -6,25 +6,28 @@ import type { Leasehold } from './leasehold.ts';
 type Client = Pick<Leasehold, 'close'>;
 
 /**
- * Repeated signals within this time count as one shutdown request. One request often causes two signals: tools that
- * signal a process group or cgroup (`tini -g`, systemd) also signal the parent, which forwards the signal; `npm` does
- * the same with Ctrl-C; and both the shell and the kernel send SIGHUP when a terminal closes. The time is short for
- * SIGINT, because users press Ctrl-C again quickly.
+ * Repeated signals within this time count as one shutdown request, because one request often causes two signals. For
+ * example, `tini -g` and systemd signal both this process and its parent, and the parent forwards the signal. The same
+ * happens with Ctrl-C under `npm`. When a terminal closes, both the shell and the kernel send SIGHUP. The time is short
+ * for SIGINT, because users press Ctrl-C again quickly.
  */
 const DEBOUNCE_MS = { SIGTERM: 1_000, SIGHUP: 1_000, SIGINT: 100, SIGUSR2: 1_000 } as const;
 
 export type EndingSignal = keyof typeof DEBOUNCE_MS;
 export const ENDING_SIGNALS = Object.keys(DEBOUNCE_MS) as EndingSignal[];
 /**
- * Signals that do not mean shutdown if the application handles them. Applications use them to reload their
- * configuration or to write a report.
+ * Applications often use these signals to reload their configuration or to write a report. So if the application has a
+ * listener for such a signal, the signal does not mean shutdown.
  */
 const NON_FATAL_IF_HANDLED: readonly EndingSignal[] = ['SIGHUP', 'SIGUSR2'];
 
 interface Registration {
   /** The signals that close the client. */
   readonly signals: readonly EndingSignal[];
-  /** Whether the application closes the client itself if it listens for the signal. */
+  /**
+   * If true, leasehold ignores any signal for which the application has a listener. The application must then close the
+   * client.
+   */
   readonly unlessHandled: boolean;
 }
 
@@ -35,24 +38,24 @@ let firstSignalAt = 0;
 
 /**
  * Closes the client on these signals, and then lets the signal terminate the process as usual. With several clients,
- * the process terminates after the last client has closed. A second shutdown request terminates it immediately. If the
- * application also listens for the signal, the application has to exit the process.
+ * the process terminates after the last client has closed. A second shutdown request terminates the process
+ * immediately. If the application also listens for the signal, the application has to exit the process.
  *
- * Our listener stays registered while clients are closing, because the `signal-exit` package terminates a process that
- * has no other listener.
+ * Our listener stays registered while clients are closing. Without it, the `signal-exit` package would see no other
+ * listener and terminate the process.
  *
- * If several copies of leasehold are loaded, the first copy handles signals for all of them. Otherwise one copy could
- * mistake another copy's listener for the application's.
+ * If several copies of leasehold are loaded, the first copy handles signals for all copies. Otherwise one copy could
+ * mistake another copy's listener for a listener of the application.
  *
- * @param unlessHandled - whether to leave signals to an application that listens for them
+ * @param unlessHandled - whether to ignore a signal for which the application has a listener
  */
 export function releaseOnSignals(
   leasehold: Client,
   signals: readonly EndingSignal[],
   unlessHandled = false,
 ): () => void {
-  // Call `close()` outside of any `run()` context. The signal handler may have inherited such a context, and `close()`
-  // would then not wait for that callback.
+  // Call `close()` outside of any `run()` async context. The signal handler may have inherited the context of a `run()`
+  // callback. In that context, `close()` would not wait for the callback.
   const client = { close: () => outsideOfWork(() => leasehold.close()) };
   return sharedByCopies('signals', () => ({ release })).release(client, signals, unlessHandled);
 }
@@ -83,8 +86,8 @@ function onSignal(received: NodeJS.Signals): void {
   if (NON_FATAL_IF_HANDLED.includes(signal) && isHeardByOthers) return;
   firstSignalAt = now;
   for (const [client, { signals, unlessHandled }] of clients) {
-    // If the application handles the signal, skip clients that leave it to the application or did not register for it.
-    // Otherwise the process is about to end, so all clients close.
+    // If the application has a listener, close only the clients that registered for this signal without
+    // `unlessHandled`. If the application has no listener, the process is about to terminate, so close all clients.
     if (isHeardByOthers && (unlessHandled || !signals.includes(signal))) continue;
     closing += 1;
     void client.close().then(() => {
@@ -111,16 +114,17 @@ function onAllClosed(signal: EndingSignal, isHeardByOthers: boolean): void {
     exitIfPid1(signal);
     return;
   }
-  // An older copy of leasehold is also listening. It mistakes our listener for the application's, and so will not exit
-  // the process. Exit when that copy removes its listener, which it does after releasing its locks.
+  // An older copy of leasehold also listens for the signal. That copy mistakes our listener for a listener of the
+  // application, so it will not exit the process. That copy removes its listener after it has released its locks, so
+  // exit at that point.
   process.on('removeListener', (event) => {
     if (event === signal) end(signal);
   });
 }
 
 /**
- * Registers a listener for each signal that a client needs, and removes the others. No listener is removed while a
- * client is closing, because a second signal must still be handled.
+ * Registers a listener for each signal that a client needs, and removes our listeners for all other signals. No
+ * listener is removed while a client is closing, because a second signal must still be handled.
  */
 function listenWhereNeeded(): void {
   for (const signal of ENDING_SIGNALS) {
@@ -141,7 +145,10 @@ function end(signal: EndingSignal): void {
   exitIfPid1(signal);
 }
 
-/** The kernel ignores signals without a handler for PID 1 of a container, so exit explicitly. */
+/**
+ * Exits explicitly if this process is PID 1 of a container. The kernel does not terminate PID 1 on a signal that has no
+ * handler.
+ */
 function exitIfPid1(signal: EndingSignal): void {
   if (process.pid === 1) process.exit(128 + constants.signals[signal]);
 }
@@ -156,8 +163,8 @@ function doOthersListen(signal: EndingSignal): boolean {
 }
 
 /**
- * Whether the listener belongs to a copy of leasehold. Old versions each register their own listener, and only its
- * source text distinguishes it from a listener of the application.
+ * Whether the listener belongs to a copy of leasehold. Each old version of leasehold registers its own listener. Such a
+ * listener can be recognized only by its source text.
  */
 function isOfLeasehold(listener: NodeJS.SignalsListener): boolean {
   return (

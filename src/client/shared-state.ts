@@ -50,7 +50,7 @@ export class SharedState {
     return new Barrier(name, parties, this.#context, cell, this.#waiting);
   }
 
-  /** Rejects all waiting calls. A barrier at which such a call was waiting becomes broken for the other parties too. */
+  /** Rejects all waiting calls. If a call was waiting at a barrier, the barrier breaks for all other parties too. */
   async close(): Promise<void> {
     await leaveAll(this.#waiting);
     await this.#states.close();

@@ -3,13 +3,13 @@ import { isInsideWork } from '../util/task-tracker.ts';
 import { checkCall } from './known-options.ts';
 
 /**
- * The maximum time for which shutdown delays the rejection of a call made inside a `run()` callback. It is short
- * because the callback waits for that call, and `close()` waits for the callback.
+ * The maximum delay of a rejection during shutdown, for calls made inside a `run()` callback. The delay must be short,
+ * because it slows down `close()`: `close()` waits for the callback, and the callback waits for the call.
  */
 const MAX_DELAY_INSIDE_WORK_MS = 500;
 /**
- * The maximum time for which shutdown delays the result of a call made outside of `run()`. A `run()` callback may
- * indirectly wait for such a call, so without a limit `close()` could deadlock.
+ * The maximum delay of a result during shutdown, for calls made outside of `run()`. A `run()` callback may indirectly
+ * wait for such a call, and `close()` waits for the callback. Without a limit, `close()` could deadlock.
  */
 const MAX_DELAY_MS = 5_000;
 
@@ -17,9 +17,9 @@ type Method = (...args: unknown[]) => unknown;
 type Observed = AsyncGenerator<unknown, void, undefined>;
 
 /**
- * Wraps locks, elections and other primitives, and delays their rejections while the client is closing, until all locks
- * are released. Otherwise an unhandled rejection could exit the process early, and other processes would wait a full
- * TTL for its locks.
+ * Wraps locks, elections and other primitives in a proxy. While the client is closing, the proxy delays promise
+ * rejections until all locks are released. Otherwise an unhandled rejection could terminate this process too early.
+ * Other processes would then wait a full TTL for the unreleased locks.
  */
 export class ShutdownProxy {
   readonly #clock: Clock;
@@ -37,10 +37,11 @@ export class ShutdownProxy {
   }
 
   /**
-   * Returns a proxy that delays the object's rejections during shutdown. Returns the same proxy for the same object.
+   * Returns a proxy that delays the rejections of the object's methods during shutdown. Repeated calls with the same
+   * object return the same proxy.
    *
-   * @param endsWithClient - whether the object's `run()` lasts until the client is closed. If so, its successful result
-   *   is delayed too, because the application may exit as soon as `run()` returns
+   * @param endsWithClient - whether the object's `run()` lasts until the client is closed. If true, a successful result
+   *   of `run()` is delayed too, because the application may exit as soon as `run()` returns.
    */
   wrap<T extends object>(target: T, { endsWithClient = false } = {}): T {
     const cached = this.#wrappers.get(target);
@@ -51,8 +52,8 @@ export class ShutdownProxy {
   }
 
   /**
-   * Like {@link wrap}, but does not cache the wrapper. For short-lived objects: millions of WeakMap entries slow the
-   * garbage collector.
+   * Like {@link wrap}, but does not cache the proxy. Use it for short-lived objects, because millions of WeakMap
+   * entries would slow down the garbage collector.
    */
   wrapUncached<T extends object>(target: T, { endsWithClient = false } = {}): T {
     const get = (_: T, key: string | symbol): unknown => {
@@ -99,8 +100,8 @@ export class ShutdownProxy {
   }
 
   /**
-   * If the client is closing, waits until all locks are released, but no longer than `limit` ms after `close()` was
-   * called.
+   * Waits until all locks are released, if the client is closing. The wait ends at the latest `limit` ms after the call
+   * of `close()`.
    */
   async #untilSafeToExit(limit: number): Promise<void> {
     if (this.#closingSince === undefined) return;

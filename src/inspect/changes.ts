@@ -18,14 +18,17 @@ interface TrackedLease {
 }
 
 /**
- * Compares successive states of Leases, and reports changes such as a granted or released lock. It can handle the same
- * state twice, and a relist after missed watch events.
+ * Compares successive states of Leases, and reports changes such as a granted or released lock. The tracker tolerates
+ * duplicate events, and a relist after missed watch events.
  */
 export class ChangeTracker {
   readonly #clock: Clock;
   readonly #onChange: (change: Change) => void;
   readonly #known = new Map<string, TrackedLease>();
-  /** The start time of each wait for a lock, lock hold, session and leader's term whose start this tracker observed. */
+  /**
+   * The start times of lock waits, held locks, sessions and leadership terms. Contains only the starts that this
+   * tracker has observed.
+   */
   readonly #startTimes = new Map<string, number>();
   /** The API server's clock minus the local wall clock, in milliseconds. */
   #offset = 0;
@@ -60,8 +63,8 @@ export class ChangeTracker {
   }
 
   /**
-   * Compares a relist with the known state. Handles new sessions first and deleted sessions last, so that a lock's
-   * changes can look up the sessions of its holders.
+   * Compares a relist with the known state. Processes new sessions first and deleted sessions last. That way, the
+   * sessions of all holders are still known when the locks are compared.
    */
   #compare(facts: readonly Facts[]): void {
     const present = new Set(facts.map(keyOf));
@@ -102,8 +105,8 @@ export class ChangeTracker {
   /**
    * Reports sessions and leaders that have become overdue. Call this about once per second while the watch is healthy.
    *
-   * @param isConfirmed - whether a direct read has confirmed that the renewal is missing, and not merely that its watch
-   *   event was lost
+   * @param isConfirmed - whether a direct read has confirmed the missing renewal. Without that read, only the watch
+   *   event may be missing.
    */
   tick(isConfirmed: (facts: Facts) => boolean): void {
     for (const late of this.#markOverdue(isConfirmed)) this.#emitHeartbeatChange(late, 'overdue');
@@ -119,8 +122,8 @@ export class ChangeTracker {
   }
 
   /**
-   * Marks and returns the sessions and elections that have become overdue since the last call, based on the observed
-   * renewals.
+   * Marks and returns the sessions and elections that have become overdue since the last call. Uses the renewals that
+   * this tracker has observed.
    */
   #markOverdue(isConfirmed: (facts: Facts) => boolean): Facts[] {
     const now = this.#clock.now();
@@ -299,8 +302,8 @@ export class ChangeTracker {
   }
 
   /**
-   * Returns for how many milliseconds a wait, hold, session or term has lasted. If this tracker did not observe the
-   * start, it uses `since`, a timestamp from the Lease.
+   * Returns the duration so far, in milliseconds, of a lock wait, held lock, session or leadership term. If this
+   * tracker did not observe the start, the Lease's timestamp `since` is used.
    */
   #elapsedMs(key: string, since: number | undefined): number | undefined {
     const begun = this.#startTimes.get(key);

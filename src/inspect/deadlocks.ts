@@ -8,8 +8,8 @@ import type { LockFacts, SessionFacts } from './facts.ts';
 import { namesOf, type Snapshot } from './snapshot.ts';
 
 /**
- * The certainty levels of a deadlock, highest first. Each level lists the kinds of waits that its cycle may consist of;
- * see `docs/deadlocks.md`.
+ * The certainty levels of a deadlock, highest first. Each level lists the kinds of waits that are allowed in the
+ * deadlock's cycle. See `docs/deadlocks.md`.
  */
 const PROOFS: readonly ['certain' | 'likely' | 'possible', readonly SessionWait['kind'][]][] = [
   ['certain', ['awaited', 'yields']],
@@ -43,8 +43,8 @@ export function deadlocksIn(snapshot: Snapshot) {
 }
 
 /**
- * Removes the entries of dead or overdue processes. They cannot cause a deadlock, because waiters can take over their
- * locks.
+ * Removes the holders and waiters whose process is dead or overdue. Such a process cannot cause a deadlock, because
+ * other waiters can take over its locks.
  */
 function withLiveEntries(snapshot: Snapshot) {
   return (lock: LockFacts): ContendedLock => {
@@ -64,8 +64,8 @@ function publishedWaits(snapshot: Snapshot) {
 }
 
 /**
- * Assumes that a process which holds one lock and waits for another will not release the first until it gets the
- * second. This is weak evidence, because the two locks may be used by unrelated tasks.
+ * Finds the processes that hold a lock A while they wait for a lock B. Assumes that such a process keeps A until it
+ * gets B. This is weak evidence for a deadlock, because unrelated tasks may use the two locks.
  */
 function processWaits(locks: readonly ContendedLock[]): SessionWait[] {
   const keptBy = new Map<string, string[]>();
@@ -92,12 +92,12 @@ function participantOf(snapshot: Snapshot, { wait, holds, waitsFor }: Participan
     session: wait.session,
     process: process ?? null,
     pod: pod ?? null,
-    /** The lock that this process holds, and that the previous process in the cycle waits for. */
+    /** The lock that this process holds. The previous process in the cycle waits for this lock. */
     holds: namesOf(holds),
     waitsFor: namesOf(waitsFor),
     /**
-     * The attempt id of the waiter. If it waits for another task in the same process, this is the attempt id of that
-     * task, which holds the lock.
+     * The attempt id of the waiter. If the lock is held by another task of the same process, this is the attempt id of
+     * that holding task.
      */
     attempt: wait.behind,
     waitedSeconds: snapshot.age(entry?.since),

@@ -49,8 +49,8 @@ export interface LockFacts extends LeaseIdentity, Omit<LockRecord, 'lease' | 've
 }
 
 /**
- * The server name and the totals for a lock on a lock server. The totals are needed because the server truncates its
- * lists of holders and waiters.
+ * For a lock on a lock server: the server's name, and the total numbers of holders and waiters. The totals are needed
+ * because the server truncates both lists.
  */
 interface ServerLockTotals {
   readonly server: string;
@@ -76,8 +76,8 @@ export interface ScheduleFacts
 }
 
 /**
- * The maximum length of a lock server's name. Its internal locks add a suffix to this name, and lock names are limited
- * to 1,024 characters.
+ * The maximum length of a lock server's name. The names of the server's internal locks consist of this name plus a
+ * suffix, and must fit into 1,024 characters.
  */
 const MAX_SERVER_NAME_LENGTH = 1_000;
 const NODE_NAMESPACE = 'kube-node-lease';
@@ -179,7 +179,7 @@ function electionFacts(lease: Lease, identified: LeaseIdentity) {
     durationSeconds: spec?.leaseDurationSeconds ?? 0,
     transitions: spec?.leaseTransitions ?? 0,
     last: lastTerm(lease),
-    /** The candidate that the last leader wants to lead next. */
+    /** The candidate that the previous leader has named as its successor. */
     transferTo: transferTarget(lease),
     resignRequest: resignRequest(lease),
     /** Set if the API server itself picks the leader. */
@@ -203,13 +203,13 @@ function sessionFacts(lease: Lease, identified: LeaseIdentity) {
     renewedAt: renewedAt(lease),
     ttlSeconds: spec?.leaseDurationSeconds ?? 0,
     /**
-     * The ids of the lock attempts that the session's process has abandoned. Other processes treat their entries as
-     * dead.
+     * The ids of the lock attempts that the session's process has given up. Other processes treat the holder or waiter
+     * entries with these ids as dead.
      */
     voided: abandonedAttempts(lease),
     /**
-     * The id of a lock attempt that a waiter has asked this session's process to confirm. The process must abandon the
-     * attempt if it no longer uses it.
+     * The id of a lock attempt that a waiter suspects to be unused. The session's process must check the attempt, and
+     * mark it as abandoned if it is unused.
      */
     challenge: metadata.annotations?.[CHALLENGE_ANNOTATION],
     waits: waitsOf(lease),

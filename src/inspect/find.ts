@@ -56,8 +56,8 @@ function editDistance(a: string, b: string, max: number): number {
 }
 
 /**
- * Finds the session that an attempt id probably belongs to: the id starts with the random suffix of the session's name.
- * Used for holder annotations that cannot be parsed.
+ * Guesses the session of an attempt id. An attempt id starts with the random suffix of the session's name. Used for
+ * holder annotations that cannot be parsed.
  */
 export function sessionOfAttempt(
   id: string,

@@ -7,15 +7,19 @@ import type { Facts, ElectionFacts, SessionFacts } from './facts.ts';
 export interface Heartbeat {
   readonly facts: SessionFacts | ElectionFacts;
   /**
-   * The times at which a `Snapshot` would change the displayed state if no renewal arrives, in ascending order. A
-   * session is first shown as having missed a renewal, and then as overdue. A leader only becomes overdue.
+   * The times at which the displayed state changes if no renewal arrives, in ascending order. A session has two such
+   * times: it is shown first as having missed a renewal, and then as overdue. A leader has only the time at which it
+   * becomes overdue.
    */
   readonly deadlines: readonly number[];
   /** When a read last confirmed that there was no newer renewal. */
   confirmedAt: number;
 }
 
-/** Tracks, for each session and leader, when a read last confirmed that the watch has missed none of its renewals. */
+/**
+ * Tracks the last renewal of each session and leader. A watch can lag, so the class also records when a read last
+ * confirmed that renewal as the latest.
+ */
 export class Heartbeats {
   readonly #all = new Map<string, Heartbeat>();
 
@@ -29,8 +33,8 @@ export class Heartbeats {
   }
 
   /**
-   * Records a watch event. The event does not prove that its renewal is the latest, because a newer event may still be
-   * in flight.
+   * Records a watch event. The renewal in the event stays unconfirmed, because an event with a newer renewal may still
+   * be in flight.
    */
   written(facts: Facts): void {
     const known = this.#all.get(keyOf(facts));
@@ -44,8 +48,8 @@ export class Heartbeats {
   }
 
   /**
-   * Records a direct read of one Lease. If the read shows the renewal that the watch has delivered, that renewal is
-   * confirmed as the latest. If it shows a newer renewal, nothing changes until the watch delivers it.
+   * Records a direct read of one Lease. If the read and the watch show the same renewal, that renewal is confirmed as
+   * the latest. A newer renewal in the read is ignored, because the watch will deliver it.
    */
   read(facts: Facts, at: number): void {
     const known = this.#all.get(keyOf(facts));
@@ -53,16 +57,16 @@ export class Heartbeats {
   }
 
   /**
-   * Returns the sessions and leaders that seem to have missed a renewal at time `at`, although no direct read has
-   * confirmed this yet.
+   * Returns the sessions and leaders that seem to have missed a renewal at time `at`. Omits those for which a direct
+   * read has already confirmed the missed renewal.
    */
   unconfirmed(at: number): Heartbeat[] {
     return [...this.#all.values()].filter((one) => nextDeadline(one) <= at);
   }
 
   /**
-   * Returns the latest time, up to `at`, at which no session or leader would be shown as late without a read that
-   * confirms it.
+   * Returns the time to use for a snapshot, normally `at`. If a missed renewal is still unconfirmed, returns the moment
+   * just before its deadline. So no session or leader is shown as late without a confirming read.
    */
   confirmedUntil(at: number): number {
     return this.unconfirmed(at).reduce((until, one) => Math.min(until, nextDeadline(one) - 1), at);
@@ -81,8 +85,8 @@ export class Heartbeats {
 }
 
 /**
- * Computes when a session or leader starts to be shown as late. Adds one second to each limit, because a `Snapshot`
- * requires the age in whole seconds to exceed the limit.
+ * Computes the times at which a session or leader is shown as late. Adds one second to each limit. A `Snapshot` rounds
+ * the age down to whole seconds, and that age must exceed the limit.
  */
 function deadlinesOf(facts: Heartbeat['facts']): number[] {
   const { renewedAt } = facts;

@@ -36,10 +36,10 @@ export async function listLeases(
 
 /**
  * Lists the selected Leases, and builds a snapshot that also contains their sessions. A label selector would exclude
- * the sessions, so in that case all Leases are listed a second time.
+ * the sessions. So with a selector, a second request lists all Leases.
  *
- * The selected Leases are then taken from the second list too. Otherwise a holder that released its lock and ended its
- * session between the two lists would look dead.
+ * The selected Leases are then also taken from the second list. A holder may release its lock and end its session
+ * between the two lists. A mix of both lists would show that holder as dead.
  *
  * @throws LeaseholdError in the same cases as {@link listLeases}
  */

@@ -17,14 +17,14 @@ import type { Change } from './views.ts';
 
 const TICK_MS = 1_000;
 /**
- * The server-side timeout of each watch. An idle watch cannot be told apart from a dead connection, so the view reopens
- * it regularly to check that the API server responds. The timeout must exceed 5 s, because `keepConnected()` backs off
- * after a shorter watch.
+ * The server-side timeout of each watch. An idle watch looks the same as a dead connection. So the view reopens the
+ * watch regularly, to check that the API server responds. The timeout must exceed 5 s, because `keepConnected()` backs
+ * off after a shorter watch.
  */
 const WATCH_SECONDS = 6;
 /**
- * The view counts as stale if reopening the watch takes longer than this, or if a seemingly missed renewal cannot be
- * confirmed by a read within this time.
+ * The time limit for reopening the watch, and for the read that confirms a missed renewal. If either takes longer, the
+ * view counts as stale.
  */
 const GRACE_MS = 4_000;
 const MAX_READS_PER_TICK = 50;
@@ -53,7 +53,7 @@ export interface LiveViewListener {
   listed(listed: Listed): void;
   /** A Lease was written or deleted. */
   touched?(facts: Facts): void;
-  /** Called when the view becomes out of date. It stays so until `listed()` or `resumed()` is called. */
+  /** Called when the view becomes stale. The view stays stale until `listed()` or `resumed()` is called. */
   stale(failure: Failure): void;
   resumed(): void;
   /** Called every second. */
@@ -61,9 +61,8 @@ export interface LiveViewListener {
 }
 
 /**
- * A continuously updated view of Leases, for `leasehold watch` and the dashboard. A renewal may seem to be missing only
- * because our own watch is lagging. So the view shows a process as late or overdue only after a direct read of its
- * Lease has confirmed that.
+ * A continuously updated view of Leases, for `leasehold watch` and the dashboard. A lagging watch can make a renewal
+ * seem to be missing. So the view reads the Lease directly before it shows a process as late or overdue.
  */
 export class LiveView {
   readonly #deps: Deps;
@@ -72,13 +71,13 @@ export class LiveView {
   readonly #tracker: ChangeTracker;
   readonly #heartbeats = new Heartbeats();
   /**
-   * The sessions and leaders that seem to have missed a renewal and still need a confirming read. Each maps to the
-   * `clock.now()` at which this was first noticed.
+   * The sessions and leaders that seem to have missed a renewal and still need a confirming read. The value is the
+   * `clock.now()` at which the missed renewal was first noticed.
    */
   #pending = new Map<Heartbeat, number>();
   /**
-   * The API server's clock minus `clock.now()`. It may be up to a second too small, because the `Date` header has whole
-   * seconds.
+   * The API server's clock minus `clock.now()`. The offset may be up to a second too small, because the `Date` header
+   * has whole seconds.
    */
   #offset: number;
   /** When the server last responded to a list or a watch, by `clock.now()`. Undefined before the first list. */
@@ -112,8 +111,8 @@ export class LiveView {
    * is set to just before that renewal became late.
    */
   snapshot(): Snapshot {
-    // Limit the snapshot's time to shortly after the last response. After the machine wakes from sleep, the view is not
-    // yet marked as stale, and all sessions would otherwise look overdue.
+    // Limit the snapshot's time to shortly after the last response. This matters when the machine wakes from sleep,
+    // before the view is marked as stale. Without the limit, all sessions would look overdue.
     const limit = (this.#contactAt ?? Infinity) + WATCH_SECONDS * 1_000 + GRACE_MS + this.#offset;
     const at = this.#staleSince ?? Math.min(this.serverTime, limit);
     return new Snapshot(this.#tracker.known, this.#heartbeats.confirmedUntil(at));
@@ -230,7 +229,8 @@ export class LiveView {
   #reconnect(reason: string, contactAt: number): void {
     const error = new Error(reason);
     this.#staleSince = contactAt + this.#offset;
-    // Closing an open watch with the error marks the view as stale. Without an open watch, mark it directly.
+    // If a watch is open, close it with the error, which marks the view as stale. Otherwise mark the view as stale
+    // directly.
     if (this.#dropWatch) this.#dropWatch(error);
     else this.#markStale(noResponse(error));
   }
@@ -252,8 +252,8 @@ export class LiveView {
   }
 
   /**
-   * Reads one Lease by a list with a field selector, because a user who may list and watch does not necessarily have
-   * the verb `get`.
+   * Reads one Lease by a list request with a field selector. A GET could be forbidden, because the user may have only
+   * the verbs `list` and `watch`.
    */
   async #read({ namespace, lease }: Facts, signal: AbortSignal): Promise<void> {
     // Use the send time as the time of the read. The response may arrive late, but the API server cannot have read the

@@ -91,8 +91,8 @@ function lastView(last: LastRun, snapshot: Snapshot) {
 }
 
 /**
- * Returns when the job is next due. Returns undefined if its Lease has no schedule, or was edited by hand so that the
- * job is never due.
+ * Returns when the job is next due. Returns undefined if the Lease has no schedule, or if a manually edited schedule is
+ * never due.
  */
 function nextTick({ plan }: ScheduleFacts, at: number): number | undefined {
   if (!plan || (plan.every ?? 1) <= 0) return undefined;

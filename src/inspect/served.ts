@@ -37,7 +37,7 @@ export async function listServerLocks(
   };
 }
 
-/** Pages through the locks of a partition in name order, until it has at least `max` locks or all of them. */
+/** Pages through the locks of a partition in name order. Stops after at least `max` locks, or at the last page. */
 async function locksIn(server: LockServer, partition: number, max: number): Promise<LockPage> {
   const locks = new Map<string, LockSnapshot>();
   for (let after = ''; ;) {
@@ -53,10 +53,11 @@ export function entriesOf({ holders, queue }: LockSnapshot): EntryInfo[] {
 }
 
 /**
- * Returns the sessions that ended gracefully after the locks were read, but before the sessions were listed. They are
+ * Returns the sessions that ended gracefully between reading the locks and listing the sessions. Such sessions are
  * missing from `sessions`, but must not be shown as dead.
  *
- * To find them, it queries each affected lock again: a session that ended gracefully has left the lock.
+ * The function queries each affected lock again. If a missing session is no longer a holder or waiter, that session
+ * ended gracefully.
  */
 export async function gracefullyEndedSessions(
   server: LockServer,
@@ -83,8 +84,8 @@ export function serverLockSnapshot(
 }
 
 /**
- * Converts a lock reported by a lock server to the form of a lock in a Lease, so that both are displayed in the same
- * way.
+ * Converts a lock from a lock server to `LockFacts`, the type for locks in Leases. Both kinds of lock can then be
+ * displayed in the same way.
  */
 export function serverLockFacts(
   reported: LockSnapshot,
@@ -128,15 +129,13 @@ export function serverLockFacts(
   };
 }
 
-/**
- * Formats the attempt id of a holder or waiter on a lock server, as it appears in the events and logs of the client.
- */
+/** Formats the attempt id of a holder or waiter on a lock server. The client's events and logs use the same format. */
 export function attemptOf({ session, id }: Pick<EntryInfo, 'session' | 'id'>): string {
   return `${session.slice(session.lastIndexOf('-') + 1)}.${String(id)}`;
 }
 
 /**
- * Converts an attempt id back to the session and number by which a lock server identifies a holder or waiter. The
+ * Splits an attempt id into a session and a number. A lock server identifies each holder or waiter by this pair. The
  * inverse of {@link attemptOf}.
  */
 export function keyOf({

@@ -28,8 +28,8 @@ interface SessionLocks {
 }
 
 /**
- * The state of all Leases at one moment. Its methods build views, which combine a Lease with the sessions that it
- * refers to. `leasehold ls` and `leasehold describe` print these views as JSON. That format is stable (see
+ * The state of all Leases at one moment. The methods build views, and each view combines a Lease with its referenced
+ * sessions. `leasehold ls` and `leasehold describe` print these views as JSON. That format is stable (see
  * `docs/cli-json.md`), so do not rename a field or change its type.
  */
 export class Snapshot {
@@ -95,14 +95,16 @@ export class Snapshot {
   lock(facts: LockFacts) {
     const { namespace, unreadableHolders, unreadableQueue, served } = facts;
     const holders = facts.holders.map((entry) => {
-      // `grantedAt` is the time of the most recent grant, so it is a holder's start time only if there is one holder.
+      // `grantedAt` is the time of the most recent grant. With several holders, that time does not apply to all of
+      // them, so use it only for a single holder.
       const alone = facts.holders.length === 1 ? facts.grantedAt : undefined;
       const since = entry.since ?? alone;
       return {
         ...this.entry(namespace, entry, since),
         /**
-         * The fencing token stored in the Lease. `held.fence` may be higher, because it also counts handovers within
-         * the process. It is null for the holder that created the Lease, until the Lease is next rewritten.
+         * The fencing token stored in the Lease. The application's `held.fence` may be higher, because that token also
+         * counts handovers within the process. If the holder created the Lease, this field is null until the Lease is
+         * next rewritten.
          */
         fence: entry.fence === undefined ? null : String(entry.fence),
         releaseRequested: facts.releaseRequests.get(entry.id) ?? null,
@@ -123,8 +125,8 @@ export class Snapshot {
       unreadableHolders,
       unreadableQueue,
       /**
-       * For each holder whose annotation cannot be parsed, the session guessed from its attempt id. Omits holders that
-       * match no session.
+       * The probable sessions of the holders whose annotation cannot be parsed. Each session is guessed from the
+       * holder's attempt id. Omits holders that match no session.
        */
       probableHolders: unreadableHolders.flatMap((id) => this.#probableHolder(namespace, id)),
       ...(served && { server: served.server, holding: served.holding, waiting: served.waiting }),
@@ -295,8 +297,9 @@ export class Snapshot {
   }
 
   /**
-   * Seconds since the last renewal, if the session has missed one but is not yet overdue. A session is renewed every
-   * third of its TTL, so after half the TTL at least one renewal has failed.
+   * Returns the seconds since the last renewal, for a session that has missed a renewal but is not yet overdue. A
+   * session is renewed every third of its TTL. So if the last renewal is older than half the TTL, at least one renewal
+   * has failed.
    */
   #silentSeconds(session: SessionFacts, ttl: number): number | null {
     const age = this.age(session.renewedAt);

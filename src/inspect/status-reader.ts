@@ -16,8 +16,8 @@ import type { EntryView, View } from './views.ts';
 /** Limits concurrent requests, so that they do not delay other requests of this process. */
 const MAX_CONCURRENT_READS = 8;
 /**
- * The maximum number of waiters that `status()` reports, because each costs one GET for its session. Lock servers use
- * the same limit.
+ * The maximum number of waiters that `status()` reports. Each waiter costs one GET for its session Lease. Lock servers
+ * use the same limit.
  */
 const MAX_WAITERS = 100;
 
@@ -93,9 +93,9 @@ export function statusReader(deps: StatusReaderDeps, closing: AbortSignal): Stat
 }
 
 /**
- * Reads the status. The lock and its sessions are read separately, so a holder that releases the lock and ends its
- * session in between would look dead. If a holder looks dead, this reads again until two reads return the same version
- * of the lock.
+ * Reads the status. The lock and its sessions are read by separate requests. A holder may release the lock and end its
+ * session between those requests, and would then look dead. So if a holder looks dead, the function rereads until it
+ * sees the same version of the lock twice.
  */
 async function readUntilStable(
   open: () => LeaseReader,
@@ -113,8 +113,8 @@ async function readUntilStable(
 }
 
 /**
- * Throws if the Lease stores another kind of object than expected. `free` describes an unused object of the expected
- * kind, and is returned if the Lease does not exist.
+ * Returns `facts`, or throws if the Lease stores an unexpected kind of object. If the Lease does not exist, returns
+ * `free`, which describes an unused object of the expected kind.
  */
 function checkKind(facts: Facts | undefined, free: Facts): Facts {
   if (!facts) return free;

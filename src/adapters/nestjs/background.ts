@@ -16,17 +16,17 @@ import {
 
 const RETRY_MS = 30_000;
 
-/** One term of this process as the leader, with the `@LeaderOnly` calls that are still running in that term. */
+/** One leadership term of this process, and the `@LeaderOnly` calls that are still running in that term. */
 interface Term {
   readonly leadership: Leadership;
   readonly calls: Set<Promise<unknown>>;
 }
 
 /**
- * Runs the jobs and elections that an application's decorated methods declare, and closes the client.
+ * Runs the jobs and elections that are declared by the application's decorators. Also closes the leasehold client.
  *
  * On shutdown, jobs and leaders stop first, while their dependencies are still available. In-flight requests keep their
- * locks and can acquire new ones. The client closes last.
+ * locks and can acquire new locks. The client closes last.
  */
 export class Background implements OnApplicationShutdown {
   readonly leasehold: Leasehold;
@@ -59,8 +59,8 @@ export class Background implements OnApplicationShutdown {
   }
 
   /**
-   * Aborts all jobs and leaders, and waits for them up to the stop timeout. Work that ignores its abort signal keeps
-   * its lock, and `leasehold.close()` later waits for that work.
+   * Aborts all jobs and leaders, and waits until they finish or the stop timeout expires. If a task ignores its abort
+   * signal, the task keeps its lock. `leasehold.close()` later waits for that task.
    */
   async stop(): Promise<void> {
     this.#stop.abort();

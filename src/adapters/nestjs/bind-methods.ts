@@ -1,6 +1,6 @@
 /**
- * Binds an object's methods to the object, so that they also work when called through a proxy, which has no access to
- * private fields. Nest's `instrument.instanceDecorator` option may replace any provider with a proxy.
+ * Binds all methods of `instance` to that instance. Nest's `instrument.instanceDecorator` option may replace any
+ * provider with a proxy. An unbound method would then fail, because a proxy has no access to private fields.
  */
 export function bindMethods<T extends object>(instance: T): T {
   const prototype = Object.getPrototypeOf(instance) as object;

@@ -5,7 +5,10 @@ import { LeaseholdError } from '../../index.ts';
 export interface Hold {
   /** The name of the lock, election or job. */
   readonly name: string;
-  /** The fencing token. Send it with each write, and have the receiver reject lower tokens. */
+  /**
+   * The fencing token. Send the token with each write to your storage. The storage must reject a token that is lower
+   * than the highest token it has seen.
+   */
   readonly fence: bigint;
   /** Whether this process still holds the lock, leadership or run, according to its own clock. */
   readonly valid: boolean;
@@ -21,8 +24,8 @@ export function runWithHold<T>(hold: Hold, work: () => T): T {
 }
 
 /**
- * Returns the hold that `@Locked`, `@LeaderOnly` or `@Scheduled` acquired for the current method. If calls are nested,
- * it returns the innermost hold.
+ * Returns the lock, leadership or job run that protects the current method. The method must be decorated with
+ * `@Locked`, `@LeaderOnly` or `@Scheduled`. In nested calls, the innermost decorated method counts.
  *
  * @throws LeaseholdError `INVALID_ARGUMENT` outside of such a method
  */

@@ -30,12 +30,15 @@ type ModuleOf<Container> = Container extends Map<string, infer Module> ? Module 
 type Wrapper =
   ModuleOf<ModulesContainer>['providers'] extends Map<unknown, infer One> ? One : never;
 
-/** Nest injects this property into every instance that has a decorated method. Its setter detects new instances. */
+/**
+ * The key of a property that detects new instances. Nest injects the property into every instance that has a decorated
+ * method, and the injection calls our setter.
+ */
 const CREATED = Symbol('created');
 
 /**
- * The jobs and elections that decorators have declared. They are keyed by prototype and method name instead of by
- * function, because another decorator may replace the function.
+ * The jobs and elections that decorators have declared, keyed by prototype and method name. The method's function is
+ * not a stable key, because another decorator may replace the function.
  */
 const declared = new WeakMap<object, Map<string | symbol, Declaration[]>>();
 /** For each application, the callback to call with every new instance that has a decorated method. */
@@ -94,8 +97,8 @@ export class Declarations {
   }
 
   /**
-   * Returns the jobs and elections of this instance's class, unless that class was seen before. A lazily loaded module
-   * can add such a class.
+   * Returns the jobs and elections that the class of `instance` declares. Returns an empty array if the class is
+   * already known. A new class can come from a lazily loaded module.
    *
    * @throws LeaseholdError in the same cases as {@link Declarations.all}
    */

@@ -13,8 +13,8 @@ import { addDeclaration } from './declarations.ts';
 import { compileNameTemplate } from './lock-name.ts';
 
 /**
- * A decorator for asynchronous methods whose parameters begin with `Args`, and that return a promise of `Result`. It
- * needs the option `experimentalDecorators` of TypeScript, as Nest does.
+ * A decorator for asynchronous methods. The method's parameters must begin with `Args`, and the method must return a
+ * promise of `Result`. Like Nest's own decorators, it needs the TypeScript option `experimentalDecorators`.
  */
 export type MethodDecoratorOf<Args extends readonly unknown[], Result = unknown> = <
   Method extends (...args: never[]) => Promise<Result>,
@@ -29,12 +29,13 @@ export type MethodDecoratorOf<Args extends readonly unknown[], Result = unknown>
 export interface LockedOptions extends AcquireOptions, LockOptions {}
 
 /**
- * Runs each call of the method under a lock, as {@link Lock.run} does. {@link currentHold} returns the fencing token and
- * the signal.
+ * Runs each call of the method under a lock, as {@link Lock.run} does. Inside the method, {@link currentHold} returns
+ * the fencing token and the abort signal.
  *
- * @param name - the name of the lock, in which `:id` is the argument `id`, and `:order.id` is a property of the argument
- * `order`; or a function that gets the arguments and returns the name
- * @throws LeaseholdError `INVALID_ARGUMENT` if the method has no such parameter. Calls reject as {@link Lock.run} does.
+ * @param name - a template for the lock name, or a function that computes the name from the arguments. In a template,
+ *   `:id` stands for the argument `id`, and `:order.id` for a property of the argument `order`.
+ * @throws LeaseholdError `INVALID_ARGUMENT` if the template names an unknown parameter. Calls of the method reject with
+ *   the errors of {@link Lock.run}.
  */
 export function Locked<Args extends readonly unknown[] = []>(
   name: string | ((...args: Args) => string),

@@ -7,7 +7,7 @@ export type LeaseholdHealth<Key extends string> = Readonly<
 
 /**
  * A health indicator for `@nestjs/terminus`. It reports whether this process can reach the API server and read Leases.
- * Use it for readiness only: a restart does not help.
+ * Use it only in a readiness probe. A liveness probe would restart the container, which does not fix the problem.
  */
 export class LeaseholdHealthIndicator {
   readonly #leasehold: Leasehold;

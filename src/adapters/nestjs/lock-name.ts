@@ -40,8 +40,9 @@ export function compileNameTemplate(template: string, source: string, where: str
 }
 
 /**
- * Parses the names of a function's leading parameters from its source code. Stops at the first parameter that has a
- * default value or is destructured, because its end is hard to find. A name is thus never mapped to the wrong argument.
+ * Parses a function's source code, and returns the names of the leading parameters. Parsing stops at a default value or
+ * a destructured parameter, because the end of such a parameter is hard to find. A wrong guess would map a name to the
+ * wrong argument.
  */
 export function parametersOf(source: string): readonly string[] {
   const names: string[] = [];
@@ -61,8 +62,8 @@ function valueAt(argument: unknown, properties: readonly string[]): unknown {
 }
 
 /**
- * Converts an argument to text for the lock name. Rejects anything but numbers and non-empty strings: different
- * objects, for example, would all become `[object Object]` and share one lock.
+ * Converts an argument to text for the lock name. Accepts only numbers and non-empty strings. Objects, for example,
+ * would all become `[object Object]`, so unrelated calls would share one lock.
  */
 function textOf(value: unknown, placeholder: string, where: string): string {
   const isText = typeof value === 'string' && value !== '';

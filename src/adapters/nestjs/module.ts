@@ -25,16 +25,16 @@ import { orderHooks, Outermost, OutermostModule } from './outermost.ts';
  * `'unless-handled'`.
  */
 export interface LeaseholdModuleOptions extends ConnectOptions {
-  /** Whether all modules can inject the client without importing this one. The default is `false`. */
+  /** Whether all modules can inject the client without importing `LeaseholdModule`. The default is `false`. */
   readonly isGlobal?: boolean;
   /**
-   * Whether this process runs the methods with `@Scheduled` and `@LeaderOnly`. With `false`, `@Locked` works, no job runs
-   * here, and this process never leads. The default is `true`.
+   * Whether this process runs `@Scheduled` and `@LeaderOnly` methods. If `false`, this process runs no jobs and never
+   * becomes the leader, but `@Locked` still works. The default is `true`.
    */
   readonly background?: boolean;
   /**
-   * How long the application waits for running jobs and leaders when it closes, before it closes anything else. The
-   * default is 20 s, as Kubernetes kills a Pod after 30 s.
+   * How long the shutdown waits for running jobs and leaders to finish. The other providers close after this wait. The
+   * default is 20 s, because Kubernetes kills a Pod after 30 s.
    */
   readonly stopTimeout?: Duration;
 }
@@ -56,10 +56,10 @@ export interface LeaseholdModuleAsyncOptions {
 }
 
 /**
- * Connects while the application starts, and provides the client as `Leasehold`. Import it once.
+ * Connects while the application starts, and provides the client as `Leasehold`. Import this module only once.
  *
- * Call `app.enableShutdownHooks()`: without it, the client closes on a signal while requests are running. See
- * `docs/nestjs.md`.
+ * Call `app.enableShutdownHooks()`. Otherwise a termination signal closes the client while requests are still running.
+ * See `docs/nestjs.md`.
  */
 /* eslint-disable-next-line @typescript-eslint/no-extraneous-class -- Nest needs a class for a module */
 export class LeaseholdModule {
@@ -85,8 +85,8 @@ export class LeaseholdModule {
   }
 
   /**
-   * Uses an existing client, such as that of a `TestProcess` in a test. The module is global, and closes the client
-   * with the application.
+   * Configures the module with an existing client, such as the client of a `TestProcess`. The module is global. It
+   * closes the client when the application shuts down.
    */
   static forClient(leasehold: Leasehold): DynamicModule {
     const given = (): OptionsHolder => ({ options: Promise.resolve({}) });
@@ -167,8 +167,8 @@ async function runBackground(
 }
 
 /**
- * Adapts Nest's logger, and drops `debug` messages. Nest prints all levels by default, and each use of a lock would
- * produce output.
+ * Adapts Nest's logger, and drops `debug` messages. Nest prints all log levels by default, so every use of a lock would
+ * otherwise be logged.
  */
 function nestLogger(): EventLogger {
   const logger = new Logger('Leasehold');

@@ -8,14 +8,14 @@ interface Work {
   readonly stop: () => Promise<void>;
 }
 
-/** Starts work when all other providers have started, and stops it before any of them closes. */
+/** Starts background work after all other providers have started. Stops that work before any provider closes. */
 export class Outermost implements OnApplicationBootstrap, OnModuleDestroy {
   readonly tasks: Work[] = [];
 
   onApplicationBootstrap(): void {
     if (this.tasks.length > 1) {
-      // Each import creates its own client. One client could then win an election while the decorated methods use the
-      // other client, and so never run.
+      // Each import of the module creates its own client. One client could win an election while the decorated methods
+      // use the second client. Those methods would then never run.
       throw new LeaseholdError(
         'INVALID_ARGUMENT',
         'LeaseholdModule is imported twice: import it once, with isGlobal: true',
@@ -34,11 +34,10 @@ export class OutermostModule {}
 Module({ providers: [Outermost], exports: [Outermost] })(OutermostModule);
 
 /**
- * Orders the lifecycle hooks: {@link Outermost} starts last and stops first, and the module `innermost` shuts down
- * last.
+ * Orders Nest's lifecycle hooks. {@link Outermost} starts last and stops first. The module `innermost` shuts down last.
  *
- * It does so by overwriting each module's `distance` from the root module. Nest calls startup hooks in order of
- * decreasing distance, and shutdown hooks in the reverse order.
+ * The function sets this order by overwriting the `distance` of these modules from the root module. Nest calls startup
+ * hooks in order of decreasing distance, and shutdown hooks in the reverse order.
  */
 export function orderHooks(modules: ModulesContainer, innermost: object): void {
   try {

@@ -13,14 +13,14 @@ export interface ExecutionStats {
 }
 
 /**
- * Redlock's type for the response of one Redis client. The adapter never returns it, but exports it so that existing
- * imports compile.
+ * Redlock's type for the response of one Redis client. The adapter never returns a value of this type. The type is
+ * exported so that existing imports compile.
  */
 export type ClientExecutionResult =
   | { client: Leasehold; vote: 'for'; value: number }
   | { client: Leasehold; vote: 'against'; error: Error };
 
-/** Another process holds the lock, or the caller no longer holds it. */
+/** The lock is held by another process, or is no longer held by the caller. */
 export class ResourceLockedError extends Error {
   override name = 'ResourceLockedError';
 }

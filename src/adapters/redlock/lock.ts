@@ -5,7 +5,7 @@ import type { ExecutionStats } from './errors.ts';
 import type { ExecutionResult, Redlock } from './redlock.ts';
 import type { Settings } from './settings.ts';
 
-/** The state of each lock that this process acquired. A `Lock` that was constructed directly has no entry. */
+/** Maps each acquired `Lock` to its state. A `Lock` that the application created with `new` is not in this map. */
 export const resourcesByLock = new WeakMap<Lock, HeldResources>();
 
 /** A lock on one or more resources that this process holds. {@link Redlock.acquire} creates it. */
@@ -58,7 +58,7 @@ export class Lock {
   }
 }
 
-/** The state behind a `Lock`: locks that this process holds until they are released, are lost or expire. */
+/** The internal state of a redlock `Lock`: the underlying leasehold locks and their expiry timer. */
 export class HeldResources {
   /** Whether the locks have an expiry time, which can be extended. */
   readonly hasExpiry: boolean;

@@ -22,8 +22,8 @@ export type RedlockAbortSignal = AbortSignal & { error?: Error };
 export interface RedlockUsingContext {
   lock: Lock;
   /**
-   * The number of extensions. It is always 0, because the adapter holds the lock until the routine ends and never needs
-   * to extend it.
+   * How often the lock was extended. Always 0: the adapter holds the lock until the routine ends, so no extension is
+   * needed.
    */
   extensions: number;
 }
@@ -75,10 +75,10 @@ export class Redlock extends EventEmitter {
   }
 
   /**
-   * Acquires all of the resources. They are released after `duration` milliseconds, unless the lock is extended.
+   * Locks all of the resources. The lock is released after `duration` milliseconds, unless it is extended.
    *
-   * @throws ExecutionError if they are not acquired within the time that {@link Settings} allow; LeaseholdError
-   *   `INVALID_ARGUMENT` if there are no resources
+   * @throws ExecutionError if the retry time from {@link Settings} runs out; LeaseholdError `INVALID_ARGUMENT` if
+   *   `resources` is empty
    */
   async acquire(resources: string[], duration: number, settings?: Settings): Promise<Lock> {
     checkDuration(duration);
@@ -127,10 +127,10 @@ export class Redlock extends EventEmitter {
   }
 
   /**
-   * Holds the resources while `routine` runs, however long that takes.
+   * Keeps the resources locked while `routine` runs, without a time limit.
    *
-   * @returns what `routine` returns
-   * @throws what `routine` throws; ExecutionError if it does not get the resources, or loses them while `routine` runs
+   * @returns the result of `routine`
+   * @throws the error of `routine`; ExecutionError if the lock cannot be acquired, or is lost while `routine` runs
    */
   async using<T>(
     resources: string[],
@@ -167,8 +167,8 @@ export class Redlock extends EventEmitter {
           const holding = new HeldResources(held, this.#client.clock, undefined, onLost);
           const lock = this.#createLock(holding, { resources, duration, settings });
           result.resolve(resultOf(() => routine(signal, { lock, extensions: 0 })));
-          // Ignore the routine's error here, so that a lost lock is reported instead. Otherwise the routine's result or
-          // error is returned below.
+          // Only wait for the routine here. If the lock was lost, that error must take precedence over the routine's
+          // error. If the lock was not lost, the routine's result or error is returned below.
           await result.promise.catch(() => undefined);
         },
       );
@@ -180,8 +180,8 @@ export class Redlock extends EventEmitter {
 
   async #acquireAll(locks: LockAll, settings: Settings | undefined): Promise<HeldAll> {
     const timeout = maxWaitMs(mergeSettings(settings, this.settings));
-    // Disable the check that rejects a nested acquisition of the same lock. Redlock has no such check, and a routine
-    // may start other work that waits for the same lock.
+    // Disable leasehold's check against acquiring a lock that the caller already holds. Redlock has no such check, so a
+    // routine may start other work that waits for the same lock.
     const held = await enclosingHolds.run(new Map(), () =>
       timeout === 0 ? locks.tryAcquire() : locks.acquire({ timeout }),
     );

@@ -43,8 +43,8 @@ export function mergeSettings(
 }
 
 /**
- * Returns how many milliseconds a caller waits in the queue: the longest time for which redlock would retry. 0 means a
- * single attempt, and `Infinity` no limit.
+ * Returns the timeout for an acquisition, in milliseconds. The timeout equals the longest time that redlock would spend
+ * on retries. 0 means a single attempt, and `Infinity` means no limit.
  */
 export function maxWaitMs({ retryCount, retryDelay, retryJitter }: Required<Settings>): number {
   if (retryCount === -1 || retryCount === Infinity) return Infinity;

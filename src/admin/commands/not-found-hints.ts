@@ -29,7 +29,10 @@ export async function warnIfNamespaceMissing(
   printMessage(`namespace ${namespace} does not exist: check -n and the context`);
 }
 
-/** Suggests similar names of this kind in the namespace. Prints nothing if the user may not list Leases. */
+/**
+ * Prints "did you mean" with similar names. Considers only objects of this kind in the current namespace. Prints
+ * nothing if the user may not list Leases.
+ */
 export async function suggestSimilarNames(
   name: string,
   kind: Facts['kind'],
@@ -45,8 +48,8 @@ export async function suggestSimilarNames(
 }
 
 /**
- * Prints the other namespaces that have a Lease with the requested name. Prints nothing if the user may not list Leases
- * in all namespaces. Sends one GET.
+ * Searches the other namespaces for a Lease with the requested name, and prints the matches. Prints nothing if the user
+ * may not list Leases in all namespaces. Sends one GET.
  *
  * @param words - the command without connection flags; the second word is the name
  */
@@ -72,8 +75,9 @@ export async function suggestOtherNamespaces(
 }
 
 /**
- * Suggests where to look for a lock that was not found: in another namespace, on a lock server in this namespace, or,
- * if `--server` was given, in a Lease. Lock servers are suggested only if the user may list Leases.
+ * Prints hints for a lock that was not found. Without `--server`, the hints name other namespaces and the lock servers
+ * of this namespace. With `--server`, they suggest a Lease and the other lock servers. Lock servers appear only if the
+ * user may list Leases.
  *
  * @param words - the command without connection flags, such as `describe order-17`
  * @param known - Leases that the caller has already listed

@@ -9,11 +9,11 @@ const DEADLINE_MS = 3_000;
 const INTERNAL_LOCK_NAME = /^(.+)\.server\.(?:members|shard-\d+)$/s;
 
 /**
- * Throws if `lock` is one of the internal locks with which lock servers distribute their partitions. Taking such a lock
- * would stop the server.
+ * Throws if `lock` is an internal lock of a lock server. Lock servers use these locks to distribute their partitions,
+ * so taking such a lock would stop the server.
  *
- * Sends one GET if the name looks like that of an internal lock. If the GET fails, the error is ignored, because the
- * command's next request will report it.
+ * Sends one GET if the name matches the pattern of internal locks. A failure of that GET is ignored, because the
+ * command's next request will report the same error.
  *
  * @throws LeaseholdError `FOREIGN_LEASE`
  */

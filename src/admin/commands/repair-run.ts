@@ -48,7 +48,7 @@ export class RepairRun {
     this.#flags = flags;
   }
 
-  /** Sets the fields that every JSON report contains: its kind, and the state that was shown to the user. */
+  /** Sets the fields that every JSON report contains: the report's kind, and the state that was shown to the user. */
   about(kind: string, shown: RepairReport): void {
     this.#reportFields = { kind, namespace: this.namespace, ...shown };
   }
@@ -64,7 +64,7 @@ export class RepairRun {
   }
 
   /**
-   * Reports that the object was not found, and suggests similar names and other namespaces that have this name.
+   * Prints that the object was not found. Then suggests similar names, and other namespaces in which the object exists.
    *
    * @param words - the command without connection flags
    */
@@ -79,7 +79,7 @@ export class RepairRun {
     return EXIT.noSuchName;
   }
 
-  /** Reports that nothing was changed, because the state changed after it was shown to the user. */
+  /** Reports that the repair was skipped, because the object has changed since the user saw it. */
   async unchanged(why: string, result: RepairReport): Promise<number> {
     this.printError(`nothing was changed: ${why}`);
     await this.report(result);
@@ -87,8 +87,8 @@ export class RepairRun {
   }
 
   /**
-   * Prints names and values in two columns. Adds a row that names the cluster, so that the user notices a wrong
-   * context.
+   * Prints names and values in two columns. Adds a row with the cluster's name, so that the user notices a wrong
+   * kubeconfig context.
    */
   facts(facts: readonly (readonly [name: string, text: string])[]): void {
     const rows = [...facts, ['cluster', this.cluster.access.source] as const];
@@ -170,7 +170,7 @@ export class RepairRun {
 
 /** Prompts on stderr, because a program may be reading stdout. Any input other than "y" or "yes" counts as no. */
 async function promptYesNo(question: string): Promise<boolean> {
-  // With `terminal: true`, readline would intercept Ctrl-C, which should terminate the program.
+  // Use `terminal: false`, so that Ctrl-C terminates the program. In terminal mode, readline would intercept the key.
   const readline = createInterface({
     input: process.stdin,
     output: process.stderr,

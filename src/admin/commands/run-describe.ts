@@ -61,8 +61,8 @@ export async function describe(name: string, flags: DescribeFlags): Promise<numb
 }
 
 /**
- * Returns the Pods whose node `leasehold describe` shows: those of a lock's holders or of a session, but not those of
- * waiters.
+ * Returns the Pods of a lock's holders, or the Pod of a session. `leasehold describe` shows the nodes of these Pods.
+ * The Pods of waiters are not included.
  */
 function podsOf(view: View): string[] {
   const holders = view.kind === 'Lock' ? view.holders : view.kind === 'Session' ? [view] : [];

@@ -12,8 +12,8 @@ const RELEASE_TIMEOUT_MS = 5_000;
 const POLL_INTERVAL_MS = 250;
 
 /**
- * `leasehold release`: requests a voluntary release from the holders (`--ask`), or takes the lock from one holder
- * (`--force`).
+ * `leasehold release`. With `--ask`, asks the holders to release the lock voluntarily. With `--force`, takes the lock
+ * from one holder.
  */
 export function release(name: string, flags: ReleaseFlags): Promise<number> {
   checkReason(flags.reason ?? '');
@@ -83,8 +83,8 @@ async function requestRelease(
 }
 
 /**
- * Waits a few seconds for holders to release the lock. `asked` has their attempt ids. Returns the ids that still hold
- * the lock.
+ * Waits a few seconds for the holders in `asked` to release the lock. Returns the attempt ids of the holders that have
+ * not released it.
  */
 async function waitForRelease(
   { casContext: { clock } }: RepairRun,

@@ -26,8 +26,8 @@ export interface ResignFlags extends RepairFlags {
 /** `--timeout` defaults to the election's lease duration, but is at least this long. */
 const MIN_TIMEOUT_MS = 5_000;
 /**
- * How long to wait for the next leader after a resignation. With `--to`, the other candidates first let the named
- * candidate try, which takes 2 s by default.
+ * How long to wait for the next leader after a resignation. The wait must cover a handover with `--to`: the other
+ * candidates then give the named candidate a head start, 2 s by default.
  */
 const SUCCESSOR_TIMEOUT_MS = 3_000;
 /** The field manager of leasehold's own writes. */

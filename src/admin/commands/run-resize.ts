@@ -176,8 +176,7 @@ function conflictText(name: string, resized: PermitsOverride | undefined): strin
 }
 
 /**
- * Returns the number of permits that all holders use together, even if the holders were configured with different
- * limits.
+ * Returns the total number of permits in use. Counts all holders, even if they were configured with different limits.
  */
 function heldOf({ record }: SemaphoreSnapshot): number {
   return weightOf(record?.holders ?? []);

@@ -30,7 +30,10 @@ interface InspectedSession {
   readonly session: PresentSession;
   readonly name: string;
   readonly uid: string;
-  /** Whether the command watched the session for one renewal interval, to see if its process still renews it. */
+  /**
+   * Whether the command has watched the session for one renewal interval. That shows whether the session is still being
+   * renewed.
+   */
   readonly isObserved: boolean;
   readonly renewed: boolean;
   readonly isAlive: boolean;
@@ -113,8 +116,8 @@ async function confirmAndRevoke(run: RepairRun, shown: InspectedSession): Promis
   if (revoked.kind === 'revoked') run.line(`Session ${name} was revoked.`);
   const settled = await settleLocks(run.casContext, run.list, { name, uid });
   for (const lock of settled) run.line(`  ${nameOf(lock.lease)}: ${settledText(name, lock)}`);
-  // A waiter may notice the revocation and hand over a lock before this command does. Such a lock is missing from
-  // `settled`, so report it separately.
+  // A waiter may notice the revocation first, and remove the session from a lock before this command does. Such a lock
+  // is missing from `settled`, so report that lock separately.
   const ours = new Set(settled.map(({ lease }) => nameOf(lease)));
   for (const lock of holds) if (!ours.has(lock)) run.line(`  ${lock}: passed on by a waiter`);
   const failed = settled.filter(({ error }) => error !== undefined);
@@ -190,7 +193,10 @@ function settledText(name: string, { held, holders, deleted, error }: SettledLoc
     : 'left as it is: a newer version of leasehold wrote the entry';
 }
 
-/** Deletes a session that was revoked more than a TTL ago, because no process needs its Lease any more. */
+/**
+ * Deletes the session's Lease if the session was revoked more than a TTL ago. After that time, no process needs the
+ * Lease.
+ */
 async function deleteIfOld(run: RepairRun, shown: PresentSession, lease: Lease): Promise<boolean> {
   const isOld = shown.state === 'blank' && (shown.renewedAgo ?? 0) > shown.ttl;
   const deleted = isOld && (await deleteRevokedSession(run.casContext, lease));

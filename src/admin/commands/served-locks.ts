@@ -46,8 +46,8 @@ const POLL_INTERVAL_MS = 1_000;
 const MAX_LOCKS_IN_TERMINAL = 500;
 
 /**
- * Runs `work` on the locks of a lock server. Connects like an application, with its own session. If the servers are
- * unreachable from here, it prints the equivalent command to run in a Pod.
+ * Runs `work` on the locks of a lock server. The CLI connects like an application, with its own session. If the servers
+ * are unreachable from this machine, prints a command that does the same from inside a Pod.
  *
  * @returns the exit code
  */
@@ -91,7 +91,7 @@ export async function withServer(
   );
   const words = [command, ...(lock === undefined ? [] : [lock]), '--server', name, ...options];
   const inPod = pod && cmd`kubectl exec ${pod} -n ${namespace} -- leasehold ${words}`;
-  // Print this before closing the client, which takes a moment.
+  // Print the message before closing the client, because closing takes a moment.
   printMessage(printable(unreachableText(name, failures, inPod)));
   return EXIT.unreachable;
 }
@@ -124,8 +124,8 @@ function servedLocks(
   const printableName = printable(server.name);
   const serverText = `server ${printableName}`;
   /**
-   * Returns the prefix that names a lock in an Event message. These locks have no Lease of their own, so all their
-   * Events are attached to the lock server's Lease.
+   * Returns the prefix of an Event message, which contains the lock's name. A lock on a lock server has no Lease of its
+   * own. The Events of all such locks are therefore attached to the lock server's Lease.
    */
   const eventPrefix = (name: string): string => `lock ${JSON.stringify(name)}: `;
   const { service } = serviceNames(server.name);
@@ -311,7 +311,8 @@ async function snapshotOf(
       sessions.set(session, placeholderSession(session, namespace, at));
     }
   } catch (error) {
-    // The user may not list sessions, which is normal with an application's Role. Show all sessions as live.
+    // Listing sessions may be forbidden, which is normal with an application's Role. In that case, show all sessions as
+    // live.
     if (!isLeaseholdError(error, 'FORBIDDEN')) throw error;
     for (const { session } of reported.flatMap(entriesOf)) {
       sessions.set(session, placeholderSession(session, namespace, at));

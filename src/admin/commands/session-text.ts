@@ -52,8 +52,8 @@ export function partyText({ session, id }: Pick<Entry, 'session' | 'id'>): strin
 }
 
 /**
- * Returns for how many more milliseconds the session's process may believe that it holds its locks, if it is paused or
- * cut off from the API server.
+ * Returns how many milliseconds remain until the session's process considers its own locks expired. A paused or
+ * partitioned process may rely on its locks for that long.
  */
 export function remainingValidityMs(session: SessionState): number {
   if (session.state !== 'present') return 0;

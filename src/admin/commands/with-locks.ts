@@ -21,7 +21,7 @@ export interface LockBackend {
   find(name: string): Promise<FoundLock | undefined>;
   /** Reports all changes to the viewer until the signal aborts. */
   follow(flags: WatchFlags, viewer: Viewer, signal: AbortSignal): Promise<void>;
-  /** Finds the holders of a lock, in order to request or force a release. */
+  /** Finds the holders of a lock, for `leasehold release`. */
   held(run: RepairRun, name: string, flags: ReleaseFlags): Promise<HeldLock>;
 }
 
@@ -89,9 +89,9 @@ export interface HeldLock {
   /** The holders and waiters of the lock. Undefined if it has none. */
   readonly record:
     Pick<LockFacts, 'holders' | 'queue' | 'unreadableHolders' | 'served'> | undefined;
-  /** A sentence that explains to the user when a holder will see the release request. */
+  /** A sentence for the user. It explains how soon a holder receives a request to release the lock. */
   readonly deliveryNote: string;
-  /** Sends a release request to these holders. Returns the attempt ids of the holders that it was sent to. */
+  /** Asks these holders to release the lock. Returns the attempt ids of the holders that were asked. */
   ask(reason: string, holders: readonly Entry[]): Promise<readonly string[]>;
   /** Reads the attempt ids of the lock's current holders. */
   attempts(): Promise<readonly string[]>;
@@ -122,7 +122,10 @@ interface Taken {
   readonly granted: readonly Pick<Entry, 'id' | 'session'>[];
   /** True if the lock has no holders or waiters left. */
   readonly deleted: boolean;
-  /** False if the response to the write was lost, and only a later read showed that the holder is gone. */
+  /**
+   * Whether the response to the write confirmed the eviction. False if the response was lost, and only a later read
+   * showed that the holder is gone.
+   */
   readonly confirmed: boolean;
   readonly holderAsked: boolean;
 }

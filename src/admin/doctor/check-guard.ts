@@ -18,8 +18,8 @@ const GUARD_OBJECTS = [
   'validatingadmissionpolicybindings/leasehold-guard-settle',
 ];
 /**
- * The mutating admission policy and binding that `deploy/guard-1.36` adds. They set a label on Leases, and in that
- * variant a validating binding selects Leases by this label.
+ * The mutating admission policy and its binding, which exist only in `deploy/guard-1.36`. This policy sets a label on
+ * Leases. A validating binding of that variant then selects Leases by the label.
  */
 const MARKING_OBJECTS = [
   'mutatingadmissionpolicies/leasehold-guard-mark',

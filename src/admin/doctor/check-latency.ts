@@ -9,7 +9,7 @@ import type { Finding } from './finding.ts';
 
 const MAX_READS = 40;
 const MAX_WRITES = 10;
-/** The minimum number of latency samples. With a slow API server, the measurement stops early once it has this many. */
+/** The minimum number of latency samples. If the API server is slow, the measurement stops after this many samples. */
 const MIN_SAMPLES = 5;
 const MAX_MEASURE_MS = 5_000;
 const DEADLINE_MS = 5_000;
@@ -85,8 +85,8 @@ export async function checkWrites(cluster: Cluster, ttl: number): Promise<Findin
 export function checkTtl(ttl: number, latency: Latency | undefined): Finding {
   const renewEvery = ttl / 3;
   const retryEvery = ttl / 15;
-  // The longest outage that a lock survives. In the worst case, the outage starts just before a renewal and ends just
-  // after a retry, so one renewal interval and one retry interval are lost.
+  // Compute the longest API server outage that a lock survives. In the worst case, the outage starts just before a
+  // renewal and ends just after a failed retry. So subtract one renewal interval and one retry interval.
   const left = ttl * (1 - MARGIN) - renewEvery - retryEvery - 2 * (latency?.p99 ?? 0);
   const tolerated = Math.max(0, left);
   const message = `with a ttl of ${seconds(ttl)}, locks are lost in outages of the API server of over ${seconds(tolerated)}, and a crash blocks a lock for ${seconds(ttl)}`;
@@ -148,8 +148,8 @@ function probe(name: string, namespace: string, now: string): Lease {
 }
 
 /**
- * Deletes the temporary Lease if a write to it got no response. This is safe, because the Lease has a random name that
- * no other client uses.
+ * Deletes the temporary Lease if a write got no response, because the Lease may still exist. Deleting is safe: the name
+ * is random, so no other client uses it.
  */
 async function cleanUp(api: LeaseApi, name: string, outcome: Outcome<unknown>): Promise<void> {
   if (outcome.kind !== 'unknown') return;

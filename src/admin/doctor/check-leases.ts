@@ -54,8 +54,8 @@ function silentSessions({ namespace, locks, sessions, snapshot }: NamespaceLease
 }
 
 /**
- * Whether the session has not been renewed for more than `ttls` times its TTL. A session that was never renewed counts
- * from its creation. Compares whole seconds, like `leasehold ls`.
+ * Whether the session's last renewal is older than `ttls` times its TTL. If the session was never renewed, its creation
+ * time is used. Compares whole seconds, like `leasehold ls`.
  */
 function isSilent(
   { renewedAt, startedAt, ttlSeconds }: SessionFacts,
@@ -65,7 +65,7 @@ function isSilent(
   return snapshot.age(renewedAt ?? startedAt ?? 0) > ttls * ttlSeconds;
 }
 
-/** Finds revoked sessions that were left behind. They are normally deleted after a TTL. */
+/** Finds revoked sessions that should have been deleted by now. A revoked session is normally deleted after a TTL. */
 function revokedSessions({ namespace, sessions, snapshot }: NamespaceLeases): Finding | undefined {
   const blank = sessions.filter(
     (session) => session.process === undefined && isSilent(session, snapshot, 2),

@@ -14,7 +14,7 @@ import { durationText, listed } from '../../cli-runtime/output/text.ts';
 import type { Finding, ProblemFinding } from './finding.ts';
 
 /**
- * A partition that is still recovering from a server crash after this long indicates a problem. Recovery normally takes
+ * The doctor reports a partition whose recovery from a server crash takes longer than this. Recovery normally takes
  * seconds, unless the servers have a long TTL.
  */
 const SLOW_RECOVERY_MS = 60_000;
@@ -22,7 +22,8 @@ const SLOW_RECOVERY_MS = 60_000;
 const WARNING_FRACTION = 0.8;
 
 /**
- * Checks the lock servers of a namespace, first from their Leases and then by connecting to them like an application.
+ * Checks the lock servers of a namespace. First inspects their Leases, and then connects to the servers as an
+ * application would.
  */
 export async function checkLockServers(
   flags: ClusterFlags,
@@ -55,7 +56,8 @@ export function checkServerLeases(view: LockServerView, namespace: string): Find
 }
 
 /**
- * Returns the servers whose session is live. A killed server stays in the member list until another server removes it.
+ * Returns the servers whose session is live. The member list alone is not reliable: a killed server stays listed until
+ * another server removes the entry.
  */
 function liveServers({ servers }: LockServerView): LockServerView['servers'] {
   return servers.filter(({ sessionState }) => sessionState === 'live');
@@ -84,7 +86,9 @@ function checkAvailability(view: LockServerView, namespace: string): Finding | u
   };
 }
 
-/** Warns if only one server runs. This is a risk rather than a current failure, so it is reported last. */
+/**
+ * Warns if only one server runs. A single server is a risk but not a current failure, so this warning is reported last.
+ */
 function checkRedundancy(view: LockServerView, namespace: string): Finding | undefined {
   const { name } = view;
   const [server, ...others] = liveServers(view);
@@ -149,8 +153,8 @@ async function checkByQuery(
 }
 
 /**
- * Reports the partitions that are recovering from a server crash. The new owner of such a partition withholds locks
- * until the clients of the crashed server have reported which locks they hold.
+ * Reports the partitions that are recovering from a server crash. During recovery, the partition's new owner withholds
+ * locks. It waits for the clients of the crashed server to report which locks they hold.
  */
 export function recoveryOf(
   name: string,

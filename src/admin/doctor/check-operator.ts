@@ -9,7 +9,9 @@ const ELECTION = 'leasehold-operator';
 /** The namespace in which `docs/install.md` installs the operator. */
 const USUAL_NAMESPACE = 'leasehold';
 const GROUP = `/apis/${LEASE_API_VERSION}`;
-/** Tolerance for comparing the renewal time with the server's clock: both are truncated to seconds. */
+/**
+ * The tolerance when comparing a renewal time with the API server's clock. Both times are truncated to whole seconds.
+ */
 const RESOLUTION_MS = 1_000;
 
 /** The operators' election Leases that the user can read. */
@@ -22,8 +24,8 @@ export interface OperatorElections {
 }
 
 /**
- * Checks whether an operator runs in any namespace, by listing its election Lease in all namespaces. If that is
- * forbidden, it reads the Lease in the current namespace and in the namespace `leasehold`.
+ * Checks whether an operator runs, by searching all namespaces for the operator's election Lease. If that list is
+ * forbidden, searches only the current namespace and the namespace `leasehold`.
  */
 export async function checkOperator(cluster: Cluster): Promise<Finding> {
   const found = await findElections(cluster);
@@ -120,7 +122,7 @@ function renewedAt(lease: Lease): number | undefined {
 }
 
 /**
- * Builds the finding for a user who lacks the permissions to see whether an operator runs.
+ * Builds the finding "unknown whether an operator runs", for a user who lacks the permissions to check.
  *
  * @param namespaces - the namespaces that could be read and have no operator
  */

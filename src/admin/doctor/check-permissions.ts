@@ -57,11 +57,11 @@ export async function checkPermissions(cluster: Cluster): Promise<Finding[]> {
 }
 
 /**
- * Decides how severe each missing permission is:
+ * Decides how severe each missing permission is.
  *
- * If the credentials allow either locks or elections, a missing permission for the other of the two is only a warning.
- * A person who may list Leases needs neither locks nor elections. An application does not need the permissions of the
- * inspection commands, such as `list`.
+ * If the credentials allow locks but not elections, or the reverse, the missing permission is only a warning. A human
+ * user who may list Leases needs no permissions for locks or elections. An application needs no permissions for the
+ * CLI's inspection commands, such as `list`.
  *
  * @param isPod - whether the credentials belong to a Pod, that is, to an application
  */

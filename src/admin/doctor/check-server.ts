@@ -29,7 +29,7 @@ const OLDEST_MINOR = 29;
 /** The HTTP `Date` header has a resolution of one second. */
 const DATE_RESOLUTION_MS = 1_000;
 
-/** The response to `GET /version`, with the local times at which the request was sent and the response was received. */
+/** The response to `GET /version`, with the local send time and receive time. */
 export interface VersionProbe {
   readonly response: Done<VersionInfo>;
   readonly sentAt: number;
@@ -97,8 +97,8 @@ export function checkClock({ response, sentAt, receivedAt }: VersionProbe): Find
   if (serverTime === undefined) {
     return { ...base, level: 'info', message: 'the server does not show its time' };
   }
-  // Compute the smallest clock offset that explains the response. The API server responded within one second after its
-  // `Date` header, and between `sentAt` and `receivedAt` on the local clock.
+  // Compute a lower bound for the clock skew. By the server's clock, the response was sent up to one second after the
+  // time in the `Date` header. By the local clock, it was sent between `sentAt` and `receivedAt`.
   const ahead = sentAt - (serverTime + DATE_RESOLUTION_MS);
   const behind = serverTime - receivedAt;
   const offMs = Math.max(0, ahead, behind);
@@ -194,7 +194,7 @@ export async function checkNamespace({
   };
 }
 
-/** Reports the identity and the owner Pod that a session created by this process would have. */
+/** Reports which identity and which owner Pod this process would write into its session Lease. */
 export async function checkOwner(cluster: Cluster): Promise<Finding> {
   const { access, namespace } = cluster;
   const claims = podClaims(await access.authorization(false));

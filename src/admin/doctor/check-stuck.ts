@@ -62,7 +62,8 @@ function waitersOf({ queue }: LockView): { readonly waiting: number; readonly wa
 }
 
 /**
- * Reports a lock whose holder has exited, or probably has, while its waiters still wait for the holder's TTL to expire.
+ * Reports a lock that is blocked by a dead or probably dead holder. The waiters cannot take the lock until the holder's
+ * TTL expires.
  */
 function endedHolder(
   view: LockView,
@@ -122,8 +123,8 @@ function stuckLock(
 }
 
 /**
- * Whether the lock's Lease still exists although it has had no holders or waiters for a while. Normally the last
- * process to leave a lock deletes the Lease immediately.
+ * Whether the lock's Lease is orphaned, that is, has had no holders or waiters for a while. Normally the last process
+ * that uses a lock deletes the Lease immediately.
  */
 function isLeftBehind(facts: LockFacts, at: number): boolean {
   const { holders, queue, unreadableHolders, unreadableQueue, resized, grantedAt } = facts;
@@ -133,16 +134,16 @@ function isLeftBehind(facts: LockFacts, at: number): boolean {
 }
 
 /**
- * Returns how long a queue may make no progress before it is reported. The limit is short if the lock is free, because
- * a healthy first waiter takes a free lock immediately.
+ * Returns how long a lock's queue may stall before the doctor reports the lock. The limit is short for a free lock,
+ * because a healthy first waiter takes a free lock immediately.
  */
 function maxWaitMs({ state }: LockView, ttl: number, ttls: number | undefined): number {
   return state === 'free' ? MAX_FREE_WAIT_MS : maxStallMs(ttl, ttls);
 }
 
 /**
- * Whether the holder has missed a renewal. Ignores holders whose TTL expires within 30 s, because their locks will soon
- * be free anyway.
+ * Whether the holder has missed a renewal, and so has probably exited. Returns false if the holder's TTL expires within
+ * 30 s, because the lock will soon be free anyway.
  */
 function hasProbablyEnded({ silentSeconds, sessionRemainingSeconds }: HolderView): boolean {
   return silentSeconds !== null && (sessionRemainingSeconds ?? 0) > 30;
@@ -186,7 +187,10 @@ function jobFindings(facts: ScheduleFacts, at: number, namespace: string): Findi
   });
 }
 
-/** Returns the sessions that hold a lock whose first waiter has waited for at least 30 s. */
+/**
+ * Returns the sessions that block other processes. A session blocks others if it holds a lock and the first waiter has
+ * waited for at least 30 s.
+ */
 export function blockingSessions(snapshot: Snapshot): SessionFacts[] {
   return snapshot.facts.flatMap((facts) => {
     if (facts.kind !== 'lock') return [];
@@ -197,8 +201,9 @@ export function blockingSessions(snapshot: Snapshot): SessionFacts[] {
 }
 
 /**
- * A deadlock with the certainty `possible` is reported only after this many TTLs. It may be a false alarm: a process
- * can hold one lock and wait for another in unrelated tasks, and then usually continues sooner.
+ * A deadlock with the certainty `possible` is reported only after this many TTLs, because it may be a false alarm. For
+ * example, one task of a process holds a lock while an unrelated task waits for a second lock. Such a wait usually ends
+ * before this delay.
  */
 const DEADLOCK_DELAY_TTLS = 2;
 /** The maximum delay before a `possible` deadlock is reported, even if the TTL is long. */
@@ -210,8 +215,8 @@ export function checkDeadlocks(snapshot: Snapshot): ProblemFinding[] {
 }
 
 /**
- * Returns the deadlocks to report. Omits those that are only `possible` and have just started, because they will
- * probably resolve on their own.
+ * Returns the deadlocks to report. Omits a new deadlock with the certainty `possible`, because such a deadlock will
+ * probably resolve on its own.
  */
 export function lastingDeadlocks(snapshot: Snapshot): DeadlockView[] {
   const isLong = ({ session, waitsFor, waitedSeconds }: DeadlockMemberView): boolean => {

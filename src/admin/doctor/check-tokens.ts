@@ -12,7 +12,10 @@ const FENCE_SCALE = 65_536n;
 const MAX_INT64 = 2n ** 63n - 1n;
 const TIMEOUT_MS = 5_000;
 
-/** Checks whether the fencing tokens of this cluster fit into an int64. Sends one list, and a watch if that is denied. */
+/**
+ * Checks whether the fencing tokens of this cluster fit into an int64. Sends one list request. If listing is forbidden,
+ * opens a watch instead.
+ */
 export async function checkTokens(cluster: Cluster): Promise<Finding> {
   const path = `/apis/${LEASE_API_VERSION}/namespaces/${cluster.namespace}/leases`;
   const { signal } = new AbortController();
@@ -47,9 +50,9 @@ export function judgeTokens(version: bigint): Finding {
 }
 
 /**
- * Reads the current resourceVersion from a watch, because an application's Role permits `watch` but not `list`. With
- * `sendInitialEvents`, a watch on a nonexistent Lease starts with a bookmark that has this version. Returns 0 if the
- * API server does not support that option.
+ * Reads the current resourceVersion from a watch, because an application's Role permits `watch` but not `list`. The
+ * request watches a nonexistent Lease with `sendInitialEvents`. The first event is then a bookmark with the current
+ * resourceVersion. Returns 0 if the API server does not support `sendInitialEvents`.
  */
 async function versionFromWatch(
   { transport, clock }: Cluster,

@@ -7,7 +7,10 @@ import { durationText, printable } from '../../cli-runtime/output/text.ts';
 /** No advice is given about waits that are shorter than this. */
 const SHORT_WAIT_SECONDS = 10;
 
-/** Information for the advice that is not in the object's own Lease: restarted containers, and a deadlock. */
+/**
+ * Additional input for the advice: restarted containers and a deadlock. The object's own Lease does not contain this
+ * information.
+ */
 type AdviceContext = Partial<Pick<DescribeContext, 'restarted' | 'deadlock'>>;
 
 /** One line of advice: a sentence, or a command that the user can copy. */
@@ -126,7 +129,10 @@ function lockAdvice(view: LockView): Advice[] {
   }
 }
 
-/** Advice for a holder whose container has restarted. Its process has exited, but its TTL may take long to expire. */
+/**
+ * Advice for a holder whose container has restarted. The holder's process has exited, but the lock stays taken until
+ * the TTL expires, which may take long.
+ */
 function endedAdvice(
   { holders, namespace }: LockView,
   restarted: ReadonlySet<string>,
@@ -139,7 +145,7 @@ function endedAdvice(
   ];
 }
 
-/** Advice for a lock without a holder, which the first waiter should have taken. */
+/** Advice for a lock that has waiters but no holder. The first waiter should already have taken the lock. */
 function idleAdvice({ queue, permits, namespace }: LockView): Advice[] {
   const [first] = queue;
   if (!first && permits === null) {
@@ -185,7 +191,7 @@ function limitAdvice({ permits, queue, lease, namespace }: LockView): Advice[] |
   ];
 }
 
-/** Advice for a lock whose holder has not released it although others have waited for a while. */
+/** Advice for a slow holder, which keeps the lock although other processes have been waiting for a while. */
 function slowHolderAdvice(view: LockView): Advice[] {
   const { holders, queue, namespace } = view;
   const [slowest] = holders.toSorted((a, b) => (b.heldSeconds ?? 0) - (a.heldSeconds ?? 0));

@@ -30,7 +30,7 @@ interface Style {
 /**
  * Formats one line of `leasehold watch`.
  *
- * @param width - the terminal width, to which long names are truncated in the middle; unlimited if undefined
+ * @param width - the terminal width; unlimited if undefined. Long names are truncated in the middle to fit.
  */
 export function changeLine(change: Change, style: Style, width = terminalWidth()): string {
   const colour = COLOURS[change.type];
@@ -47,8 +47,8 @@ export function changeLine(change: Change, style: Style, width = terminalWidth()
 }
 
 /**
- * Fits the line into the terminal width. It first omits words that the type column makes redundant, and then truncates
- * the longest names.
+ * Fits the line into the terminal width. First omits words that only repeat the event type, and then truncates the
+ * longest names.
  */
 function fitted(change: Change, style: Style, availableWidth: number | undefined): string {
   const whole = nameAndDetails(change, style, { maxNameWidth: Infinity, brief: false });
@@ -64,7 +64,8 @@ interface Truncation {
   /** The maximum width of a name. */
   readonly maxNameWidth: number;
   /**
-   * Whether to omit words that the type column makes redundant, such as "was asked to resign" after `resign-requested`.
+   * Whether to omit words that only repeat the event type. For example, "was asked to resign" repeats the type
+   * `resign-requested`.
    */
   readonly brief: boolean;
 }
@@ -155,7 +156,10 @@ function modeSuffix({ mode, permits }: Change): string {
   return mode === 'shared' ? ' (reader)' : '';
 }
 
-/** The prefix that shows the previous holder. Empty for a reader or semaphore holder that joined existing holders. */
+/**
+ * Returns the prefix that shows the previous holder. Empty if the new holder shares a read lock or semaphore with
+ * existing holders.
+ */
 function previousHolder({ from, mode }: Change): string {
   if (from !== null) return `${from} -> `;
   return mode === null || mode === 'exclusive' ? 'nobody -> ' : '';

@@ -22,7 +22,7 @@ import { leftText, notesOf, queueLines } from './queue-lines.ts';
 import { earlierLines, lastFields, momentText, planFields, runFields } from './schedule-lines.ts';
 import { durationText, formatIfSet, printable } from '../../cli-runtime/output/text.ts';
 
-/** Information for `leasehold describe` that is not in the object's own Lease. */
+/** Additional input for `leasehold describe`. The object's own Lease does not contain this information. */
 export interface DescribeContext {
   readonly nodes: ReadonlyMap<string, string>;
   /** Sessions whose container has restarted, which proves that their process has exited. */
@@ -254,7 +254,10 @@ function lastTermText({ endedAgoSeconds, ended, reason }: LastTermView): string 
   return `${agoText(endedAgoSeconds, ended)}: ${ENDINGS[reason] ?? printable(reason)}`;
 }
 
-/** Lists the candidates of an election. Candidates without a priority do not register anywhere, so they are missing. */
+/**
+ * Lists the candidates of an election. Only candidates with a priority register in the candidate list, so other
+ * candidates are not shown.
+ */
 function* candidateLines({ candidates, leader }: ElectionView): Generator<string> {
   if (candidates.length === 0) return;
   yield '';

@@ -38,7 +38,7 @@ export function* listing(
     if (ofKind.length === 0) continue;
     if (!isFirst && style.titles !== false) yield '';
     isFirst = false;
-    // Create each row only when the table iterates over it, so that the rows are never all in memory at once.
+    // Create the rows lazily during iteration, so that they are never all in memory at once.
     const rows = { [Symbol.iterator]: () => snapshot.views(ofKind) };
     yield* styledLines(style.namespaces ? [namespaceColumn, ...columns] : columns, rows, style);
   }

@@ -28,8 +28,8 @@ const noteColumn: Column<EntryView> = {
 };
 
 /**
- * Formats the waiters of a lock as a table. In a terminal, a waiter's notes go on separate lines because they are long.
- * Otherwise they get a column.
+ * Formats the waiters of a lock as a table. In a terminal, the notes about a waiter are printed on separate lines,
+ * because they are long. In other output, the notes are a column of the table.
  *
  * @param width - columns of the terminal; unlimited if undefined
  */
@@ -61,8 +61,9 @@ function waiterNotes(waiter: EntryView): string[] {
 }
 
 /**
- * Returns notes about a holder or waiter in an unusual state: its process has abandoned it, a waiter has asked its
- * process to confirm it, or a newer leasehold version wrote it.
+ * Returns notes about unusual states of a holder's or waiter's entry. There are three such states. The owning process
+ * has marked the entry as unused. A waiter has asked that process whether the entry is still in use. Or a newer
+ * leasehold version wrote the entry.
  */
 export function notesOf(entry: EntryView): string[] {
   return [

@@ -1,8 +1,9 @@
 import { cmd } from '../../cli-runtime/output/command-line.ts';
 
 /**
- * The kubectl commands that list and scale the Pods of a lock server, using the Helm chart's labels. `leasehold server`
- * is not suggested, because applications cannot reach a server that runs outside the cluster.
+ * Returns kubectl commands that list and scale the Pods of a lock server. The commands select by the Helm chart's
+ * labels. Running `leasehold server` locally is not suggested, because applications cannot reach a server outside the
+ * cluster.
  */
 export function serverPods(
   server: string,

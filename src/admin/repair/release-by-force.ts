@@ -37,14 +37,14 @@ export type ForcedRelease =
       /** Whether the Lease was deleted because it had no holders or waiters left. */
       readonly deleted: boolean;
       /**
-       * False if the response to the write was lost. The holder is gone from the Lease, but another client may have
-       * removed it.
+       * Whether the response to our write confirmed the removal. If the response was lost, the holder is gone from the
+       * Lease, but another client may have removed the holder.
        */
       readonly confirmed: boolean;
     }
   /** The selected holder no longer held the lock, so nothing was changed. */
   | { readonly kind: 'gone'; readonly holders: readonly Entry[] }
-  /** The session had stopped renewing but has resumed, so nothing was changed. */
+  /** The holder's session looked dead but was renewed again, so nothing was changed. */
   | { readonly kind: 'revived' };
 
 /**
@@ -80,11 +80,11 @@ export function holderIds(record: LockRecord): string[] {
 }
 
 /**
- * Removes one holder from the record and grants the lock to the next waiter, in one write. This steals the lock,
- * because the holder's process may still be working. Other holders of a shared lock keep it.
+ * Removes one holder from the lock's Lease and grants the lock to the next waiter, in one write. This steals the lock,
+ * because the holder's process may still be working. Other holders of a shared lock are not affected.
  *
- * Sends a GET for the holder's session and for each waiter up to the first that may be alive, then one PUT or DELETE.
- * Call {@link notifyHolder} afterwards.
+ * Sends one GET for the holder's session. Then reads the waiters' sessions in queue order, until one may be alive.
+ * Finally sends one PUT or DELETE. Call {@link notifyHolder} afterwards.
  *
  * @throws LeaseholdError if the write fails, or its result is unknown
  */
@@ -132,9 +132,9 @@ export async function releaseHolder(
 }
 
 /**
- * Makes the evicted holder reread the lock, by writing the challenge annotation on its session. Even a holder that does
- * not watch the lock then notices the loss at its next renewal, within a third of the TTL. Sends one PATCH, and ignores
- * errors.
+ * Notifies the evicted holder by writing the challenge annotation on the holder's session Lease. The holder sees the
+ * annotation at its next renewal, within a third of the TTL, and rereads the lock. So the holder notices the loss even
+ * without a watch. Sends one PATCH, and ignores errors.
  *
  * @returns whether the annotation was written
  */
@@ -147,7 +147,7 @@ export async function notifyHolder({ api }: CasContext, holder: Holder): Promise
   return (await api.patch(name, { metadata: { uid, annotations } }, limits)).kind === 'done';
 }
 
-/** Whether the session had stopped renewing when the user confirmed, but has renewed since. */
+/** Whether the session looked dead when it was shown to the user, but has been renewed since. */
 async function hasRevived(casContext: CasContext, { entry, session }: Holder): Promise<boolean> {
   if (!entry || session?.state !== 'present' || !isSilent(session)) return false;
   const now = await readSession(casContext, entry.session, entry.sessionUid);
@@ -164,8 +164,8 @@ export function isSilent(session: PresentSession): boolean {
 }
 
 /**
- * Returns the ids of the waiters at the head of the queue that are known to be dead. Granting the lock to a dead waiter
- * would block the lock for a TTL.
+ * Returns the ids of the dead waiters at the head of the queue. Granting the lock to a dead waiter would block the lock
+ * for a TTL.
  */
 async function deadWaiters(
   casContext: Pick<CasContext, 'api'>,
@@ -204,8 +204,8 @@ function outcomeOf(settlement: Settlement): ForcedRelease {
 }
 
 /**
- * Builds the result for a holder that is already gone from the Lease. Either an earlier write of this call (`sent`) or
- * another client removed it.
+ * Builds the result for a holder that is already gone from the Lease. If `sent` is set, our own earlier write may have
+ * removed the holder. Otherwise another client did.
  */
 function resultIfRemoved(
   record: LockRecord | undefined,

@@ -24,11 +24,12 @@ export interface ShownTerm {
 
 export type ResignWriteResult =
   /**
-   * The write succeeded. `lease` now contains the resignation request or, after a forced resignation, has no leader.
+   * The write succeeded. `lease` now contains the resignation request. After a forced resignation, `lease` has no
+   * leader instead.
    */
   | { readonly kind: 'written'; readonly lease: Lease }
   /**
-   * The term has already ended. `inDoubt` is true if an earlier write of this call got no response, and so may be what
+   * The term has already ended. `inDoubt` is true if one of our earlier writes got no response. That write may have
    * ended the term.
    */
   | { readonly kind: 'over'; readonly lease: Lease | undefined; readonly inDoubt: boolean };
@@ -51,8 +52,8 @@ const POLL_INTERVAL_MS = 200;
  * Reads the current term of an election, or the last term if there is no leader. Sends one GET.
  *
  * @returns undefined if there is no Lease
- * @throws LeaseholdError `FOREIGN_LEASE` if the Lease is a lock, a session, or a coordinated election, whose leader the
- *   API server picks; another code if the Lease cannot be read
+ * @throws LeaseholdError `FOREIGN_LEASE` if the Lease is a lock or a session, or uses Kubernetes' coordinated leader
+ *   election; another code if the Lease cannot be read
  */
 export async function findLeader(
   casContext: CasContext,
@@ -90,15 +91,15 @@ export function requestResignation(
 ): Promise<ResignWriteResult> {
   return rewrite(casContext, term, (lease) => {
     const wanted = withResignRequest(lease, to);
-    // Skip the write if an earlier try or another client has already made the same request.
+    // Skip the write if the Lease already contains the same request, from an earlier retry or from another client.
     const requested = resignRequest(lease);
     return requested && requested.transferTo === to ? undefined : wanted;
   });
 }
 
 /**
- * Releases the Lease on behalf of the leader, in the way client-go does. The leader is not notified, so two processes
- * may lead until it notices.
+ * Releases the Lease on behalf of the leader, with the same write as client-go. The leader is not notified. So there
+ * may be two leaders until the old leader notices the change.
  *
  * @throws LeaseholdError if the write fails, or its result is unknown
  */

@@ -26,13 +26,14 @@ export interface SessionLock {
 export type RevokeResult =
   | { readonly kind: 'revoked'; readonly lease: Lease }
   | { readonly kind: 'already'; readonly lease: Lease }
-  /** The session had stopped renewing but has resumed, so nothing was changed. */
+  /** The session looked dead but was renewed again, so nothing was changed. */
   | { readonly kind: 'revived' }
   /** The session does not exist any more, so nothing was changed. */
   | { readonly kind: 'gone' };
 
 /**
- * The result if the Lease is no longer labelled as a session. It may belong to another program, so it is not changed.
+ * The result for a Lease that no longer has the session label. Such a Lease may belong to another program, so it is not
+ * changed.
  */
 interface Foreign {
   readonly kind: 'foreign';
@@ -43,11 +44,15 @@ export interface SettledLock {
   readonly lease: Lease;
   /** True if the session was a holder of the lock, and false if it was only a waiter. */
   readonly held: boolean;
-  /** The holders of the lock afterwards. Either this call granted them the lock, or a waiter did so first. */
+  /**
+   * The lock's holders after the removal. The lock was granted to them by this call, or by a waiter that was faster.
+   */
   readonly holders: readonly Entry[];
   /** Whether the Lease was deleted because it had no holders or waiters left. */
   readonly deleted: boolean;
-  /** The error, if the session could not be removed from the lock. A waiter will then remove it. */
+  /**
+   * The error, if the session could not be removed from the lock. In that case, a waiter will remove the session later.
+   */
   readonly error: unknown;
 }
 
@@ -66,8 +71,8 @@ export async function locksOf(
  * Revokes a session permanently, by clearing its `holderIdentity` with a compare-and-swap.
  *
  * @param session - the session as it was shown to the user
- * @param alive - whether the user was warned that the session is alive. If false, the session is not revoked if it has
- *   renewed since it was shown
+ * @param alive - whether the user was warned that the session is alive. If false, a session that was renewed in the
+ *   meantime is not revoked.
  * @throws LeaseholdError if the write fails, or its result is unknown
  */
 export async function revoke(
@@ -102,8 +107,8 @@ export function revokeIf(
       const state = lease ? sessionState(lease, undefined, uid).state : 'missing';
       if (!lease || state === 'missing') return { result: { kind: 'gone' } };
       if (state === 'foreign') return { result: { kind: 'foreign' } };
-      // The session is already revoked. That cannot be undone, so it does not matter whether this call or another
-      // client did it.
+      // The session is already revoked. A revocation is permanent, so the goal is reached even if another client wrote
+      // it.
       if (state === 'blank') return { result: { kind: inDoubt ? 'revoked' : 'already', lease } };
       if (!mayRevoke(lease)) return { result: { kind: 'revived' } };
       const next = asRevoked(lease, microTime(clock.wall()));
@@ -116,11 +121,11 @@ export function revokeIf(
 }
 
 /**
- * Removes a revoked session from all its locks, and grants them to the next waiters. Uses the same `settle()` function
- * as clients. Sends one LIST, and one write for each lock.
+ * Removes a revoked session from all its locks, and grants those locks to the next waiters. Uses the same `settle()`
+ * function as clients. Sends one LIST, and one write for each lock.
  *
- * The LIST is sent after the revocation, so it includes every lock that the session acquired. A lock with a lock-delay
- * is not handed over here: its waiters do that after the delay.
+ * The LIST is sent after the revocation, so the response includes every lock that the session acquired. A lock with a
+ * lock-delay is not handed over here. The waiters take such a lock after the delay.
  */
 export async function settleLocks(
   casContext: CasContext,
@@ -152,7 +157,7 @@ export async function deleteRevokedSession(
 }
 
 /**
- * Lists all locks, and returns them with a function that tells whether a holder or waiter is dead.
+ * Lists all locks. Also returns a predicate that tests whether a holder or waiter is dead.
  *
  * @param revoked - a session that counts as dead, even if the LIST does not show its revocation yet
  */
@@ -174,8 +179,8 @@ async function listLocks(
   const isDead = (entry: Entry): boolean => {
     const lease = sessions.get(entry.session);
     const state = lease && sessionState(lease, undefined, entry.sessionUid);
-    // An entry with a lock-delay must stay for that long after its process has died. The waiters measure this delay, so
-    // remove such an entry only if its process has abandoned it.
+    // An entry with a lock-delay must stay in the lock for that delay after its process has died. The waiters measure
+    // the delay, not this command. So remove such an entry only if its own process has marked the entry as abandoned.
     if (lockDelayOf(entry) > 0) return state !== undefined && isAbandoned(state, entry.id);
     if (revoked && belongsTo(revoked)(entry)) return true;
     return state !== undefined && isKnownDead(state, entry.id);
@@ -207,8 +212,8 @@ type SettleResult = Pick<SettledLock, 'holders' | 'deleted' | 'error'>;
 
 /**
  * Removes dead holders and waiters from one lock, and grants the lock to the next waiter. Sends one write if anything
- * changes. Deleting the Lease may take two more writes, because the guard's admission policies allow only the deletion
- * of a Lease without entries.
+ * changes. Deleting the Lease may take two more writes, because the guard's admission policies require the Lease to be
+ * emptied first.
  *
  * @param isDead - called again for all entries after a conflict
  * @param fieldManager - the field manager of the write

@@ -1,8 +1,8 @@
 import { shellWord } from './escape.ts';
 
 /**
- * Builds every command that the CLI or the dashboard suggests. A pasted command must target the cluster that the advice
- * refers to, so each command gets the connection flags of this process. The browser uses this module too.
+ * Builds the shell commands that the CLI and the dashboard suggest to the user. Each command gets the connection flags
+ * of this process, so that it targets the same cluster. This module also runs in the browser.
  */
 
 /** The flags that select the cluster and the user. These are names and paths only, never credentials. */
@@ -65,8 +65,8 @@ type Argument = string | readonly string[];
 /**
  * Template tag for a leasehold or kubectl command. Quotes each argument and adds the connection flags.
  *
- * To embed the command in a sentence, put a colon before it, and a semicolon or the end of the text after it.
- * `wrapped()` then recognizes the command and does not split it across lines.
+ * In a sentence, the command must follow a colon, and must end with a semicolon or at the end of the text. `wrapped()`
+ * then recognizes the command and keeps it on one line.
  */
 export function cmd(literals: TemplateStringsArray, ...values: readonly Argument[]): string {
   // A command that already has `--as` must not get a second set of impersonation flags.
@@ -98,12 +98,12 @@ export function helmCmd(
 }
 
 /**
- * Matches the command that a library error message suggests. Such a command is always at the end of the message, and
- * has no quotes. It lacks the connection flags, because the library does not know them.
+ * Matches a suggested shell command in an error message of the library. The command is always at the end of the
+ * message, and has no quotes. The command lacks the connection flags, because only the CLI knows those flags.
  */
 const LIBRARY_COMMAND = /: (?:leasehold|kubectl) [\w./ -]+$/;
 
-/** Adds the connection flags to the command that an error of the library suggests. */
+/** Adds the connection flags to the suggested shell command in a library error message. */
 export function withConnectionFlags(message: string): string {
   const flags = flagText(KUBECTL_FLAGS);
   return LIBRARY_COMMAND.test(message) && !message.endsWith(flags) ? message + flags : message;

@@ -13,8 +13,8 @@ export function flushStdout(): Promise<void> {
 }
 
 /**
- * Writes to stdout and resolves when the write is complete, so that the program may then exit. If the reader has closed
- * the pipe, as with `| head`, the program exits as if killed by SIGPIPE.
+ * Writes to stdout, and resolves when the write is complete. The program can then exit without losing output. If the
+ * reader has closed the pipe, as with `| head`, the program exits as if killed by SIGPIPE.
  */
 export function print(text: string): Promise<void> {
   if (process.stdout.listenerCount('error') === 0) process.stdout.on('error', exitOnWriteError);

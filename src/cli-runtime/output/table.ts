@@ -31,8 +31,8 @@ const PREFERRED_NAME_WIDTH = 20;
 const MIN_NAME_WIDTH = 8;
 
 /**
- * Generates the lines of a table. Iterates over the rows twice instead of storing them, because there may be ten
- * thousand.
+ * Generates the lines of a table. There may be ten thousand rows, so the function iterates over them twice instead of
+ * storing them.
  *
  * @param width - columns of the terminal; unlimited if undefined
  * @param titles - whether to print a header row

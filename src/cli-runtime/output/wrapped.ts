@@ -6,8 +6,8 @@ const COMMAND = String.raw`(?<=^|: |-> )(?:npx leasehold|leasehold|kubectl|helm)
 const WORDS = new RegExp(`(?<=^| )(?:${COMMAND}(?= |$)|[^ ]*)`, 'g');
 
 /**
- * Wraps the text into lines of at most `width` characters. Never splits a word or a shell command. If a user pasted a
- * split command, its first line would run without the connection flags.
+ * Wraps the text into lines of at most `width` characters. Never splits a word or a shell command. A split command is
+ * dangerous to paste: the shell would run the first line without the connection flags.
  */
 export function wrapped(text: string, width: number): string[] {
   const lines: string[] = [];

@@ -3,8 +3,8 @@ import { plainExitCodesHelp } from '../../cli-runtime/exit-codes.ts';
 import { print } from '../../cli-runtime/output/stdout.ts';
 
 /**
- * The completion script for each shell. Each calls `leasehold __complete WORDS...`, which prints suggestions in the
- * format of kubectl plugins. For `--option=value`, that format has only the value.
+ * The completion script for each shell. Each script calls `leasehold __complete WORDS...`, which prints suggestions in
+ * the format of kubectl plugins. For `--option=value`, a suggestion contains only the value.
  */
 const SCRIPTS = {
   bash: `_leasehold() {

@@ -124,7 +124,7 @@ async function run(flags: DevFlags): Promise<void> {
   });
   await using dashboard = flags.dashboard ? await serveDashboard(clusterOf(server)) : undefined;
   const failed = Promise.withResolvers<never>();
-  // The error is handled below. This prevents an unhandled rejection until then.
+  // Prevent an unhandled rejection. The error is handled below.
   failed.promise.catch(() => undefined);
   const file =
     stateFile === undefined
@@ -132,8 +132,8 @@ async function run(flags: DevFlags): Promise<void> {
       : new StateFile(stateFile, () => server.state(), failed.reject);
   if (file) server.handler.store.subscribe(() => file.touch());
   const kubeconfig = await writeKubeconfig(flags.kubeconfig, server.kubeconfig());
-  // Add this server's kubeconfig to the commands that the dashboard suggests. Otherwise they would run against the
-  // user's real cluster.
+  // Add the dev server's kubeconfig to the commands that the dashboard suggests. Otherwise those commands would run
+  // against the user's real cluster.
   setInvocation({ connection: { kubeconfig: kubeconfig.file } });
   try {
     file?.touch();
@@ -202,7 +202,7 @@ function quoted(text: string): string {
   return /^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
 }
 
-/** Writes the kubeconfig of the server. Returns its path, and what to remove when the server ends. */
+/** Writes the kubeconfig of the dev server. Returns the file's path, and the path to delete when the server stops. */
 async function writeKubeconfig(
   wanted: string | undefined,
   text: string,

@@ -26,8 +26,8 @@ interface ElectFlags extends ConnectionFlags {
 }
 
 /**
- * With `--http`, warn if the durations leave less than this fraction of the lease duration as tolerance for clocks that
- * run at different rates.
+ * The minimum safety margin for clock drift, as a fraction of the lease duration. With `--http`, the command warns if
+ * the configured durations leave a smaller margin.
  */
 const MIN_CLOCK_MARGIN = 0.05;
 
@@ -194,8 +194,8 @@ function numberOf(text: string): number {
 }
 
 /**
- * Connects, and checks that the API server is reachable. The permission check covers the verbs that locks need.
- * Elections need fewer, so a failed permission check is ignored.
+ * Connects, and checks that the API server is reachable. A failed permission check is ignored: it tests the verbs for
+ * locks, and elections need fewer verbs.
  */
 async function openForElection(flags: ElectFlags): Promise<Leasehold> {
   const purpose = { isForOthers: flags.http !== undefined };

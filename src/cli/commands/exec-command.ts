@@ -156,7 +156,7 @@ function withProgram([program = '']: readonly string[], given: Metadata = {}): M
     formatMetadata(metadata);
     return metadata;
   } catch {
-    // With the program name, the metadata would exceed its size limit.
+    // Omit the program name, because the metadata would otherwise exceed its size limit.
     return given;
   }
 }

@@ -97,9 +97,8 @@ export function addServerCommand(program: Command): void {
 }
 
 /**
- * Sets up signal handling for the lock server. A server that runs under a supervisor process shuts down gracefully if
- * the supervisor exits. While the supervisor is alive, the server ignores a second signal, because the supervisor
- * handles it.
+ * Sets up signal handling for the lock server. If the server has a supervisor process and that supervisor exits, the
+ * server shuts down gracefully. While the supervisor is alive, only the supervisor reacts to a second signal.
  */
 function handleSignals(isSupervised: boolean): SignalHandling {
   const signals = new SignalHandling((signal) => {
@@ -138,8 +137,8 @@ async function runServer(
   const probes = await serveProbes(metrics, httpPort);
   try {
     if (advertise?.port === probes.port) {
-      // The advertised port is the metrics port, which is probably a mistake. Only warn, because a load balancer may
-      // map it to the correct port.
+      // The advertised port is the metrics port, which is probably a mistake. Warn instead of failing, because a load
+      // balancer may forward that port to the correct port.
       printMessage(
         `--advertise names port ${String(probes.port)}, which is the metrics port here: it must be routed to --port`,
       );

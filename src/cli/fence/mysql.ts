@@ -3,9 +3,9 @@ import { quoted, type FencedTable } from './sql.ts';
 const MYSQL_NAME = 'varchar(768) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin';
 
 /**
- * Generates SQL that creates or replaces a procedure in both MariaDB and MySQL. MariaDB supports `CREATE OR REPLACE`,
- * but MySQL must always drop the procedure first. Each variant is inside an executable SQL comment that only its own
- * database runs.
+ * Generates SQL that creates or replaces a procedure, and works in both MariaDB and MySQL. MariaDB supports
+ * `CREATE OR REPLACE`, but MySQL must drop the procedure first. Each variant is wrapped in an executable SQL comment,
+ * which the other database ignores.
  */
 function replaceProcedure(name: string): string {
   return `/*!80000 DROP PROCEDURE IF EXISTS ${name} */ /*M! DO 0 */;
@@ -159,7 +159,10 @@ ${[...new Set(statements)].join('')}END;
 ${triggers.map(({ drop }) => drop).join('')}${triggers.map(({ create }) => create).join('')}`;
 }
 
-/** Generates the trigger statement that requires the fencing token of the row's lock. */
+/**
+ * Generates the SQL statement for a trigger. The statement rejects a write that lacks the fencing token of the row's
+ * lock.
+ */
 function checkRow({ lock, column }: FencedTable, row: 'OLD' | 'NEW', isInsert: boolean): string {
   if (column === undefined) return `  CALL leasehold_require_fence(${quoted(lock, "'")}, FALSE);\n`;
   const key = `${row}.${quoted(column, '`')}`;

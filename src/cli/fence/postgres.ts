@@ -1,7 +1,7 @@
 import { quoted, type FencedTable } from './sql.ts';
 
-// The result of leasehold.fence must stay a bigint: with another type, the prepared statements of
-// running programs fail after an upgrade ("cached plan must not change result type").
+// The function leasehold.fence must keep its return type, bigint. After a change of type, the prepared statements of
+// running programs would fail with "cached plan must not change result type".
 const POSTGRES = `-- Fencing tokens of leasehold. This can run again.
 -- To remove all of it, from all tables: DROP SCHEMA leasehold CASCADE;
 

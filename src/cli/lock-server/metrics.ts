@@ -72,8 +72,8 @@ export class ServerMetrics {
   };
 
   /**
-   * Whether this server owns all partitions that are assigned to it, and none of them is still recovering. The
-   * readiness probe reports this, so a rolling update waits for it.
+   * Whether this server owns all of its assigned partitions, and has finished recovering them. The readiness probe
+   * reports this value, so a rolling update waits until the server is ready.
    */
   readonly isReady = (): boolean => {
     if (!this.host || this.#assigned === undefined) return false;

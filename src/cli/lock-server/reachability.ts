@@ -17,11 +17,11 @@ interface ReachabilityDeps {
 }
 
 /**
- * Runs a lock server outside the cluster, and stops it if applications probably cannot reach it. Used if no address is
- * advertised.
+ * Runs a lock server outside the cluster, and stops the server if applications probably cannot reach it. Used if no
+ * address is advertised.
  *
- * The check connects to the servers of the same name that run in Pods. If none of them is reachable from here, Pods
- * presumably cannot reach this server either, and its locks would be unavailable.
+ * As a test, this process connects to its peer servers that run in Pods. If no peer is reachable, Pods presumably
+ * cannot reach this server either. The locks of this server would then be unavailable.
  *
  * @param serve - runs the server until its signal aborts
  * @throws LeaseholdError `SERVER_UNREACHABLE` if the server must not run here; any error of `serve`
@@ -55,8 +55,8 @@ export async function serveIfReachable(
 }
 
 /**
- * Connects to the servers that run in Pods, and returns a connection error if all of them fail. Returns undefined if
- * any of them is reachable, or if no server runs in a Pod.
+ * Connects to the servers that run in Pods. Returns a connection error if all connections fail. Returns undefined if
+ * any server is reachable, or if no server runs in a Pod.
  */
 async function unreachableReason(
   { clock, network, servers }: ReachabilityDeps,

@@ -15,8 +15,8 @@ const SAFE: Risk = { tone: 'good', text: 'Two processes cannot hold the lock at 
 const UNSAFE: Risk = { tone: 'bad', text: 'Two processes may work at once.' };
 
 /**
- * Describes how a repair, such as a forced release, would affect the lock's holders. The dialog shows this instead of
- * the corresponding output of the CLI command.
+ * Describes how a repair, such as a forced release, would affect the lock's holders. In the confirmation dialog, this
+ * preview replaces the text that the CLI command would print.
  */
 interface ActionPreview extends Pick<RepairPrompt, 'risk'> {
   readonly facts?: RepairPrompt['facts'];

@@ -130,8 +130,8 @@ function lockActions(view: LockView): Action[] {
 function electionActions(view: ElectionView): Action[] {
   const { namespace, leader, strategy, last, candidates } = view;
   if (leader === null || strategy !== null) return [];
-  // The previous leader stopped renewing. It may only be cut off and still act as the leader, so offer to delete its
-  // Pod.
+  // The previous leader stopped renewing. That process may only be partitioned from the API server, and may still act
+  // as the leader. So offer to delete its Pod.
   const silent = last?.reason === 'silent' ? last.leader : undefined;
   const pod = candidates.find(({ identity }) => identity === silent)?.pod;
   return [
@@ -141,8 +141,8 @@ function electionActions(view: ElectionView): Action[] {
 }
 
 /**
- * How long the result of a permission check is cached. It must expire, because the user may be granted a role while the
- * page is open.
+ * How long the result of a permission check is cached. The result must expire, because the user may be granted a role
+ * while the page is open.
  */
 const PERMISSION_CACHE_MS = 60_000;
 

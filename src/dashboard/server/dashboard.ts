@@ -130,8 +130,8 @@ export class Dashboard implements Handlers {
   }
 
   /**
-   * Marks the actions that the user lacks permissions for. The access reviews take extra requests, so the page gets the
-   * problems first and this result in a second message.
+   * Marks each action for which the user lacks a permission. The access reviews need extra requests. So the page first
+   * receives the problems without these marks, and then the result of this method.
    */
   #checkPermissions(problems: readonly Problem[]): Promise<Problem[]> {
     return Promise.all(

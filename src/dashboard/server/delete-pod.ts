@@ -16,8 +16,8 @@ const MAX_NAMES = 10;
 type Pod = Wire<V1Pod & Required<Pick<V1Pod, 'metadata'>>>;
 
 /**
- * Deletes a Pod after the user has confirmed it. The deletion is graceful, like `kubectl delete pod`, so that the Pod
- * can release its locks.
+ * Deletes a Pod after the user's confirmation. The deletion is graceful, like `kubectl delete pod`, so that the Pod can
+ * release its locks.
  */
 export async function deletePod(
   run: RepairRun,

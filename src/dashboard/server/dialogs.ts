@@ -32,8 +32,8 @@ import { lockNamed, previewAction } from './action-preview.ts';
 const DIALOG_TIMEOUT_MS = 600_000;
 
 /**
- * The rows of the CLI command's summary that the dialog always shows: the other holders and the next waiter. The
- * dashboard's own preview may replace all other rows.
+ * The summary rows of the CLI command that the dialog always keeps: the other holders (`beside`) and the next waiter
+ * (`next`). The dashboard may replace all other rows with its own preview.
  */
 const KEPT_FACTS: ReadonlySet<string> = new Set(['beside', 'next']);
 
@@ -49,8 +49,8 @@ interface PendingDialog {
 
 /**
  * Manages the confirmation dialogs for repairs, such as a forced release. Each dialog runs the code of the
- * corresponding CLI command. That code shows the current state, and does nothing if the state has changed by the time
- * the user confirms.
+ * corresponding CLI command. That code first shows the current state. If the state changes before the user confirms,
+ * the repair is skipped.
  */
 export class Dialogs {
   readonly #cluster: Cluster;
@@ -105,7 +105,7 @@ export class Dialogs {
 
   /**
    * Lists the Leases again, because stale data could make a live holder look dead. If the list fails, returns an empty
-   * snapshot, and the preview then assumes that all holders are alive.
+   * snapshot. The dialog's preview then assumes that all holders are alive.
    */
   async #read(namespace: string): Promise<Snapshot> {
     const { transport, clock } = this.#cluster;
@@ -232,12 +232,12 @@ class DialogRun extends RepairRun {
     super(cluster, {});
   }
 
-  /** The lines that the repair has printed. They are cleared when the user confirms or declines. */
+  /** The lines that the repair has printed. The lines are cleared when the user confirms or declines. */
   get said(): readonly string[] {
     return this.#output;
   }
 
-  /** The attempt ids of the holders that were asked to release the lock, and are not known to have done so. */
+  /** The attempt ids of the holders that were asked to release the lock but may still hold it. */
   get kept(): readonly string[] {
     return this.#kept;
   }

@@ -18,7 +18,7 @@ import { History } from './timeline.ts';
 const MIN_UPDATE_INTERVAL_MS = 200;
 /** The maximum fraction of time spent on updating the view model. */
 const MAX_DUTY_CYCLE = 1 / 5;
-/** When a browser page connects, the view model is recomputed first only if it is older than this. */
+/** When a browser page connects, a view model older than this is recomputed. A newer view model is sent as it is. */
 const FRESH_MS = 3_000;
 const POD_CONTEXT_INTERVAL_MS = 15_000;
 

@@ -2,14 +2,14 @@ import { randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 
 /**
- * Matches a loopback `Host` header, which no other website can have. Any port is accepted, because an SSH tunnel may
- * use a different port.
+ * Matches a `Host` header that names the loopback address. No other website can have such a host name. Any port is
+ * accepted, because an SSH tunnel may use a different port.
  */
 const LOOPBACK = /^(?:127\.0\.0\.1|localhost|\[::1\])(?::(\d{1,5}))?$/;
 
 /**
- * Admits only requests that contain the dashboard's secret, which only the user who started it knows. This keeps out
- * other users of the machine, and other websites that make the browser send requests.
+ * Admits only requests that contain the dashboard's secret. Only the user who started the dashboard knows the secret.
+ * This blocks other users of the machine, and cross-site requests from other websites.
  */
 export class AuthGate {
   readonly #secret = randomBytes(32).toString('base64url');
@@ -37,8 +37,8 @@ export class AuthGate {
   }
 
   /**
-   * Whether the request has the cookie with the secret, and comes from the dashboard's own page or from the address
-   * bar.
+   * Whether the request is authorized. It must have the cookie with the secret. It must also come from the dashboard's
+   * own page or from the browser's address bar.
    */
   admits(headers: IncomingHttpHeaders): boolean {
     const prefix = `${cookieName(headers)}=`;

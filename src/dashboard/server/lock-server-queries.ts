@@ -33,8 +33,8 @@ import { servedNames, servedSubject } from './subjects.ts';
 /** How long a query result is cached and shared between pages. */
 const CACHE_TTL_MS = 1_000;
 /**
- * How long a list of locks is cached. It is cached for longer than a single lock, because listing puts more load on the
- * lock servers and the network.
+ * How long a list of locks is cached. A list is cached for longer than a single lock, because listing puts more load on
+ * the lock servers and the network.
  */
 const LIST_CACHE_TTL_MS = 5_000;
 /** Connections are closed after this long without a query. */
@@ -172,8 +172,8 @@ export class LockServerQueries {
         .filter((one) => one.namespace === namespace)
         .map((one) => [one.lease, one]),
     );
-    // Show a session that is missing from the snapshot as live. The locks were read at another time than the sessions,
-    // so it may have just started or ended normally.
+    // If a session is missing from the snapshot, show it as live. The locks and the sessions were read at different
+    // times, so the session may have just started or ended normally.
     for (const { session } of locksInfo.flatMap(entriesOf)) {
       if (!sessions.has(session)) sessions.set(session, placeholderSession(session, namespace, at));
     }
@@ -221,11 +221,12 @@ export class LockServerQueries {
 }
 
 /**
- * Creates a client with the credentials that the dashboard already uses. It does not reload the kubeconfig, which may
- * have changed or may not contain this cluster.
+ * Creates a client with the dashboard's current credentials. Does not reload the kubeconfig, because the file may have
+ * changed or may not contain this cluster.
  */
 function connectIn(cluster: Cluster, namespace: string): Promise<Client> {
-  // The client closes its transport when it is closed, so it must not share the dashboard's transport.
+  // Give the client its own transport. Closing the client closes its transport, and the dashboard's transport must stay
+  // open.
   const own = { ...cluster, namespace, transport: new Transport(cluster.access, cluster.clock) };
   const purpose = { networkOf: forwardingNetwork };
   return connectTo(() => Promise.resolve(own), { onEvent: warningPrinter() }, purpose);

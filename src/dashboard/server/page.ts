@@ -53,7 +53,8 @@ function deadlockOf(
   snapshot: Snapshot,
   { namespace, lease, holders, queue }: LockView,
 ): DeadlockView | undefined {
-  // Deadlock detection scans all locks, so skip it if this lock cannot be part of one.
+  // Deadlock detection scans all locks, so skip it where possible. A lock without holders or without waiters cannot be
+  // part of a deadlock.
   if (holders.length === 0 || queue.length === 0) return undefined;
   return lastingDeadlocks(snapshot).find(({ members }) =>
     members.some(({ holds }) => holds.lease === lease && holds.namespace === namespace),

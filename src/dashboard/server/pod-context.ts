@@ -114,8 +114,8 @@ function partiesOf(view: View): readonly { readonly pod: string | null }[] {
 }
 
 /**
- * Returns the holder annotations that cannot be parsed, each with the field manager that wrote it. Returns an empty
- * array if the Lease cannot be read.
+ * Returns the holder annotations that cannot be parsed, and the field manager that wrote each annotation. Returns an
+ * empty array if the Lease cannot be read.
  */
 async function readUnreadableEntries(
   transport: Transport,

@@ -36,7 +36,7 @@ import { isTerraform, terraformProblem } from './terraform.ts';
 const STUCK_AFTER_TTLS = 4;
 /** A live holder that blocks others for this long counts as hung. */
 const HUNG_AFTER_SECONDS = 300;
-/** For how long the dashboard shows a warning after a leader stopped renewing and was replaced. */
+/** How long the dashboard shows the warning that a leader stopped renewing and was replaced. */
 const SHOW_TAKEOVER_SECONDS = 600;
 const MAX_SKIPPED = 1_000;
 
@@ -110,8 +110,8 @@ function problemsOfFinding(
 }
 
 /**
- * Finds the problems of jobs, elections and lock servers. The dashboard describes these in its own words, and
- * `leasehold doctor` does not report all of them.
+ * Finds the problems of jobs, elections and lock servers. These checks are separate from `leasehold doctor`, because
+ * the dashboard uses other texts and reports more problems.
  */
 function problemsOfFacts(
   facts: Facts,
@@ -233,7 +233,9 @@ function orphanedLock(view: LockView, remedy: string): Problem {
   return { ...baseProblem(view), since, tone: 'warn', state: 'deserted', sentence, remedy };
 }
 
-/** Reports an overdue session, but only if it holds a lock and so can block others. */
+/**
+ * Reports an overdue session only if the session holds a lock. A session without locks cannot block other processes.
+ */
 function overdueSession(view: SessionView): Problem[] {
   const { holds, lease, namespace, renewed } = view;
   if (holds.length === 0) return [];

@@ -115,8 +115,8 @@ export function subjectOf({ kind, namespace, name, lease }: View): Subject {
 type Cells = Pick<Row, 'state'> & Partial<Row>;
 
 function rowWith(subject: Subject, cells: Cells): Row {
-  // A state that is not in `TONES` is only a warning. Most such states resolve on their own, or when a process next
-  // requests the lock.
+  // Show any state that is missing from `TONES` as a warning. Most such states resolve on their own, or when a process
+  // next requests the lock.
   const tone = TONES[cells.state] ?? 'warn';
   return { ...subject, tone, who: '', since: null, waiting: 0, searchTerms: '', ...cells };
 }
@@ -204,7 +204,8 @@ function jobCells(view: ScheduleView): Cells {
 }
 
 /**
- * Counts the servers whose session is live. A killed server stays in the member list until another server removes it.
+ * Counts the servers whose session is live. The member list alone is not reliable: a killed server stays listed until
+ * another server removes the entry.
  */
 export function countLiveServers({ servers }: LockServerView): number {
   return servers.filter(({ sessionState }) => sessionState === 'live').length;

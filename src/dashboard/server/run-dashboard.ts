@@ -49,8 +49,8 @@ const OPENERS: Partial<Record<NodeJS.Platform, readonly [command: string, ...wor
 };
 
 /**
- * Opens the dashboard in the user's browser. The URL contains the secret, so it must not be a command-line argument,
- * which other users can see. The browser opens a private file that redirects to the URL.
+ * Opens the dashboard in the user's browser. The URL contains the secret, and other users can see command-line
+ * arguments. So the browser is given a private file that redirects to the URL.
  *
  * @returns a function that removes the file
  */

@@ -27,8 +27,8 @@ interface DashboardOptions extends ViewOptions {
 export interface ServedDashboard extends AsyncDisposable {
   readonly address: string;
   /**
-   * Starts watching the Leases. Calling this is optional, because the first request from the page does it too. Until
-   * then, the dashboard's code is not loaded and nothing is sent to the API server.
+   * Starts watching the Leases. Calling this function is optional, because the page's first request also starts the
+   * watch. Before that, the dashboard's code is not loaded and nothing is sent to the API server.
    *
    * @returns `running`, a promise that rejects if watching the Leases is forbidden
    * @throws LeaseholdError if the initial list fails

@@ -31,8 +31,8 @@ export function parseSubject([word, namespace = '', lease = '']: readonly string
   checkNamespace(namespace);
   const served = kind === 'served' ? servedNames(lease) : undefined;
   if (served) return servedSubject(namespace, served.server, served.lock);
-  // The name ends up in an API server path, so accept only valid Lease names. `leaseName()` changes every name that is
-  // not valid.
+  // The name becomes part of an API server path, so accept only valid Lease names. A name is valid if `leaseName()`
+  // returns it unchanged.
   if (kind && kind !== 'served' && leaseName(lease).lease === lease)
     return { kind, namespace, name: lease, lease };
   throw invalid('the address has to name a kind and a Lease');

@@ -3,7 +3,10 @@ import type { Facts, OtherFacts } from '../../inspect/facts.ts';
 import { shellWord } from '../../cli-runtime/output/text.ts';
 import { keyOf, type Page, type Row, type Subject, type Problem } from '../shared/messages.ts';
 
-/** Terraform runs take minutes, so a run that has locked a state for longer than this has probably died. */
+/**
+ * A Terraform state lock counts as stale after this long. Terraform runs take minutes, so the run that holds an older
+ * lock has probably died.
+ */
 const STALE_LOCK_MS = 3_600_000;
 
 type Locked = OtherFacts & { readonly terraform: TerraformLock };
@@ -17,8 +20,8 @@ function subjectOf({ namespace, lease }: Locked): Subject {
 }
 
 /**
- * Builds the `force-unlock` command for a state lock. It sets `TF_WORKSPACE`, because `force-unlock` has no workspace
- * flag and would otherwise use the currently selected workspace.
+ * Builds the `force-unlock` command for a Terraform state lock. The command sets `TF_WORKSPACE`, because `force-unlock`
+ * has no workspace flag. Without the variable, the currently selected workspace would be unlocked.
  */
 function commandOf({ program, id, workspace }: TerraformLock): string {
   const variable = workspace === undefined ? '' : `TF_WORKSPACE=${shellWord(workspace)} `;

@@ -7,7 +7,10 @@ const MAX_CHANGES = 100;
 /** The maximum number of locks and elections that have a history. */
 const MAX_SUBJECTS = 2_000;
 
-/** A period in the timeline. The holder's attempt id is used to find the period when the release or loss arrives. */
+/**
+ * A period in the timeline, with the holder's attempt id. When the lock is later released or lost, the id identifies
+ * the period to end.
+ */
 interface TrackedSpan extends Span {
   readonly attempt: string | null;
 }
@@ -27,8 +30,8 @@ export class History {
     const changes = this.#changes.get(key) ?? [];
     changes.push(change);
     if (changes.length > MAX_CHANGES) changes.shift();
-    // Reinsert the key, so that the map is ordered by last change and the least recently changed history is evicted
-    // first.
+    // Reinsert the key to keep the map in LRU order. The history that has been unchanged for the longest time is
+    // evicted first.
     this.#changes.delete(key);
     this.#changes.set(key, changes);
     if (this.#changes.size <= MAX_SUBJECTS) return;
@@ -50,8 +53,8 @@ export class History {
   }
 
   /**
-   * Records that the user deleted a Pod. The timeline then shows this deletion as the reason when the Pod's locks are
-   * released.
+   * Records that the user deleted a Pod. When the Pod's locks are released, the timeline shows the deletion as the
+   * reason.
    */
   podDeleted({ namespace, target }: Action, snapshot: Snapshot, at: number): void {
     for (const one of snapshot.facts) {

@@ -7,12 +7,12 @@ import { findProblems } from './problems.ts';
 
 /** How long a resolved problem stays visible. */
 const SHOW_RESOLVED_MS = 60_000;
-/** Released locks stay in the list for this long, so that its rows do not jump. */
+/** A released lock stays in the list for this long, so that the other rows do not move constantly. */
 const SHOW_RELEASED_MS = 60_000;
 /** How many recently released locks are kept for the search. */
 const MAX_RELEASED_LOCKS = 1_000;
 
-/** The rows and problems that all pages show. Each update returns the difference from the previous one. */
+/** The rows and problems that all pages show. Each update returns only the changes since the previous update. */
 export class ViewModel {
   readonly #rows = new Map<string, Row>();
   readonly #rowCache = new WeakMap<Facts, Row>();
@@ -65,8 +65,8 @@ export class ViewModel {
   }
 
   /**
-   * Rewrites a problem as resolved, and names the lock's current holder. This is repeated on every update, because the
-   * holder may change again.
+   * Marks a problem as resolved, and adds the lock's current holder to its text. The text is rebuilt on every update,
+   * because the holder may change again.
    */
   #markResolved(problem: Problem, at: number | null): Problem {
     const { action: _, command: _command, ...rest } = problem;

@@ -9,8 +9,8 @@ import { AuthGate, isLinkFromOtherSite } from './gate.ts';
 import type { Message } from '../shared/messages.ts';
 
 /**
- * A browser page is disconnected if this many bytes of its event stream are unread. It gets the full state when it
- * reconnects.
+ * The server disconnects a browser page that has this many unread bytes in its event stream. After reconnecting, the
+ * page receives the full state.
  */
 const MAX_UNREAD_BYTES = 50_000_000;
 
@@ -41,8 +41,8 @@ const NEEDS_KEY = forbiddenPage(
   'This browser has not opened the dashboard since it was started. Open the whole address that the dashboard printed in its terminal, including <code>?key=…</code>. Through a tunnel, change only the port. After that, links to its pages work.',
 );
 /**
- * The error page for a `Host` header that is not a loopback name. It does not mention leasehold, because another
- * website can read it through DNS rebinding.
+ * The error page for a `Host` header that is not a loopback name. The text does not mention leasehold, because another
+ * website can read this page through DNS rebinding.
  */
 const NEEDS_LOOPBACK = forbiddenPage(
   'This server accepts only the host names <code>localhost</code>, <code>127.0.0.1</code> and <code>[::1]</code>. From another machine, forward its port, for example with <code>ssh -L</code>.',

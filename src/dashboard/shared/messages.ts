@@ -67,7 +67,7 @@ export interface Problem extends Subject {
   readonly id: string;
   readonly tone: Tone;
   readonly state: string;
-  /** For a deadlock, all locks that are involved. The problem is listed under the first of them. */
+  /** For a deadlock, all locks that are involved. The problem is listed under the first lock. */
   readonly locks?: readonly Subject[];
   readonly since: number | null;
   readonly sentence: string;
@@ -91,11 +91,14 @@ export interface Action {
   readonly target: string;
   readonly attempt?: string;
   /**
-   * For `delete-pod`: the lock that the Pod has held for too long. The Pod is not deleted if it no longer holds this
-   * lock.
+   * For `delete-pod`: the lock that the Pod has held for too long. If the Pod has released this lock in the meantime,
+   * the deletion is skipped.
    */
   readonly lock?: string;
-  /** In a deadlock: the lock that the Pod waits for. The Pod is not deleted if it no longer waits for this lock. */
+  /**
+   * In a deadlock: the lock that the Pod waits for. If the Pod has stopped waiting in the meantime, the deletion is
+   * skipped.
+   */
   readonly waitsFor?: string;
   /** In a deadlock: all Pods that could be deleted, starting with `target`. */
   readonly choices?: readonly DeadlockChoice[];
@@ -129,8 +132,8 @@ export interface LeaseUpdate {
   /** Keys of the removed rows. */
   readonly gone: readonly string[];
   /**
-   * The Leases that were written or deleted, as `namespace/name`. An open detail page reloads if its Lease is among
-   * them.
+   * The Leases that were written or deleted, as `namespace/name`. An open detail page reloads if its Lease is in this
+   * list.
    */
   readonly touched: readonly string[];
 }
@@ -193,7 +196,7 @@ export interface ServerLockList {
   /** The locks in name order, up to a limit. */
   readonly rows: readonly Row[];
   readonly total: number;
-  /** How many partitions are recovering from a server crash, and the latest time by which they will have recovered. */
+  /** The number of partitions that are recovering from a server crash, and the deadline of that recovery. */
   readonly recovering: { readonly parts: number; readonly until: number | null } | null;
   readonly problem?: string;
 }
@@ -208,7 +211,9 @@ export interface ServicePods {
   readonly stuck: { readonly pod: string; readonly why: string } | null;
 }
 
-/** Data for an object's detail page that needs extra API requests, and so is not read on every update. */
+/**
+ * Additional data for an object's detail page. The data needs extra API requests, so it is not read on every update.
+ */
 export interface SubjectDetails {
   /** The object's Kubernetes Events. Null if they cannot be read. */
   readonly events: readonly EventView[] | null;
@@ -254,7 +259,7 @@ export interface RepairOutcome {
   readonly watch?: PendingRelease | undefined;
 }
 
-/** Holders that still had the lock after the repair. The page polls until they have released it. */
+/** The holders that still had the lock after the repair. The page polls until these holders have released the lock. */
 export interface PendingRelease {
   readonly lock: SubjectId;
   readonly attempts: readonly string[];
@@ -291,8 +296,8 @@ export interface Message {
 }
 
 /**
- * A custom section with texts and buttons on the start page. A program that embeds the dashboard can supply it, as
- * `npm run demo` does for its workers. `leasehold dashboard` has no panel.
+ * A custom section with texts and buttons on the start page. A program that embeds the dashboard can supply a panel.
+ * For example, `npm run demo` shows its workers there. `leasehold dashboard` has no panel.
  */
 export interface Panel {
   readonly title: string;

@@ -27,7 +27,7 @@ export function Attention() {
   const open = all.filter(({ tone }) => tone !== 'good').length;
   const isSearch = search.trim() !== '';
   const shown = showsAll.value ? all : all.slice(0, MAX_INITIAL_PROBLEMS);
-  // Always render this element: if it were removed under the pointer, it would get no `pointerleave` event.
+  // Always render this element. If the element were removed while hovered, the browser would never send `pointerleave`.
   return (
     <div class="steady" {...over}>
       {(all.length > 0 || !isSearch) && (
@@ -55,8 +55,8 @@ function subjectsOf(problem: Problem): readonly Subject[] {
 }
 
 /**
- * Converts a problem to list rows, so that the search filter can be applied to it. The filter then also matches the
- * problem's description.
+ * Converts a problem to list rows, so that the search filter for rows also works for problems. The rows include the
+ * problem's description, so that text is searchable too.
  */
 function rowsOf(problem: Problem): Row[] {
   const { sentence: who, affected: searchTerms } = problem;

@@ -27,8 +27,8 @@ import { withClockTimes } from './times.ts';
 const openAction = signal<Action | undefined>(undefined);
 
 /**
- * A button that opens the action's dialog. It is disabled while the page is out of date. It is also disabled if the
- * user lacks a permission, and then shows the role that is needed.
+ * A button that opens the action's dialog. The button is disabled while the page is out of date. If the user lacks a
+ * permission, the button is also disabled, and shows the required role.
  */
 export function ActionButton({
   action,
@@ -56,7 +56,10 @@ export function ActionButton({
 interface Field {
   readonly name: 'reason' | 'permits';
   readonly label: string;
-  /** Whether the value must be entered before the preview is loaded, because the preview depends on it. */
+  /**
+   * Whether the dialog's preview depends on this value. If so, the user must enter the value before the preview is
+   * loaded.
+   */
   readonly isNeededForPreview?: true;
 }
 
@@ -171,8 +174,8 @@ function RepairDialog({ first }: { first: Action }) {
 }
 
 /**
- * A hook that loads the preview of a repair and sends the user's confirmation. It declines the repair if the dialog
- * closes without a confirmation.
+ * A hook that loads the preview of a repair and sends the user's confirmation. If the dialog closes without a
+ * confirmation, the hook cancels the repair.
  */
 function useRepair(action: Action) {
   const [question, setQuestion] = useState<RepairPrompt>();

@@ -4,8 +4,8 @@ import type { Message } from '../shared/messages.ts';
 const NAME = 'news';
 
 /**
- * A message between browser windows. `data` relays a server message, `joined` means that a new window needs the full
- * state, and `failed` means that the event stream has broken.
+ * A message between browser windows. `data` relays a message from the server. `joined` means that a new window needs
+ * the full state. `failed` means that the event stream has broken.
  */
 type Broadcast = { readonly data: string } | 'joined' | 'failed';
 
@@ -15,8 +15,9 @@ interface Listener {
 }
 
 /**
- * Receives the server's messages until the signal aborts. A browser opens only six connections to one host, so all
- * windows share one stream: the window that holds a Web Lock reads it, and broadcasts each message.
+ * Receives the server's messages until the signal aborts. All browser windows share one event stream, because a browser
+ * opens only six connections to one host. The window that holds a Web Lock reads the stream, and broadcasts each
+ * message to the other windows.
  */
 export function subscribe(listener: Listener, signal: AbortSignal): void {
   const channel = new BroadcastChannel(NAME);

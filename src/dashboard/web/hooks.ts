@@ -4,7 +4,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 /**
  * Polls `load` while the page is visible, waiting `intervalMs` after each response.
  *
- * @param about - identifies the query. Polling restarts when it changes, and stops when it is empty
+ * @param about - a key for the query. A new key restarts the polling, and an empty key stops the polling.
  * @param delay - milliseconds before the first request, to debounce typing
  */
 export function usePolling<Result>(
@@ -49,7 +49,7 @@ export function usePolling<Result>(
 }
 
 /**
- * An element still counts as hovered for this long after the pointer has left it. The pointer may leave it briefly on
+ * An element still counts as hovered for this long after `pointerleave`. The pointer may briefly leave the element on
  * the way to a button.
  */
 const HOVER_GRACE_MS = 300;
@@ -72,14 +72,18 @@ export function useHover() {
 /** Whether the pointer is over the main list. If so, the list must not move, or the user could click the wrong row. */
 export const isListHovered = signal(false);
 
-/** Keeps an element in place while the pointer is over it, by scrolling when the content above it grows. */
+/**
+ * Keeps a hovered element at the same position on the screen. If the content above the element grows, the page scrolls
+ * by the same amount.
+ */
 export function useScrollAnchor(isOver: boolean, element: () => HTMLElement | null): void {
   const { style } = document.documentElement;
   useEffect(() => () => void (style.minHeight = ''), []);
   useEffect(() => {
     if (!isOver) return undefined;
     isListHovered.value = true;
-    // Disable the browser's own scroll anchoring: it is unreliable, and together with ours it would scroll too far.
+    // Disable the browser's built-in scroll anchoring, which is unreliable. Combined with this hook, it would also
+    // scroll the page too far.
     style.overflowAnchor = 'none';
     const position = (): number => (element()?.getBoundingClientRect().top ?? 0) + scrollY;
     let last = position();
@@ -90,8 +94,8 @@ export function useScrollAnchor(isOver: boolean, element: () => HTMLElement | nu
       style.minHeight = `calc(100vh + ${String(Math.ceil(before + now - last))}px)`;
       scrollBy(0, now - last);
       const remainder = now - last - (scrollY - before);
-      // Browsers scroll by whole pixels, so add the fractional remainder to the next scroll. A remainder of a pixel or
-      // more means that the page could not scroll, and is discarded.
+      // Browsers scroll by whole pixels, so add the fractional remainder to the next scroll. Discard a remainder of one
+      // pixel or more, because it means that the page could not scroll.
       last = Math.abs(remainder) < 1 ? now - remainder : now;
     });
     observer.observe(document.body);

@@ -63,7 +63,7 @@ const found = computed(() => {
   return matching.value.filter(isWanted);
 });
 
-/** The media query for the narrow layout. It must match page.css, and so must the row heights on the next line. */
+/** The media query for the narrow layout. This query and the row heights below must match page.css. */
 const NARROW = matchMedia('(max-width: 700px)');
 const heightOf = (): number => (NARROW.matches ? 60 : 40);
 
@@ -113,7 +113,7 @@ function KindButton({
   );
 }
 
-/** Renders only the visible rows. Rows keep their positions while the pointer is over them. */
+/** Renders only the visible rows. The rows do not move while the pointer is over the table. */
 function Table({ isNear }: { isNear: boolean }) {
   const list = useRef<HTMLDivElement>(null);
   const frozen = useRef<{ readonly choice: string; readonly rows: readonly Row[] }>(null);

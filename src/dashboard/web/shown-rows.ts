@@ -11,7 +11,7 @@ export function applyUpdate(rows: Rows, { isFullState, rows: written, gone }: Le
   return next;
 }
 
-/** Adds or replaces rows. Sorts only if some of them are new. */
+/** Adds or replaces rows. Sorts the result only if a row was added. */
 export function withRows(rows: Rows, written: readonly Row[]): Map<string, Row> {
   const next = new Map(rows);
   for (const row of written) next.set(keyOf(row), row);
@@ -83,8 +83,8 @@ export function visibleRange(
 }
 
 /**
- * When the user searches for a pasted log line, lock names below this length are not matched. They would occur in too
- * many lines by chance.
+ * The minimum length of a lock name that is matched inside a pasted log line. Shorter names would occur in too many
+ * lines by chance.
  */
 const MIN_NAME_LENGTH_IN_LINE = 3;
 

@@ -15,7 +15,7 @@ import { subscribe } from './event-stream.ts';
 import { applyUpdate, type Rows } from './shown-rows.ts';
 import { routeOf } from './route.ts';
 
-/** The connection counts as lost after this long without a message. The server sends one every second. */
+/** The connection counts as lost after this long without a message. The server sends a message every second. */
 const STREAM_TIMEOUT_MS = 6_000;
 
 export const rows = signal<Rows>(new Map());
@@ -27,7 +27,9 @@ export const route = signal(routeOf(location.hash));
 export const query = signal('');
 /** Additional data for the open detail page, such as Events. Undefined until it has loaded. */
 export const subjectDetails = signal<SubjectDetails | undefined>(undefined);
-/** Incremented whenever the object on the open detail page changes, which makes that page reload its data. */
+/**
+ * A counter that makes the open detail page reload its data. It is incremented whenever the displayed object changes.
+ */
 export const revision = signal(0);
 /** The API server's time in milliseconds since the epoch, updated every second. */
 export const clock = signal(Date.now());
@@ -69,8 +71,8 @@ export const connection = computed(
 export const isLive = computed(() => connection.value.state === 'live');
 
 /**
- * The current time for computing ages. It is frozen while the page is out of date, because live processes would
- * otherwise seem to have stopped renewing.
+ * The current time for computing ages. The time is frozen while the page is out of date. Otherwise the age of each last
+ * renewal would keep growing, and live processes would look dead.
  */
 export const now = computed(() => (isLive.value ? clock.value : connection.value.since));
 
@@ -118,8 +120,8 @@ function onUpdate(leaseUpdate: LeaseUpdate): void {
 }
 
 /**
- * Subscribes to the server's event stream while the page is visible. One window relays the stream to all others, and a
- * hidden window must not have that role, because the browser may freeze it.
+ * Subscribes to the server's event stream while the page is visible. One subscribed window relays the stream to all
+ * other windows. A hidden window must not be that relay, because the browser may freeze hidden windows.
  */
 export function listen(): void {
   let subscription: AbortController | undefined;

@@ -128,8 +128,8 @@ function useRequest<Result>(
 }
 
 /**
- * Shows the object's current problem. If there is none and the lock has changed holders since the page was opened,
- * shows the new holders.
+ * Shows the object's current problem. Without a problem, shows the new holders if the lock has been handed over since
+ * the page was opened.
  */
 function StatusBanner({
   problem,
@@ -158,8 +158,8 @@ function StatusBanner({
 }
 
 /**
- * Returns the lock's current holders if all the holders from when the page was opened are gone. Otherwise returns an
- * empty array.
+ * Returns the lock's current holders once the original holders are all gone, and otherwise an empty array. The original
+ * holders are those that had the lock when the page was opened.
  */
 function useNextHolders(page: Page | undefined): readonly HolderView[] {
   const first = useRef<readonly string[]>(undefined);

@@ -1,7 +1,10 @@
 import type { Span } from '../shared/messages.ts';
 import { durationText } from '../../cli-runtime/output/text.ts';
 
-/** Formatters for the viewer's time zone. Created lazily, because creating them is slower than rendering the page. */
+/**
+ * Formatters for the viewer's time zone. They are created lazily, because `new Intl.DateTimeFormat()` takes longer than
+ * rendering the page.
+ */
 const formats: { time?: Intl.DateTimeFormat; day?: Intl.DateTimeFormat } = {};
 
 const DAY_MS = 86_400_000;
