@@ -44,7 +44,10 @@ function eventView(event: KubernetesEvent) {
   };
 }
 
-/** Whether the namespace does not exist. Returns false if the user may not read it. Sends one GET. */
+/**
+ * Whether the namespace does not exist. Returns false if the user has no permission to read the namespace. Sends one
+ * GET.
+ */
 export async function isNamespaceMissing(transport: Transport, name: string): Promise<boolean> {
   const path = `/api/v1/namespaces/${name}`;
   return isMissing(await transport.request({ method: 'GET', path, deadline: DEADLINE_MS }));
@@ -89,7 +92,10 @@ export async function readPods(
 /** Tolerance for clock skew between nodes and API servers. */
 const CLOCK_SKEW_MS = 2_000;
 
-/** Whether the session's container has restarted since the session began, which proves that its process has exited. */
+/**
+ * Whether the session's container has restarted since the session began. A restart proves that the session's process
+ * has exited.
+ */
 export function hasRestarted(
   { startedAt: began, container }: Pick<SessionFacts, 'startedAt' | 'container'>,
   { startedAt }: PodInfo,

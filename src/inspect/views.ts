@@ -6,21 +6,31 @@ import type { eventsOf } from './surroundings.ts';
 
 export interface LeaseNames {
   readonly namespace: string;
-  /** The name that applications use. It differs from `lease` if it is not a valid Kubernetes name. */
+  /**
+   * The name that applications use. If this is not a valid Kubernetes name, `lease` has a sanitized form of the name.
+   */
   readonly name: string;
   readonly lease: string;
 }
 
 /**
- * The state of a session as others see it. `overdue`: not renewed for its TTL, so a waiter may
- * revoke it. `blank`: revoked. `missing`: no session with this name and uid exists.
+ * The state of a session as other processes see it.
+ *
+ * - `overdue`: the session was not renewed for its TTL, so a waiter may revoke it.
+ * - `blank`: the session was revoked.
+ * - `missing`: no session with this name and uid exists.
  */
 export type SessionState = 'live' | 'overdue' | 'blank' | 'missing';
 
 /**
- * The state of a lock. `held`: the holder is alive. `free`: there is no holder. `unreadable`: the annotation of a
- * holder cannot be parsed, which blocks the lock. `void`: the holder's process has given up this acquisition. Any other
- * value is the worst {@link SessionState} among the holders.
+ * The state of a lock.
+ *
+ * - `held`: the holder is alive.
+ * - `free`: there is no holder.
+ * - `unreadable`: the annotation of a holder cannot be parsed, which blocks the lock.
+ * - `void`: the Lease lists a holder, but the holder's process has canceled that acquisition.
+ *
+ * Any other value is the worst {@link SessionState} among the holders.
  */
 export type LockState = 'held' | 'free' | 'overdue' | 'blank' | 'missing' | 'void' | 'unreadable';
 
@@ -75,9 +85,12 @@ export interface Change extends LeaseNames {
 }
 
 /**
- * `lost`: a holder's session was revoked or deleted before the holder released the lock. `dropped`: a waiter's session
- * was revoked or deleted. `*-overdue`: a session or leader was not seen to renew for a full TTL. `*-renewed`: an
- * overdue session or leader has renewed again.
+ * The type of a change that `leasehold watch` reports.
+ *
+ * - `lost`: a holder's session was revoked or deleted before the holder released the lock.
+ * - `dropped`: a waiter's session was revoked or deleted.
+ * - `*-overdue`: no renewal of a session or leader was seen for a full TTL.
+ * - `*-renewed`: an overdue session or leader has renewed again.
  */
 export type ChangeType =
   | 'acquired'

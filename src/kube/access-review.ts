@@ -39,10 +39,11 @@ interface Review {
 }
 
 /**
- * Checks whether the current user has a permission. Sends one POST, and repeats it to confirm a denial.
+ * Checks whether the current user has a permission. Sends one POST, and repeats the POST to confirm a denial.
  *
- * @returns an outcome whose body is undefined if the response has no verdict, or if the API server has just started and
- *   may deny what it permits a moment later
+ * @returns an outcome whose body says whether the user has the permission. The body is undefined if the response has no
+ *   verdict. It is also undefined for a denial from an API server that is still starting, because that denial may be
+ *   temporary
  */
 export async function reviewAccess(
   requests: Requests,

@@ -17,7 +17,9 @@ export interface ClusterChoice {
 
 /** Command-line overrides, as in kubectl. */
 export interface Overrides {
-  /** The names of a kubeconfig cluster and user to use instead of those that the context names. */
+  /**
+   * The names of the kubeconfig cluster and user to use. They override the cluster and user of the selected context.
+   */
   readonly cluster?: string | undefined;
   readonly user?: string | undefined;
   /** The user, groups and UID to impersonate. */
@@ -63,8 +65,8 @@ export async function openCluster(choice: OpenOptions): Promise<Cluster> {
   const namespace = choice.namespace ?? access.namespace;
   checkNamespace(namespace);
   const { kubeconfig, context, cluster, user, as, asGroup, asUid } = choice;
-  // Only a kubeconfig path can be passed to another process, such as the supervisor; a `KubeConfig` object cannot.
-  // Without a path, the supervisor uses its default credentials, provided that they are for the same API server.
+  // A kubeconfig path can be passed to another process, such as the supervisor, but a `KubeConfig` object cannot.
+  // Without a path, the supervisor uses its default credentials if they are for the same API server.
   const file = typeof kubeconfig === 'string' ? kubeconfig && resolve(kubeconfig) : undefined;
   return {
     access,

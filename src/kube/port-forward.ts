@@ -15,7 +15,8 @@ import { Sockets } from './transport/sockets.ts';
  */
 const PROTOCOL = 'v4.channel.k8s.io';
 /**
- * The first byte of each message is its channel. The kubelet uses the error channel to explain why it cannot forward.
+ * The first byte of each WebSocket message is a channel number: data or error. On the error channel, the kubelet
+ * explains why port forwarding has failed.
  */
 const DATA = 0;
 const ERROR = 1;

@@ -3,9 +3,9 @@ const HELD = 'leasehold-guard/held: ';
 const SETTLE = 'leasehold-guard/settle: ';
 
 /**
- * The identity by which the guard (the admission policy, see `docs/guard.md`) knows this process: `pod:<uid>` or
- * `user:<name>`. The API server derives it from the credentials. A Pod reads the value from its token. Other processes
- * learn it from the guard's first rejection, and have no value until then.
+ * The identity of this process for the guard (the admission policy, see `docs/guard.md`): `pod:<uid>` or `user:<name>`.
+ * The API server derives the identity from the credentials. A process in a Pod reads the identity from its token. Other
+ * processes learn the identity from the guard's first rejection message, and have no value until then.
  */
 export class Principal {
   #value: string | undefined;
@@ -20,8 +20,8 @@ export class Principal {
   }
 
   /**
-   * Stores the principal that a rejection message of the guard names. Returns true if the value has changed, in which
-   * case the write can be retried.
+   * Extracts this process's identity from a rejection message of the guard (the admission policy), and stores the
+   * identity. Returns true if the stored value has changed. The caller can then retry the rejected write.
    */
   learn(message: string): boolean {
     const required = REQUIRED.exec(message)?.[1];
@@ -32,8 +32,8 @@ export class Principal {
 }
 
 /**
- * Whether the guard (the admission policy) rejected a DELETE because the lock still lists dead holders. An update must
- * remove them first, because the guard cannot check the time of a DELETE.
+ * Whether the guard (the admission policy) rejected a DELETE because the lock still lists dead holders. The client must
+ * first remove those holders with an update. The guard can check the time of an update, but not the time of a DELETE.
  */
 export function guardRequiresEmpty(message: string): boolean {
   return message.includes('leasehold-guard/delete: ');

@@ -11,9 +11,9 @@ import { outsideOfWork } from '../util/task-tracker.ts';
 const SKEW_MS = 500;
 
 /**
- * Returns the real clock. `now()` is monotonic, and includes time during which the machine was suspended. Linux omits
- * that time from its monotonic clock but not from its uptime, so `now()` adds the difference. The uptime is read only
- * after the wall clock has jumped, as it does after a suspend.
+ * Returns the real clock. `now()` is monotonic, and includes the time during which the machine was suspended. On Linux,
+ * the uptime includes that time but the monotonic clock does not, so `now()` adds the difference. A suspend makes the
+ * wall clock jump, so `now()` reads the uptime only after such a jump.
  */
 export function systemClock(): Clock {
   let suspended = 0;
@@ -46,8 +46,8 @@ export function systemClock(): Clock {
         timer = setTimeout(fire, Math.min(MAX_TIMER_MS, Math.max(0, left)));
       };
       const fire = (): void => {
-        // Node may fire a timer a millisecond early, so wait for the remainder. Otherwise a task that checks its
-        // deadline would find that it has not passed yet.
+        // Node may fire a timer a millisecond early, so wait for the remainder. Otherwise a task could run before the
+        // deadline for which it was scheduled.
         const left = due - performance.now();
         if (left > 0) wait(left);
         else task();

@@ -67,12 +67,15 @@ export async function listLeases<Item>(
   return undefined;
 }
 
-/** How long a write is retried. After that the caller requeues it, so that it does not block other work. */
+/**
+ * How long a write is retried. After this time the caller requeues the work item, so that one failing write does not
+ * block other work.
+ */
 const WRITE_TIMEOUT_MS = 1_500;
 
 /**
- * Returns a compare-and-swap context with a short timeout. Its writes fail immediately, instead of being retried, if
- * the guard (the admission policy) rejects them temporarily.
+ * Returns a compare-and-swap context with a short timeout. In this context, a temporary rejection by the guard (the
+ * admission policy) throws immediately and is not retried.
  */
 export function failFastContext(api: LeaseApi, clock: Clock): CasContext {
   const failIfDeferred = async <T>(

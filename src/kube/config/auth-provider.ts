@@ -16,8 +16,8 @@ export function authProvider(config: KubeconfigContext, clock: Clock): Credentia
   return {
     interactive: false,
     obtain(refused) {
-      // Create a new provider after a 401. The old one would keep returning the rejected credentials from its cache,
-      // forever if they have no expiry.
+      // Create a new provider after a 401. The old provider would return the rejected credentials from its cache until
+      // they expire, and some credentials never expire.
       if (refused) source = create();
       return source.obtain(refused);
     },

@@ -7,8 +7,8 @@ import { isFields, configError } from './kubeconfig-fields.ts';
 import type { KubeConfigLike } from './kubeconfig-like.ts';
 
 /**
- * How often to ask `@kubernetes/client-node` for the current credentials. The library caches them, and refreshes
- * expired ones only when it is called.
+ * How often to ask `@kubernetes/client-node` for the current credentials. Polling is needed because the library
+ * refreshes expired credentials only when it is called.
  */
 const POLL_INTERVAL_MS = 30_000;
 
@@ -46,21 +46,22 @@ export function clientNodeCredentials(
 
 /**
  * Returns a `KubeConfig` that shares the authenticators of `original`, but contains only the given context. The
- * application may later switch `original` to another cluster, and that cluster's credentials must not be sent to our
- * API server.
+ * application may later switch `original` to another cluster. The credentials of that cluster must not be sent to this
+ * client's API server.
  */
 function viewOf(original: KubeConfigLike, config: KubeconfigContext): KubeConfigLike {
   const { context, cluster, user } = config;
   return Object.assign(Object.create(original) as KubeConfigLike, {
     currentContext: context,
     contexts: [{ name: context, cluster: cluster.name, user: user.name }],
-    // Omit all certificates. leasehold reads those files itself, and keeps the previous content during a rotation.
+    // Omit all certificates, because leasehold reads the certificate files itself. If a file is unreadable during a
+    // rotation, leasehold keeps the previous certificate.
     clusters: [{ name: cluster.name, server: cluster.server }],
     users: [
       { ...user, certFile: undefined, certData: undefined, keyFile: undefined, keyData: undefined },
     ],
-    // client-node 2.x caches an HTTP agent on each call. Use a separate cache, so that the application never gets an
-    // agent that lacks the certificates omitted above.
+    // client-node 2.x caches an HTTP agent on each call. The agents of this copy lack the certificates, which are
+    // omitted above. Use a separate cache, so that the application never gets such an agent.
     agentCache: new Map(),
   });
 }

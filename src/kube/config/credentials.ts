@@ -6,15 +6,16 @@ import type { KubeconfigContext } from './kubeconfig-context.ts';
 import { reread } from './reread.ts';
 
 /**
- * Soft limit on stuck plugin calls. Once this many are running, the wait before the next call doubles with each call.
+ * Soft limit on the number of credential plugin calls that hang at the same time. Beyond this limit, each additional
+ * hanging call doubles the wait before the next call.
  */
 const MAX_CONCURRENT_CALLS = 3;
 /** A plugin that does not return within this time is considered stuck. */
 const STUCK_AFTER_MS = 30_000;
 /**
- * The backoff after a plugin call that failed, or that followed a 401. It starts well below a session TTL, so that a
- * lock holder survives a transient failure. It doubles up to minutes, because some plugins open a browser tab on every
- * call.
+ * The backoff before the credential plugin is called again, after a failed call or a call caused by a 401. The backoff
+ * starts well below a session TTL, so that a transient failure does not cost a holder its lock. It doubles up to
+ * several minutes, because some plugins open a browser tab on every call.
  */
 const MIN_BACKOFF_MS = 1_000;
 const MAX_BACKOFF_MS = 5 * 60_000;
@@ -64,9 +65,15 @@ export function cachedCredentials(
   let last = first;
   let calledAt = 0;
   let pending: Promise<ObtainedCredentials> | undefined;
-  /** When the latest `obtain()` call ended, and whether a backoff follows it. Undefined while the call is running. */
+  /**
+   * When the latest `obtain()` call ended, and whether the next call must wait for a backoff. Undefined while the
+   * latest call is running.
+   */
   let ended: { readonly at: number; readonly backsOff: boolean } | undefined;
-  /** Number of `obtain()` calls that failed or followed a 401. Reset when the API server accepts a request. */
+  /**
+   * Number of `obtain()` calls that failed or were caused by a 401. The count is reset when the API server accepts a
+   * request.
+   */
   let retries = 0;
   let running = 0;
   const backoff = (): number =>
@@ -117,8 +124,8 @@ export function cachedCredentials(
 }
 
 /**
- * Returns the credentials of a kubeconfig user. If the user has both a plugin and a token or certificate, the plugin is
- * called only after the token or certificate is rejected.
+ * Returns the credentials of a kubeconfig user. A user may have a plugin in addition to a token or certificate. The
+ * plugin is then called only after the API server has rejected the token or certificate.
  *
  * @throws LeaseholdError `CONFIGURATION` if a file cannot be read, or no plugin can run
  */

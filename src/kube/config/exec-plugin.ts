@@ -16,8 +16,8 @@ const KIND = 'ExecCredential';
 const STDIN = 0;
 
 /**
- * Obtains credentials from an exec plugin, as kubectl does: `KUBERNETES_EXEC_INFO` describes the request, stdin is the
- * terminal if the plugin may prompt the user, and stderr is inherited.
+ * Obtains credentials from an exec plugin, as kubectl does. The plugin receives the request in `KUBERNETES_EXEC_INFO`,
+ * and inherits stderr. It also inherits stdin if it may prompt the user.
  *
  * @throws LeaseholdError `CONFIGURATION` if the kubeconfig names no program that can run
  */
@@ -54,8 +54,8 @@ export function execPlugin(
         env,
         stdio: [interactive ? 'inherit' : 'ignore', 'pipe', 'inherit'],
       });
-      // Only the first run of the plugin keeps the Node process alive. Otherwise a later run that hangs would prevent
-      // the process from exiting after the client was closed.
+      // Call `unref()` on every plugin process except the first. Otherwise a hanging plugin would keep Node from
+      // exiting after the client was closed.
       if (hasRun) {
         plugin.unref();
         if (plugin.stdout instanceof Socket) plugin.stdout.unref();
@@ -74,7 +74,7 @@ export function execPlugin(
       const credentials = parseCredentials(output);
       if (typeof credentials === 'string') throw fault(credentials);
       // If new credentials appear to have expired already, the local clock is ahead. Ignore the expiry in that case,
-      // and refresh them when the API server returns 401.
+      // and refresh the credentials when the API server returns 401.
       const isAhead = credentials.expiresAt !== undefined && credentials.expiresAt <= clock.wall();
       return isAhead ? { ...credentials, expiresAt: undefined } : credentials;
     },

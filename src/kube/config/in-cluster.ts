@@ -16,8 +16,8 @@ export function isInCluster(env: NodeJS.ProcessEnv, directory = DIRECTORY): bool
 }
 
 /**
- * Whether `server` is the API server of the cluster in which this Pod runs, judged by its address. Returns false if a
- * proxy is used, because the same address may then lead to another cluster.
+ * Whether `server` is the API server of this Pod's own cluster. Only the address is compared. Returns false if a proxy
+ * is used, because the same address may then lead to another cluster.
  */
 export function isOwnCluster(
   env: NodeJS.ProcessEnv,
@@ -70,7 +70,10 @@ function missing(what: string): LeaseholdError {
   );
 }
 
-/** The API server's address that the kubelet passes to every container. Undefined outside of a Pod. */
+/**
+ * The API server's address, from the environment variables that the kubelet sets in every container. Undefined outside
+ * of a Pod.
+ */
 function ownServer(env: NodeJS.ProcessEnv): string | undefined {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = env;
   return host && port ? `https://${isIPv6(host) ? `[${host}]` : host}:${port}` : undefined;

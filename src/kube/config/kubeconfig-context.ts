@@ -4,11 +4,11 @@ import type { CredentialSource } from './credentials.ts';
 import type { Fields } from './kubeconfig-fields.ts';
 
 /**
- * One context of a kubeconfig file or a `KubeConfig` object. It uses the types of `@kubernetes/client-node`, extended
- * by the fields that they lack. An empty string is represented as undefined.
+ * One context of a kubeconfig file or a `KubeConfig` object. The cluster and user have the types of
+ * `@kubernetes/client-node`, plus some fields that those types lack. An empty string is represented as undefined.
  */
 export interface KubeconfigContext {
-  /** Names the kubeconfig file or the `KubeConfig` object in error messages. */
+  /** The text by which error messages refer to the kubeconfig file or the `KubeConfig` object. */
   readonly source: string;
   readonly context: string;
   readonly namespace: string | undefined;
@@ -36,6 +36,9 @@ export interface KubeconfigLoader {
   load(context: string | undefined): KubeconfigContext;
   /** Whether `load` is cheap enough to call before each request. */
   readonly isInMemory: boolean;
-  /** Returns the source of the user's credentials, or undefined if leasehold obtains them itself. */
+  /**
+   * Returns the source of the user's credentials. Returns undefined if leasehold must obtain the credentials without
+   * this loader.
+   */
   credentialSource?(config: KubeconfigContext, clock: Clock): CredentialSource | undefined;
 }

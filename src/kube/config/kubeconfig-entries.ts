@@ -10,7 +10,8 @@ export function parseCluster(fields: Fields): KubeconfigContext['cluster'] {
   const [cluster] = newClusters([{ name: 'cluster', cluster: plainValues(fields) }]) as [Cluster];
   return {
     ...cluster,
-    // Keep the address exactly as written, because exec plugins receive it. client-node removes a trailing slash.
+    // Keep the server address exactly as written, because the address is passed to exec plugins. client-node would
+    // remove a trailing slash.
     server: text(fields, 'server') ?? cluster.server,
     extensions: fields.extensions,
     disableCompression: flag(fields, 'disable-compression'),

@@ -23,8 +23,8 @@ const EXPECTED: Record<Kind, string> = {
 };
 
 /**
- * Throws if a field has the wrong type, because it would otherwise be ignored silently. For example, YAML parses the
- * unquoted `namespace: 2024` as a number.
+ * Throws if a field has the wrong type. Without this check, such a field would be ignored silently. For example, YAML
+ * parses the unquoted `namespace: 2024` as a number.
  *
  * @param path - path of the fields in the file, with a trailing dot: `contexts[prod].context.`
  * @throws LeaseholdError `CONFIGURATION`

@@ -10,8 +10,8 @@ const SOURCE = 'the KubeConfig object';
 const GETTERS = ['getCurrentContext', 'getContexts', 'getContextObject', 'getCluster', 'getUser'];
 
 /**
- * Returns a loader for a `KubeConfig` object that the application has passed. Credentials are obtained through that
- * object, so that its custom authenticators, exec plugin policy and cached logins apply.
+ * Returns a loader for a `KubeConfig` object that the application has passed. The loader obtains credentials through
+ * that object. It therefore uses the object's custom authenticators, exec plugin policy and cached logins.
  *
  * @throws LeaseholdError `INVALID_ARGUMENT` if the value is not a `KubeConfig`
  */
@@ -66,8 +66,8 @@ function readContext(object: KubeConfigLike, chosen: string | undefined): Kubeco
 }
 
 /**
- * Copies a cluster or user without the fields that client-node ignores: empty fields, and inline data (such as
- * `caData`) if the corresponding file (`caFile`) is set.
+ * Copies a cluster or user, without the fields that client-node ignores. client-node ignores empty fields. It also
+ * ignores inline data (such as `caData`) if the corresponding file (`caFile`) is set.
  */
 function withoutUnused<T extends Cluster | User>(entry: T): T {
   const fields = new Map(Object.entries(entry).filter(([, value]) => (value ?? '') !== ''));
@@ -78,8 +78,8 @@ function withoutUnused<T extends Cluster | User>(entry: T): T {
 }
 
 /**
- * The token file that `loadFromCluster` configures. leasehold reads it itself, because client-node would keep a rejected
- * token for up to a minute, which is longer than the default TTL.
+ * Returns the path of the token file that `loadFromCluster` configures. leasehold reads this file without client-node.
+ * client-node would keep a rejected token for up to a minute, which is longer than the default session TTL.
  */
 function tokenFileOf({ token, exec, authProvider }: KubeconfigContext['user']): string | undefined {
   if (token !== undefined || exec !== undefined || !isObject(authProvider)) return undefined;

@@ -26,8 +26,9 @@ export interface KubeconfigChoice extends KubeconfigOverrides {
 }
 
 /**
- * Returns cluster access from a kubeconfig, as kubectl does. If credentials are rejected or a plugin fails, the
- * kubeconfig is reloaded, because it may have new credentials. A `KubeConfig` object is reloaded before each request.
+ * Builds the API server address, TLS settings and credentials from a kubeconfig, as kubectl does. After a 401 or a
+ * plugin failure, the kubeconfig is reloaded in case it has new credentials. A `KubeConfig` object is reloaded before
+ * each request.
  *
  * @throws LeaseholdError `CONFIGURATION` if there is no kubeconfig, or it cannot be read
  */
@@ -53,7 +54,8 @@ export async function kubeconfigAccess(
   const reloadIfChanged = (): KubeconfigContext | undefined => {
     try {
       const now = withoutInsecureCredentials(loader.load(context));
-      // Ignore the reloaded kubeconfig if it names another API server: its credentials must not be sent to ours.
+      // Ignore the reloaded kubeconfig if it names another API server. The credentials for that server must not be sent
+      // to the original server.
       const isAnother = now.cluster.server !== server;
       return isAnother || isDeepStrictEqual(now, config) ? undefined : now;
     } catch {
@@ -61,7 +63,10 @@ export async function kubeconfigAccess(
       return undefined;
     }
   };
-  /** The reloaded kubeconfig. It replaces the current one only after it has provided credentials. */
+  /**
+   * The reloaded kubeconfig. It replaces the current kubeconfig only after its credentials have been obtained
+   * successfully.
+   */
   let next: { config: KubeconfigContext; credentials: Promise<Credentials> } | undefined;
   const replace = async (now: KubeconfigContext): Promise<void> => {
     if (!next || !isDeepStrictEqual(now, next.config)) {
@@ -118,7 +123,9 @@ function isPlainHttp({ cluster }: KubeconfigContext): boolean {
   return cluster.server.startsWith('http:');
 }
 
-/** Drops the credentials if the server uses plain HTTP, as kubectl does, because they would be sent unencrypted. */
+/**
+ * Drops the credentials if the server uses plain HTTP, so that they are never sent unencrypted. kubectl does the same.
+ */
 function withoutInsecureCredentials(config: KubeconfigContext): KubeconfigContext {
   return isPlainHttp(config) ? { ...config, user: { name: config.user.name } } : config;
 }
@@ -141,7 +148,9 @@ function proxyOf(
 }
 
 /**
- * @param given - the certificate from a plugin, which replaces the user's own
+ * Builds the TLS settings of a kubeconfig context.
+ *
+ * @param given - the client certificate from a plugin, which overrides the certificate in the kubeconfig
  * @throws LeaseholdError `CONFIGURATION` if a file or its content cannot be read
  */
 function tlsOf({ source, cluster, user }: KubeconfigContext, given: Certificate): AgentOptions {

@@ -21,7 +21,10 @@ export interface Proxy {
   readonly url: URL;
   /** Where the proxy is configured, for messages. */
   readonly source: string;
-  /** The environment variable that lists hosts which bypass the proxy (`NO_PROXY`), if it applies to this proxy. */
+  /**
+   * The name of the environment variable (`NO_PROXY`) that lists the hosts to reach without this proxy. Undefined if no
+   * such variable applies.
+   */
   readonly exceptions?: string;
 }
 
@@ -100,8 +103,8 @@ function proxyAgents(
 }
 
 /**
- * Returns the TLS settings for the connection to an HTTPS proxy. As in kubectl, they trust the cluster's CA and offer
- * the client certificate. They also trust the system CAs.
+ * Returns the TLS settings for the connection to an HTTPS proxy. As in kubectl, the connection trusts the cluster's CA
+ * and offers the client certificate. It also trusts the system CAs.
  */
 function tlsToProxy({ ca = [], cert, key, rejectUnauthorized }: AgentOptions): ConnectionOptions {
   const authorities = [ca, publicAuthorities()].flat();

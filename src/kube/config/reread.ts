@@ -8,13 +8,13 @@ import type { Clock } from '../../util/clock.ts';
 const READ_EVERY_MS = 30_000;
 
 /**
- * Caches a value that is periodically reloaded from files, because credentials are rotated while a process runs. If
- * `read` throws, the old value is kept: a file may be missing for a moment, or a new certificate may be written before
- * its key.
+ * Caches a value that is read from files, and reloads the value periodically. Reloading is needed because credentials
+ * are rotated while a process runs. If `read` throws, the old value is kept. During a rotation, a file may be missing
+ * for a moment, or a certificate may be written before its key.
  *
  * @param first - the fallback value until `read` succeeds for the first time
- * @returns a getter that returns the same object until the value changes; pass `true` after a rejection to reload
- *   immediately
+ * @returns a getter that returns the same object until the value changes. After the API server has rejected the value,
+ *   pass `true` to reload immediately
  * @throws the error of the first `read` if there is no `first`
  */
 export function reread<T>(clock: Clock, read: () => T, first?: T): (refused?: boolean) => T {

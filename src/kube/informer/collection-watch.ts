@@ -141,8 +141,8 @@ export class CollectionWatch<Item> {
   }
 
   /**
-   * Whether our last resourceVersion is higher than the server's current one, as happens after an etcd restore. A watch
-   * from that version would report nothing until the server has caught up.
+   * Whether the last seen resourceVersion is higher than the server's current resourceVersion. That happens after an
+   * etcd restore. A watch from the higher version would report nothing until the server has reached that version.
    */
   async #isAhead(signal: AbortSignal): Promise<boolean> {
     const now = await currentVersion(this.#deps.requests, this.#collection, signal);
@@ -183,7 +183,9 @@ export class CollectionWatch<Item> {
     return readConnection<CollectionEnding>(stream, clock, reader, signal).ended;
   }
 
-  /** Handles one watch event. Returns undefined if the watch continues, or the reason if the event ends it. */
+  /**
+   * Handles one watch event. Returns undefined if the watch continues. If the event ends the watch, returns the reason.
+   */
   #handleEvent(event: WatchEvent): CollectionEnding | undefined {
     if (event.type === 'ERROR') {
       const { code, message } = event.error();

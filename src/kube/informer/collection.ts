@@ -32,8 +32,8 @@ const MAX_RESTARTS = 3;
 export const GONE = 410;
 
 /**
- * Lists objects in pages, and stores only what `keep` returns for each, so that the full objects are never all in
- * memory. Drops an object if `keep` returns undefined. Sends one GET for every 500 objects.
+ * Lists objects in pages, with one GET for every 500 objects. Calls `keep` on each object and stores only the result,
+ * so the full objects are never all in memory. Drops an object if `keep` returns undefined.
  */
 export async function collect<Item>(
   requests: Requests,

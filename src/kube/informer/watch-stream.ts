@@ -39,9 +39,9 @@ export function watchStream(
         isEnded = true;
         onEnd(error);
       };
-      // Batch chunks with `setImmediate()`: TLS delivers one watch event per chunk, but only the latest state of a
-      // Lease matters. The delay also makes `pause()` work from within `onBytes`. A synchronous pause would be undone
-      // by Node's next read from the socket.
+      // Batch chunks with `setImmediate()`. TLS delivers one watch event per chunk, and a batch lets the reader skip
+      // all but the latest state of a Lease. The delay also lets `onBytes` call `pause()`. Without the delay, Node's
+      // next read from the socket would resume the stream.
       response.on('data', (bytes: Buffer) => {
         if (arrived.push(bytes) === 1) setImmediate(deliver);
       });

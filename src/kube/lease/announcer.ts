@@ -4,24 +4,29 @@ import type { Lease } from '../../protocol/lease.ts';
 export const NO_LEASE = '-';
 
 /**
- * Notifies the supervisor (`leasehold run`) of everything that it must release if this process dies:
+ * Registers with the supervisor (`leasehold run`) everything that must be released if this process dies. The supervisor
+ * tracks:
  *
- * - A session, from its confirmed creation until its end.
- * - An attempt (one acquisition of a lock), from before its first request until it is removed from the lock.
- * - A leader's term, from before the request that starts it until it is removed from the Lease.
+ * - Each session, from its confirmed creation until its end.
+ * - Each attempt (one acquisition of a lock), from before its first request until its removal from the lock.
+ * - Each leadership term, from before the request that starts the term until its removal from the Lease.
  */
 export interface Announcer {
   sessionBegan(session: AnnouncedSession): void;
   sessionEnded(session: string): void;
   attemptBegan(session: string, attempt: string, lock: string): void;
   attemptSettled(attempt: string): void;
-  /** Announces a leadership term. It replaces any term announced earlier for the same election. */
+  /** Notifies the supervisor of a new leadership term. The supervisor forgets any earlier term of the same election. */
   termBegan(term: AnnouncedTerm): void;
-  /** Withdraws the term with this `acquireTime`. Does nothing if a different term is announced for the election. */
+  /**
+   * Notifies the supervisor that the leadership term with this `acquireTime` has ended. Does nothing if the supervisor
+   * tracks a different term of the election.
+   */
   termEnded(election: string, acquireTime: string): void;
   /**
-   * Passes the last known Lease of a lock or election to the supervisor, which can then release it without a GET. The
-   * Lease may be stale. `lease` is undefined if this process no longer tracks it.
+   * Passes the last known Lease of a lock or election to the supervisor. If this process dies, the supervisor can then
+   * release the Lease without a GET. The Lease may be stale. `lease` is undefined if this process no longer tracks the
+   * Lease.
    *
    * @param key - the attempt id, or the name of the election's Lease
    */

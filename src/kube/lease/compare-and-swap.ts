@@ -111,16 +111,16 @@ export async function change<T>(
   while (!signal?.aborted) {
     const state = isStale ? undefined : view.state();
     const deciding = state ? decide(state.lease, casState) : 'read';
-    // Await the decision only if it is a promise, so that no other code runs between a synchronous decision and its
-    // write. Otherwise a caller could cancel its operation after `decide` has included it in the write.
+    // Await the result of `decide` only if it is a promise. An `await` lets other code run before the write is sent.
+    // That code could cancel an operation that `decide` has already included in the write.
     const decision = deciding instanceof Promise ? await deciding : deciding;
     if (decision === 'read') {
       const read = await view.read({ signal });
       if (isAborted(signal)) return undefined;
       const isRead = read.kind === 'done' || isMissing(read);
       if (!isRead) await backOff(read, backoff.onFailure(read, 'read'));
-      // After a 404, a Lease in the view does not come from this read. It may be an older state that the watch
-      // delivered in the meantime, so it does not count as fresh.
+      // If the GET returned 404 but the cache has a Lease, the watch delivered that Lease during the GET. The Lease may
+      // be older than the 404, so it does not count as fresh.
       const isKnown = read.kind === 'done' || view.state()?.lease === undefined;
       casState = { ...casState, isFresh: isRead && isKnown };
       isStale &&= !isRead;
@@ -136,8 +136,8 @@ export async function change<T>(
       casState = { ...casState, isFresh: !isStale };
       continue;
     }
-    // A 404 counts as a conflict only if the Lease existed before. For a create, it means that the namespace is
-    // missing.
+    // A 404 counts as a conflict only if the Lease existed before the write. A 404 for a CREATE means that the
+    // namespace is missing.
     const hasChanged = isConflict(written) || (isMissing(written) && state?.lease !== undefined);
     const inDoubt = casState.inDoubt || (written.kind === 'unknown' && written.sent);
     casState = { inDoubt, isFresh: false };
@@ -153,8 +153,8 @@ interface KnownState {
 }
 
 /**
- * Runs {@link change} on a Lease that has no watch. Throws instead of retrying if the guard (the admission policy)
- * rejects the write because another process's Lease has not expired yet.
+ * Runs {@link change} on a Lease that has no watch. The guard (the admission policy) may reject the write because
+ * another process's Lease has not expired yet. This function then throws instead of retrying.
  *
  * @param known - the last known state; if undefined, the Lease is read first
  */

@@ -2,8 +2,8 @@ import type { Clock } from '../../util/clock.ts';
 import type { LeaseOutcome } from '../outcome.ts';
 
 /**
- * How long a watch may lag before polling starts. The wait is split into `STEPS` timers. After a process pause, a
- * single timer would fire before the events that arrived during the pause are handled.
+ * How long a watch may lag before polling starts. The wait is split into `STEPS` short timers, in case the process is
+ * paused. A single timer would fire right after the pause, before the process has read the pending watch events.
  */
 const MAX_WATCH_LAG_MS = 2_000;
 const STEPS = 4;
@@ -13,9 +13,9 @@ const MAX_POLL_INTERVAL_MS = 15_000;
 const POLL_INTERVAL_FRACTION = 1 / 10;
 
 /**
- * Polls a Lease while its watch is lagging. A watch lags if it has not delivered its initial state, or a change that is
- * already known from a GET or a write. Typical causes are a watch that cannot be opened, a buffering proxy, and a
- * half-open connection.
+ * Polls a Lease while its watch is lagging. A watch lags until it has delivered its initial state. It also lags if a
+ * GET or a write shows a change that the watch has not delivered. Typical causes are a watch that cannot be opened, a
+ * buffering proxy, and a half-open connection.
  */
 export class FallbackPoller {
   readonly #clock: Clock;
@@ -57,8 +57,8 @@ export class FallbackPoller {
   async #poll(): Promise<void> {
     const timer = this.#cancel;
     const outcome = await this.#read(this.#stopping.signal);
-    // Stop this poll loop if the watch caught up during the read. If the watch is lagging again, a new timer is already
-    // running.
+    // Stop this poll loop if the watch caught up during the GET. If the watch has fallen behind again since then, a new
+    // timer will start a new loop.
     if (this.#cancel !== timer) return;
     const interval = (this.#clock.now() - this.#since) * POLL_INTERVAL_FRACTION;
     const pause = Math.min(MAX_POLL_INTERVAL_MS, Math.max(MIN_POLL_INTERVAL_MS, interval));

@@ -2,13 +2,16 @@ import type { LeaseOutcome } from '../outcome.ts';
 import type { LeaseView } from './lease-view.ts';
 
 /**
- * Tracks whether a cached Lease (a {@link LeaseView}) is recent enough for one operation, such as acquiring a lock. It
- * must be newer than the start of the operation and than its last rejected write. With an older Lease, a waiter could
- * overtake processes that joined the queue earlier.
+ * Tracks whether a cached Lease (a {@link LeaseView}) is recent enough for one operation, such as acquiring a lock. The
+ * Lease must be newer than the start of the operation, and newer than the operation's last rejected write. With an
+ * older Lease, a waiter could overtake processes that joined the queue earlier.
  */
 export class Freshness {
   readonly #view: LeaseView;
-  /** The value of `view.changes` when the operation started. Undefined once the view is known to be more recent. */
+  /**
+   * The cache's update counter (`view.changes`) when the operation started. Undefined once the cached Lease is known to
+   * be newer than that start.
+   */
   #atStart: number | undefined;
   /** `view.changes` when the last rejected write was sent. */
   #atRefusal: number | undefined;

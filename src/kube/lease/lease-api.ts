@@ -23,13 +23,16 @@ export interface RequestLimits {
   readonly signal?: AbortSignal | undefined;
   readonly lane?: Lane;
   /**
-   * The manager to record in `managedFields`. Writes to another process's Lease use their own manager. The holder's
-   * `managedFields` timestamp then still shows its last renewal.
+   * The manager to record in `managedFields`. A process that writes another process's Lease uses a separate field
+   * manager. Such a write therefore does not change the holder's `managedFields` timestamp, which shows the holder's
+   * last renewal.
    */
   readonly fieldManager?: string;
 }
 
-/** The field manager for writes that ask the owner of a Lease to do something, such as to release it. */
+/**
+ * The field manager for writes that send a request to the holder of a Lease, such as a request to release the Lease.
+ */
 export const REQUEST_FIELD_MANAGER = 'leasehold-ask';
 
 /**
@@ -128,8 +131,8 @@ export function leaseApi(
 }
 
 /**
- * Validates a successful response. If it is malformed, the outcome is unknown, because the write may have been applied.
- * A DELETE returns either the deleted object or a Status.
+ * Validates a successful response. A malformed response gives the outcome `unknown`, because the write may have been
+ * applied. A DELETE returns either the deleted object or a Status.
  */
 function validateResponse(outcome: Done<unknown>, name: string, isDeletion: boolean): LeaseOutcome {
   try {
@@ -153,7 +156,7 @@ function assertConditions(lease: Lease): { uid: string; resourceVersion: string 
   return { uid, resourceVersion };
 }
 
-/** Prepares a Lease for a write. Omitting `managedFields` makes the server keep them unchanged. */
+/** Prepares a Lease for a write. Omits `managedFields`, so that the API server keeps the stored value of that field. */
 function forWrite(lease: Lease): Lease {
   const { managedFields: _, ...metadata } = lease.metadata;
   return { ...lease, apiVersion: LEASE_API_VERSION, kind: 'Lease', metadata };

@@ -9,9 +9,9 @@ import type { WatchedState } from './watch-reader.ts';
 import type { WatchEvent } from '../informer/watch-event.ts';
 
 /**
- * Caches the latest known state of one Lease. It merges watch events, reads and write responses, which arrive in any
- * order: half of all watch events arrive before the response to the write that caused them. The state may be stale at
- * any time, so act on it only by compare-and-swap.
+ * Caches the latest known state of one Lease. The cache merges watch events, GET responses and write responses, which
+ * arrive in any order. For example, the watch event of a write arrives before the write's response about half of the
+ * time. The cached state may be stale, so use compare-and-swap for every write that is based on it.
  */
 export class LeaseView {
   readonly name: string;
@@ -23,8 +23,8 @@ export class LeaseView {
   #event: WatchEvent | undefined;
   #version = 0n;
   /**
-   * Counts the updates of the cached state. Comparing it before and after a request shows whether the state changed in
-   * between.
+   * Counts the updates of the cached state. A caller compares the count before and after a request, to detect an update
+   * during the request.
    */
   #changes = 0;
   #watch: LeaseWatch | undefined;
@@ -127,8 +127,8 @@ export class LeaseView {
         if (state.version >= this.#version) poller.caughtUp();
       },
       nothingToReport: () => {
-        // Stop polling, unless another request has found the Lease in the meantime: the watch must still deliver that
-        // state.
+        // The initial GET found no Lease, so the watch has nothing to deliver and polling can stop. But keep polling if
+        // another request has found the Lease since then, because the watch has not delivered that Lease yet.
         if (!this.#event && !this.#lease) poller.caughtUp();
       },
       failed: (outcome) => {
@@ -173,8 +173,10 @@ export class LeaseView {
   }
 
   /**
-   * Updates the view with the response to a write. `changes` is the value of {@link changes} before the write; it is
-   * used to detect an etcd restore.
+   * Updates the cached Lease with the response to a write.
+   *
+   * @param changes - the update counter ({@link changes}) before the write. If the counter is unchanged, a lower
+   *   resourceVersion in the response means that etcd was restored
    */
   wrote(lease: Lease, changes?: number): void {
     // Drop `managedFields` to save memory: they make up most of a small Lease.
@@ -201,8 +203,9 @@ export class LeaseView {
 
   #accept(lease: Lease, version: bigint, force: boolean): void {
     if (version < this.#version && !force) return;
-    // Ignore a response with the same resourceVersion as the cache: it is a duplicate, or the Lease has been deleted
-    // since. The exception is a Lease with a different uid, which means that etcd was restored.
+    // Ignore a response that has the same resourceVersion as the cache. Either the response is a duplicate, or the
+    // Lease has been deleted since. But accept the response if its uid differs, because that means that etcd was
+    // restored.
     const isOther = (): boolean =>
       force && this.state()?.lease?.metadata.uid !== lease.metadata.uid;
     if (this.#known && version === this.#version && !isOther()) return;
@@ -219,8 +222,8 @@ export class LeaseView {
   }
 
   #accepted(version: bigint, isWatched = false): void {
-    // This state did not come from the watch, so a healthy watch will soon deliver it too. Start polling if it does
-    // not.
+    // If this state came from a GET or a write, a healthy watch will soon deliver the same state. The poller starts
+    // polling the Lease if that watch event does not arrive in time.
     if (!isWatched) this.#poller?.expectEvent(true);
     this.#known = true;
     this.#version = version;
@@ -229,8 +232,8 @@ export class LeaseView {
   }
 
   /**
-   * Calls the listeners in a background async context. They belong to other callers, so they must not inherit the
-   * context of the caller that caused the change.
+   * Calls the listeners in a background async context. Other callers have registered these listeners, so a listener
+   * must not inherit the context of the caller that changed the Lease.
    */
   #notify(): void {
     inBackground(this.#deps.clock, () => {

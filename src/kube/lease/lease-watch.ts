@@ -20,7 +20,10 @@ import type { WatchStream } from '../informer/watch-stream.ts';
 import { WatchError, WatchReader, type WatchedState } from './watch-reader.ts';
 
 export interface WatchListener {
-  /** Called before each connection attempt. The initial state of that connection is at least as recent as this call. */
+  /**
+   * Called before each attempt to open the watch. The first state that the new watch reports is not older than this
+   * call.
+   */
   opening(): void;
   /** The server has accepted the watch, but may not have reported a state yet. */
   opened(): void;
@@ -46,15 +49,16 @@ interface LeaseEnding {
 }
 
 /**
- * Reconnect after this long without data. Servers usually send a bookmark every minute but do not guarantee it, so this
- * is not an error.
+ * A watch reconnects after this long without data. The timeout is not reported as an error, because API servers do not
+ * guarantee bookmarks, although they usually send one every minute.
  */
 const IDLE_TIMEOUT_MS = 90_000;
 /** The base value of `timeoutSeconds`, after which the server ends a watch. */
 const LIFETIME_SECONDS = 900;
 /**
- * The base value of `timeoutSeconds` for a watch without bookmarks. It is shorter, because an idle watch then gets no
- * data: a dead connection is detected only when the server fails to end the watch on time.
+ * The base value of `timeoutSeconds` for a watch without bookmarks. Such a watch gets no data while the Lease is
+ * unchanged. The client detects a dead connection only when the server fails to end the watch on time. So this value is
+ * shorter than `LIFETIME_SECONDS`.
  */
 const NO_BOOKMARKS_LIFETIME_SECONDS = 300;
 /**
@@ -91,8 +95,8 @@ const MODES: readonly [WatchMode, ...WatchMode[]] = [
     sendsInitialState: false,
     hasBookmarks: true,
   },
-  // Omit bookmarks. Some servers handle resourceVersion 0 with bookmarks like `sendInitialEvents=true`, and then reject
-  // the watch.
+  // Omit bookmarks. Some servers treat the combination of resourceVersion 0 and bookmarks as `sendInitialEvents=true`,
+  // which they reject.
   { query: { resourceVersion: '0' }, sendsInitialState: false, hasBookmarks: false },
 ];
 
@@ -120,8 +124,9 @@ class WatchModes {
   }
 
   /**
-   * Records that the server has rejected this watch mode, so that the next mode is used. If the last mode is rejected
-   * too, the errors have another cause, so the first mode is used again.
+   * Records that the server has rejected this watch mode (a set of query parameters), so that watches use the next
+   * mode. If the server rejects even the last mode, the parameters are not the cause. Watches then return to the first
+   * mode.
    */
   refused(mode: WatchMode, now: number): void {
     const next = MODES.indexOf(mode) + 1;
@@ -148,9 +153,9 @@ export interface LeaseWatch {
 }
 
 /**
- * Watches one Lease by name, even across deletion and re-creation. After a reset, a timeout, a 410 or a long time
- * without data, it reconnects and reports a new initial state. If several events arrive together, it reports only the
- * last.
+ * Watches one Lease by name, even across deletion and re-creation. The watch reconnects after a connection reset, a
+ * timeout, a 410 or a long time without data. It then reports a new initial state. If several events arrive together,
+ * only the last event is reported.
  */
 export function watchLease(
   api: LeaseApi,
@@ -165,7 +170,8 @@ export function watchLease(
   let stream: WatchStream | undefined;
   let connection: { readonly end: (ending: LeaseEnding) => void } | undefined;
   /**
-   * The watch mode for the next connection. If undefined, the preferred mode that the server has not rejected is used.
+   * The watch mode (query parameters) for the next connection. If undefined, the connection uses the first mode that
+   * the server has not rejected.
    */
   let next: WatchMode | undefined;
   let resume: (() => void) | undefined;
@@ -221,14 +227,15 @@ export function watchLease(
     // than that GET.
     let mayBeOld = initial === 'refused';
     if (mayBeOld && !wasSilent) listener.nothingToReport();
-    // If the previous connection hit the idle timeout, a proxy may be buffering the stream. The new connection then
-    // counts as lagging until it delivers an event or a bookmark.
+    // If the previous connection hit the idle timeout, a proxy may be buffering the stream. In that case, keep polling
+    // the Lease until the new connection delivers an event or a bookmark.
     let isUnproven = mayBeOld && wasSilent;
     wasSilent = false;
     const doubtful = (): Pick<LeaseEnding, 'mode'> =>
       reader.awaitsInitialState ? { mode: 'doubtful' } : {};
-    // The latest event that may be older than the initial 404, and must be verified by a GET. Only one such GET runs at
-    // a time, because hundreds of events may arrive at once after a process pause.
+    // The latest watch event that a GET must still verify. Such an event may be older than the initial GET, which
+    // returned 404. Only one verifying GET runs at a time, because hundreds of events may arrive at once after a
+    // process pause.
     let unverified: WatchedState | undefined;
     const takeUnverified = (): WatchedState | undefined => {
       const state = unverified;

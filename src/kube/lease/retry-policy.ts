@@ -10,11 +10,11 @@ import { errorOf, isTemporary, retryAfterOf } from '../status-error.ts';
 
 const FIRST_RETRY_MS = 20;
 const MAX_RETRY_MS = 2_000;
-/** The minimum wait before a retry when a change of the Lease cuts the backoff short. */
+/** The minimum wait before a retry. A change of the Lease ends the backoff early, but not before this time. */
 const MIN_RETRY_MS = 100;
 /**
- * The range of the backoff after a conflict. The first conflict is retried immediately. After that the delay is random,
- * and its upper bound doubles from the first value to the second.
+ * The range of the backoff after a conflict. The first conflict is retried immediately. Later retries wait for a random
+ * delay. The upper bound of that delay starts at `FIRST_CONFLICT_MS`, and doubles up to `MAX_CONFLICT_MS`.
  */
 const FIRST_CONFLICT_MS = 2;
 const MAX_CONFLICT_MS = 500;
@@ -28,11 +28,11 @@ const MAX_DENIAL_MS = 5 * 60_000;
 const DENIAL_RESET_MS = 60_000;
 /** A persistent error is reported again after this time. */
 const REPORT_AGAIN_MS = 5 * 60_000;
-/** A network error of a watch or of renewals is reported only if the failures last at least this long. */
+/** If a watch or a renewal gets no response, the error is reported only after the failures have lasted this long. */
 const RECONNECT_MS = 2_000;
 /**
- * An error older than this counts as resolved: an operation that is still failing retries more often, and so would have
- * recorded a newer error.
+ * An error older than this counts as resolved. A failing operation retries at shorter intervals, so it would have
+ * recorded a newer error by then.
  */
 const RECENT_ERROR_MS = 30_000;
 /** Maximum size of `LeaseApi.recentErrors`. The oldest error is evicted first. */
@@ -219,8 +219,8 @@ function isExpectedFailure(outcome: Failure): boolean {
 }
 
 /**
- * Returns the error that the operation on this Lease, or else the session, has recently hit. Errors from before `since`
- * are ignored.
+ * Returns the most recent error of the operation on this Lease. If there is none, returns the most recent error of the
+ * session. Ignores errors from before `since`, and errors older than `RECENT_ERROR_MS`.
  */
 export function recentErrorOf(
   { api, deps }: { readonly api: LeaseApi; readonly deps: Pick<Deps, 'clock'> },

@@ -7,8 +7,8 @@ export interface WatchedState {
   readonly event: WatchEvent | undefined;
   readonly version: bigint;
   /**
-   * Whether this is the initial state of a connection. Unlike later events, it may replace a cached Lease with a higher
-   * resourceVersion, as is needed after an etcd restore.
+   * Whether this is the initial state of a connection. An initial state may replace the cached Lease even if the cache
+   * has a higher resourceVersion. That is needed after an etcd restore.
    */
   readonly initial: boolean;
 }
@@ -53,7 +53,8 @@ export class WatchReader {
       const event = WatchEvent.of(line);
       if (event.type === 'ERROR') throw new WatchError(event.error());
       this.#hasRead = true;
-      // Validate the object of a `DELETED` event now. Other events are validated lazily, but this object is discarded.
+      // Validate the object of a `DELETED` event now, because the object is discarded and cannot be validated later.
+      // The objects of other events are validated when they are first used.
       if (event.type === 'DELETED') asLease(event.object(), this.#name);
       const state = this.#initial ? this.#readInitial(event) : readChange(event);
       if (state) last = { ...state, initial: state.initial || (last?.initial ?? false) };

@@ -9,8 +9,8 @@ import type { LeaseApi } from './lease-api.ts';
 interface Written {
   readonly outcome: Outcome<unknown>;
   /**
-   * The Lease from the response to the PUT, if one succeeded. A deletion sends a PUT only if the admission policy (the
-   * guard) requires removing the holders first.
+   * The Lease that a successful PUT returned; otherwise undefined. Deleting a lock normally needs no PUT. The exception
+   * is when the guard (the admission policy) requires a PUT that removes the holders first.
    */
   readonly lease: Lease | undefined;
 }

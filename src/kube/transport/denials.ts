@@ -4,8 +4,9 @@ import type { KubeRequest, Requests } from './transport.ts';
 
 const VERBS = ['get', 'watch', 'post', 'put', 'patch', 'delete'];
 /**
- * How many times a denial is rechecked before it counts as final. With several API servers, the readiness check may
- * reach a ready replica while one that is still starting has denied the request.
+ * How many times a request is resent after a 403, before the denial counts as final. One readiness check is not enough
+ * if there are several API servers. A starting replica may deny the request, while a ready replica responds to the
+ * check.
  */
 export const DENIAL_RECHECKS = 4;
 const FAILED_CHECK = /^\[-\]\S+ failed/m;
@@ -38,8 +39,8 @@ export class Permissions {
    * Sends a request. Marks a 403 as possibly transient (`mayPass`) if the client had the permission before, or if the
    * API server has just started.
    *
-   * @param probe - sends a GET. It is called if `verb` has never succeeded. If the GET is permitted, the server is not
-   *   denying everything, so the permission for `verb` is really missing
+   * @param probe - sends a GET after a 403 for a `verb` that has never succeeded. A permitted GET shows that the server
+   *   does not deny all requests. The permission for `verb` is then really missing
    */
   async classify<T>(
     verb: string,
@@ -63,7 +64,10 @@ export class Permissions {
     return outcome;
   }
 
-  /** Whether a request with this verb was permitted before. `get` is assumed to be permitted if any other verb was. */
+  /**
+   * Whether the API server has permitted a request with this verb before. If it has permitted any verb, `get` also
+   * counts as permitted.
+   */
   #had(verb: string): boolean {
     return this.#granted.has(verb) || (verb === 'get' && this.#granted.size > 0);
   }
@@ -92,8 +96,9 @@ export async function isStarting(
 }
 
 /**
- * Whether the message shows that the API server has not loaded its RBAC roles yet, which can happen even if it reports
- * ready. The message then says that a built-in role, which always exists, was not found.
+ * Whether the error message shows that the API server has not loaded its RBAC roles yet. Such a message says that a
+ * built-in role was not found, although built-in roles always exist. This can happen even after `/readyz` reports that
+ * the server is ready.
  */
 export function hasNotLoadedRoles({ message }: Pick<Refused, 'message'>): boolean {
   return /"system:(basic-user|discovery|public-info-viewer)" not found/.test(message);
@@ -112,8 +117,8 @@ function isDenied(outcome: Outcome<unknown>): outcome is Refused {
 }
 
 /**
- * Whether the outcome proves that the user has the permission. Errors such as 404 or 409 prove it too, because the
- * server authorizes a request before it processes it.
+ * Whether the outcome proves that the user has the permission. Errors such as 404 or 409 are also proof, because the
+ * server returns them only for authorized requests.
  */
 function isPermitted(outcome: Outcome<unknown>): boolean {
   if (outcome.kind === 'refused') return ![401, 429].includes(outcome.status) && !isDenied(outcome);

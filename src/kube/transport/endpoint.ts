@@ -49,10 +49,10 @@ export class Endpoint {
   }
 
   /**
-   * Returns the headers for a request. Returns an Error if there are no credentials before the deadline, because a
-   * plugin may hang or wait for the user.
+   * Returns the headers for a request, or an Error if no credentials are available before the deadline. The deadline is
+   * needed because a credential plugin may hang or wait for the user.
    *
-   * @param refused - whether the server has rejected the last credentials (401), so that new ones are needed
+   * @param refused - whether the server has rejected the last credentials (401), so that new credentials are needed
    * @param deadline - milliseconds from now
    */
   async headers(

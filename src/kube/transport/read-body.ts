@@ -26,8 +26,8 @@ export function readBody(response: Readable): Promise<Buffer | Error> {
 }
 
 /**
- * Wraps `resolve`, and drops the reference to it after the first call to avoid a memory leak. Node keeps the first
- * request and response of a connection, with their listeners, until the connection closes. Through `resolve`, the
+ * Wraps `resolve`, and drops the reference to `resolve` after the first call. This avoids a memory leak. Node keeps the
+ * listeners of a connection's first request and response until the connection closes. Through `resolve`, those
  * listeners would retain the response body, which can be a page of 500 objects.
  */
 export function callOnce<T>(resolve: (value: T) => void): (value: T) => void {

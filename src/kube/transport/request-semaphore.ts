@@ -1,8 +1,8 @@
 import type { Clock } from '../../util/clock.ts';
 
 /**
- * A FIFO semaphore that limits concurrent requests. A request that waits here takes less memory than one in the queue
- * of Node's agent.
+ * A FIFO semaphore that limits concurrent requests. Node's HTTP agent could also queue requests, but needs more memory
+ * for each queued request.
  */
 export class RequestSemaphore {
   #free: number;

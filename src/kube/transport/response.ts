@@ -26,7 +26,10 @@ interface StatusBody {
  * and so stay complete.
  */
 const MAX_MESSAGE_CHARACTERS = 4_096;
-/** Caps `Retry-After`. API servers request a few seconds; a much longer delay would let every session expire. */
+/**
+ * The upper limit for `Retry-After`. API servers normally ask for a few seconds. Obeying a much longer delay would
+ * postpone renewals until every session has expired.
+ */
 const MAX_RETRY_AFTER_MS = 60_000;
 const MAX_LOCATION_CHARACTERS = 300;
 /**

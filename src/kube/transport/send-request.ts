@@ -34,7 +34,7 @@ export function sendRequest(
   request: HttpRequest,
   settle: (result: HttpResponse | Unknown) => void,
 ): Cancel {
-  // With a string body, Node would write the headers as UTF-8 instead of Latin-1.
+  // Convert the body to a Buffer. With a string body, Node would encode the headers as UTF-8 instead of Latin-1.
   const body = request.body === undefined ? undefined : Buffer.from(request.body);
   // Pass the headers as an object. A raw array would be faster, but instrumentation of `node:http` may expect an
   // object.

@@ -18,8 +18,8 @@ const NO_COMMON_PROTOCOL = 'ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL';
 interface Connection {
   readonly session: ClientHttp2Session;
   /**
-   * The TLS settings with which the connection was opened. Once they are outdated, the connection gets no new streams,
-   * because its client certificate may expire.
+   * The TLS settings with which the connection was opened. After the settings have changed, no new streams use this
+   * connection, because its old client certificate may expire.
    */
   readonly tls: ClusterAccess['tls'];
   /** Whether the server has sent its HTTP/2 SETTINGS frame, which contains the stream limit. */

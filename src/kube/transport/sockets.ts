@@ -24,9 +24,11 @@ export interface ClusterAccess {
    */
   readonly forwarding?: Readonly<Record<string, string>>;
   /**
-   * Returns the `Authorization` header, if any. Called before each request, so it has to cache.
+   * Returns the `Authorization` header, if any. This method is called before each request, so implementations must
+   * cache the header.
    *
-   * @param refused - whether the server has rejected the previous value (401), so that it must be reloaded
+   * @param refused - whether the server has rejected the previous header (401), so that the credentials must be
+   *   reloaded
    */
   authorization(refused: boolean): string | undefined | Promise<string | undefined>;
   /** Called after each successful request, which shows that the credentials work. */
@@ -46,13 +48,13 @@ export const MAX_SOCKETS: Record<Lane, number> = {
 };
 
 /**
- * Idle sockets are closed after this time, before an API server or load balancer drops them, which usually takes
- * minutes.
+ * The client closes idle sockets after this time. API servers and load balancers usually drop idle sockets only after
+ * minutes, so the client closes them first.
  */
 const IDLE_SOCKET_MS = 55_000;
 export const TCP_KEEP_ALIVE_MS = 15_000;
 
-/** A method of Node's agents that is missing from its types. */
+/** Declares a method of Node's HTTP agents that Node's type definitions lack. */
 interface AgentInternals {
   addRequest(request: ClientRequest, options: object): void;
 }
@@ -101,8 +103,8 @@ export class Sockets {
   }
 
   #rotate(tls: AgentOptions): void {
-    // Destroy the agents that the previous TLS change retired, unless they still have requests in flight. Agents for
-    // watches are destroyed regardless, because watches are long-lived.
+    // Destroy the HTTP agents that were replaced at the previous change of the TLS settings. Keep an agent that still
+    // has requests in flight, unless those requests are watches, which run for a long time.
     const busy = this.#retired.filter(([lane, agent]) => lane !== 'watches' && isBusy(agent));
     for (const entry of this.#retired) if (!busy.includes(entry)) entry[1].destroy();
     this.#retired = [...busy, ...this.#agents];

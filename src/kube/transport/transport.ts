@@ -39,9 +39,9 @@ export interface Requests {
 
 const DEFAULT_DEADLINE_MS = 10_000;
 /**
- * A queued request is sent only if this much of its timeout remains, or half of the timeout if that is less. Otherwise,
- * with a long queue, every request would time out in flight. Each such timeout closes a connection, and leaves the
- * outcome of a write unknown.
+ * The minimum remaining timeout with which a queued request is still sent. The minimum is half of the request's timeout
+ * if that is less. Without a minimum, every request in a long queue would time out in flight. Each such timeout closes
+ * a connection, and leaves the outcome of a write unknown.
  */
 const MIN_REMAINING_MS = 1_000;
 
@@ -86,7 +86,8 @@ export class Transport implements Requests {
     let resent = false;
     for (;;) {
       const outcome = await this.#sendWithPermit<T>(request, deadline, refusedCredentials);
-      // Do not retry a write after a 401 from a gateway: the write may have been applied.
+      // Retry a write after a 401 only if the API server itself sent the 401. If a gateway sent the 401, the write may
+      // have been applied.
       const isSafeToRetry = outcome.kind === 'refused' || request.method === 'GET';
       if (isSafeToRetry && outcome.status === 401 && !refusedCredentials) {
         refusedCredentials = true;
@@ -180,7 +181,8 @@ export class Transport implements Requests {
     cancelTimer();
     request.signal?.removeEventListener('abort', abort);
     if ('kind' in response) {
-      // A load balancer that closed this connection has probably closed all idle ones.
+      // If a load balancer closed this connection, it has probably closed all idle connections. Drop them from the
+      // pool.
       if (isStaleSocket(response)) this.#sockets.dropIdle(lane);
       return response;
     }

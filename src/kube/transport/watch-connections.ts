@@ -21,7 +21,7 @@ interface WatchResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: Readable;
-  /** The stream to pause in order to pause the watch. */
+  /** Pausing this stream pauses the watch. It is the socket for HTTP/1.1, and the response stream for HTTP/2. */
   readonly source: { pause(): unknown; resume(): unknown };
 }
 
@@ -91,7 +91,8 @@ export class WatchConnections {
         return { kind: 'done', body: stream, status: 200, serverTime: undefined };
       }
       const outcome = await readRejection(started);
-      // Refresh the credentials for the next attempt. If that fails, the next attempt reports the error.
+      // Refresh the credentials for the next attempt to open the watch. If the refresh fails, that attempt reports the
+      // error.
       if (started.status === 401) {
         await this.#endpoint.headers(true, until - this.#clock.now(), signal);
       }

@@ -7,9 +7,9 @@ interface GracePeriod {
 }
 
 /**
- * Delays the release of locks that this process has lost, but that a lock server may still consider held. The delay
- * gives the aborted work time to stop before another process gets the lock. It ends when the `run()` callback returns,
- * or when the server could have expired the lock anyway.
+ * Delays the release of a lock that this process has lost. The lock server may still consider the lock held. The delay
+ * (grace period) gives the aborted work time to stop before another process gets the lock. The grace period ends when
+ * the `run()` callback returns, or when the server could have expired the lock anyway.
  */
 export class GracePeriods {
   readonly #clock: Clock;
@@ -37,12 +37,15 @@ export class GracePeriods {
     this.#periods.set(hold, { ended, end });
   }
 
-  /** Ends the grace period of a hold early, if it has one. */
+  /**
+   * Ends the grace period of this lost lock early, which releases the lock at the server. Does nothing if the lock has
+   * no grace period.
+   */
   end(hold: Hold): void {
     this.#periods.get(hold)?.end();
   }
 
-  /** Ends the grace periods of the matching holds early. */
+  /** Ends the grace periods of all lost locks for which `matches` returns true. */
   endWhere(matches: (hold: Hold) => boolean): void {
     for (const hold of [...this.#periods.keys()]) if (matches(hold)) this.end(hold);
   }

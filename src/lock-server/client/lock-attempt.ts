@@ -37,14 +37,14 @@ export class LockAttempt extends ProcessHold {
   /** Whether the server queued the request instead of granting it immediately. */
   hasQueued = false;
   /**
-   * With `counter`, the waiter's ticket (its order in the queue) or the holder's fencing token. Both are 0 until the
-   * server assigns them.
+   * `epoch` and `counter` together are a holder's fencing token, or a waiter's ticket (its order in the queue). Both
+   * are 0 until the server assigns them.
    */
   epoch = 0;
   counter = 0;
   /**
-   * Set if the session was lost while this attempt held the lock: the connection of that session. The client releases
-   * the lock on it when the grace period ends.
+   * The connection of a session that was lost while this attempt held the lock. When the lock's grace period ends, the
+   * client sends the release message on this connection.
    */
   formerConnection: ServerConnection | undefined;
   /** Resolves when the pending downgrade has finished. */

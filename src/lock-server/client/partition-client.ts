@@ -15,8 +15,8 @@ import type { Service } from './service.ts';
 import { LockAttempt, type ResolveAttempt, type LockSpec } from './lock-attempt.ts';
 
 /**
- * After a server response, the client may rely on its locks for this fraction of the TTL, measured from when it sent
- * the request.
+ * A server response keeps the client's locks valid for this fraction of the TTL. The time counts from when the client
+ * sent the request.
  */
 const VALIDITY_FRACTION = 0.8;
 /** `tryAcquire()` fails if the server that owns the lock's partition is not reached within this time. */
@@ -25,14 +25,14 @@ const TRY_TIMEOUT_MS = 5_000;
 const CLOSE_TIMEOUT_MS = 1_000;
 /**
  * The Map of attempts is rebuilt after about this many deletions. V8 retains the deleted entries of a long-lived Map
- * until a full garbage collection, which would cost a busy client a fifth of its time.
+ * until a full garbage collection. Without the rebuild, those entries would cost a busy client a fifth of its time.
  */
 const REBUILD_MAP_AFTER = 64;
 
 /**
- * Tracks the locks that this process holds or waits for in one partition, and how long the held locks stay valid. The
- * client attaches to the server that owns the partition. On each attach, it sends a `hello` message that lists all
- * those locks.
+ * Tracks the locks that this process holds or waits for in one partition, and how long the held locks stay valid.
+ * Whenever this client attaches to the server that owns the partition, it sends a `hello` message that lists all those
+ * locks.
  */
 export class PartitionClient {
   readonly number: number;
@@ -40,8 +40,8 @@ export class PartitionClient {
   /** The connection to the server that owns the partition, if one does. */
   connection: ServerConnection | undefined;
   /**
-   * The connection to the partition's owner while {@link attach} is postponed until the work under lost locks has
-   * stopped.
+   * The connection to the partition's owner, if {@link attach} was postponed. The client attaches to this connection
+   * once all work that used a lost lock has had time to stop.
    */
   #pendingConnection: ServerConnection | undefined;
   readonly #gracePeriods: GracePeriods;
@@ -52,17 +52,17 @@ export class PartitionClient {
   #epoch = 0;
   #helloAt = 0;
   /**
-   * Whether the server has acknowledged the last `hello` (the full state sync). Until then, its messages refer to an
-   * earlier state and are ignored.
+   * Whether the server has acknowledged the last `hello` message, which lists this client's locks. Until then, the
+   * client ignores the server's messages, because they refer to an earlier state.
    */
   #isHelloAcked = false;
   /**
-   * Attempts that were being released when the last `hello` message was sent. That message omits them, so the server
-   * releases them.
+   * The locks that this client was releasing when it sent its last `hello` message (the list of its locks). The list
+   * omits these locks, so the server releases them.
    */
   #omitted: readonly LockAttempt[] = [];
   #validUntil = -Infinity;
-  /** The earliest time at which a server may expire the holds of this client. */
+  /** The earliest time at which a server may expire the locks that this client holds. */
   #expiresAt = -Infinity;
   #hasExpiryTimer = false;
   #isClosing = false;
@@ -84,7 +84,7 @@ export class PartitionClient {
   }
 
   /**
-   * Since when callers have been waiting for this partition while its server is unreachable. Undefined if the server is
+   * The time at which a caller began to wait for this partition's unreachable server. Undefined if the server is
    * reachable, or if no caller is waiting.
    */
   get unreachableSince(): number | undefined {
@@ -96,7 +96,10 @@ export class PartitionClient {
     return undefined;
   }
 
-  /** When the held locks expire unless a server confirms them again, by the clock of this process. */
+  /**
+   * The time at which the held locks expire, by the clock of this process. Each confirmation from the server extends
+   * this time.
+   */
   get validUntil(): number {
     return Math.min(this.#validUntil, this.service.sessionValidUntil);
   }
@@ -161,15 +164,15 @@ export class PartitionClient {
     return false;
   }
 
-  /** Attaches to the server that has announced that it owns the partition. */
+  /** Starts using this connection for the partition. Called when the server reports that it owns the partition. */
   attach(connection: ServerConnection, epoch: number): void {
-    // Ignore a delayed announcement from a previous owner.
+    // Ignore a delayed ownership message from a server that owned the partition earlier.
     if ((this.connection ?? this.#pendingConnection) && epoch < this.#epoch) return;
     if (this.clock.now() >= this.validUntil) this.#expire();
     this.#epoch = epoch;
-    // Postpone the `hello` (the full state sync) until the work under lost locks has had time to stop. If the message
-    // omitted those locks, the server would release them too early. If it listed them, a new server could evict a valid
-    // holder in favor of this client.
+    // Postpone the `hello` message (the list of this client's locks) while work that used a lost lock is still
+    // stopping. If the list omitted the lost lock, the server would release the lock too early. If the list included
+    // the lost lock, a new server could take the lock from its valid holder.
     if (this.#hasStopping) {
       if (this.connection) this.detach(this.connection);
       this.#pendingConnection = connection;
@@ -195,8 +198,10 @@ export class PartitionClient {
   }
 
   /**
-   * Extends the validity of the held locks. Called when the server confirms that it still owned the partition in
-   * `epoch` when it received the message sent at `sentAt`.
+   * Extends the validity of the held locks, after the server has confirmed that it still owns the partition.
+   *
+   * @param sentAt - when this client sent the message that the server has responded to
+   * @param epoch - the server's period of ownership of the partition
    */
   confirmed(sentAt: number, epoch: number): void {
     if (!this.connection || epoch !== this.#epoch || !this.#isHelloAcked) return;
@@ -295,8 +300,8 @@ export class PartitionClient {
    * Marks all held locks as lost when the session ends, and detaches from the session's connection. Waiting callers
    * keep waiting, and the next session requests their locks again.
    *
-   * @param isRevoked - whether the session was revoked. Other processes may then already treat it as dead, so a grace
-   *   period would protect nothing
+   * @param isRevoked - whether the session was revoked. Other processes may then already treat the session as dead. A
+   *   grace period (time for the work to stop) would protect nothing, and is skipped
    * @returns resolves when the grace periods of the lost locks have ended
    */
   endSession(reason: string, isRevoked: boolean): Promise<void> {
@@ -323,18 +328,19 @@ export class PartitionClient {
     }
   }
 
-  /** Rejects all waiters, and releases each held lock once the work that it protects has ended. */
+  /** Rejects all waiters. Releases each held lock after the work that uses the lock has ended. */
   async close(reason: LeaseholdError): Promise<void> {
     this.#isClosing = true;
     this.rejectWaiters(reason);
-    // Yield first: a `run()` callback may call `close()` synchronously, and its work is registered only after the
-    // callback returns.
+    // Wait one microtask first, because a `run()` callback may call `close()` synchronously. The callback's work is
+    // registered only after the callback returns.
     await Promise.resolve();
     await this.#closeHolds(reason);
-    // Repeat, because a running callback may have downgraded its lock in the meantime, which creates a new hold.
+    // Close the held locks a second time. A running callback may have downgraded its lock in the meantime, and a
+    // downgrade creates a new `Hold` object.
     await this.#closeHolds(reason);
-    // A lock that was acquired without `run()` is released immediately on `close()`, even if it is lost and in its
-    // grace period.
+    // End the grace period of each lost lock that has no running `run()` callback. `close()` releases such locks
+    // immediately, because there is no work to wait for.
     this.#gracePeriods.endWhere((hold) => !hold.isWorkRunning && !hold.isDelegated);
     await this.#gracePeriods.ended();
   }
@@ -354,7 +360,7 @@ export class PartitionClient {
     this.#pendingConnection = undefined;
     this.#cancelExpiryTimer();
     this.#cancelReleaseTimeout?.();
-    // Finish pending releases as unconfirmed, because no server response can arrive any more.
+    // Stop waiting for the server to confirm pending lock releases, because no response can arrive any more.
     for (const attempt of this.#inState('leaves')) this.#finish(attempt, false);
   }
 
@@ -553,7 +559,7 @@ export class PartitionClient {
     attempt.lost(reason);
   }
 
-  /** Releases a lost lock at the server, once its work has had time to stop. */
+  /** Releases a lost lock at the server. Called after the work that used the lock has had time to stop. */
   #onGracePeriodEnd(attempt: LockAttempt): void {
     if (attempt.state === 'stops') void this.#leave(attempt);
     else this.#sendFree(attempt, attempt.formerConnection);
@@ -580,7 +586,8 @@ export class PartitionClient {
   }
 
   /**
-   * Starts a timer that stops waiting for the confirmation of pending releases if no server is reached within `ttl` ms.
+   * Starts a timeout for lock releases that no server has confirmed yet. If the client reaches no server within `ttl`
+   * ms, it stops waiting for the confirmations.
    */
   #startReleaseTimeout(ttl = TRY_TIMEOUT_MS): void {
     this.#cancelReleaseTimeout ??= this.clock.schedule(ttl, () => {

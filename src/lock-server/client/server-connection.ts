@@ -205,8 +205,8 @@ export class ServerConnection {
         const sentAt = this.#pendingHeartbeats.get(message[1]);
         this.#pendingHeartbeats.delete(message[1]);
         if (sentAt === undefined) break;
-        // Reset the reconnect backoff on a heartbeat response, not on authentication. Otherwise a client that is
-        // rejected right after authenticating would reconnect in a tight loop.
+        // Reset the reconnect backoff on a heartbeat response, not on authentication. A server may reject a client
+        // right after authentication, and that client must not reconnect in a tight loop.
         this.#backoffMs = FIRST_RETRY_MS;
         for (const [partition, epoch] of message[2]) {
           this.#service.confirmed(this, partition, epoch, sentAt);

@@ -26,7 +26,7 @@ import { ServerConnection } from './server-connection.ts';
 import { PartitionClient } from './partition-client.ts';
 import { OutageReporter } from './outage-reporter.ts';
 
-/** How long `close()` waits for the servers to confirm the last releases. */
+/** How long `close()` waits for the servers to confirm that the last locks were released. */
 const CLOSE_TIMEOUT_MS = 1_000;
 /**
  * How long admin commands wait for a lock server. `ALL_FAILED_TIMEOUT_MS` applies instead if all connections have
@@ -47,9 +47,9 @@ const MAX_QUERY_LENGTH = MAX_LINE_LENGTH - 100;
 const SESSION_TTL = 900;
 
 /**
- * Returns session options with a long TTL, so that 10,000 clients do not send the API server thousands of renewals per
- * second. A long TTL is enough, because lock servers check liveness by heartbeats on their own connections. They use
- * the session only to authenticate the client, and to learn that it was revoked.
+ * Returns session options with a long TTL. With a short TTL, 10,000 clients would send the API server thousands of
+ * renewals per second. A long TTL is enough, because lock servers detect dead clients by heartbeats on the client
+ * connections. Lock servers use the session only to authenticate the client, and to detect a revocation.
  */
 export function withLongTtl(options: SessionOptions): SessionOptions {
   return { ...options, ttl: Math.max(options.ttl, SESSION_TTL), isWatched: true };
@@ -118,8 +118,8 @@ export class Service {
   /** Aborted during `close()`, once all locks are released. This closes the connections. */
   readonly #closing = new AbortController();
   /**
-   * Pending {@link #leave} calls, which disconnect ended sessions from the servers. They run concurrently with the next
-   * session.
+   * The pending {@link #leave} calls. Each call disconnects an ended session from the servers, while the next session
+   * may already be running.
    */
   readonly #goodbyes = new Set<Promise<void>>();
   #session: Session | undefined;
@@ -149,7 +149,8 @@ export class Service {
   }
 
   /**
-   * Since when a caller has been waiting for a lock that has no reachable server; undefined if no such caller exists.
+   * The earliest time at which a current caller began to wait for an unreachable server. Undefined if no caller is
+   * waiting for such a server.
    */
   get unreachableSince(): number | undefined {
     const waits = this.#partitions.flatMap(({ unreachableSince }) => unreachableSince ?? []);
@@ -198,8 +199,9 @@ export class Service {
   }
 
   /**
-   * Connects, and waits until a server is reachable for every partition, or only for the partition of `lock` if it is
-   * given. The timeout is shorter if all connections have failed, and longer while a first connection is being opened.
+   * Connects, and waits until every partition has a reachable server. If `lock` is given, waits only for the partition
+   * of that lock. The timeout is shorter if all connections have failed, and longer while a first connection is being
+   * opened.
    */
   async reach(lock?: string): Promise<Reachability> {
     this.use();
@@ -317,7 +319,7 @@ export class Service {
     if (!connection.isMember) this.#drop(connection);
   }
 
-  /** Rejects all waiters, and releases each held lock once the work that it protects has ended. */
+  /** Rejects all waiters. Releases each held lock after the work that uses the lock has ended. */
   async close(): Promise<void> {
     this.#isClosed = true;
     const { clock } = this.context.deps;
@@ -334,8 +336,8 @@ export class Service {
   }
 
   /**
-   * The main loop. It connects to the servers with the current session, and reconnects with a new session whenever one
-   * is lost. It ends when the client closes.
+   * The main loop, which runs until the client closes. It connects to the servers with the current session. Whenever
+   * that session is lost, it reconnects with a new session.
    */
   async #run(): Promise<void> {
     const { sessions, group } = this.context;
@@ -352,9 +354,9 @@ export class Service {
         return;
       }
       if (!session) continue;
-      // Register a placeholder lock attempt that appears in no Lease. After a crash, the supervisor deletes a session
-      // only if it has found all of its attempts. The placeholder makes it keep the revoked session instead, so that
-      // the lock servers can see the revocation.
+      // Register a placeholder lock attempt that appears in no Lease. After a crash, the supervisor revokes the
+      // session, and deletes the session only if it finds all attempts in Leases. The supervisor never finds the
+      // placeholder, so it keeps the revoked session. The lock servers can then see the revocation.
       const attempt = session.newAttempt(NO_LEASE);
       const credentials = await unlessAborted(publishCredentials(session), closing);
       if (!credentials || !session.valid) {
@@ -381,7 +383,8 @@ export class Service {
       if (endpoint) endpoints.set(`${endpoint.address} ${endpoint.key}`, endpoint);
     }
     for (const [id, connection] of this.#connections) {
-      // Keep an open connection to a server that has left the group: it may own partitions until others take them over.
+      // Keep an open connection to a server that has left the member list. That server may own partitions until other
+      // servers take over.
       connection.isMember = endpoints.has(id);
       if (!connection.isMember && !connection.isConnected) this.#drop(connection);
     }
@@ -412,11 +415,12 @@ export class Service {
       partitionClient.endSession(reason, session.isRevoked),
     );
     this.#session = undefined;
-    // Give the work under lost locks time to stop first, because the `bye` message releases all locks of the session.
+    // The `bye` message releases all locks of the session. So first wait until the work that used those locks has had
+    // time to stop.
     await Promise.all(gracePeriods);
     const acknowledged = await Promise.all(connections.map((connection) => connection.end()));
-    // The session has left no lock on any server if the client never requested one, or if it had none left and all
-    // connections ended cleanly.
+    // In two cases, no server can still have a lock of this session. Either the client never requested a lock, or it
+    // had released all locks and all connections closed cleanly.
     if (this.#lastAttemptId === 0 || (isClean && !acknowledged.includes(false))) attempt.gone();
     else attempt.abandon('a lock server may still have holds of this session');
   }

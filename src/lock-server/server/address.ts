@@ -11,7 +11,8 @@ interface Address {
 }
 
 /**
- * Limits the host, because the host, the port and the certificate hash must fit into the metadata of a group member.
+ * Maximum length of a hostname. A server publishes its host, port and certificate hash as group member metadata, whose
+ * size is limited.
  */
 const MAX_HOST_LENGTH = 180;
 const NAME = /^[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?(\.[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?)*\.?$/i;
@@ -50,7 +51,8 @@ interface Member {
 }
 
 /**
- * Extracts the address and certificate hash of each lock server from the metadata that it publishes as a group member.
+ * Reads the address and certificate hash of each lock server. Each server publishes them as metadata in the membership
+ * group of its service.
  */
 export class Endpoints {
   readonly #lease: string;

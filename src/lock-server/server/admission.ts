@@ -16,7 +16,7 @@ export type PartitionMessage = Exclude<
  * list to learn who may hold locks.
  */
 export interface ClientListStore {
-  /** The stored client list when this server took over the partition. */
+  /** The client list that the Lease contained when this server took over the partition. */
   readonly names: ClientList;
   /**
    * Replaces the stored client list, and retries until the write is confirmed. Never rejects.
@@ -34,8 +34,9 @@ export interface AdmissionOptions {
   /** The clients of the server that owned the partition before; undefined if they are unknown. */
   readonly awaited: Iterable<string> | undefined;
   /**
-   * A client counts as quiet after this many ms without a lock request, and is then listed with its current locks only.
-   * The actual interval grows if quiet clients often become active again.
+   * After this many ms without a lock request, a client counts as inactive ("quiet"). The partition's Lease then lists
+   * only the client's current locks, instead of "any lock". The actual interval grows if inactive clients often become
+   * active again.
    */
   readonly quietAfterMs: number;
   readonly connections: Iterable<Connection>;
@@ -44,8 +45,8 @@ export interface AdmissionOptions {
 }
 
 /**
- * Rate limit for writes of the client list while new clients wait to be added: 1 ms between writes per listed client,
- * up to this maximum.
+ * Rate limit for writes that add new clients to the client list. The interval between writes is 1 ms for each client in
+ * the list, up to this maximum.
  */
 const MAX_WRITE_INTERVAL_MS = 1_000;
 /** A client list with at most this many clients is written immediately when a new client must be added. */
@@ -53,17 +54,17 @@ const SHORT_LIST_SIZE = 100;
 /** Writes that only clean up the client list are not urgent. They are delayed by this many ms per listed client. */
 const CLEANUP_DELAY_PER_CLIENT_MS = 10;
 /**
- * Maximum number of messages buffered for a client while it waits to be added to the stored client list. A well-behaved
- * client sends fewer.
+ * Maximum number of buffered messages per client. Messages are buffered until the client has been added to the client
+ * list in the Lease. A well-behaved client sends fewer messages.
  */
 const MAX_BUFFERED_MESSAGES = 2 * MAX_LOCKS_PER_CLIENT;
 /** Buffered messages are handled in batches of this size, so that other clients are served in between. */
 const MAX_BATCH_SIZE = 512;
 
 /**
- * Delays a client's lock requests until the client is registered, that is, stored in the client list in the partition's
- * Lease. If this server crashes, the next owner must know every client that may hold a lock. While a client waits, all
- * its messages for the partition are buffered in order.
+ * Delays a client's lock requests until the client is registered. A client is registered once the client list in the
+ * partition's Lease contains it. If this server crashes, the next owner of the partition needs that list to know who
+ * may hold locks. Until the registration, all messages of the client for this partition are buffered in order.
  */
 export class Admission {
   readonly #options: AdmissionOptions;
@@ -72,8 +73,8 @@ export class Admission {
   readonly #stopped = new AbortController();
   #wroteAt = -Infinity;
   /**
-   * When the server last checked for clients that have stopped requesting locks. Undefined during the recovery after a
-   * takeover, because some clients have not reported their locks yet.
+   * When the server last checked for clients that have stopped requesting locks. Undefined right after this server has
+   * taken over the partition: no check runs until the previous owner's clients have reported their locks.
    */
   #checkedAt: number | undefined;
   #checkInterval: number;
@@ -166,14 +167,16 @@ export class Admission {
     }
     let isCancelled = false;
     this.#cancelNext = () => void (isCancelled = true);
-    // Defer the write to the end of this event loop turn, to include other clients that arrive in it.
+    // Defer the write to the end of this event loop turn, so that one write covers all clients that arrive during the
+    // turn.
     onNextTick(() => {
       if (!isCancelled) void this.#write();
     });
   }
 
   /**
-   * Finds the clients that have requested no lock since the last check, and lists them with their current locks only.
+   * Finds the clients that have requested no lock since the last check. Changes their entries in the client list from
+   * "any lock" to their current locks.
    */
   readonly #checkQuietClients = (): void => {
     const { clock, number, quietAfterMs, connections, locksOf } = this.#options;
@@ -224,8 +227,8 @@ export class Admission {
 }
 
 /**
- * Whether the message requests a lock, or reports held or awaited locks. Only then must the client be stored in the
- * Lease for the partition's next owner.
+ * Whether the message requests a lock, or reports held or awaited locks. Only such messages require the client to be
+ * listed in the partition's Lease.
  */
 function requestsLocks(message: PartitionMessage): boolean {
   const [kind] = message;

@@ -12,23 +12,23 @@ import {
 export type ClientList = Clients | undefined;
 
 /**
- * If the client list was removed from the Lease because it was too long, it is written again only once it fits into
- * this fraction of the size limit.
+ * A client list that exceeds the size limit is removed from the Lease. The list is written again only after it has
+ * shrunk to this fraction of the limit.
  */
 const RELIST_FRACTION = 0.75;
 /**
- * Maximum number of clients that one check marks as quiet (listed with their current locks only). It is limited,
- * because each such client costs a Lease write when it requests a lock again.
+ * Maximum number of clients that one periodic check marks as inactive ("quiet"). The number is limited, because an
+ * inactive client needs a Lease write before it can get another lock.
  */
 const MAX_QUIET_PER_CHECK = 10;
 
 /**
- * Tracks the client list in a partition's Lease, from which the partition's next owner learns who may hold locks, even
+ * Tracks the client list in a partition's Lease. The list tells the partition's next owner who may hold locks, even
  * after a crash. Without a list, the next owner assumes that any client may hold any lock.
  *
- * A client is registered, and may get new locks, if it is listed with "any lock". It must be listed so in both the
- * stored list and a list being written, because that write may take effect at any time. Quiet clients, which have not
- * requested a lock recently, are listed with their current locks only.
+ * A client may get new locks only if it is registered, which means that its list entry says "any lock". While a write
+ * is in flight, both the old and the new list must have that entry, because the write may take effect at any time. The
+ * entry of an inactive ("quiet") client names only the client's current locks.
  */
 export class ClientRegistry {
   /** The clients to include in the next write of the client list. */
@@ -39,13 +39,13 @@ export class ClientRegistry {
   #wasPremature = false;
   #length = 0;
   #stored: ClientList;
-  /** The list whose write is in flight. */
+  /** The client list that is being written to the Lease; undefined if no write is in flight. */
   #inFlight: { readonly names: ClientList } | undefined;
   /** Whether clients or locks were removed since the last write. */
   #hasShrunk = false;
   /**
-   * Whether this server knows every client that may hold a lock. False while it recovers a partition whose Lease had no
-   * client list.
+   * Whether this server knows every client that may hold a lock. False if the partition's Lease had no client list at
+   * the takeover, until the recovery of the previous owner's locks has ended.
    */
   #knowsAll: boolean;
   #isOpen = false;
@@ -71,8 +71,8 @@ export class ClientRegistry {
   }
 
   /**
-   * Includes a client that requests a lock in the next write of the list. Returns true if the stored list already
-   * allows it to get any lock.
+   * Adds a client that requests a lock to the next write of the client list. Returns true if the client is already
+   * registered, and so does not have to wait for that write.
    */
   add(client: string): boolean {
     if (!isListedWithAnyLock(this.#clients, client)) {
@@ -120,8 +120,8 @@ export class ClientRegistry {
   }
 
   /**
-   * Called when the recovery after a takeover has ended. Removes the previous owner's clients that have not connected
-   * to this server, because they can no longer rely on any lock.
+   * Called when this server has stopped waiting for the previous owner's clients to report their locks. Removes the
+   * clients that have not connected to this server. By now, those clients can no longer rely on any lock.
    */
   recovered(isClient: (name: string) => boolean): void {
     this.#knowsAll = true;
@@ -129,8 +129,11 @@ export class ClientRegistry {
   }
 
   /**
-   * Whether the client list must be written. `names`: urgently, because clients wait to be added or the list has grown
-   * too long. `order`: only as a cleanup. Undefined: no write is due.
+   * Whether the client list must be written to the Lease.
+   *
+   * - `names`: the write is urgent, because clients wait to be added or the list has grown too long.
+   * - `order`: the write is only a cleanup.
+   * - undefined: no write is due.
    */
   get neededWrite(): 'names' | 'order' | undefined {
     if (this.#inFlight || this.#isOpen || !this.#knowsAll) return undefined;

@@ -39,13 +39,13 @@ export class Connection implements ChannelListener {
   /** Bit mask of the partitions for which the client has sent its full state (a `hello` message) on this connection. */
   attached = 0;
   /**
-   * Bit mask of the partitions in which the client has recently requested locks on this connection, and is in the
-   * stored client list.
+   * Bit mask of the partitions in which this client is active and registered. Active means that it has recently
+   * requested a lock on this connection. Registered means that the partition's Lease lists the client.
    */
   registered = 0;
   /**
-   * The parts received so far of `hello` messages (the client's held and awaited locks) that arrive in several chunks,
-   * by partition.
+   * The chunks received so far of each incomplete `hello` message, by partition. A `hello` message lists the client's
+   * held and awaited locks, and may arrive in several chunks.
    */
   readonly hellos = new Map<number, { readonly holds: Claim[]; readonly waits: Claim[] }>();
   readonly #channel: Channel;
@@ -144,9 +144,9 @@ export class Connection implements ChannelListener {
   }
 
   /**
-   * Writes the buffered messages, after checking that this server still owns their partitions. The check must come
-   * after all state changes and right before the write. If it fails, the messages are dropped and the connection is
-   * closed. The client resends its full state when it reconnects.
+   * Writes the buffered messages, after checking that this server still owns the partitions that they refer to. The
+   * check must come after all state changes and right before the write. If the check fails, the messages are dropped
+   * and the connection is closed. The client resends its full state when it reconnects.
    */
   readonly flush = (): void => {
     const text = this.#out;

@@ -12,11 +12,11 @@ export interface Entry {
   /** The metadata, as JSON. */
   readonly data: string | null;
   readonly isTry: boolean;
-  /** With `counter`, the fencing token of a holder, or the ticket that determines a waiter's order in the queue. */
+  /** `epoch` and `counter` together are a holder's fencing token, or a waiter's ticket (its order in the queue). */
   epoch: number;
   counter: number;
   holds: boolean;
-  /** When the wait or hold started, by the server's wall clock. For display only. */
+  /** When the client began to wait for the lock or to hold it, by the server's wall clock. For display only. */
   since: number;
   /** If this holder was asked to release the lock, the reason that was given. Otherwise null. */
   asked: string | null;
@@ -29,7 +29,7 @@ export interface LockState {
   readonly queue: Entry[];
 }
 
-/** Whether a hold with this mode and weight is compatible with the current holders. */
+/** Whether a request with this mode and weight (number of permits) is compatible with the lock's current holders. */
 export function mayHold(
   { holders }: Pick<LockState, 'holders'>,
   mode: Mode,

@@ -26,9 +26,9 @@ export function bytesOf({ lock, data }: Entry): number {
 }
 
 /**
- * Divides the memory limit of a lock server between connections and locks. Without a budget, all servers would run out
- * of memory at the same time, because every client connects to each of them. Usage is estimated from counts, because
- * the resident memory does not shrink when clients leave.
+ * Divides the memory limit of a lock server between connections and locks. Every client connects to every server, so
+ * without a budget all servers would run out of memory at once. Usage is estimated from the number of connections and
+ * locks, because the resident memory does not shrink when clients leave.
  */
 export class MemoryBudget {
   readonly maxConnections: number;

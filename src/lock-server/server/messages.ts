@@ -16,7 +16,7 @@ export const PARTITIONS = 16;
 export const MAX_LINE_LENGTH = 65_536;
 /**
  * Maximum length in characters of one chunk of a `hello` message, which lists a client's held and awaited locks. A
- * chunk with a single longer entry may exceed it.
+ * single entry that is longer than this limit gets a chunk of its own.
  */
 export const HELLO_CHUNK_LENGTH = 16_000;
 /** Maximum number of locks that one client may hold or wait for in one partition. */
@@ -33,9 +33,9 @@ export type LockRequest = readonly [
 ];
 
 /**
- * A lock that a client reports as held or awaited in its `hello` message. It consists of the original request, and of
- * the holder's fencing token or the waiter's queue ticket (`epoch` and `counter`). Both numbers are 0 if the waiter has
- * no ticket yet.
+ * One held or awaited lock in a client's `hello` message: the original request, followed by `epoch` and `counter`.
+ * These two numbers are a holder's fencing token, or a waiter's ticket (its order in the queue). Both are 0 if the
+ * waiter has no ticket yet.
  */
 export type Claim = readonly [...request: LockRequest, epoch: number, counter: number];
 

@@ -30,17 +30,18 @@ const CHECKS_PER_TTL = 8;
 const WAITER_RESERVATION_MS = 500;
 /**
  * A client counts as inactive in a partition after this many TTLs without a lock request. The partition's Lease then
- * lists it with its current locks only, so that it cannot block other locks after a failover.
+ * lists only the client's current locks. After a failover, the next owner waits for this client before granting those
+ * locks, but not other locks.
  */
 const QUIET_TTLS = 2;
 /**
- * Delay between taking over a partition and watching the sessions of clients that have not reported their locks yet, in
- * case they are dead. Most clients report within this time, and so need no watch.
+ * After taking over a partition, the server watches the sessions of the previous owner's clients, to detect dead
+ * clients. The watches start after this delay. Most clients report their locks sooner, and then need no watch.
  */
 const WATCH_DELAY_MS = 50;
 /**
- * After this process was paused, it expires no client for this long. That gives it time to read the heartbeats that
- * arrived during the pause.
+ * After a pause of the server process, no client is expired for this long. The server needs this time to read the
+ * heartbeats that arrived during the pause.
  */
 const AFTER_PAUSE_MS = 1_000;
 
@@ -50,7 +51,9 @@ export interface HostOptions {
   readonly ttl: number;
   readonly limits: Limits & { readonly connections: number };
   readonly memory?: MemoryBudget;
-  /** Whether the secret belongs to the session. Rejects if the session cannot be read at the moment. */
+  /**
+   * Whether the secret belongs to the session. The promise rejects if the session's Lease cannot be read at the moment.
+   */
   readonly isAuthentic: (session: string, uid: string, secret: string) => Promise<boolean>;
   /** Watches the session of a disconnected client, until the returned function is called. */
   readonly watchForDeath: (
@@ -77,8 +80,8 @@ interface ServedPartition {
   readonly isValid: () => boolean;
   readonly admission: Admission;
   /**
-   * Aborted when the recovery of the previous owner's locks ends, or when the server gives up the partition before
-   * that.
+   * Aborted when the partition's recovery ends, or when the server stops serving the partition. Recovery is the phase
+   * in which the previous owner's clients report their locks.
    */
   readonly recovery: AbortController;
 }
@@ -100,8 +103,11 @@ export class LockServerHost implements ConnectionOwner {
   #resumedAt = -Infinity;
   #cancelCheck: () => void = () => undefined;
   /**
-   * Counters for metrics. `refused`: requests and connections rejected by a limit. `forgotten`: removed clients.
-   * `lost`: locks taken from clients that sent nothing for a TTL.
+   * Counters for metrics.
+   *
+   * - `refused`: the requests and connections that were rejected because of a limit.
+   * - `forgotten`: the clients that the server has removed.
+   * - `lost`: the locks that expired because their client sent nothing for a TTL.
    */
   readonly #counts = { granted: 0, refused: 0, forgotten: 0, lost: 0 };
   /**
@@ -467,14 +473,14 @@ export class LockServerHost implements ConnectionOwner {
 
   /**
    * Schedules the end of the partition's recovery, the phase in which the previous owner's clients report their locks.
-   * It ends after `recoverFor` ms, or earlier if all clients that have not reported are proven dead.
+   * The recovery ends after `recoverFor` ms. It ends earlier once every client has either reported or been proven dead.
    */
   #recover(partition: Partition, recoverFor: number, signal: AbortSignal): void {
     const { clock, watchForDeath } = this.#options;
     let watched: (() => void)[] = [];
     const watch = (): void => {
-      // Restart the session watches, because their number is limited. Clients that have reported their locks in the
-      // meantime no longer need one.
+      // Stop all session watches, and watch only the clients that have not reported their locks yet. The number of
+      // watches is limited, so this frees watches for clients that had none.
       for (const end of watched) end();
       watched = partition.awaited.map((session) =>
         watchForDeath(session, undefined, () => this.#onClientDeath(session)),

@@ -20,8 +20,8 @@ import { SERVER_ROLE, serviceNames } from './service-names.ts';
 export const PARTITION_ANNOTATION = 'leasehold.dev/partition';
 const FORMAT = 1;
 /**
- * The origin of epoch numbers. Each new owner of a partition starts an epoch, whose number is the seconds since this
- * date, or the previous epoch plus 1 if that is higher.
+ * The origin of epoch numbers. Each new owner of a partition starts a new epoch. The epoch number is the number of
+ * seconds since this date, but at least the previous epoch number plus 1.
  */
 const EPOCH_0 = Date.UTC(2026, 0, 1);
 /**
@@ -33,8 +33,8 @@ export function beganAt(epoch: number): number {
 }
 
 /**
- * Returns the latest time at which the partition's current owner finishes recovering the previous owner's locks, as
- * Unix time in ms.
+ * Returns the time by which the partition's current owner has finished its recovery, as Unix time in ms. During
+ * recovery, the owner waits for the previous owner's clients to report their locks.
  *
  * @throws LeaseholdError `UNREADABLE_RECORD`
  */
@@ -50,17 +50,22 @@ const CREATE_TIMEOUT_MS = 5_000;
  */
 const END_TIMEOUT_MS = 2_000;
 /**
- * Retry delay after the API server has rejected both the write of the client list and the write that removes the list.
+ * If the API server rejects a write of the client list, this server removes the list from the Lease. If that removal is
+ * rejected too, it is retried after this delay.
  */
 const RETRY_DELAY_MS = 1_000;
 
 interface StoredTerm {
   readonly epoch: number;
-  /** The longest client TTL that any owner of the partition has used and that clients may still rely on, in ms. */
+  /**
+   * How long clients may rely on their locks without a heartbeat, in ms. This is the owner's client TTL, or the longer
+   * TTL of a previous owner while clients may still rely on that TTL.
+   */
   readonly ttl: number;
   /**
-   * The clients that may hold or wait for locks; undefined if they are unknown. While a server owns the partition,
-   * these are its registered clients. After a clean handover, they are the clients that it had at that moment.
+   * The clients that may hold or wait for locks; undefined if they are unknown. While a server owns the partition, the
+   * list contains every client to which the server may grant a lock. After a clean handover, the list contains the
+   * server's clients at the time of the handover.
    */
   readonly clients: Clients | undefined;
   /** A random id that identifies the writer of this state. Each takeover of the partition generates a new id. */
@@ -73,8 +78,8 @@ export interface TermContext {
 }
 
 /**
- * Takes over a partition by writing a new epoch number to its Lease. This process must hold the partition's lock, and
- * must not respond to any client for the partition before this finishes. Sends one GET and one PUT.
+ * Takes over a partition by writing a new epoch number to the partition's Lease. This process must hold the partition's
+ * lock. It must not serve the partition to any client before this call has finished. Sends one GET and one PUT.
  *
  * @returns undefined if `signal` aborted first
  * @throws LeaseholdError if the API server rejects a request, or `UNREADABLE_RECORD`
@@ -171,7 +176,8 @@ class PartitionTerm implements ClientListStore {
   }
 
   /**
-   * Stores the locks that clients hold and wait for, after the server has stopped serving the partition. Never rejects.
+   * Writes the final client list, with each client's held and awaited locks, to the Lease. Call it after the server has
+   * stopped serving the partition. Never rejects.
    */
   async end(clients: Clients | undefined): Promise<void> {
     const { clock } = this.#casContext;
@@ -180,7 +186,8 @@ class PartitionTerm implements ClientListStore {
     // contains every client that may hold a lock.
     const until = clock.now() + END_TIMEOUT_MS;
     if (!(await settlesWithin(this.#writing, END_TIMEOUT_MS, clock))) return;
-    // If a previous owner used a longer TTL, keep it in the Lease for as long as clients may still rely on it.
+    // If a previous owner used a longer TTL, keep that TTL in the Lease while clients may still hold locks under that
+    // TTL.
     const mayRely = clock.now() - this.#begunAt < found.ttl;
     const last = { ...found, ttl: mayRely ? found.ttl : this.#ttl, clients };
     await this.#replace(last, { timeoutMs: until - clock.now() }).catch(() => undefined);
@@ -225,8 +232,8 @@ class PartitionTerm implements ClientListStore {
       if (!current) return { result: false };
       const stored = parseStoredTerm(current);
       const isOwn = stored.by === next.by;
-      // If another server wrote the stored list, that list may lack clients of this server. Remove the list in that
-      // case, so that the next owner does not rely on it.
+      // If another server wrote the stored client list, the list may lack clients of this server. Remove the list in
+      // that case, so that the partition's next owner does not trust an incomplete list.
       const text = withStored(
         current,
         isOwn ? next : { ...stored, clients: undefined },
@@ -255,10 +262,11 @@ async function settlesWithin(
 }
 
 /**
- * Creates the Leases of a new lock service: first one per partition, then a marker Lease for the service. Once the
- * marker exists, a missing partition Lease counts as deleted, and its first owner must wait a full TTL for unknown
- * holders. So if a CREATE is not confirmed, this function checks that the marker is still absent and repeats all
- * CREATEs.
+ * Creates the Leases of a new lock service: first one Lease per partition, then a marker Lease for the service.
+ *
+ * The order matters. Once the marker exists, a missing partition Lease counts as deleted. The first owner of that
+ * partition must then wait a full TTL for unknown holders. So if a CREATE is not confirmed, this function repeats all
+ * CREATEs, provided that the marker is still absent.
  *
  * @throws LeaseholdError if the API server rejects a request
  */
@@ -299,8 +307,8 @@ export async function createService(
 }
 
 /**
- * Whether the Lease may still be missing after its CREATE. Of all errors, only `AlreadyExists` proves that it exists: a
- * ResourceQuota can also cause a 409.
+ * Whether the Lease may still be missing after its CREATE. `AlreadyExists` is the only error that proves that the Lease
+ * exists. The status 409 alone is no proof, because a ResourceQuota can also cause a 409.
  */
 function mayBeMissing(created: LeaseOutcome): created is Failure {
   return (

@@ -44,22 +44,25 @@ export interface PartitionOptions {
   readonly counts: { granted: number; refused: number };
   readonly wall: () => number;
   /**
-   * Sends a message to a client. The message is dropped if the client is not attached to this partition. That is safe,
-   * because the client resends its full state when it attaches.
+   * Sends a message to a client. The message is dropped if the client has not sent its full state (`hello`) for this
+   * partition on its current connection. That is safe, because the server's response to `hello` brings the client up to
+   * date.
    */
   readonly send: (client: string, message: FromPartition) => void;
   readonly onRecovered: () => void;
   /**
-   * Called when the fencing token counter reaches half of its range, so that the server can start a new epoch before it
-   * overflows.
+   * Called when the fencing token counter reaches half of its range. The server then starts a new epoch, which resets
+   * the counter before it can overflow.
    */
   readonly onFull: () => void;
 }
 
 /**
- * The in-memory locks of one partition during one epoch (one period of ownership by one server). It starts empty and in
- * recovery, during which the previous owner's clients report the locks that they hold. A lock is not granted while a
- * client that has not reported yet may hold it. If those clients are unknown, no lock is granted during recovery.
+ * The in-memory locks of one partition during one epoch (one period of ownership by one server).
+ *
+ * The partition starts empty, in a recovery phase. During recovery, the previous owner's clients report their locks. A
+ * lock is not granted until all its possible holders have reported. If the previous owner's clients are unknown, no
+ * lock is granted during recovery.
  */
 export class Partition {
   readonly number: number;
@@ -104,7 +107,10 @@ export class Partition {
     return (this.#clients.get(client)?.size ?? 0) > 0 || this.#recovery?.has(client) === true;
   }
 
-  /** The locks that the client holds or waits for. Waits are included because they may be granted at any time. */
+  /**
+   * The locks that the client holds or waits for. Awaited locks are included because the client may get them at any
+   * time.
+   */
   locksOf(client: string): LockHashes {
     const entries = [...(this.#clients.get(client)?.values() ?? [])];
     return new Set(entries.map(({ lock }) => hashOf(lock.name)));
@@ -132,8 +138,8 @@ export class Partition {
   }
 
   /**
-   * Limits the recovery to the previous owner's clients that held a lock. Waiters that report later lose only their
-   * position in the queue.
+   * Stops reserving locks for the previous owner's waiters. From now on, the recovery waits only for the previous
+   * owner's holders. A waiter that reports later loses only its position in the queue.
    */
   dropWaiterReservations(): void {
     this.#recovery?.forgetWaits();
@@ -141,8 +147,8 @@ export class Partition {
   }
 
   /**
-   * Handles a `hello` message, which lists all locks that the client holds or waits for. Any of its entries that the
-   * message omits are removed.
+   * Handles a `hello` message, which lists all locks that the client holds or waits for. The client is removed from
+   * every lock that the message omits.
    */
   hello(client: string, holds: readonly Claim[], waits: readonly Claim[]): void {
     const clientEntries = this.#entriesOf(client);
@@ -182,8 +188,8 @@ export class Partition {
       const waiter = clientEntries.get(id);
       // A waiter that had no queue position yet is handled as a new lock request, which may be rejected.
       if (!waiter) this.get(client, [id, name, mode, weight, of, data], false);
-      // Send the waiter its ticket (its order in the queue) if it does not have the current one. It needs the ticket to
-      // keep its position after a failover.
+      // Send the waiter its ticket (its order in the queue) if the `hello` message reported a different ticket. The
+      // waiter needs the correct ticket to keep its position after a failover.
       else if (!waiter.holds && (waiter.epoch !== epoch || waiter.counter !== counter)) {
         this.#sendPosition(waiter);
       }
@@ -234,7 +240,8 @@ export class Partition {
     const entry = this.#clients.get(client)?.get(id);
     if (entry) {
       this.#remove(entry);
-      // Send the grant to the next holder before confirming the release, because the next holder has waited longer.
+      // Notify the next holder first, and only then respond to the client that released the lock. The next holder has
+      // waited longer.
       this.#grantWaiters(entry.lock);
     }
     this.#options.send(client, ['freed', this.number, id]);
@@ -322,8 +329,8 @@ export class Partition {
   }
 
   /**
-   * Whether the lock must not be granted yet, because a client of the previous owner may still report that it holds or
-   * awaits the lock.
+   * Whether the lock must not be granted yet. After a takeover, a lock is reserved until its possible holders and
+   * waiters have reported to this server.
    */
   #isReserved(lock: string): boolean {
     return this.isRecovering && (this.#recovery?.isReserved(hashOf(lock)) ?? true);
@@ -334,8 +341,9 @@ export class Partition {
   }
 
   /**
-   * Grants the locks that the recovery no longer blocks. A `tryAcquire()` request is queued only while the recovery
-   * blocks its lock, so it now fails if the lock is held.
+   * Grants the locks that are no longer reserved for the previous owner's clients. Also rejects the queued
+   * `tryAcquire()` requests that still cannot get their lock. Those requests were queued only because the lock was
+   * reserved.
    */
   #grantAllQueues(): void {
     for (const lock of [...this.locks.values()]) {
@@ -379,8 +387,8 @@ export class Partition {
   }
 
   /**
-   * Restores a lock that a client got from a previous owner of the partition. If two clients report conflicting holds,
-   * the one with the higher fencing token wins.
+   * Restores a lock that a client got from a previous owner of the partition. If two clients both report that they hold
+   * the lock in conflicting modes, the higher fencing token wins.
    */
   #claim(client: string, claim: Claim): boolean {
     const [, name, mode, weight, of, , epoch, counter] = claim;
@@ -435,8 +443,8 @@ export class Partition {
         this.#grant(next);
       }
     }
-    // Delete an unused lock from the map, but only if the map still has this object. It may already have been replaced
-    // by a new lock of the same name.
+    // Delete an unused lock from the map, but only if the map still contains this `LockState` object. A new object with
+    // the same lock name may have replaced it.
     const isEmpty = holders.length + queue.length === 0;
     if (isEmpty && this.locks.get(name) === lock) this.locks.delete(name);
   }

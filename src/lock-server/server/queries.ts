@@ -15,7 +15,7 @@ export interface EntryInfo {
   readonly fence: string | null;
   /** If this holder was asked to release the lock, the reason that was given. Otherwise null. */
   readonly asked: string | null;
-  /** When the hold or wait began, as Unix time in ms by the lock server's clock. */
+  /** When the client began to hold the lock or to wait for it, as Unix time in ms by the lock server's clock. */
   readonly since: number;
 }
 
@@ -62,7 +62,10 @@ export interface QueryResponses {
 /** Limits of one response: the number of locks, and the number of holders and of waiters per lock. */
 const MAX_LOCKS = 500;
 const MAX_ENTRIES = 100;
-/** A page of the lock list ends once it has about this many characters. Building a page blocks all other clients. */
+/**
+ * Approximate size limit of one page of the lock list, in characters. Pages are limited because the server handles no
+ * other client while it builds a page.
+ */
 const MAX_CHARACTERS = 200_000;
 /** Estimated JSON length of one holder or waiter, excluding its metadata. */
 const ENTRY_CHARACTERS = 150;

@@ -21,15 +21,18 @@ const MAX_LISTED_LOCKS = 12_000;
 export const MAX_LIST_LENGTH = 192 * 1_024;
 
 /**
- * Tracks the previous owner's clients that have not reported their locks to this server yet. The locks that they held
- * are reserved (not granted to others) until they report. The locks that they waited for are reserved only briefly, so
- * that they keep their position in the queue.
+ * After a takeover of a partition, tracks the previous owner's clients that have not reported their locks yet. A lock
+ * that such a client held is reserved (not granted to others) until the client reports. A lock that such a client
+ * waited for is reserved only briefly, so that the client can keep its queue position.
  */
 export class RecoveryState {
   readonly #clients: Map<string, ClientLocks>;
   /** For each lock hash, how many holders and waiters of the previous owner still block new grants of that lock. */
   readonly #reservations = new Map<number, number>();
-  /** Number of "any lock" entries of clients that have not reported yet. While it is above 0, no lock is granted. */
+  /**
+   * How many clients may hold or await any lock, and have not reported their locks yet. The held and the awaited locks
+   * of a client count separately. While this number is above 0, no lock is granted.
+   */
   #wildcardReservations = 0;
 
   constructor(clients: Clients) {
@@ -123,8 +126,8 @@ export function withLocks(held: LockHashes): ClientLocks {
 }
 
 /**
- * Adds idle clients, which hold and await no lock, to the client list if they fit. The partition's next owner can then
- * grant them locks without first writing them to the Lease.
+ * Adds idle clients, which hold and await no lock, to the client list if the list stays within its size limit. The
+ * partition's next owner can then grant locks to these clients without a Lease write.
  */
 export function withIdle(clients: Clients, names: Iterable<string>): Clients {
   const all = new Map(clients);

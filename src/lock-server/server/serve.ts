@@ -22,15 +22,17 @@ import { secretHash } from './secret.ts';
 import { beginTerm, createService, type TermContext } from './partition-term.ts';
 
 /**
- * The clients' TTL as a multiple of the servers' TTL. It is longer, so that clients keep their locks even if all
- * servers crash. A client relies on its locks for 80% of its TTL (2.4 server TTLs) after a heartbeat, and sends one
- * every 0.5 server TTLs, so at least 1.9 remain. Replacement servers detect the crash after slightly more than one
- * server TTL. The rest is the time for them to start, and for clients to reconnect.
+ * The clients' TTL as a multiple of the servers' TTL. The clients' TTL is longer, so that clients keep their locks even
+ * if all servers crash.
+ *
+ * Measured in server TTLs: a heartbeat keeps a client's locks valid for 2.4 (80% of 3), and the client sends a
+ * heartbeat every 0.5. So after a crash, the locks stay valid for at least 1.9. Replacement servers need slightly more
+ * than 1 to detect the crash. In the remaining time, those servers must start and the clients must reconnect.
  */
 const CLIENT_TTL_FACTOR = 3;
 /**
  * The delay between the handovers of successive partitions. Each partition is served until its handover starts. A
- * handover takes four API requests, which would be slower if all partitions sent theirs at once.
+ * handover takes four API requests, and would be slower if the requests of all partitions were sent at once.
  */
 export const STAGGER_MS = 25;
 /**
@@ -40,9 +42,9 @@ export const STAGGER_MS = 25;
 const MAX_WATCHED_SESSIONS = 100;
 
 /**
- * The TTL with which client sessions are watched. It is so long that, in practice, only a revoked session counts as
- * dead. A missing or unrenewed session is not enough: its client may rely on its locks until the lock server's much
- * shorter client TTL has passed.
+ * The TTL that the server assumes when it watches a client's session Lease. The TTL is so long that, in practice, only
+ * a revoked session counts as dead. A deleted or unrenewed session must not count as dead, because its client may still
+ * rely on its locks. The server expires such a client only when the client's heartbeats stop.
  */
 const WATCH_TTL_SECONDS = 3_600;
 
@@ -77,8 +79,8 @@ export async function serve(
 ): Promise<void> {
   const { api, deps, sessions, shards, network, memory = new MemoryBudget() } = context;
   const { clock } = deps;
-  // Watch this server's own session, to notice its loss immediately. After a forced deletion of its Pod, the server has
-  // only two seconds to hand over its partitions.
+  // Watch this server's own session, to notice immediately if the session is lost. After a forced deletion of the
+  // server's Pod, the server has only two seconds to hand over its partitions.
   sessions.watch();
   const names = serviceNames(name);
   const ttl = context.ttl * CLIENT_TTL_FACTOR;
@@ -113,8 +115,8 @@ export async function serve(
       const served = { number, epoch, isValid, list: term };
       const { partition, recovered } = host.begin(served, awaited, recoverFor, () => full.abort());
       await firstAbort(leave, full.signal);
-      // Finish recovering the previous owner's locks before handing the partition over, because the next owner would
-      // have to restart that recovery. Skip the wait if this server is shutting down.
+      // Before handing the partition over, wait until the previous owner's clients have reported their locks. Otherwise
+      // the next owner would have to start that wait again. Skip the wait if this server is shutting down.
       if (owned.valid) await firstAbort(recovered, signal);
       if (owned.valid) await pause(clock, number * STAGGER_MS);
       const named = host.end(partition);
@@ -142,8 +144,8 @@ export async function serve(
 }
 
 /**
- * Returns a function that watches the session of a disconnected client, and calls `onDead` once it is revoked. The
- * client then no longer relies on its locks.
+ * Returns a function that watches the session of a disconnected client, and calls `onDead` once the session is revoked.
+ * A client with a revoked session no longer relies on its locks.
  */
 function sessionWatcher({ api, deaths }: ServeContext, name: string) {
   let watched = 0;

@@ -4,21 +4,21 @@ export interface ServiceNames {
   /** The Lease that marks the service as existing. The first server creates it. */
   readonly service: string;
   /**
-   * The name under which the servers divide the partitions with `shards()`. It is the name prefix of their membership
-   * group and of the partition locks.
+   * The name that the servers pass to `shards()` to divide the partitions. The names of the servers' membership group
+   * and of the partition locks start with this name.
    */
   readonly shards: string;
   readonly partition: (number: number) => string;
 }
 
-/** The value of the role label of Leases that only lock servers write. */
+/** The value of the role label on the Leases of a lock service. Only lock servers write those Leases. */
 export const SERVER_ROLE = 'server';
 
 const MEMBERS = '.members';
 
 /**
- * Returns the Lease names of a lock service. They share one prefix, the Lease name that a lock called `name` would
- * have, so each name can be derived from any other.
+ * Returns the Lease names of a lock service. All names start with the same prefix: `name`, converted to a valid Lease
+ * name. So each name can be derived from any other.
  *
  * @throws LeaseholdError `INVALID_ARGUMENT`
  */
@@ -40,8 +40,8 @@ export function membersOf(name: string): string {
 
 /**
  * The inverse of {@link membersOf}: returns the service name, or undefined if the Lease is not the group of a lock
- * service. If the original name was not a valid Lease name, the result is its sanitized form, which identifies the same
- * service.
+ * service. A service name that is not a valid Lease name is returned in its sanitized form. That form identifies the
+ * same service.
  */
 export function serviceOfMembers(lease: string): string | undefined {
   const suffix = `.server${MEMBERS}`;

@@ -38,8 +38,8 @@ export function tlsNetwork(options: ListenOptions = { port: 0 }): Network {
 }
 
 /**
- * The read buffer of all outgoing connections. It can be shared because data is consumed synchronously. This avoids an
- * allocation and the stream overhead for each chunk.
+ * The read buffer of all outgoing connections. The connections can share one buffer, because each chunk is consumed
+ * synchronously. Sharing avoids an allocation and the stream overhead for each chunk.
  */
 const readBuffer = Buffer.allocUnsafeSlow(READ_BUFFER_BYTES);
 
@@ -95,9 +95,9 @@ export function dial(
 }
 
 /**
- * Writes `text`. If it contains several messages, the client is busy and will probably send more after its pending
- * reads, so the socket is corked until then to save a write. Only clients may delay writes: a server must write
- * immediately after checking that it owns the partition.
+ * Writes `text`. If `text` contains several messages, the client is busy and will probably send more soon. The socket
+ * is then corked until the pending reads are handled, which saves a write. Only clients may delay writes. A server must
+ * write immediately after checking that it owns the partition.
  */
 function writeBatched(socket: TLSSocket, text: string): void {
   if (socket.writableCorked === 0 && text.indexOf('\n') < text.length - 1) {
@@ -115,7 +115,8 @@ async function listen(
   const server = builtins.tls.createServer(
     { cert: certificate, key, minVersion: 'TLSv1.3', handshakeTimeout: CONNECT_MS, noDelay: true },
     (socket) => {
-      // The callback can refer to `listener`, because no event fires before this function returns.
+      // The callback below can safely refer to `listener`. The socket emits no event until this function has returned,
+      // and `listener` is assigned by then.
       const listener: ChannelListener = accept(
         channelOf(socket, (reason) => listener.closed(reason)),
       );
@@ -144,9 +145,9 @@ async function listen(
 }
 
 /**
- * Limits open sockets to `max`, including those in their TLS handshake, which use memory but do not count as
- * connections yet. Above the limit, the oldest socket in a handshake is closed. Node's `maxConnections` would drop the
- * newest socket instead, so idle sockets could lock clients out.
+ * Limits open sockets to `max`. The limit includes sockets in their TLS handshake, because they use memory too. Above
+ * the limit, the oldest socket that is still in its handshake is closed. Node's `maxConnections` would drop the newest
+ * socket instead, so idle sockets could keep all clients from connecting.
  */
 function limitSockets(server: Server, max: number): void {
   let open = 0;

@@ -64,7 +64,8 @@ export class Cache {
     this.stuck = new StuckQueues(options.clock, options.stuckAfter);
     this.locks.subscribe((before, after, isAfterGap) => {
       this.stuck.changed(before, after);
-      // Skip the initial list, because the durations of the waits and holds in it cannot be measured.
+      // Do not report holder changes during the initial list. The operator cannot know how long the listed holders and
+      // waiters have been there.
       if (this.#isSynced) this.holderChanges.changed(before, after, isAfterGap);
     });
   }
@@ -88,7 +89,9 @@ export class Cache {
     await Promise.all(informers);
   }
 
-  /** Routes each Lease to the store of locks or of jobs. A Lease moves between them if its role label is edited. */
+  /**
+   * Routes each Lease to the lock store or the job store. A Lease moves to the other store if its role label is edited.
+   */
   #leaseWriter(): StoreWriter<CachedLock | CachedJob> {
     const { locks, jobs } = this;
     return {
@@ -144,8 +147,8 @@ export class Cache {
       deleted: (item) => store.delete(item),
       interrupted: (failure) => {
         health.interruptions += 1;
-        // A 403 for a single namespace probably means that it was deleted, along with its RBAC rules. Mark it as
-        // synced, so that it does not block the whole cache.
+        // A 403 for a single namespace probably means that the namespace was deleted, along with its RBAC rules. Mark
+        // this informer as synced, so that the cache does not wait for it forever.
         const isForbidden = failure.kind === 'refused' && failure.status === 403;
         if (isForbidden && namespace !== undefined) {
           health.isForbidden = true;

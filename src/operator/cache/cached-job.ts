@@ -12,8 +12,8 @@ export interface CachedJob {
   readonly namespace: string;
   readonly name: string;
   /**
-   * The job's current problems, and those that it will have later unless its Lease changes. Empty if the Lease is not a
-   * job.
+   * The job's current problems, and the problems that will begin later unless the job's Lease changes. Empty if the
+   * Lease is not a job.
    */
   readonly troubles: readonly UpcomingProblem[];
 }
@@ -25,8 +25,8 @@ interface WorstProblem extends Pick<JobProblem, 'kind'> {
 }
 
 /**
- * Converts a Lease into its cached form. Returns undefined if the job cannot be parsed, so the cache keeps its previous
- * state. That state stays accurate, because no process runs a job that it cannot parse.
+ * Converts a Lease into its cached form. Returns undefined if the job's Lease cannot be parsed, and the cache then
+ * keeps the job's previous state. That state stays accurate, because no process runs a job with an unparsable Lease.
  */
 export function cachedJob(lease: Lease): CachedJob | undefined {
   const { namespace = '', name } = lease.metadata;

@@ -21,7 +21,10 @@ export type HolderChange =
       readonly isAfterGap: boolean;
     };
 
-/** Compares successive states of each lock, and notifies listeners of grants and ended holds, with their durations. */
+/**
+ * Compares successive states of each lock. Notifies listeners when a waiter gets the lock (with the time waited) and
+ * when a holder leaves (with the time held).
+ */
 export class HolderChanges {
   readonly #clock: Clock;
   /**
@@ -63,8 +66,8 @@ export class HolderChanges {
   };
 
   /**
-   * Records the start time of entries that are new in `after`. Returns the entries that were removed since `before`,
-   * each with how long it existed.
+   * Compares two lists of holders or waiters. Records the current time for each entry that is new in `after`. Returns
+   * each entry that is missing from `after`, with the time for which it was listed.
    */
   #removedEntries(
     since: Map<string, number>,

@@ -85,8 +85,8 @@ export class LockStore extends Store<CachedLock> {
   }
 
   /**
-   * The longest TTL that the session has stated in any lock that it holds or waits for, in milliseconds; 0 if there is
-   * no such lock.
+   * The longest TTL in any of the session's holder or waiter entries, in milliseconds. Returns 0 if the session has no
+   * entries.
    */
   longestTtl(session: SessionRef): number {
     const entries = this.locksOf(session).flatMap(({ holders, queue }) => [...holders, ...queue]);
@@ -94,8 +94,9 @@ export class LockStore extends Store<CachedLock> {
   }
 
   /**
-   * Returns when the longest-waiting other session began to wait for any lock of this session; Infinity if there are no
-   * waiters. The time comes from the waiter's own clock, which is accurate enough to prioritize revocations.
+   * Finds the other sessions that wait for a lock of this session, and returns the earliest start of their waits.
+   * Returns Infinity if there are no waiters. The time comes from the waiter's own clock, which is accurate enough to
+   * prioritize revocations.
    */
   oldestWaiter(session: SessionRef): number {
     let oldest = Infinity;

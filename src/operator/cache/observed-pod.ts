@@ -69,9 +69,9 @@ export interface ObservedPod {
 type Json = Readonly<Record<string, unknown>>;
 
 /**
- * The reasons that containerd, CRI-O and Docker report when they have observed the exit of a process. Any other reason
- * is a guess and proves nothing: the kubelet writes `ContainerStatusUnknown`, containerd `Unknown` and virtual-kubelet
- * `NotFound` when they have lost track of a container.
+ * The termination reasons that containerd, CRI-O and Docker report after they have observed the exit of a process. Any
+ * other reason does not prove an exit. For example, after losing track of a container, the kubelet reports
+ * `ContainerStatusUnknown`, containerd reports `Unknown`, and virtual-kubelet reports `NotFound`.
  */
 const OBSERVED_EXIT_REASONS: readonly unknown[] = [
   'Completed',
@@ -87,9 +87,10 @@ const MAX_HOSTNAME_LENGTH = 63;
 /**
  * Converts a Pod into its cached form. Returns undefined if the object is not a Pod.
  *
- * The only evidence of termination is a container's `terminated` state, in `state` or `lastState`, with the container
- * ID and the start and end times. The Pod's phase, reason, conditions and deletion prove nothing: other components
- * write them too, and the kubelet writes them while processes are still running.
+ * The only evidence of termination is a container's `terminated` state, in `state` or `lastState`. That state must have
+ * the container ID and the start and end times. The Pod's phase, reason, conditions and deletion prove nothing.
+ * Components other than the kubelet also write those fields, and even the kubelet writes them while processes are still
+ * running.
  */
 export function observedPod(pod: unknown): ObservedPod | undefined {
   const metadata = objectAt(pod, 'metadata');
@@ -144,7 +145,7 @@ export function observedPod(pod: unknown): ObservedPod | undefined {
 }
 
 /**
- * Returns the hostname in the Pod's containers. If it is derived from the Pod's name, the kubelet truncates it to 63
+ * Returns the hostname that the Pod's containers see. The default is the Pod's name, which the kubelet truncates to 63
  * characters.
  */
 function hostnameOf(name: string, spec: Json): string | undefined {
@@ -163,8 +164,8 @@ function longHostnameOf(
 }
 
 /**
- * Returns a copy of the Pod in which a termination has `reportedAt` only if the operator saw the first status update
- * that contained it.
+ * Returns a copy of the Pod with corrected `reportedAt` times. A container termination keeps its `reportedAt` only if
+ * the operator saw the first status update with that termination.
  *
  * @param before - the previously cached state of the Pod
  * @param isObserved - whether the watch has delivered every state since `before`

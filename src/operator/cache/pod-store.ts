@@ -5,12 +5,13 @@ import { Store } from './store.ts';
 
 /**
  * How many deleted Pods to remember. The limit applies separately to terminated Pods and to Pods that may still be
- * running. The operator replica that leads next may need them as evidence of whether a process has died.
+ * running. When this operator replica becomes the leader, it may need deleted Pods to decide whether a process has
+ * died.
  */
 const MAX_DELETED_PODS = 1_000;
 /**
- * How many more deleted Pods to remember by name only, after they exceed `MAX_DELETED_PODS`. Their processes may still
- * hold Leases, which the operator must not release.
+ * How many names of deleted Pods to remember. If a Pod is evicted because of `MAX_DELETED_PODS` but may still be
+ * running, its name is kept. The processes of such a Pod may still hold Leases, which the operator must not release.
  */
 const MAX_DELETED_NAMES = 10_000;
 
@@ -110,8 +111,8 @@ export class PodStore extends Store<ObservedPod> {
     const oldest = remember(this.#maybeRunning, pod.uid, pod, MAX_DELETED_PODS);
     if (!oldest) return;
     const key = [oldest.namespace, oldest.name, oldest.hostname].join('/');
-    // Keep only the oldest Pod of each name. It is enough to block the release of a Lease, because any Lease that could
-    // belong to a later Pod of that name could also belong to the oldest.
+    // Keep only the oldest Pod of each name. The operator does not release a Lease whose holder may run in a remembered
+    // Pod. A Lease that matches a newer Pod with this name also matches the oldest Pod, so the newer Pod adds nothing.
     if (this.#names.has(key)) return;
     remember(this.#names, key, { ...oldest, containers: [] }, MAX_DELETED_NAMES);
   }

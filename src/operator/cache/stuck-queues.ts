@@ -9,7 +9,8 @@ export interface StuckQueue {
 }
 
 /**
- * Detects locks that have waiters, and whose holders have not changed for a given multiple of the first waiter's TTL.
+ * Detects stuck lock queues. A queue is stuck if the lock has waiters, and its holders have not changed for too long.
+ * The limit is a multiple of the first waiter's TTL.
  */
 export class StuckQueues {
   readonly #clock: Clock;

@@ -29,7 +29,7 @@ type SessionState = 'live' | 'silent' | 'blank';
 
 export interface SessionSweep {
   readonly counts: Readonly<Record<SessionState, number>>;
-  /** The age of the oldest last renewal among all sessions that are not revoked, in milliseconds. */
+  /** The longest time since the last renewal of any session, in milliseconds. Revoked sessions do not count. */
   readonly oldestMs: number;
   /** When the sweep ended, by the wall clock. Undefined until the first sweep has ended. */
   readonly at: number | undefined;
@@ -60,13 +60,13 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
   readonly #orphans: Orphans;
   /**
    * Sessions that have stopped renewing and whose process is probably dead. `beat` identifies the last renewal, and
-   * `since` is when the operator first saw it.
+   * `since` is when the operator first saw that renewal.
    */
   readonly #silent = new Map<string, { beat: string; since: number }>();
   #missing: MissingSessions;
   /**
-   * The longest TTL observed for each session, in milliseconds. The TTL in the session's Lease is not enough, because
-   * another client can shorten it.
+   * The longest TTL observed for each session, in milliseconds. The current TTL in the session's Lease cannot be
+   * trusted, because another client may have lowered the value.
    */
   readonly #ttls = new Map<string, { session: SessionRef; ttl: number }>();
   #lastSweep: SessionSweep = {
@@ -112,8 +112,8 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
     let oldestMs = 0;
     const seen = new Set<string>();
     for (const namespace of namespaces) {
-      // Snapshot the locks before listing the sessions. A session is created before any lock refers to it, so the LIST
-      // cannot miss a session of these locks just because it is new.
+      // Snapshot the locks before listing the sessions. A session is always created before a lock refers to it. So
+      // every session in this snapshot was created before the LIST.
       const locks = [...this.#context.lockStore.all()].filter(
         (lock) => namespace === undefined || lock.namespace === namespace,
       );
@@ -128,7 +128,8 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
       if (listed.kind !== 'done') {
         const error = listError(listed, scope, ['list']);
         this.#context.report({ type: 'failed', what: 'read all sessions', error });
-        // A 403 for a single namespace means that it was deleted with its RBAC rules, so an early retry would not help.
+        // A 403 for a single namespace probably means that the namespace was deleted with its RBAC rules. An early
+        // retry would not help.
         const isForbidden = listed.kind === 'refused' && listed.status === 403;
         if (!isForbidden || namespace === undefined) done = false;
         continue;
@@ -159,7 +160,9 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
     return done;
   }
 
-  /** Forgets sessions that no longer exist, but keeps the TTL of those that a lock still refers to. */
+  /**
+   * Forgets sessions that no longer exist. Keeps the TTL of such a session while a lock still refers to the session.
+   */
   #forget(present: ReadonlySet<string>): void {
     for (const key of this.#silent.keys()) if (!present.has(key)) this.#silent.delete(key);
     for (const [key, { session }] of this.#ttls) {
@@ -189,8 +192,8 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
   }
 
   /**
-   * Returns the session with the longest TTL known for it, because another client may have shortened the TTL in its
-   * Lease.
+   * Returns a copy of the session whose `ttl` is the longest TTL known for that session. Another client may have
+   * lowered the TTL in the session's Lease.
    */
   #withTtl(listedSession: ListedSession): ListedSession {
     const key = sessionKey(listedSession.session);
@@ -225,8 +228,8 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
   }
 
   /**
-   * Removes the lock entries of a revoked session. Deletes the session once it has no entries and has been revoked for
-   * a TTL.
+   * Removes a revoked session from all locks. If no lock refers to the session, deletes the session's Lease. The
+   * deletion waits for a TTL after the revocation, or for `KEEP_REVOKED_MS` if that is longer.
    */
   async #collectRevoked(session: SessionRef, lease: Lease, revokedMs: number): Promise<void> {
     const { apiOf, lockStore, settler, report } = this.#context;
@@ -240,9 +243,9 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
   }
 
   /**
-   * Revokes a session that has stopped renewing and whose process is probably, but not provably, dead. That is the case
-   * if its Pod is gone, it never had a Pod, or its container has terminated. The operator first waits a TTL for a
-   * renewal, as a waiter would. This frees locks that have no waiter to revoke the session.
+   * Revokes a session that has stopped renewing, if its process is probably dead. That applies if the session has no
+   * existing Pod, or if its container has terminated. There is no proof of death, so the operator first waits a TTL for
+   * a renewal. Normally a waiter revokes such a session, but a lock may have no waiter.
    */
   async #collectSilent({ session, ttl, beat, mayRun }: ListedSession): Promise<void> {
     const { apiOf, clock, settler, report } = this.#context;

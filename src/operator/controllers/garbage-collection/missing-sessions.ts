@@ -6,16 +6,16 @@ import type { Context } from '../../context.ts';
 const REMEMBERED_MS = 86_400_000;
 
 interface KnownSessions {
-  /** Whether the session is in a LIST that was sent after the lock entries were read. */
+  /** Whether a LIST of sessions contains this session. The LIST must have been sent after the locks were read. */
   readonly isListed: (session: SessionRef) => boolean;
   /** The longest known TTL of the session, in milliseconds. */
   readonly ttlOf: (session: SessionRef) => number;
 }
 
 /**
- * Removes holders and waiters whose session Lease does not exist. Absence from a LIST is not enough, because any client
- * can remove the session's labels, so a GET must confirm it. A second GET must confirm it a full TTL later, because the
- * session may have been renewed right before its deletion.
+ * Removes holders and waiters whose session Lease does not exist. A GET must confirm that the Lease is missing, because
+ * a LIST also omits a session whose labels were removed. A second GET must confirm the absence a full TTL later,
+ * because the session may have been renewed right before its deletion.
  */
 export class MissingSessions {
   readonly #context: Pick<Context, 'apiOf' | 'clock' | 'settler'>;
@@ -27,8 +27,8 @@ export class MissingSessions {
   }
 
   /**
-   * Removes the entries whose session has been missing for a full TTL from these locks. Sends a GET for each session
-   * that is not listed, and a read and a write for each lock that changes.
+   * Checks the holders and waiters of these locks, and removes those whose session has been missing for a full TTL.
+   * Sends one GET for each session that the LIST omitted. Sends one read and one write for each lock that changes.
    */
   async drop(locks: readonly CachedLock[], known: KnownSessions): Promise<void> {
     const before = this.#context.clock.now() - REMEMBERED_MS;
@@ -54,7 +54,7 @@ export class MissingSessions {
         if (missingMs > graceMs) due.push(id);
       }
       if (due.length === 0) continue;
-      // If the lock could not be settled, the next sweep tries again.
+      // If the entries could not be removed from the lock, the next garbage collection tries again.
       if (!(await this.#context.settler.drop(lock, due))) continue;
       for (const id of due) this.#since.delete(`${lock.namespace}/${lock.name}/${id}`);
     }

@@ -12,8 +12,8 @@ import type { Context } from '../../context.ts';
 import { WorkQueue } from '../../work-queue.ts';
 
 /**
- * Label selector for the election Leases that have opted in to a label on the leader's Pod. It excludes sessions and
- * locks.
+ * Selects the election Leases for which the operator must label the leader's Pod. Each such Lease opts in with a label
+ * of its own. The selector excludes sessions and locks.
  */
 export const LABELED_ELECTIONS = `${LEADER_LABEL_LABEL}=${ENABLED},!${ROLE_LABEL}`;
 
@@ -40,7 +40,7 @@ interface CachedElection {
 /** The cached elections. An election whose leader has stopped renewing is stored without a holder. */
 export class ElectionStore extends Store<CachedElection> {
   readonly #context: Pick<Context, 'apiOf' | 'clock'>;
-  /** Keys of elections, each queued for the time at which its leader may expire. */
+  /** A delaying queue of election keys. Each key becomes due when the leader of that election may have expired. */
   readonly #expiryChecks: WorkQueue<string>;
 
   constructor(context: Pick<Context, 'apiOf' | 'clock'>) {
@@ -84,8 +84,8 @@ export class ElectionStore extends Store<CachedElection> {
     const { holder, since, vacantSince } = isRenewed ? election : before;
     const vacant = holder === '' ? (before?.vacantSince ?? vacantSince) : undefined;
     super.update({ ...election, holder, since, vacantSince: vacant }, isAfterGap);
-    // Schedule an expiry check. If an earlier check is pending, the queue keeps that one, and `#check()` then
-    // reschedules itself for the remaining time.
+    // Schedule an expiry check. If an earlier check is pending, the queue keeps only the earlier check. That check then
+    // schedules another check for the remaining time.
     if (holder !== '') this.#expiryChecks.addAfter(key, election.duration);
   }
 

@@ -19,8 +19,9 @@ import { LABELED_ELECTIONS, ElectionStore } from './election-store.ts';
 import { haveEndpointsMoved } from './moved-endpoints.ts';
 
 /**
- * The interval for polling EndpointSlices after a leader change. It starts short, because they usually update within
- * tens of milliseconds. It then grows, because the new leader may not be ready yet.
+ * The interval for polling EndpointSlices after a leader change. The interval starts short, because EndpointSlices
+ * usually update within tens of milliseconds. It then grows, because the new leader's Pod may take longer to become
+ * ready.
  */
 const FIRST_POLL_MS = 50;
 const MAX_POLL_MS = 1_000;
@@ -35,22 +36,23 @@ const VACANCY_MS = 5_000;
 const COST_OF_LEADER = '1000';
 
 /**
- * Keeps the label `leasehold.dev/leader` on exactly the Pods of leaders, so that a Service can select them. It also
- * sets a deletion cost, so that a rolling update replaces the leader last. On every change it compares the labels with
- * the leaders, and patches the difference by compare-and-swap. Another operator replica can therefore take over at any
- * point.
+ * Keeps the label `leasehold.dev/leader` on the Pods of leaders and on no other Pod, so that a Service can select the
+ * leader. Also sets a deletion cost on those Pods, so that a rolling update replaces the leader last. On every change,
+ * the controller compares the labels with the leaders, and patches the difference by compare-and-swap. Another operator
+ * replica can therefore take over at any point.
  */
 export class LeaderLabelController implements Controller<string> {
   readonly #context: Context;
   readonly #elections: ElectionStore;
   readonly #queue: WorkQueue<string>;
   /**
-   * Namespaces whose elections have been listed. Other namespaces are not reconciled yet, because a correct label would
-   * be mistaken for a stale one.
+   * Namespaces whose elections have been listed. Other namespaces are not reconciled yet. Without the list of
+   * elections, the controller would remove correct leader labels as stale.
    */
   readonly #listed = new Set<string | undefined>();
   /**
-   * For each namespace, the leader changes in which the former leader's Pod still has the label, and when each began.
+   * For each namespace, the unfinished leader changes and their start times. A leader change is unfinished while the
+   * former leader's Pod still has the leader label.
    */
   readonly #overlaps = new Map<string, Map<string, number>>();
   /** UIDs of Pods that have changed on the API server, but not yet in the cache. */
@@ -216,8 +218,8 @@ export class LeaderLabelController implements Controller<string> {
     }
     if (isMissing(written) || signal.aborted) return true;
     if (isConflict(written)) {
-      // The cached Pod is stale. Mark it, so that its next watch event triggers a reconcile. Also retry, because that
-      // event may have arrived already.
+      // The patch had a conflict, so the cached Pod is stale. Mark the Pod, so that its next watch event triggers a
+      // reconcile. Also retry, because that event may have arrived already.
       this.#outdated.add(uid);
       return false;
     }
@@ -248,16 +250,16 @@ interface Removal {
   readonly successor: ObservedPod | undefined;
 }
 
-/** The label changes after which exactly the leaders' Pods have the leader label. */
+/** The leader labels to set and to remove, so that only the Pods of current leaders have the label. */
 interface LabelPlan {
   readonly set: readonly { readonly pod: ObservedPod; readonly value: string }[];
   readonly remove: readonly Removal[];
 }
 
 /**
- * Computes the label changes for the Pods of a namespace. If a Pod leads several elections, it keeps its current label,
- * or else gets the label of the first election by name. A label that names an unknown election is removed only if the
- * operator wrote it.
+ * Computes the label changes for the Pods of a namespace. A Pod that leads several elections keeps its label if the
+ * label names one of them. Otherwise the Pod gets the label of the alphabetically first election. A label that names an
+ * unknown election is removed only if the operator wrote that label.
  */
 export function planLabels(
   elections: readonly LabeledElection[],

@@ -18,9 +18,9 @@ interface EndpointSlice extends Listable {
 }
 
 /**
- * Whether the Pod `from` can lose the leader label without an outage: each Service that selects this label value either
- * does not route to `from`, or also routes to the Pod `to`. Sends one LIST for the Services, and one for the
- * EndpointSlices of each such Service.
+ * Whether the leader label can be removed from the former leader's Pod without an outage. Checks each Service that
+ * selects this label value. If the Service routes to the former leader, it must also route to the new leader. Sends one
+ * LIST for the Services, and one LIST of EndpointSlices per matching Service.
  *
  * @param value - the value of the leader label
  * @param from - UID of the former leader's Pod

@@ -19,9 +19,9 @@ import { RateLimiter } from '../../rate-limiter.ts';
  */
 const LONG_WAIT_MS = 1_000;
 /**
- * If waiters revoke a holder, it has held the lock for at least this fraction of the TTL. Sessions renew every third of
- * the TTL, so the holder's last renewal was at most that long before the grant, and waiters revoke a full TTL after
- * that renewal.
+ * The minimum time, as a fraction of the TTL, for which a holder has a lock before a waiter can revoke the holder's
+ * session. A session renews every third of the TTL, so its last renewal was at most a third of the TTL before the
+ * grant. Waiters revoke the session a full TTL after that renewal.
  */
 const MIN_HOLD_FRACTION = 2 / 3;
 const STUCK_CHECK_INTERVAL_MS = 15_000;
@@ -37,9 +37,9 @@ type LossCause = Pick<Extract<Report, { type: 'lost' }>, 'how' | 'by'>;
 const ENDED_BY_SUPERVISOR: LossCause = { how: 'ended', by: REVOKER.supervisor };
 
 /**
- * Reports notable changes of locks: grants after a long wait, lost locks, and stuck queues. It never writes a Lease. A
- * normal release needs no API request. If it is unclear why a holder left a lock, the controller reads the holder's
- * session, with a rate limit.
+ * Reports notable changes of locks: grants after a long wait, lost locks, and stuck queues. The controller never writes
+ * a Lease, and sends no request for a lock that was released normally. If it is unclear why a holder left a lock, the
+ * controller reads the holder's session. Those reads are rate limited.
  */
 export class LockEventController implements Controller<EndedHold> {
   readonly #context: Context;
@@ -84,13 +84,14 @@ export class LockEventController implements Controller<EndedHold> {
   }
 
   /**
-   * Finds out why a holder was removed from a lock, and reports it if the holder lost the lock instead of releasing it.
+   * Finds out why a holder was removed from a lock. Reports the removal if the holder lost the lock, but not if the
+   * holder released the lock.
    */
   async reconcile(change: EndedHold): Promise<void> {
     const { settler, report } = this.#context;
     const session = sessionOfHold(change);
-    // The operator may have proven the session dead while this change was queued. The settler then reports the lost
-    // lock, with the proof.
+    // The operator may have proven the session dead while this change was queued. In that case the `Settler`, which
+    // removes dead sessions from locks, reports the lost lock itself.
     if (settler.isKnownDead(session)) return;
     // If the supervisor (`leasehold run`) removed the holder, the cause is known. Skip reading the session, which the
     // supervisor has usually deleted already.
@@ -122,14 +123,15 @@ export class LockEventController implements Controller<EndedHold> {
       if (by === undefined) return undefined;
       if (by === REVOKER.waiter) return { how: 'expired', by };
       if (by === REVOKER.supervisor) return ENDED_BY_SUPERVISOR;
-      // Report nothing if the session's own process or a leasehold command revoked it. Such commands write their own
-      // Event.
+      // Report nothing if the session was revoked by its own process or by a `leasehold` CLI command. The CLI commands
+      // write their own Event.
       return by.startsWith('leasehold') ? undefined : { how: 'stolen', by };
     }
     const writer = foreignWriterOf(change);
     if (writer !== undefined) return { how: 'stolen', by: writer };
     if (isRemovedByHand(change)) return { how: 'stolen', by: '' };
-    // leasehold never deletes a lock that has a live waiter, so check whether the first waiter is alive.
+    // leasehold never deletes the Lease of a lock that has a live waiter. So if the first waiter is alive, another tool
+    // or a person has deleted the Lease.
     if (!isDeletedWhileAwaited(change)) return undefined;
     const [next] = before.queue;
     if (after || !next) return undefined;
@@ -211,15 +213,15 @@ function mayBeLost(change: EndedHold): boolean {
   const { after, entry, heldMs = Infinity } = change;
   if (foreignWriterOf(change) !== undefined) return true;
   if (isRemovedByHand(change) || isDeletedWhileAwaited(change)) return true;
-  // Check whether waiters may have revoked the holder. That is impossible if the Lease was deleted, because one of them
-  // would have got the lock.
+  // Check whether the holder had the lock long enough for a waiter to revoke its session. A deleted Lease rules out
+  // such a revocation, because the waiter would now hold the lock.
   return after !== undefined && heldMs >= MIN_HOLD_FRACTION * entry.ttl * 1_000;
 }
 
 /**
- * Whether a person or another tool removed the holder. The sign is a lock with waiters but no holder: leasehold would
- * have granted it in the same write. `managedFields` cannot show this, because it does not record a client that only
- * removes fields.
+ * Whether a person or another tool removed the holder. Such a removal leaves a lock with waiters but no holder.
+ * leasehold never leaves that state, because it removes a holder and grants the lock in one write. `managedFields`
+ * cannot identify the writer, because a write that only removes fields is not recorded there.
  */
 function isRemovedByHand({ after, isAfterGap }: EndedHold): boolean {
   if (!after || isAfterGap || after.isUnreadable) return false;

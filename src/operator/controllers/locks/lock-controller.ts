@@ -4,9 +4,8 @@ import type { Context } from '../../context.ts';
 import type { Controller } from '../controller.ts';
 
 /**
- * Removes dead sessions from a lock whenever the lock changes. A dead session can reappear in a lock if a request that
- * its process sent before dying arrives late. No work queue is needed, because the `Settler` serializes the updates of
- * each lock.
+ * Removes dead sessions from a lock whenever the lock changes. A request of a dead process can arrive late, and add the
+ * dead session to a lock again. No work queue is needed, because the `Settler` serializes the updates of each lock.
  */
 export class LockController implements Controller<CachedLock> {
   readonly #context: Context;
@@ -22,7 +21,7 @@ export class LockController implements Controller<CachedLock> {
     await firstAbort(signal);
   }
 
-  /** Removes the entries of dead sessions from the lock, and grants it to the next waiters. */
+  /** Removes the entries of dead sessions from the lock, and grants the lock to the next waiters. */
   async reconcile(lock: CachedLock): Promise<void> {
     const { settler } = this.#context;
     if (settler.needsSettling(lock)) await settler.settle(lock);

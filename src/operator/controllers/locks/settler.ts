@@ -11,8 +11,8 @@ import { lockRef } from '../../events/report.ts';
 import type { Proof } from '../../proofs/death.ts';
 
 /**
- * How many dead sessions to remember. If an evicted session still has locks, the waiters of those locks remove it
- * themselves.
+ * How many dead sessions to remember. Beyond this limit, the operator forgets the oldest dead session. If that session
+ * still holds locks, the waiters of those locks remove the session without the operator.
  */
 const MAX_DEAD_SESSIONS = 5_000;
 /**
@@ -20,7 +20,7 @@ const MAX_DEAD_SESSIONS = 5_000;
  * etcd restore may bring the session back to life.
  */
 const FORGOTTEN_AFTER_MS = 3_600_000;
-/** How many locks of one session are settled concurrently. A process may hold a thousand. */
+/** How many locks of one dead session are updated concurrently. One process may hold a thousand locks. */
 const CONCURRENCY = 4;
 
 interface Death {
@@ -82,20 +82,23 @@ export class Settler {
     death.isFinal = true;
   }
 
-  /** Whether the session is known to be dead. If so, the settler reports its lost locks, with the proof. */
+  /**
+   * Whether the session is known to be dead. If so, this class reports the locks that the session has lost, so callers
+   * need not report them.
+   */
   isKnownDead(session: SessionRef): boolean {
     return this.#dead.has(sessionKey(session));
   }
 
-  /** Whether the lock has an entry of a dead session and must be settled. */
+  /** Whether the lock has a holder or waiter that must be removed because its session is dead. */
   needsSettling(lock: CachedLock): boolean {
     return this.#dead.size > 0 && this.#deathIn(lock) !== undefined;
   }
 
   /**
-   * Settles all locks of the session, starting with those that have waiters.
+   * Removes a dead session from all its locks, and grants those locks to the next waiters. Locks with waiters go first.
    *
-   * @returns whether all were settled
+   * @returns whether all locks were updated
    */
   async settleLocksOf(session: SessionRef): Promise<boolean> {
     const awaited = (lock: CachedLock): number => (lock.queue.length > 0 ? 0 : 1);
@@ -105,15 +108,16 @@ export class Settler {
   }
 
   /**
-   * Removes dead sessions from one lock, grants it to the next waiters, and reports any error. Calls for the same lock
-   * are serialized.
+   * Removes dead sessions from one lock, grants the lock to the next waiters, and reports any error. Calls for the same
+   * lock are serialized.
    *
-   * @returns whether the lock was settled
+   * @returns whether the lock was updated without an error
    */
   settle(lock: CachedLock): Promise<boolean> {
     const running = this.#settling.get(keyOfName(lock));
     if (!running) return this.#begin(lock);
-    // The update in progress may have read the lock before the latest death was known, so queue one more update.
+    // Queue one more update of the lock. The update in progress may have started before the operator learned of the
+    // latest dead session.
     running.next ??= running.result.then(() => this.#begin(lock));
     return running.next;
   }
@@ -187,8 +191,8 @@ export class Settler {
   }
 
   /**
-   * Whether the entry's lock delay has passed since its session was revoked. If not, the garbage collector's next sweep
-   * removes the entry.
+   * Whether the lock delay of this entry has passed since the entry's session was revoked. Until then, the entry stays
+   * in the lock. A later run of the garbage collector removes the entry.
    */
   #isLockDelayOver(
     { isFinal, finalSince }: Death,

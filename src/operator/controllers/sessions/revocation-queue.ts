@@ -11,8 +11,8 @@ const RATE = { burst: 100, perSecond: 100 };
  */
 const CONCURRENCY = 8;
 /**
- * Sessions whose locks have waiters are revoked first. To prevent starvation, every tenth revocation is the oldest one
- * in the queue instead, if that has been queued for at least this long.
+ * Sessions whose locks have waiters are revoked first, which could starve other sessions. So every tenth revocation
+ * takes the oldest task in the queue, if that task has waited longer than this.
  */
 const STARVATION_MS = 60_000;
 const SLOTS_PER_STARVED = 10;
@@ -21,8 +21,8 @@ const SLOTS_PER_STARVED = 10;
 interface Revocation {
   readonly namespace: string;
   /**
-   * When the longest-waiting waiter for any of the session's locks began to wait, by that waiter's wall clock. Infinity
-   * if there are no waiters.
+   * The earliest time at which a waiter began to wait for any lock of the session, by that waiter's wall clock.
+   * Infinity if there are no waiters.
    */
   readonly awaitedSince: number;
   readonly run: () => Promise<boolean>;
@@ -36,7 +36,8 @@ interface QueuedRevocation extends Revocation {
 
 /**
  * A rate-limited priority queue of session revocations. The session whose locks have the oldest waiter goes first. The
- * next task is chosen only when it can start, because a more urgent one may be added until then.
+ * queue chooses the next task only when the rate limit allows a start, because a more urgent task may arrive before
+ * then.
  */
 export class RevocationQueue {
   readonly #clock: Clock;
@@ -54,7 +55,7 @@ export class RevocationQueue {
   /**
    * Queues a revocation. Requires {@link run} to be running.
    *
-   * @returns its result; undefined if this replica lost leadership before it started
+   * @returns the result of the revocation; undefined if this replica lost leadership before the revocation started
    */
   add(revocation: Revocation): Promise<boolean | undefined> {
     return new Promise((end) => {

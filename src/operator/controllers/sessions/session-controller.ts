@@ -12,7 +12,10 @@ import { RevocationQueue } from './revocation-queue.ts';
 /** Maximum number of Pod UIDs in one label selector. This many UIDs take half of the allowed URL length. */
 const MAX_PODS_PER_LIST = 50;
 
-/** A session whose container has terminated according to the node's clock. That alone is not yet proof of death. */
+/**
+ * A session whose container has terminated, according to the node's timestamps. The operator needs further checks to
+ * prove that the session's process is dead.
+ */
 export interface Suspect {
   readonly lease: Lease;
   readonly pod: ObservedPod;
@@ -30,9 +33,9 @@ interface DeadSession extends Suspect {
 }
 
 /**
- * Revokes the sessions of terminated containers, and settles their locks. Every write is a compare-and-swap whose
- * result depends only on the stored state. So it is safe for two replicas to do the same work, or for one to repeat it
- * after a restart.
+ * Revokes the sessions of terminated containers, and grants their locks to the next waiters. Every write is a
+ * compare-and-swap whose result depends only on the stored state. So two replicas can safely do the same work, and a
+ * restarted replica can safely repeat its work.
  */
 export class SessionController implements Controller<readonly ObservedPod[]> {
   readonly #context: Context;
@@ -78,16 +81,17 @@ export class SessionController implements Controller<readonly ObservedPod[]> {
   }
 
   /**
-   * Queues these sessions for revocation and settles their locks. Requires {@link run} to be running.
+   * Queues these sessions for revocation, and then removes them from their locks. Requires {@link run} to be running.
    *
-   * @returns the sessions that could not be revoked, or whose locks could not be settled
+   * @returns the sessions that could not be revoked, or could not be removed from their locks
    */
   async reclaim(deadSessions: readonly DeadSession[], signal: AbortSignal): Promise<DeadSession[]> {
-    // This replica is no longer the leader. The next leader finds these sessions when it lists all sessions at its
-    // start.
+    // Stop if this replica is no longer the leader. The next leader starts by listing all sessions, and so finds these
+    // sessions again.
     if (signal.aborted) return [];
     const { lockStore, settler } = this.#context;
-    // Mark the sessions now, so that the operator grants them no lock while they wait in the revocation queue.
+    // Mark the sessions as dying now. The operator then grants no lock to these sessions while their revocation is
+    // queued.
     for (const { session, proof } of deadSessions) settler.markDying(session, proof);
     const results = await Promise.all(
       deadSessions.map((dead) =>
@@ -176,8 +180,8 @@ export class SessionController implements Controller<readonly ObservedPod[]> {
   }
 
   /**
-   * Returns the suspects that are proven dead. If the node's and the API server's timestamps disagree, it reports the
-   * session instead. If it is too early to decide, it requeues the Pod.
+   * Returns the suspects (sessions of terminated containers) that are proven dead. If the node's and the API server's
+   * timestamps disagree, the session is reported and not returned. If it is too early to decide, the Pod is requeued.
    *
    * @param serverTime - the API server's time when it returned the sessions
    */

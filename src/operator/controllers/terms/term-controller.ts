@@ -35,9 +35,9 @@ interface DeadLeader {
 }
 
 /**
- * Releases the election Lease of a leader whose container has terminated, as the leader would have on a clean shutdown.
- * This works with any leader election library, if the Lease or its namespace has opted in. The controller lists the
- * Leases after each termination, because a watch would deliver every renewal.
+ * Releases the election Lease of a leader whose container has terminated. The write is the same as in a clean shutdown
+ * of the leader. This works with any leader election library, if the Lease or its namespace has opted in. The
+ * controller lists the Leases after each termination. It uses no watch, because a watch would deliver every renewal.
  */
 export class TermController implements Controller<string> {
   readonly #context: Context;
@@ -157,8 +157,8 @@ export class TermController implements Controller<string> {
 }
 
 /**
- * Whether the rechecked verdict `now` still says that the leader is dead, based on the same container as the original
- * proof.
+ * Whether a second check (`now`) confirms that the leader is dead. Both checks must be based on the termination of the
+ * same container.
  */
 function isProven({ containerID }: TermEnd, now: TermVerdict | undefined): boolean {
   return now?.kind === 'dead' && now.proof.containerID === containerID;
@@ -168,7 +168,10 @@ function isProven({ containerID }: TermEnd, now: TermVerdict | undefined): boole
 const RECLAIM_LABEL = 'leasehold.dev/reclaim';
 const DISABLED = 'disabled';
 
-/** The evidence that the leader of an election is dead. It is logged with each release. */
+/**
+ * The evidence that the leader of an election is dead. The operator logs this evidence when it releases the leader's
+ * Lease.
+ */
 export interface TermEnd extends ContainerEnd {
   /** `holderIdentity` of the Lease. */
   readonly holder: string;
@@ -183,12 +186,15 @@ export interface TermEnd extends ContainerEnd {
 export type TermVerdict = Judgement & { readonly proof: TermEnd };
 
 /**
- * The longest time that a renewal is assumed to take to reach the API server. If the node's and the server's timestamps
- * of a renewal differ by more, the clocks are skewed and cannot prove a death.
+ * The assumed maximum time for a renewal to reach the API server. If the node's and the API server's timestamps of a
+ * renewal differ by more, their clocks are skewed. The timestamps then cannot prove that a leader is dead.
  */
 const LATENCY_MS = 2_000;
 
-/** Whether the operator may release this Lease: it is the Lease of an election, held, and opted in. */
+/**
+ * Whether the operator may release this Lease. The Lease must belong to an election and have a holder, and the Lease or
+ * its namespace must have opted in.
+ */
 export function isReclaimable(lease: Lease, isNamespaceOptedIn: boolean): boolean {
   const labels = lease.metadata.labels ?? {};
   // Skip leasehold's own session, lock and state Leases. Also skip coordinated leader elections (`spec.strategy`), in
@@ -230,18 +236,18 @@ export function verdictOnTerm(
     (one) => !isCreatedAfter(one, renewedAt),
   );
   if (!pod || another || pod.namespace !== metadata.namespace) return undefined;
-  // If the identity is not unique to one process, a deleted Pod proves nothing. A new Pod with the same name may
-  // already use the identity, and not be in the cache yet.
+  // If several processes can use the same identity, a deleted Pod does not prove that the leader is dead. A new Pod
+  // with the same name may already use the identity, although the cache does not have that Pod yet.
   if (!isUnique && !known.isPresent(pod.uid)) return undefined;
   const container = metadata.annotations?.[CONTAINER_ANNOTATION] ?? pod.holdingContainer;
-  // Look for a termination after the leader's process was last known to run. For an identity that is unique to one
-  // process, that time is `acquireTime`. A restarted process can reuse any other identity and keep `acquireTime`, so
-  // `renewTime` is used instead. If that process renews later, the release fails with a conflict.
+  // Look for a container termination after the last time at which the leader's process certainly ran. If the identity
+  // is unique to one process, use `acquireTime`. Otherwise use `renewTime`, because a restarted process can reuse the
+  // identity and keep `acquireTime`. If such a process renews later, the operator's write fails with a conflict.
   const since = endSince(pod, container, isUnique ? acquireTime : renewTime);
   if (!since) return undefined;
-  // With a unique identity, ignore containers (such as sidecars) that terminated before the last renewal, because they
-  // cannot have written it. With any other identity, a restarted leader may run in any container, so all containers
-  // must have terminated after that renewal.
+  // If the identity is unique to one process, ignore containers (such as sidecars) that terminated before the last
+  // renewal. They cannot have written that renewal. If the identity is not unique, a restarted leader may run in any
+  // container. All containers must then have terminated after the last renewal.
   const later = since.ends.filter(({ finishedAt }) => isUnique && finishedAt >= renewedAt);
   const judgement = judge({
     ends: later.length > 0 ? later : since.ends,
