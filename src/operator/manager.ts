@@ -54,8 +54,8 @@ export class Manager {
     this.cache = new Cache({ ...options, namespaces, report });
     const context = createContext(options, this.cache, namespaces, report);
 
-    // These controllers are created once, so that they keep their state when this replica leads again. The other
-    // controllers are created for each term as leader.
+    // The next three controllers are created only once, so they keep their state from one leadership term to the next.
+    // All other controllers are created again for each term.
     const sessions = new SessionController(context);
     const garbageCollector = new GarbageCollector(context, sessions);
     const lockEvents = new LockEventController(context);

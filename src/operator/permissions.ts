@@ -15,8 +15,8 @@ const RULES: readonly Rule[] = [
   core('pods', 'list', 'watch'),
   // `patch` is optional: without it the operator creates new Events instead of updating existing ones.
   core('events', 'create'),
-  // The operator reads a namespace's labels to see whether the namespace has opted in. A Role in that namespace is
-  // enough.
+  // The operator reads a namespace's labels to see whether the namespace has opted in. This permission needs no
+  // ClusterRole: a Role in that namespace can grant it.
   core('namespaces', 'get'),
   leases('get', 'list', 'watch', 'update', 'delete'),
 ];
@@ -33,13 +33,13 @@ const OWN_RULES = [leases('get', 'watch', 'create', 'update', 'patch')];
 
 /**
  * Checks at startup that the operator has all permissions. Sends one SelfSubjectAccessReview for each verb, resource
- * and namespace.
+ * and namespace. Does not throw if the operator can run its election and work in at least one namespace. So a deleted
+ * namespace does not block the other namespaces.
  *
  * @param namespaces - the watched namespaces; all if undefined
  * @param own - the namespace of the operator's election
  * @param features - whether the operator labels the Pods of leaders
- * @returns the missing permissions, if at least one namespace has all of them: a deleted namespace must not block the
- *   others
+ * @returns descriptions of the missing permissions
  * @throws LeaseholdError `FORBIDDEN` with the rules to add; `API_UNREACHABLE`, `UNAUTHORIZED`
  */
 export async function checkOperatorPermissions(

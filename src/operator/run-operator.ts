@@ -29,12 +29,12 @@ interface OperatorOptions extends Omit<ManagerOptions, 'requests' | 'clock' | 'r
 }
 
 /**
- * Runs one replica of the operator: checks its permissions, sets up logs, metrics, Events and probes, and runs the
- * manager until the signal aborts. Then it resigns, so that another replica takes over at once.
+ * Runs one replica of the operator. Checks the permissions, sets up logs, metrics, Events and probes, and runs the
+ * manager. When the signal aborts, the replica resigns, so that another replica takes over at once.
  *
- * @param cluster - its namespace is that of the election
- * @throws LeaseholdError `FORBIDDEN` with the rules to add; `API_UNREACHABLE`, `UNAUTHORIZED`; the error of `listen`
- * if the port cannot be opened
+ * @param cluster - the cluster connection; the operator's election uses `cluster.namespace`
+ * @throws LeaseholdError `FORBIDDEN` with the rules to add; `API_UNREACHABLE`, `UNAUTHORIZED`; the error of `listen` if
+ *   the port cannot be opened
  */
 export async function runOperator(
   cluster: Cluster,

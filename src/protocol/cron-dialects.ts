@@ -21,8 +21,8 @@ const SYSTEMD_SHORTHANDS: Record<string, string> = {
 };
 
 /**
- * Detects the cron syntax of other schedulers, such as Quartz or systemd, if it is invalid in leasehold or has a
- * different meaning.
+ * Detects a cron expression that was written for another scheduler, such as Quartz or systemd. Reports only expressions
+ * that are invalid in leasehold or mean something different there.
  */
 export function foreignCron(expression: string): ForeignCron | undefined {
   const text = expression.trim();
@@ -38,8 +38,8 @@ export function foreignCron(expression: string): ForeignCron | undefined {
   if (rate) return { of: 'AWS', options: `every: '${rate[1] ?? ''}${rate[2]?.[0] ?? ''}'` };
   const inner = /^cron\((.*)\)$/.exec(text)?.[1];
   const fields = (inner ?? text).trim().split(/\s+/);
-  // An AWS expression has six fields: no seconds first, and a year last. Detect it by the year, or by a `?` (any day)
-  // where leasehold expects the hour or the month.
+  // An AWS expression has six fields, from minute to year. A six-field leasehold expression starts with seconds
+  // instead. So detect AWS by a year in the last field, or by a `?` (any day) in leasehold's hour or month position.
   const isAws =
     inner ?? (fields[2]?.includes('?') || fields[4]?.includes('?') || isYear(fields[5]));
   if (fields.length === 6 && isAws) return { of: 'AWS', options: fromQuartz(['0', ...fields]) };

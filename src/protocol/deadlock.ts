@@ -16,8 +16,8 @@ export interface ContendedLock {
 }
 
 /**
- * A wait for a lock, and the session that waits. The kind `process` means that the session waits for one lock and holds
- * another, but it is unknown whether the same caller does both.
+ * A wait for a lock, and the session that waits. With the kind `process`, the session holds one lock and waits for
+ * another lock, but possibly in two unrelated callers.
  */
 export interface SessionWait extends Omit<Wait, 'kind'> {
   readonly kind: Wait['kind'] | 'process';
@@ -27,7 +27,7 @@ export interface SessionWait extends Omit<Wait, 'kind'> {
 /** One session in a cycle. */
 export interface Participant {
   readonly wait: SessionWait;
-  /** The lock that the previous session in the cycle waits for. */
+  /** The lock that this session holds. The previous session in the cycle waits for this lock. */
   readonly holds: ContendedLock;
   readonly waitsFor: ContendedLock;
 }
@@ -36,14 +36,17 @@ export interface Participant {
 export type Cycle = readonly [Participant, ...Participant[]];
 
 /**
- * The wait-for graph, reduced to the waiters that are deadlocked (stuck). The reduction repeatedly removes each waiter
- * that no stuck holder and no earlier stuck waiter blocks, and assumes that it will release its locks. The remaining
- * waiters are stuck until one of them gives up. See Holt, "Some deadlock properties of computer systems" (1972).
+ * The wait-for graph, reduced to the waiters that are deadlocked (stuck). At first, all waiters count as stuck. A
+ * waiter is removed if no stuck holder or earlier stuck waiter blocks it. A removed waiter is assumed to release its
+ * locks, which may unblock more waiters. The waiters that remain are deadlocked. See Holt, "Some deadlock properties of
+ * computer systems" (1972).
  */
 export class WaitGraph {
   readonly #locks = new Map<string, ContendedLock>();
   readonly #waits: readonly SessionWait[];
-  /** Maps the attempt id of a holder to the waits that must end before it releases its lock. */
+  /**
+   * Maps a holder's attempt id to that holder's waits for other locks. The holder keeps its lock until those waits end.
+   */
   readonly #waitsByHolder = new Map<string, SessionWait[]>();
   /** The ids of the holders and waiters that cannot proceed. */
   readonly #stuck = new Set<string>();
@@ -116,7 +119,10 @@ export class WaitGraph {
     return first && [first, ...others];
   }
 
-  /** Marks all holders and waiters as stuck, and then unmarks those that can proceed until nothing changes. */
+  /**
+   * Marks all holders and waiters as stuck. Then repeatedly unmarks those that can proceed, until the set no longer
+   * changes.
+   */
   #reduce(): void {
     for (const { holders, queue } of this.#locks.values()) {
       for (const { id, version } of [...holders, ...queue]) {
@@ -138,7 +144,7 @@ export class WaitGraph {
     const stuckHolders = holders.filter(({ id }) => this.#stuck.has(id));
     for (const entry of queue) {
       if (!this.#stuck.has(entry.id)) continue;
-      // Waiters are served in order, so those behind a stuck one are stuck, too.
+      // Waiters are served in order. So if this waiter is stuck, all later waiters are stuck too.
       if (!mayHoldBeside(stuckHolders, entry, resized)) return;
       this.#stuck.delete(entry.id);
     }
@@ -162,8 +168,8 @@ export class WaitGraph {
     if (holding.length > 0) return holding;
     const index = queue.findIndex(({ id }) => id === behind);
     const upTo = queue.slice(0, index + 1).filter(({ id }) => this.#stuck.has(id));
-    // The holders block this wait if they block its own queue entry, or an earlier one, because waiters are served in
-    // order.
+    // Waiters are served in order. So this wait is blocked if the holders block its queue entry or any earlier queue
+    // entry.
     const isBlocked = upTo.some((entry) => !mayHoldBeside(stuckHolders, entry, resized));
     return isBlocked ? stuckHolders : [];
   }
@@ -177,8 +183,8 @@ export function cycleText(cycle: Cycle): string {
 }
 
 /**
- * Whether one wait can block the other. Two waits of the same session may belong to independent tasks, so they count
- * only if their callers are known (the kind is not `process`).
+ * Whether the wait `to` can block the wait `from`. Two waits of the same session may belong to independent tasks. Such
+ * waits block each other only if both callers are known (the kind is not `process`).
  */
 function mayBlock(from: SessionWait, to: SessionWait): boolean {
   return from.session !== to.session || (from.kind !== 'process' && to.kind !== 'process');

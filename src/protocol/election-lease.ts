@@ -21,8 +21,9 @@ import {
 } from './lease.ts';
 
 /**
- * The Lease of an election, field for field as client-go's `tools/leaderelection` writes it, so that candidates in
- * other languages can take part. Every function here keeps fields and annotations that it does not know.
+ * Functions that read and change the Lease of an election. The fields are exactly those of client-go's
+ * `tools/leaderelection`, so that candidates in other languages can take part. All functions keep unknown fields and
+ * annotations.
  */
 
 /** Annotations that are removed when a term ends or the leader changes. */
@@ -71,7 +72,7 @@ export function createdSpec(identity: string, seconds: number, now: string): Lea
   };
 }
 
-/** Returns the Lease as a candidate writes it to take over a free or expired election. */
+/** Returns a copy of a free or expired Lease in which `identity` is the new leader. */
 export function takenOver(lease: Lease, identity: string, seconds: number, now: string): Lease {
   const silent = isFree(lease)
     ? {}
@@ -90,8 +91,8 @@ export function renewed(lease: Lease, seconds: number, now: string): Lease {
 }
 
 /**
- * Returns the Lease as a leader writes it to resign. If `transferTo` names a successor, other leasehold candidates wait
- * briefly before they take the Lease.
+ * Returns a copy of the Lease without a holder. A leader writes this copy to resign. If `transferTo` names a successor,
+ * other leasehold candidates wait briefly before they take the Lease.
  */
 export function released(
   lease: Lease,
@@ -115,8 +116,9 @@ export function transferTarget(lease: Lease): string | undefined {
 }
 
 /**
- * Adds to a released Lease how long the departing leader had been a candidate. Only a leader that is shutting down
- * writes this, so that recently started candidates can take over first.
+ * Adds an annotation that says how long the departing leader had been a candidate. Only a leader that is shutting down
+ * writes this annotation. Candidates compare their own age with the value, so that recently started candidates take
+ * over first.
  */
 export function withCandidacyAge(lease: Lease, milliseconds: number): Lease {
   const seconds = String(Math.floor(milliseconds / 1_000));
@@ -165,8 +167,8 @@ export function withPublished(lease: Lease, { value, priority }: Published): Lea
 }
 
 /**
- * The values that the current leader has published. Values from earlier terms are ignored: other libraries do not
- * remove them.
+ * The values that the current leader has published. Ignores values from earlier terms, because leaders that use other
+ * libraries leave those values in the Lease.
  */
 export function publishedIn(lease: Lease): Published {
   const annotations = lease.metadata.annotations ?? {};
@@ -192,9 +194,9 @@ export function withPrincipal(lease: Lease, principal: string | undefined): Leas
 }
 
 /**
- * Sets the container annotation to `*` if programs in other containers rely on this leader, and otherwise removes a
- * `*`. With `*`, the termination of the leader's own container does not release the Lease. A container name that was
- * set by hand is kept, unless `*` replaces it.
+ * Sets the container annotation to `*` if programs in other containers rely on this leader. `*` tells the operator not
+ * to release the Lease when only the leader's own container terminates. For any other leader, removes a leftover `*`,
+ * but keeps a container name that was set by hand.
  */
 export function withContainer(lease: Lease, container: string | undefined): Lease {
   const isForOthers = container === ANY_CONTAINER;
@@ -203,7 +205,7 @@ export function withContainer(lease: Lease, container: string | undefined): Leas
   return annotated(lease, { [CONTAINER_ANNOTATION]: isForOthers ? ANY_CONTAINER : undefined });
 }
 
-/** Adds the label that makes the operator label the leader's Pod. */
+/** Adds an opt-in label to the Lease. The operator then labels the leader's Pod. */
 export function withLeaderLabel(lease: Lease): Lease {
   const labels = { ...lease.metadata.labels, [LEADER_LABEL_LABEL]: ENABLED };
   return { ...lease, metadata: { ...lease.metadata, labels } };
@@ -213,7 +215,7 @@ export interface ResignRequest {
   readonly transferTo: string | undefined;
 }
 
-/** Adds a request that the current leader resign, in favor of `to` if given. */
+/** Adds an annotation that asks the current leader to resign. `to` optionally names the successor. */
 export function withResignRequest(lease: Lease, to?: string): Lease {
   const request = { [RESIGN_ANNOTATION]: termOf(lease), [RESIGN_TO_ANNOTATION]: to };
   return annotated(lease, { ...NO_REQUESTS, ...request });

@@ -21,24 +21,29 @@ export interface Entry {
   readonly of: number | undefined;
   /** How many seconds the entry stays after the death of its owner; see `lock-delay.ts`. */
   readonly lockDelay: number;
-  /** For a waiter: the resourceVersion at which its owner first read the record. The queue is sorted by it. */
+  /**
+   * For a waiter: the Lease's resourceVersion when the waiter first read the Lease. The queue is sorted by this value.
+   */
   readonly seen: bigint | undefined;
   /**
-   * For a holder: the fencing token. The process that created the Lease has none in its entry until the Lease is next
-   * updated.
+   * For a holder: the fencing token. The entry of the holder that created the Lease gets its token only with the next
+   * update of the Lease.
    */
   readonly fence: bigint | undefined;
   /** When the wait or hold started, as Unix time in ms by the owner's clock. For display only. */
   readonly since: number | undefined;
-  /** The raw annotation value. Updates start from this text, so that they keep keys that this version does not know. */
+  /**
+   * The raw annotation value. Updates edit this text, which preserves keys that this version of leasehold does not
+   * know.
+   */
   readonly text: string;
 }
 
 export const FORMAT_VERSION = 1;
 const MAX_TTL = 2_147_483_647;
 /**
- * The maximum lock-delay, in seconds. A longer delay in an entry is capped, so that a dead process cannot block a lock
- * for longer.
+ * The maximum `lockDelay`, in seconds. A larger value in an entry is capped, which limits how long a dead process can
+ * block a lock.
  */
 export const MAX_LOCK_DELAY = 3_600;
 const ID = /^[0-9a-z]+-[0-9]+$/;
@@ -85,8 +90,8 @@ export function formatEntry(entry: {
 }
 
 /**
- * Truncates a MicroTime to whole seconds, for an entry's `since` field. This keeps entries short, because every watcher
- * of the lock receives all of them.
+ * Truncates a MicroTime to whole seconds, for an entry's `since` field. Entries should be short, because every watch
+ * event for the lock contains all entries.
  */
 export function sinceText(microTime: string): string {
   return `${microTime.slice(0, 19)}Z`;

@@ -16,8 +16,8 @@ interface Job extends Pick<ScheduleRecord, 'plan' | 'run' | 'last' | 'earlier' |
 export interface JobProblem {
   readonly kind: 'late' | 'paused' | 'failing';
   /**
-   * When the problem began, as Unix time in ms: the time of the first missed run, or the end of the first failed run
-   * that is known.
+   * When the problem began, as Unix time in ms. This is the scheduled time of the first missed run, or the end of the
+   * earliest known failed run.
    */
   readonly since: number;
 }
@@ -62,7 +62,7 @@ function endOf(run: ScheduleRecord['run'], last: LastRun | undefined): number | 
 }
 
 /**
- * When the first run in the current series of failures ended. If only the latest tick has failed and can still be
+ * Returns the end time of the first run in the current series of failures. If a single run has failed and can still be
  * retried, returns the deadline for that retry instead.
  */
 function failedSince({ plan, last, earlier, pausing }: Job): number | undefined {

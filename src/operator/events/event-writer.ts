@@ -79,7 +79,8 @@ export class EventWriter {
     let outcome: Outcome<unknown> | undefined;
     if (event.count > 1) outcome = await repeatEvent(this.#requests, event, notice, wall);
     const isForbidden = outcome?.kind === 'refused' && outcome.status === 403;
-    // Create the Event if it is new, if patching is forbidden, or if it has expired or was never stored.
+    // Create a new Event for the first occurrence. Also create one if the patch was forbidden or found no Event to
+    // update.
     if (!outcome || isForbidden || isMissing(outcome)) {
       const written = isForbidden ? undefined : event;
       outcome = await writeEvent(this.#requests, subject, notice, wall, written);

@@ -101,8 +101,8 @@ export type Report =
       readonly holder: string | undefined;
     })
   /**
-   * A holder's container has terminated, but the clocks of its node and of the API server disagree. The termination
-   * then proves nothing, so the operator lets the Lease expire.
+   * A holder's container has terminated, but the node's clock and the API server's clock disagree. The termination then
+   * does not prove that the holder is dead, so the operator lets the Lease expire.
    */
   | {
       readonly type: 'doubtful';
@@ -125,8 +125,8 @@ export type Report =
 export type Reporter = (report: Report) => void;
 
 /**
- * Builds the `doubtful` report: the holder's container has terminated, but the clocks of its node and of the API server
- * disagree.
+ * Builds a `doubtful` report. Such a report says that a holder's container has terminated, but clock skew prevents a
+ * proof of the holder's death.
  */
 export function doubtAbout({ metadata, spec }: Lease, why: Doubt, proof: ContainerEnd): Report {
   const { namespace = '', name: lease } = metadata;

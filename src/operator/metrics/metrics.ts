@@ -166,8 +166,8 @@ export class Metrics {
 }
 
 /**
- * The metric labels for a lock's namespace. Both have the same value, because Prometheus overwrites `namespace` with
- * the operator's own namespace unless `honorLabels` is set.
+ * Two metric labels that both contain the lock's namespace. The second label is needed because Prometheus overwrites
+ * `namespace` with the operator's own namespace, unless `honorLabels` is set.
  */
 const NAMESPACE_LABELS = ['namespace', 'lock_namespace'];
 
@@ -269,8 +269,8 @@ function observeState(registry: Registry, manager: Manager, clock: Clock): void 
 }
 
 /**
- * Aggregates the health of all watches per resource. `receivedAt` is taken from the watch that has received nothing for
- * the longest time. An old value indicates a fault, because the API server ends even an idle watch within two minutes.
+ * Aggregates the health of all watches per resource. The result has the oldest `receivedAt` of those watches. An old
+ * `receivedAt` indicates a fault, because the API server ends even an idle watch within two minutes.
  */
 function healthByKind(watches: readonly WatchHealth[]): WatchHealth[] {
   return [...Map.groupBy(watches, ({ kind }) => kind)].map(([kind, ofKind]) => {

@@ -43,9 +43,10 @@ const LATENCY_MS = 10_000;
  * and container, and must have started while that container was running. Returns undefined if anything is unclear; the
  * session then expires by its TTL.
  *
- * The session's start and the container's end both come from the node's clock. The kubelet truncates the end to the
- * second, so a session that started after the termination never appears to have started before it, unless the clock was
- * set back in between. {@link judge} detects that case from the API server's timestamps.
+ * The session's start time and the container's termination time both come from the node's clock. The kubelet rounds the
+ * termination time down to the second. So a session from a later container never appears to be older than the
+ * termination. The exception is a node clock that was set back. {@link judge} detects that case from the API server's
+ * timestamps.
  */
 export function verdictOn(
   pod: ObservedPod,
@@ -102,8 +103,8 @@ export function timeToRenew(ttl: number): number {
 }
 
 /**
- * Returns the termination of the container in which the session started. The result relies only on the node's clock, so
- * it does not yet prove that the process is dead.
+ * Returns the termination of the container in which the session started. The result relies only on the node's clock,
+ * which may be wrong. So the result alone does not prove that the process is dead.
  */
 export function endOfSession(
   pod: ObservedPod,
@@ -178,13 +179,13 @@ function isDuring(start: number, { startedAt, finishedAt }: Termination): boolea
  */
 export type Doubt = 'beginning' | 'renewal' | 'end';
 
-/** Whether container terminations prove that the process that renews a Lease is dead. */
+/** The decision whether a Lease holder's process is dead, based on container terminations. */
 export type Judgement =
   | {
       readonly kind: 'dead';
       /**
-       * Whether the operator's watch saw the kubelet first report the termination. If not, the process counts as dead
-       * only after it has also missed a renewal.
+       * Whether the operator was watching the Pod when the kubelet first reported the termination. If false, the
+       * process must also miss a renewal before it counts as dead.
        */
       readonly isObserved: boolean;
     }
@@ -207,16 +208,18 @@ function agree(written: number, stored: number, latency: number): boolean {
 }
 
 /**
- * Decides whether a process is dead, from the terminations of the containers in which it may have run. Compares the
- * node's timestamps with the API server's, because the node's clock may have been set back. A process that started
- * after a termination would then appear to have started before it.
+ * Decides from container terminations whether a process is dead. Also compares the node's timestamps with the API
+ * server's, to detect a node clock that was set back. With such a clock, a process in a restarted container could
+ * appear to belong to the terminated container.
  */
 export function judge(evidence: {
   /** The terminations of all containers in which the process may have run. */
   readonly ends: readonly Termination[];
   /** A time at which the process was certainly running, by the API server's clock, truncated to seconds. */
   readonly seen: number;
-  /** Whether a termination counts as proof even if it happened in the same second as the time `seen`. */
+  /**
+   * Whether a container termination counts as proof of death even if it falls in the same second as the field `seen`.
+   */
   readonly mayBeSameSecond: boolean;
   /** When the process last renewed its Lease, by the node's clock. */
   readonly renewTime: number;
@@ -226,8 +229,8 @@ export function judge(evidence: {
   /** The API server's time when it returned the Lease. Undefined if unknown. */
   readonly serverTime: number | undefined;
   /**
-   * If the operator missed the first report of the termination, the process counts as dead only after this many
-   * milliseconds without a renewal.
+   * How long the process must have sent no renewal before it counts as dead, in milliseconds. Applies only if the
+   * operator missed the kubelet's first report of the termination.
    */
   readonly silence: number;
 }): Judgement | undefined {
@@ -237,8 +240,8 @@ export function judge(evidence: {
   // `finishedAt` is truncated to the second, so the real termination may be up to a second later.
   if (renewTime >= last + RESOLUTION_MS) return { kind: 'doubtful', why: 'end' };
   const latest = evidence.mayBeSameSecond ? seen : seen + RESOLUTION_MS;
-  // There is no proof unless every container terminated after `seen`, when the process was running. This is not
-  // reported as clock skew, because both times may simply fall in the same second.
+  // The process was still running at the time `seen`, so an earlier termination does not prove its death. Do not report
+  // clock skew here, because both times may simply fall in the same second.
   if (ends.some(({ finishedAt }) => finishedAt < latest)) return undefined;
   const isObserved = ends.every(
     ({ finishedAt, reportedAt }) =>

@@ -21,16 +21,16 @@ import type { LeaderObservation } from './observe.ts';
 import type { LocalCandidate } from './local-candidate.ts';
 
 /**
- * How often the Lease is read in addition to the watch. The reads also keep a connection open for the write that takes
- * the Lease, because opening a connection takes longer than the rest of a failover. So the Lease is read once at the
- * start, and this interval is shorter than the idle timeout of connections.
+ * How often a candidate reads the Lease, in addition to watching it. The reads also keep a connection open, which makes
+ * a failover faster: the write that takes the Lease needs no new connection. For that reason, the first read happens at
+ * startup, and this interval is shorter than the idle timeout of connections.
  */
 const POLL_MS = 45_000;
 /** The poll interval until the watch has delivered its first state. After an outage, a watch may be slow to connect. */
 const FIRST_POLL_MS = 1_000;
 /**
- * How long candidates that started earlier wait, so that recently started candidates can take a free Lease first. The
- * delay is long enough even on a busy machine.
+ * How long an older candidate waits before it takes a free Lease, so that a recently started candidate can win. This
+ * delay gives the newer candidate enough time, even on a busy machine.
  */
 const HEAD_START_MS = 100;
 
@@ -129,8 +129,8 @@ export class Campaign {
       : 0;
     const takeAt = Math.max(this.#candidate.mayLeadFrom, freeAt);
     if (this.#now >= takeAt) return hasLeader ? this.#takeIfExpired() : this.#take(lease);
-    // The Lease cannot be taken yet, so no write is being retried. Reset the backoff here, because successful reads do
-    // not reset it.
+    // The candidate is only waiting and has no write to retry, so reset the backoff. Successful reads do not reset the
+    // backoff.
     this.#retryPolicy.reset();
     if (!this.#hasPolled) this.#pollAt = this.#now;
     const preemptAt = hasLeader ? this.#requestResignation(lease) : Number.POSITIVE_INFINITY;
@@ -196,8 +196,8 @@ export class Campaign {
   }
 
   /**
-   * Detects that a write whose response was lost did take the Lease. Returns undefined if `renewDeadline` has passed
-   * since that write was sent. This candidate must then take the Lease again, as if another process were the leader.
+   * Checks whether this candidate took the Lease with a write whose response was lost. Ignores a write that was sent
+   * more than `renewDeadline` ago, because that term has expired. The candidate must then campaign again.
    */
   #recognizeWin(lease: Lease | undefined): WonLease | undefined {
     const { context, settings } = this.#candidate;
@@ -236,8 +236,9 @@ export class Campaign {
   }
 
   /**
-   * Updates the supervisor after a write has definitely failed. The supervisor must know which term to release if this
-   * process dies. An earlier write with an unknown outcome may still start a term, so that term is announced again.
+   * Tells the supervisor (the parent process) that a write to take the Lease has failed. The supervisor releases the
+   * Lease if this process dies, so it must know the current term. If an earlier write may still succeed, reports the
+   * term of that earlier write instead.
    */
   #onWriteFailed(acquireTime: string): void {
     const { announcer, name } = this.#candidate.context;
@@ -265,8 +266,8 @@ export class Campaign {
   }
 
   /**
-   * Returns when the leader's Lease expires. Uses the longer of the Lease's duration and this candidate's own, so that
-   * a duration shortened by hand cannot make a live leader appear dead.
+   * Returns when the leader's Lease expires. Uses `leaseDurationSeconds` or this candidate's `leaseDuration`, whichever
+   * is longer. Otherwise a manual edit that shortens the duration could make a live leader appear dead.
    */
   #expiresAt(lease: Lease): number {
     const { leaseSeconds, leaseDuration } = this.#candidate.settings;
@@ -288,8 +289,8 @@ export class Campaign {
   }
 
   /**
-   * The default request timeout is half of `renewDeadline`. If the response to a write that takes the Lease is lost,
-   * the other half remains to read the Lease and start leading.
+   * The default request timeout is half of `renewDeadline`. A write may take the Lease and then time out. The candidate
+   * then still has enough time to read the Lease and start leading.
    */
   #requestOptions(deadline = this.#candidate.settings.renewDeadline / 2) {
     return { lane: 'heartbeats', deadline } as const;
@@ -306,8 +307,8 @@ export class Campaign {
 
 /**
  * How long a candidate waits before it takes a free Lease. If the last leader named a successor, the other candidates
- * wait for one retry period. If the last leader left because its process stopped, older candidates give younger ones a
- * head start, because a rolling update stops the oldest processes next.
+ * wait for one retry period. If the last leader shut down, older candidates wait briefly so that a newer candidate
+ * wins. The reason is that a rolling update stops the oldest processes next.
  *
  * @param candidate - times in milliseconds
  */

@@ -36,8 +36,8 @@ export class Election {
   #isCampaigning = false;
   #term: Term | undefined;
   /**
-   * Aborted campaigns that are still finishing. A campaign that wins the Lease after its abort releases the Lease
-   * again.
+   * Aborted campaigns that are still finishing. Such a campaign may still win the Lease, and then releases the Lease
+   * immediately.
    */
   readonly #abortedCampaigns = new Set<Promise<void>>();
 
@@ -75,10 +75,10 @@ export class Election {
   }
 
   /**
-   * Runs `work` in each term that this process wins. Resolves when `work` returns while this process leads, and rejects
-   * when `work` throws then. Also ends when `signal` aborts or the client closes, after `work` has ended.
+   * Runs `work` in each term that this process wins. If `work` returns or throws during a term, the call resolves or
+   * rejects accordingly. If `signal` aborts or the client closes, the call resolves after `work` has ended.
    *
-   * `work` must stop when its `signal` aborts: the next campaign waits until it has ended, and ignores its error.
+   * `work` must stop when its `signal` aborts. The next campaign waits for `work`, and ignores any error from it.
    *
    * @example
    * ```ts
@@ -153,8 +153,8 @@ export class Election {
   }
 
   /**
-   * Ends the leadership of this process, if it leads. Aborts the `signal` of the work of {@link Election.run}, waits
-   * until the work has ended, and then releases the Lease. A leadership from {@link Election.acquire} ends at once.
+   * Ends the leadership of this process, if it leads. With {@link Election.run}, aborts the work's `signal`, waits
+   * until the work has ended, and then releases the Lease. With {@link Election.acquire}, the leadership ends at once.
    */
   async resign(): Promise<void> {
     await this.#stepDown();
@@ -208,7 +208,7 @@ export class Election {
     const finished: PromiseWithResolvers<void> = Promise.withResolvers();
     try {
       await this.#leaderTasks.run(`election ${this.name}`, async () => {
-        // Register the work before it starts, because it may resign immediately.
+        // Register the work before starting it, because the work may call `resign()` immediately.
         term.attachWork(finished.promise);
         await resultOf(() => work(term));
       });

@@ -36,9 +36,9 @@ export interface ElectionContext {
 }
 
 /**
- * Tracks whether this process may become the leader, and from when. It may once it has been healthy for the duration
- * `standFor`. The application's `health` callback is called only while the process campaigns or leads. A candidate that
- * has a priority is in the election's candidate list for as long as it may lead.
+ * Tracks whether this process is eligible to become the leader. The process becomes eligible after it has been healthy
+ * for the duration `standFor`. The application's `health` callback is called only while the process campaigns or leads.
+ * An eligible process that has a priority appears in the election's candidate list.
  */
 export class LocalCandidate {
   readonly context: ElectionContext;
@@ -199,7 +199,10 @@ export class LocalCandidate {
     for (const listener of [...this.#listeners]) listener();
   }
 
-  /** Joins the candidate list as soon as this process may lead, and leaves the list while it may not. */
+  /**
+   * Adds this process to the candidate list when it becomes eligible to lead. Removes the process from the list when it
+   * is no longer eligible.
+   */
   #updateList(): void {
     const { keepListed, name, deps } = this.context;
     const { identity, priority } = this.settings;

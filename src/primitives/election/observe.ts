@@ -26,7 +26,7 @@ export interface Leader {
   readonly identity: string;
   /** When the leadership started, by the leader's clock. */
   readonly since: Date | undefined;
-  /** How many times the Lease has changed hands. */
+  /** How many times the leader has changed. */
   readonly transitions: number;
   /** What the leader has published with {@link Leadership.publish}. Undefined if nothing. */
   readonly value: string | undefined;
@@ -38,7 +38,8 @@ export interface Leader {
 const POLL_MS = 60_000;
 
 /**
- * Tracks for how long this process has seen no renewal by the leader. All campaigns of an election share one instance.
+ * Tracks how long ago this process last saw the leader renew the Lease. All campaigns of an election share one
+ * instance.
  */
 export class LeaderObservation {
   readonly #observation = new Observation();

@@ -33,8 +33,8 @@ export interface ElectionOptions {
   /** How long a candidate waits before it asks a leader of lower priority to resign. The default is `leaseDuration`. */
   readonly preemptAfter?: Duration;
   /**
-   * How long this process must have been a healthy candidate before it takes the Lease. The time starts again after the
-   * process was unhealthy, but not after a term. The default is 0.
+   * How long this process must have been a healthy candidate before it takes the Lease. A failed health check restarts
+   * this timer. The end of a term does not restart the timer. The default is 0.
    */
   readonly standFor?: Duration;
   /**
@@ -54,8 +54,8 @@ export interface CampaignOptions {
 
 export interface StandOptions extends CampaignOptions {
   /**
-   * The value that this candidate publishes as soon as it becomes the leader: see {@link Leadership.publish}. It needs
-   * no additional request.
+   * The value that this candidate publishes as soon as it becomes the leader: see {@link Leadership.publish}.
+   * Publishing this initial value needs no additional request.
    */
   readonly value?: string;
 }

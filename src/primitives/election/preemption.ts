@@ -8,8 +8,9 @@ import type { ElectionSettings } from './options.ts';
 import type { ElectionContext } from './local-candidate.ts';
 
 /**
- * Asks a leader of lower priority to resign in favor of this candidate. Two conditions must have held for the duration
- * `preemptAfter`: this candidate has seen the same leader, and this candidate has been eligible to lead.
+ * Asks a leader of lower priority to resign in favor of this candidate. Before asking, this candidate waits for the
+ * duration `preemptAfter`. During that whole time, the leader must stay the same and this candidate must be eligible to
+ * lead.
  */
 export class Preemption {
   readonly #context: ElectionContext;
@@ -42,7 +43,8 @@ export class Preemption {
       this.#hasDeferred = false;
     }
     const { priority } = publishedIn(lease);
-    // A leader without a priority is never preempted, because it may use another library.
+    // Never preempt a leader that has no priority. That leader may use another library, which does not support
+    // preemption.
     if (priority === undefined || priority >= this.#self.priority) return Number.POSITIVE_INFINITY;
     if (this.#isRequesting || resignRequest(lease)) return Number.POSITIVE_INFINITY;
     return Math.max(
@@ -55,8 +57,8 @@ export class Preemption {
   async requestResignation(lease: Lease, signal: AbortSignal): Promise<void> {
     this.#isRequesting = true;
     try {
-      // Let a candidate of higher priority send its request first. Wait for it only once per term, because it may be
-      // unable to lead.
+      // Let a candidate of higher priority ask the leader to resign first. Wait only once per term, because that
+      // candidate may be unable to lead.
       if (!this.#hasDeferred && (await this.#isHigherPriorityListed())) {
         this.#hasDeferred = true;
         this.#notBefore = this.#now + 2 * this.#settings.retryPeriod;

@@ -19,7 +19,7 @@ import type { LocalCandidate } from './local-candidate.ts';
 import type { WonLease } from './campaign.ts';
 
 interface TermLeaseOwner {
-  /** Called with each renewal for as long as the Lease contains a request for this leader to resign. */
+  /** Called at each renewal while the Lease contains a request that asks this leader to resign. */
   onRequest(request: ResignRequest): void;
   onLost(loss: Loss): void;
 }
@@ -30,8 +30,8 @@ interface Publication extends PromiseWithResolvers<void> {
 }
 
 /**
- * Manages the Lease during one term as leader: renews it, writes the published value, and releases it. After the term,
- * it reports when this process last renewed the Lease, for the next campaign.
+ * Manages the Lease during one term as leader: renews the Lease, writes the published value, and releases the Lease.
+ * After the term, the next campaign asks this object for the time of the last renewal.
  */
 export class TermLease {
   /**
@@ -98,8 +98,8 @@ export class TermLease {
   start(): void {
     const { announcer, name } = this.#candidate.context;
     const { identity } = this.#candidate.settings;
-    // Announce the term to the supervisor again. The campaign may have announced a later write than the one that took
-    // the Lease.
+    // Send this term's `acquireTime` to the supervisor (the parent process) again. The supervisor may currently have
+    // the `acquireTime` of a later write that did not take the Lease.
     announcer.termBegan({ election: name.lease, identity, acquireTime: this.#acquireTime });
     announcer.seen?.(name.lease, this.#keepAlive.lease);
     this.#keepAlive.start();
@@ -134,14 +134,16 @@ export class TermLease {
   /**
    * Stops renewing and releases the Lease, if it still belongs to this term. Retries until the term would have expired.
    *
-   * @param candidacyMs - how long this process was a candidate, in milliseconds; given only if it will not campaign again
-   * @returns whether the Lease is known to no longer belong to this term; false if it was deleted
+   * @param candidacyMs - how long this process was a candidate, in milliseconds; given only if the process will not
+   *   campaign again
+   * @returns true if the Lease is now free or belongs to another term; false if the Lease was deleted or could not be
+   *   released
    */
   async release(transferTo: string | undefined, candidacyMs: number | undefined): Promise<boolean> {
     const { api, name, deps } = this.#candidate.context;
     const { clock } = deps;
-    // Forget this term's writes, so that this process does not retake the Lease ahead of other candidates if the
-    // release fails.
+    // Forget this term's writes. If releasing the Lease fails, this process must not use those writes to retake the
+    // Lease before other candidates can.
     this.#writes.clear();
     await this.#keepAlive.end();
     const { retryPeriod } = this.#candidate.settings;
@@ -153,7 +155,8 @@ export class TermLease {
     const tryRelease = (known?: { readonly lease: Lease }) =>
       compareAndSwap(casContext, name.lease, known, (lease) => {
         if (!lease) return { result: 'deleted' };
-        // Either this release was stored and its response lost, or another candidate has taken the Lease.
+        // The Lease no longer belongs to this term. Either an earlier try released the Lease, or another candidate has
+        // taken it.
         if (!this.#isMine(lease)) return { result: 'released' };
         const ending = this.#endReason(lease, candidacyMs !== undefined);
         const free = released(lease, microTime(clock.wall()), ending, transferTo);
@@ -161,7 +164,8 @@ export class TermLease {
         return { write: () => api.replace(next, this.#keepAlive.limits()), done: () => 'released' };
       }).catch(() => 'expires');
     let outcome = await tryRelease({ lease: this.#keepAlive.lease });
-    // The election has no active leader until the release succeeds. So retry after any error, and ignore `Retry-After`.
+    // The election has no active leader until the Lease is released. So retry after any error, and ignore
+    // `Retry-After`.
     while (outcome === 'expires' && clock.now() < this.#keepAlive.validUntil) {
       await pause(clock, casContext.timeoutMs);
       outcome = await tryRelease();
@@ -171,15 +175,16 @@ export class TermLease {
   }
 
   /**
-   * Returns the time from which this former leader counts the lease duration before it retakes the Lease:
+   * A former leader may retake the Lease earlier than other candidates, because it knows when it last renewed. Returns
+   * the time from which the lease duration is counted:
    *
-   * - The send time of its last renewal, if no other process has written the Lease since.
-   * - Minus infinity if its work has also ended, so that it retakes the Lease immediately.
+   * - The send time of the last renewal, if no other process has written the Lease since.
+   * - Minus infinity if the leader's work has also ended. The Lease can then be retaken immediately.
    * - Undefined if another process has written the Lease, or if this leader resigned or was asked to resign.
    */
   unrenewedSince(lease: Lease): number | undefined {
-    // The Lease no longer belongs to this term, so forget this term's writes. If an etcd restore brings one of them
-    // back, a later leader may still be active, and the Lease must not be retaken early.
+    // The Lease no longer belongs to this term, so forget this term's writes. An etcd restore could bring such a write
+    // back while a later leader is still active. This process must not retake the Lease early in that case.
     if (!this.#isMine(lease)) this.#writes.clear();
     const sentAt = this.#writes.get(lease.spec?.renewTime ?? '');
     if (sentAt === undefined || resignRequest(lease)) return undefined;

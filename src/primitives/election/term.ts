@@ -9,7 +9,10 @@ import type { LocalCandidate } from './local-candidate.ts';
 import type { WonLease } from './campaign.ts';
 import { TermLease } from './term-lease.ts';
 
-/** The leadership of this process, from the moment when it takes the Lease until it resigns or loses it. */
+/**
+ * One term of this process as the leader. The term starts when the process takes the Lease, and ends when the process
+ * resigns or loses the Lease.
+ */
 export interface Leadership extends AsyncDisposable {
   readonly name: string;
   /** The name of this leader in the Lease. */
@@ -21,29 +24,29 @@ export interface Leadership extends AsyncDisposable {
   /** Milliseconds until the leadership ends if no further renewal succeeds. 0 when it has ended. */
   readonly validFor: number;
   /**
-   * Aborts when the work has to stop. The reason is `LOST` if the leadership was lost. It is `ABORTED` if this process
-   * resigned, or if `leasehold resign` requested that. After a request, this process still leads until
-   * {@link Leadership.resign}, so call that as soon as the work has stopped.
+   * Aborts when the work has to stop. The reason is `LOST` if the leadership was lost. The reason is `ABORTED` if this
+   * process resigned, or was asked to resign by `leasehold resign`. A process that was asked to resign still leads. So
+   * call {@link Leadership.resign} as soon as the work has stopped.
    */
   readonly signal: AbortSignal;
   /**
-   * Publishes a value for observers of the election, such as an address: at most 1,024 bytes. It disappears when the
-   * leadership ends, or if you pass undefined. Resolves when the API server has stored it. Sends one PUT, which
-   * replaces the next renewal.
+   * Publishes a value for observers of the election, such as an address: at most 1,024 bytes. The value is removed when
+   * the leadership ends, or if you pass undefined. Resolves when the API server has stored the value. Sends one PUT,
+   * which replaces the next renewal.
    *
-   * @throws LeaseholdError `INVALID_ARGUMENT`; `LOST` or `ABORTED` when the term ended before that
+   * @throws LeaseholdError `INVALID_ARGUMENT`; `LOST` or `ABORTED` if the term ended before the value was stored
    */
   publish(value: string | undefined): Promise<void>;
   /**
-   * Releases the Lease, so that another candidate can take it at once. Call it when your work has stopped, or
-   * {@link Election.resign}, which waits for the work of `run`. Never rejects.
+   * Releases the Lease, so that another candidate can take it at once. Call this method only after your work has
+   * stopped. To stop the work of `run` first, call {@link Election.resign} instead. Never rejects.
    */
   resign(): Promise<void>;
   /**
-   * Resigns at once and names the next leader. Other leasehold candidates leave the Lease to it for one `retryPeriod`.
-   * Candidates of other libraries do not.
+   * Resigns at once and names a successor. Other leasehold candidates wait for one `retryPeriod`, so that the successor
+   * can take the Lease. Candidates that use other libraries do not wait.
    *
-   * @param to - the candidate's identity, or the name of its pod
+   * @param to - the successor's identity, or the name of its Pod
    */
   transfer(to: string): Promise<void>;
 }
@@ -146,8 +149,9 @@ export class Term implements Leadership {
   /** Registers the work that runs under this term. A graceful resignation waits for it. */
   attachWork(work: Promise<void>): void {
     this.#work = work;
-    // Capture the work's async context for the abort listeners. A listener may call `resign()` or `close()`, which use
-    // that context to avoid waiting for their own caller.
+    // Capture the work's async context, and run abort listeners in that context. If a listener calls `resign()` or
+    // `close()`, the call then counts as part of the work. Such a call does not wait for the work, which avoids a
+    // deadlock.
     this.#workContext = new AsyncResource('leasehold');
   }
 

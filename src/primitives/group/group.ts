@@ -25,8 +25,8 @@ import { dropDead } from './neighbors.ts';
 /** How often the group's Lease is read, in case the watch misses a change. */
 const POLL_MS = 60_000;
 /**
- * A process that only calls `follow()` polls this many times less often, because a group may have thousands of such
- * processes. It relies on the members to remove dead members.
+ * A process that only calls `follow()` multiplies its poll interval by this factor, because a group may have thousands
+ * of such processes. These processes rely on the live members to remove dead members.
  */
 const FOLLOWER_POLL_FACTOR = 30;
 
@@ -36,7 +36,7 @@ export interface JoinOptions {
    * cannot change while the member stays.
    */
   readonly metadata?: Metadata;
-  /** Ends the attempt to join while the API server cannot be reached. */
+  /** Cancels the `join()` call, which otherwise keeps retrying while the API server cannot be reached. */
   readonly signal?: AbortSignal;
 }
 
@@ -152,8 +152,8 @@ export class Group {
     try {
       while (!end.aborted) {
         const members = this.knownMembers;
-        // Throw if the watch has failed, because no more changes would arrive. Do so only after the first wakeup: an
-        // error from before this call may be outdated.
+        // Throw if the watch has failed, because no more changes would arrive. Skip this check in the first iteration,
+        // because `watchError` may be left over from before this call.
         if (this.watchError && wasWoken) throw this.watchError;
         if (members && members !== reported) {
           const change = changeBetween(reported ?? [], members);
@@ -222,7 +222,7 @@ export class Group {
     }
   }
 
-  /** Schedules the removal of a member's entry that may remain in the group's Lease because its session was lost. */
+  /** If a member's session was lost, its entry may remain in the group's Lease. Schedules the removal of that entry. */
   async #expire(attempt: Attempt | undefined): Promise<void> {
     if (!mayRemain(attempt)) return;
     const { clock } = this.#target.context.deps;

@@ -39,8 +39,8 @@ export function membersOf(record: LockRecord, isDead: (entry: Entry) => boolean)
     if (!isMember(entry) || isDead(entry)) continue;
     const { id, session } = entry;
     const metadata = metadataOf(entry) ?? {};
-    // The member that created the Lease has no fencing token until the next write, so use the Lease's resourceVersion
-    // instead.
+    // The member that created the Lease has no fencing token until the next write. For that member, use the Lease's
+    // resourceVersion as the join order.
     const arrival = entry.fence ?? record.version;
     const since = entry.since === undefined ? undefined : new Date(entry.since);
     members.push({ id, metadata, session, arrival, since });
@@ -69,8 +69,8 @@ export interface Membership extends AsyncDisposable {
   /** Aborts with a {@link LeaseholdError} `LOST` when the membership is lost. Join again to become a new member. */
   readonly signal: AbortSignal;
   /**
-   * After the membership was lost because its session was deleted, removes the entry from the group. Otherwise other
-   * processes would count the member for one more TTL.
+   * Removes this member's entry from the group if the member's session was deleted. Otherwise other processes would
+   * list the lost member for one more TTL.
    *
    * @internal
    * @returns whether the session was deleted
@@ -83,7 +83,7 @@ export interface Membership extends AsyncDisposable {
   leave(): Promise<void>;
 }
 
-/** Implements a membership as a hold on the group's lock in shared mode. */
+/** Implements a membership: each member holds the group's lock in shared mode. */
 export class GroupMembership implements Membership {
   readonly group: string;
   readonly metadata: Metadata;

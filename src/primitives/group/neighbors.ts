@@ -15,9 +15,10 @@ import { FollowedSessions } from '../../session/followed-sessions.ts';
  */
 const WATCHED_NEIGHBORS = 2;
 /**
- * How many successors a member watches for a while after it has found a dead member, plus one for each dead member
- * found. Members on one node often die together, and this wider watch finds them in parallel. A new member of a group
- * up to this size also starts a wider watch, because all earlier members may be dead.
+ * After finding a dead member, a member temporarily watches this many successors in the ring. Each dead member adds one
+ * more successor. Members on one node often die together, and the additional watches detect those deaths in parallel.
+ * In a group up to this size, a new member also watches this many successors at first, because all earlier members may
+ * be dead.
  */
 const WIDE_WATCH_NEIGHBORS = 16;
 /**
@@ -48,8 +49,8 @@ export class NeighborMonitor {
   #isRestored = false;
   #version = 0n;
   /**
-   * The entries whose owners were asked to confirm them (challenged), and the time of the last challenge of each
-   * session.
+   * A challenge asks a process to confirm that it is still a member. These two fields store the ids of the challenged
+   * entries, and when each session was last challenged.
    */
   readonly #challenged = new Set<string>();
   readonly #challengedAt = new Map<string, number>();
@@ -113,8 +114,8 @@ export class NeighborMonitor {
   }
 
   /**
-   * Challenges an entry: asks its owner to confirm that it is still a member. Returns false if the challenge must be
-   * retried later, because a session's Lease can store only one challenge per renewal.
+   * Sends a challenge, which asks the entry's process to confirm that it is still a member. A session's Lease can store
+   * only one challenge per renewal. Returns false if the caller must therefore retry later.
    */
   #challenge(entry: Entry): boolean {
     if (this.#challenged.has(entry.id)) return true;
@@ -151,7 +152,8 @@ export class NeighborMonitor {
         return { write: () => settleNow(this.#target, record, settlement) };
       });
     } catch (error) {
-      // Ignore a rejected write. Another member may remove the dead members, or this one retries after the next change.
+      // Ignore a rejected write. Another member may remove the dead members. Otherwise this member retries after the
+      // next change to the Lease.
       if (!isLeaseholdError(error)) throw error;
     } finally {
       this.#removing = false;
@@ -172,9 +174,8 @@ export class NeighborMonitor {
 }
 
 /**
- * Removes dead members on behalf of a process that only observes the group. This is needed when all members have died,
- * because normally the members remove each other. Checks one random member, and checks the others only if that member
- * is dead.
+ * Removes dead members from a group that this process only observes. Normally the live members do this, but all members
+ * may have died. Checks one random member first, and checks the other members only if that member is dead.
  */
 export async function dropDead(target: LockTarget, signal: AbortSignal): Promise<void> {
   const { context, view, name } = target;
@@ -188,6 +189,6 @@ export async function dropDead(target: LockTarget, signal: AbortSignal): Promise
   if (!(await deaths.provenDeadNow(one, name.original, signal))) return;
   await Promise.all(members.map((entry) => deaths.provenDeadNow(entry, name.original, signal)));
   const settlement = settle(record, deaths.isDead);
-  // If this write fails, another process has already removed the entries, or the next poll retries.
+  // Ignore the result of the write. After a failure, the next poll retries if the dead entries are still there.
   if (settlement.action !== 'none') await writeSettlement(target, record, settlement);
 }

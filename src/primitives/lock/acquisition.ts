@@ -22,8 +22,8 @@ import {
 } from './writes.ts';
 
 /**
- * The longest interval at which a waiter reads the lock's Lease, in case the watch is stalled. A waiter that does not
- * notice that it was granted the lock blocks all other waiters.
+ * The maximum interval between a waiter's reads of the lock's Lease. The reads are a fallback for a stalled watch.
+ * Without them, a waiter could miss its grant and block all other waiters.
  */
 const POLL_MS = 60_000;
 const POLL_FIRST_WAITER_MS = 12_000;
@@ -76,7 +76,8 @@ export async function acquire(
       created && !('failure' in created)
         ? created
         : await new Acquisition(target, attempt, signal, step, created).run();
-    // Check the session only after the grant, because the session may have expired while the process was paused.
+    // Check the session after the grant, because the session may have expired in the meantime, for example during a
+    // process pause.
     if (grant && session.valid) return grant;
     attempt.leave();
     // If the session was deleted, remove its entry from the lock. Otherwise other processes would wait a full TTL for
@@ -235,8 +236,8 @@ class Acquisition {
 
   async #afterFailedCreate({ failure, changes }: CreateFailure): Promise<undefined> {
     this.#markIfInDoubt('create', failure);
-    // A conflict means that the Lease exists, so the lock is held. Wait for the watch to deliver the Lease, unless it
-    // already has.
+    // A conflict means that the Lease exists, so the lock is held. Mark the cache as stale, unless the watch has
+    // already delivered the Lease.
     if (isConflict(failure)) this.#freshness.refused(changes);
     else await this.#backOff(failure, 'create');
   }
@@ -259,8 +260,8 @@ class Acquisition {
   }
 
   /**
-   * Adds this attempt to the holders of a shared lock or semaphore with a single write, if it need not wait. Returns
-   * whether a write was sent.
+   * For a shared lock or a semaphore, tries to become a holder with a single write, without joining the queue. Sends
+   * nothing if this attempt would have to wait. Returns whether a write was sent.
    */
   async #enter(record: LockRecord): Promise<boolean> {
     if (this.#enterConflicts >= MAX_ENTER_CONFLICTS) return false;

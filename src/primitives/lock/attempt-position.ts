@@ -25,8 +25,8 @@ export type AttemptPosition =
     };
 
 /**
- * @throws LeaseholdError `FOREIGN_LEASE`; `UNREADABLE_RECORD` if a holder's annotation cannot be parsed, so that it is
- *   unknown whether that holder is alive
+ * @throws LeaseholdError `FOREIGN_LEASE`; `UNREADABLE_RECORD` if a holder's annotation cannot be parsed, because that
+ *   holder may still be alive
  */
 export function locateAttempt(view: LeaseView, attempt: Attempt): AttemptPosition {
   const lease = view.state()?.lease;

@@ -21,14 +21,14 @@ import {
 } from './until-held.ts';
 
 /**
- * How long the watch on a lock's Lease stays open after the last use, so that the next caller knows whether the lock is
- * held.
+ * How long the watch on a lock's Lease stays open after this process last used the lock. With an open watch, the next
+ * caller knows without a request whether the lock is held.
  */
 const WATCH_LINGERS_MS = 5_000;
 
 /**
- * Decides when callers in one process may share a holder entry that the process already has in the lock's Lease.
- * Sharing an entry needs no API request.
+ * The rules by which several callers in one process share a holder entry (the process's annotation in the lock's
+ * Lease). Sharing an existing entry needs no API request.
  */
 interface Sharing {
   /**
@@ -71,9 +71,9 @@ interface PendingAcquisition {
 }
 
 /**
- * The callers of one process that want one lock in one mode. However many of them wait, the process has one entry in the
- * record's queue. Once granted, they share that entry as far as the mode allows (see {@link SHARING}), without any
- * API request. See Dice, Marathe and Shavit, "Lock Cohorting" (2012).
+ * The callers of one process that want the same lock in the same mode. All waiting callers share one entry in the
+ * Lease's queue. After the grant, the callers share the holder entry if the mode allows it (see {@link SHARING}).
+ * Sharing needs no API request. See Dice, Marathe and Shavit, "Lock Cohorting" (2012).
  *
  *     (nothing) --a caller waits--> requested
  *     requested --granted--> held                   by the first caller, or by all readers that wait
@@ -94,7 +94,7 @@ export class Cohort implements Granter {
   readonly #onIdle: () => void;
   readonly #waiters = new LocalQueue();
   #acquiring: PendingAcquisition | undefined;
-  /** The entries that hold the lock or are being released. */
+  /** This process's holder entries for the lock, including entries that are being released. */
   readonly #entries = new Set<HolderEntry>();
   /**
    * Cancels a running `tryAcquire()` of an exclusive lock when a local caller starts to wait. A process runs only one
@@ -181,16 +181,16 @@ export class Cohort implements Granter {
   }
 
   /**
-   * The id of the attempt that local callers are waiting for: the running acquisition, or else the exclusive hold of
-   * this process.
+   * The id of the attempt that blocks the waiting callers in this process. That is the running acquisition, if there is
+   * one. Otherwise it is the attempt through which this process holds the lock exclusively.
    */
   get blockingAttemptId(): string | undefined {
     return this.#acquiring?.attempt?.id ?? this.#blockingEntry?.id;
   }
 
   /**
-   * Releases one caller's hold, and hands the lock to the next caller in this process if that is allowed. Otherwise
-   * removes the holder entry from the Lease, once no caller uses it.
+   * Releases the lock for one caller, and hands the lock to the next caller in this process if that is allowed. If no
+   * caller uses the holder entry any more, removes the entry from the Lease.
    */
   async release(hold: Hold<HolderEntry>): Promise<void> {
     const { entry } = hold;
@@ -228,10 +228,10 @@ export class Cohort implements Granter {
     this.#cancelLinger();
     for (const waiter of this.#waiters.takeAll()) waiter.reject(closed());
     this.#acquiring?.cancellation.abort();
-    // The application's work may call `close()` before its first `await`, when it is not yet registered with its hold.
-    // Yield once to let that registration happen.
+    // The application's callback may call `close()` synchronously, before `run()` has registered that callback as
+    // running work. Yield once, so that `run()` can register the callback.
     await Promise.resolve();
-    // Loop, because an operation in flight may still produce a hold.
+    // Loop, because an operation in flight may still acquire the lock, which must then be released too.
     while (this.#entries.size + this.#pending.size > 0) {
       const holds = [...this.#entries].flatMap((entry) => [...entry.holds.keys()]);
       await Promise.all([...holds.map((hold) => hold.close(closed())), ...this.#pending]);
@@ -249,7 +249,8 @@ export class Cohort implements Granter {
   }
 
   /**
-   * The holder entry that this process must release before it requests the lock again. Only exclusive locks have one.
+   * For an exclusive lock, this process's current holder entry. The process must release that entry before it requests
+   * the lock again. Undefined for shared locks and semaphores.
    */
   get #blockingEntry(): HolderEntry | undefined {
     if (this.#sharing.mayAcquireMore) return undefined;
@@ -319,8 +320,8 @@ export class Cohort implements Granter {
     if (!grant) this.#scheduleCleanup(acquiring.attempt);
     if (grant) {
       const entry = this.#addEntry(target, grant);
-      // Give the entry to the first caller only if it wants this number of permits. The original caller may have given
-      // up meanwhile.
+      // Give the entry to the first waiting caller only if that caller wants the granted number of permits. The caller
+      // that started the acquisition may have given up meanwhile.
       const first = this.#waiters.first?.weight === weight ? this.#waiters.take() : undefined;
       first?.resolve(entry.createHold(this, first, grant.how));
       if (first) this.#admitWaiters(entry, true);
@@ -368,7 +369,9 @@ export class Cohort implements Granter {
     this.#scheduleCleanup(entry.attempt);
   }
 
-  /** Schedules the removal of an entry that may remain in the lock's Lease because its session was lost. */
+  /**
+   * If an attempt's session was lost, its entry may remain in the lock's Lease. Schedules the removal of that entry.
+   */
   #scheduleCleanup(attempt: Attempt | undefined): void {
     if (!mayRemain(attempt)) return;
     const { signal } = this.#closing;

@@ -12,8 +12,8 @@ import type { LeaseView } from '../../kube/lease/lease-view.ts';
 export type { Attempt };
 
 /**
- * The maximum number of held locks that a process watches. A watch costs memory in the API server. In return, the
- * holder knows the current resourceVersion, so its release does not conflict.
+ * The maximum number of held locks that a process watches. Each watch costs memory in the API server. But a watch gives
+ * the holder the current resourceVersion, so the holder can release the lock without a conflict.
  */
 export const MAX_HOLD_WATCHES = 100;
 

@@ -42,10 +42,11 @@ export function watchDeadlocks(
   const ttl = Math.max(1, ...ttls) * 1_000;
   // Delay the first scan until other processes have published their waits.
   let interval = mayFail ? ttl / 3 : ttl;
-  /** The scan results that suggest a deadlock. They only lead to a warning. */
+  /** The accumulated scan results that suggest a deadlock. These results are used only to log a warning. */
   let evidence: Evidence | undefined;
   /**
-   * The scan results that suggest a deadlock that this wait must break. The wait fails once they prove the deadlock.
+   * The accumulated scan results for a deadlock in which this wait was chosen to fail. The wait fails when these
+   * results prove the deadlock.
    */
   let proof: Evidence | undefined;
   let isStopped = false;
@@ -90,8 +91,8 @@ export function watchDeadlocks(
 }
 
 /**
- * Writes the wait into the session Lease of each lock that the caller holds. Processes that wait for those locks read
- * it there.
+ * Records in this process's session Leases that the caller holds some locks and waits for another lock. Other processes
+ * read this information when they scan for deadlocks.
  */
 function publishWait(cohort: Cohort, { kind, holds }: KeptHolds) {
   const { context, name } = cohort.target;
@@ -138,7 +139,10 @@ function deadlockError(name: LeaseName, cycle: Cycle): LeaseholdError {
   );
 }
 
-/** The maximum numbers of locks and sessions that one deadlock scan reads. Only `leasehold ls` finds longer cycles. */
+/**
+ * The maximum numbers of locks and sessions that one deadlock scan reads. The scan misses larger deadlocks, but
+ * `leasehold ls` finds them.
+ */
 const MAX_SCANNED_LOCKS = 16;
 const MAX_SCANNED_SESSIONS = 64;
 
@@ -183,8 +187,8 @@ async function scanWaits(context: LockContext, first: string): Promise<ScanResul
     if (!record) continue;
     records.set(lease, record);
     const { holders, queue } = record;
-    // For a shared lock or a semaphore, also read the sessions of the waiters. A waiter can block the waiters behind
-    // it, but it counts toward a deadlock only if it is alive.
+    // For a shared lock or a semaphore, also read the sessions of the waiters. Only a live waiter can be part of a
+    // deadlock, by blocking later waiters in the queue.
     const isExclusive = holders.every(({ mode }) => mode === 'exclusive');
     for (const entry of isExclusive ? holders : [...holders, ...queue]) {
       const { session } = entry;
@@ -239,12 +243,13 @@ async function scanWaits(context: LockContext, first: string): Promise<ScanResul
 }
 
 /**
- * How many new renewals of a session prove that its published wait still existed at the end of the first scan. A
- * session prepares a renewal only after the previous renewal is stored. So:
+ * Each session renewal lists the locks for which the process waits. After this many new renewals, a wait that is still
+ * listed certainly existed at the end of the first deadlock scan. A process prepares a renewal only after its previous
+ * renewal is stored, so:
  *
  * 1. The first new renewal may have been stored during the first scan.
  * 2. The second renewal was stored after that scan.
- * 3. The third renewal was prepared after that scan, so a wait that it still lists outlasted the scan.
+ * 3. The third renewal was prepared after that scan.
  */
 const RENEWALS_FOR_PROOF = 3;
 
@@ -275,8 +280,8 @@ function intersectScans({ scans, lasting: before, renewed }: Evidence, seen: Sca
 }
 
 /**
- * Returns the entries and waits that certainly all existed at the end of the first scan. They belong to this process,
- * or to sessions that have been renewed `RENEWALS_FOR_PROOF` times since.
+ * Returns the entries and waits that certainly existed at the same moment: the end of the first scan. This is certain
+ * for this process's own sessions, and for sessions with `RENEWALS_FOR_PROOF` renewals since that scan.
  */
 function provenBy({ lasting: { locks, waits, own }, renewed }: Evidence): WaitSnapshot {
   const isProven = ({ session }: { readonly session: string }): boolean =>
@@ -292,8 +297,8 @@ function provenBy({ lasting: { locks, waits, own }, renewed }: Evidence): WaitSn
 }
 
 /**
- * Combines a new scan with the earlier scans, keeping only what all of them show. If the result contains no cycle,
- * discards the earlier scans.
+ * Intersects a new scan with the earlier scans, which keeps only the entries and waits that appear in every scan. If
+ * the intersection contains no cycle, discards the earlier scans.
  */
 function addEvidence(
   before: Evidence | undefined,
@@ -319,9 +324,9 @@ function cycleOf(
 }
 
 /**
- * Finds a cycle that this process must break by failing its own wait. Ignores waits whose callers may release their
- * locks meanwhile. All processes sort the waits with `detectDeadlock` in the same order, and only the last one in a
- * cycle fails.
+ * Finds a deadlock cycle in which this process must fail its own wait. Ignores a wait if its caller may release its
+ * other locks while waiting. Only one wait per cycle fails. To agree on that wait, all processes sort the waits that
+ * have `detectDeadlock` in the same order, and pick the last.
  */
 function cycleToBreak(
   { locks, waits }: WaitSnapshot,

@@ -1,7 +1,7 @@
 import { linked } from '../../util/abort.ts';
 import type { Held } from './held.ts';
 
-/** Several locks that this process holds together, until it releases them or loses one of them. */
+/** Several locks that this process holds together, until the process releases them or any of the locks is lost. */
 export interface HeldAll<N extends string = string> extends AsyncDisposable {
   /**
    * The fencing token of each lock, by the name that you gave: see {@link Held.fence}. With each write, send the token
@@ -14,7 +14,7 @@ export interface HeldAll<N extends string = string> extends AsyncDisposable {
   readonly validFor: number;
   /** Aborts when one of the locks is lost or the client closes: see {@link Held.signal}. */
   readonly signal: AbortSignal;
-  /** Aborts when the release of one of the locks is requested: see {@link Held.releaseRequested}. */
+  /** Aborts when somebody asks this process to release any of the locks: see {@link Held.releaseRequested}. */
   readonly releaseRequested: AbortSignal;
   /** Releases all of the locks in reverse order: see {@link Held.release}. */
   release(): Promise<void>;
@@ -22,13 +22,13 @@ export interface HeldAll<N extends string = string> extends AsyncDisposable {
 
 export class HoldAll<N extends string> implements HeldAll<N> {
   readonly fences: Readonly<Record<N, bigint>>;
-  /** The holds, in the order in which they were acquired. */
+  /** The held locks, in the order in which they were acquired. */
   readonly holds: readonly Held[];
   #linked: ReturnType<typeof linked> | undefined;
   #requests: ReturnType<typeof linked> | undefined;
   #releasing: Promise<void> | undefined;
 
-  /** @param byName - the hold for each name; several names may map to the same hold */
+  /** @param byName - the held lock for each name; several names may map to the same lock */
   constructor(holds: readonly Held[], byName: ReadonlyMap<N, Held>) {
     this.holds = holds;
     const fences = Object.create(null) as Record<N, bigint>;
@@ -66,7 +66,7 @@ export class HoldAll<N extends string> implements HeldAll<N> {
 }
 
 /**
- * Releases all holds concurrently, and sends the requests in reverse order of acquisition. Otherwise a process that
+ * Releases all locks concurrently, and sends the requests in reverse order of acquisition. Otherwise a process that
  * wants the same locks would get the first lock and then block on the second.
  */
 export async function releaseAll(holds: readonly Held[]): Promise<void> {

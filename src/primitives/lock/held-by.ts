@@ -13,7 +13,7 @@ const LONG_WAIT_MS = 5_000;
 const SEEMS_DEAD_TTL_FRACTION = 0.5;
 const THIS_PROCESS = 'another call of this process';
 
-/** Describes a hold of this process and its duration, for error messages. */
+/** Returns text for error messages, which says how long another caller in this process has held the lock. */
 export function describeLocalHold({ acquiredAt, entry }: Hold): string {
   return `held by ${THIS_PROCESS} for ${spanText(entry.clock.now() - acquiredAt)}`;
 }
@@ -45,7 +45,9 @@ function seemsDead({ ttl }: Entry, silence = 0): boolean {
   return silence >= ttl * 1_000 * SEEMS_DEAD_TTL_FRACTION;
 }
 
-/** Emits one event when a wait takes long, and one for each holder that seems dead. */
+/**
+ * Emits one event if a caller has waited a long time for a lock. Also emits one event for each holder that seems dead.
+ */
 export class LongWaitReporter {
   readonly #target: LockTarget;
   readonly #attempt: string;

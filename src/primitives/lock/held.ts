@@ -7,15 +7,18 @@ import type { ProcessHold } from './process-hold.ts';
 
 const NOT_A_WRITE = 'only a write hold can be downgraded: pass the result of write.acquire()';
 
-/** A placeholder for the work of a hold that comes from `acquire()`. Only `run()` knows when the work ends. */
+/**
+ * A placeholder for the promise of the application's work. It is used for locks from `acquire()`, because only `run()`
+ * knows when the work ends.
+ */
 const UNKNOWN_WORK: Promise<unknown> = Promise.resolve();
 
 /** A lock that this process holds, until it is released or lost. */
 export interface Held extends AsyncDisposable {
   readonly name: string;
   /**
-   * The fencing token. It grows with every grant of this lock. Send it with every write that the lock protects, and let
-   * the receiver refuse a lower one than it has seen. See `docs/locks.md`.
+   * The fencing token, which grows with every grant of this lock. Send the token with every write that the lock
+   * protects. The receiver should reject a token that is lower than the highest token it has seen. See `docs/locks.md`.
    */
   readonly fence: bigint;
   /** Whether this process still holds the lock, by its own clock. Computed on every read. */
@@ -23,50 +26,53 @@ export interface Held extends AsyncDisposable {
   /** Milliseconds until the lock is lost if no further renewal succeeds. 0 when it is not held. */
   readonly validFor: number;
   /**
-   * Aborts when the work has to stop. The reason is a {@link LeaseholdError}: `LOST`, `EXPIRED` if it was held for as
-   * long as `atMost` allows, and `CLOSED` if the client closes. Then the lock stays held until the work inside `run`
+   * Aborts when the work has to stop. The reason is a {@link LeaseholdError}: `LOST` if the lock was lost, `EXPIRED`
+   * after `atMost`, or `CLOSED` if the client closes. After `CLOSED`, the lock stays held until the work inside `run`
    * has ended.
    */
   readonly signal: AbortSignal;
   /**
-   * Aborts when a release is requested with `requestRelease` or `leasehold release --ask`. The holder decides whether
-   * to release the lock. The reason is a {@link LeaseholdError} `ABORTED` with the text of the request.
+   * Aborts when somebody asks the holder to release the lock, with `requestRelease` or `leasehold release --ask`. The
+   * holder decides whether to comply. The reason is a {@link LeaseholdError} `ABORTED` with the text of the request.
    */
   readonly releaseRequested: AbortSignal;
   /**
    * Releases the lock and grants it to the next waiter. Resolves when the API server has confirmed or permanently
-   * rejected the release, or when the session has ended. Never rejects. A second call does nothing.
+   * rejected the write, or when the session has ended. Never rejects. A second call does nothing.
    */
   release(): Promise<void>;
 }
 
-/** Makes a hold expire after `atMost` milliseconds. A reentrant call shares the outer hold and its expiry. */
+/**
+ * Makes a held lock expire after `atMost` milliseconds. Does nothing for a reentrant call, which keeps the expiry of
+ * the enclosing `run()` call.
+ */
 export function heldAtMost<H extends Held | undefined>(held: H, atMost: number | undefined): H {
   if (atMost !== undefined && held instanceof Hold) held.endAfter(atMost);
   return held;
 }
 
-/** The object that granted a hold, and that handles its release. */
+/** The object that granted a lock to a caller. This object also releases the lock. */
 export interface HoldOwner<S extends ProcessHold> {
   release(hold: Hold<S>): Promise<void>;
   /**
-   * Converts an exclusive hold to a shared one. Resolves with the shared hold, or with undefined if the lock was lost.
-   * Owners that grant no exclusive holds omit this method.
+   * Downgrades the caller's lock from exclusive to shared mode. Resolves with the new shared `Hold`, or with undefined
+   * if the lock was lost. An implementation that grants no exclusive locks omits this method.
    */
   downgrade?(hold: Hold<S>): Promise<Hold<S> | undefined>;
 }
 
 /**
- * One caller's hold on a lock. Several holds may share one `ProcessHold`. The abort signals are created lazily, because
- * most callers never read them.
+ * One caller's handle to a held lock. Several callers in a process may share one `ProcessHold`, and each has its own
+ * `Hold`. The abort signals are created lazily, because most callers never read them.
  */
 export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   readonly name: string;
   readonly fence: bigint;
   readonly acquiredAt: number;
   /**
-   * The time until which an external program, such as a sidecar client, was told that it holds the lock. That program
-   * may not notice a loss before then. Measured on the clock of this process.
+   * An external program, such as a sidecar client, was told that it holds the lock until this time. So that program may
+   * keep working until then, even if the lock is lost earlier. Measured on the clock of this process.
    */
   promisedUntil = -Infinity;
   readonly #entry: S;
@@ -132,7 +138,7 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     return this.#request?.signal.aborted ?? this.#entry.isReleaseRequested;
   }
 
-  /** The attempt that the lock's Lease lists as the holder for this hold. Undefined after a release or a loss. */
+  /** The acquisition attempt through which the caller holds the lock. Undefined after the lock was released or lost. */
   get attempt(): Attempt | undefined {
     return this.#state === 'held' ? this.#entry.attempt : undefined;
   }
@@ -142,21 +148,21 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   }
 
   /**
-   * Whether this hold comes from `run()` and its work has ended. False for a hold from `acquire()`, whose work may
-   * continue after the release.
+   * Whether the `work` callback of `run()` has ended. Always false for a lock from `acquire()`, because the application
+   * may keep working after it releases that lock.
    */
   get isWorkOver(): boolean {
     return this.#workState === 'over';
   }
 
-  /** Whether this hold comes from `run()` and its work is still running. */
+  /** Whether the `work` callback of `run()` is still running. Always false for a lock from `acquire()`. */
   get isWorkRunning(): boolean {
     return this.#workState === 'running';
   }
 
   /**
-   * Whether another program, such as a sidecar client, works under this hold. This process cannot see when that work
-   * ends.
+   * Whether this process holds the lock on behalf of another program, such as a sidecar client. This process cannot see
+   * when that program's work ends.
    */
   get isDelegated(): boolean {
     return this.promisedUntil > -Infinity;
@@ -173,7 +179,7 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
 
   release(): Promise<void> {
     if (this.#state === 'held') this.#end('released');
-    // Drop the async context. It may reference the context of earlier work, which would leak memory.
+    // Drop the async context to avoid a memory leak: the context may reference the contexts of earlier `run()` calls.
     this.#workContext = undefined;
     this.#releasing ??= this.#owner.release(this);
     return this.#releasing;
@@ -184,8 +190,8 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
   }
 
   /**
-   * Converts this exclusive hold to a shared one; see `ReadWriteLock.downgrade()`. This hold ends immediately, and a
-   * later `release()` of it does nothing.
+   * Downgrades the lock from exclusive to shared mode; see `ReadWriteLock.downgrade()`. This `Hold` ends immediately,
+   * and its `release()` method then does nothing.
    */
   async downgrade(): Promise<Held> {
     const isWriting = this.valid;
@@ -212,8 +218,8 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
       this.#workState = 'running';
       this.#work = work.then(over, over);
     }
-    // Capture the work's async context for the abort listeners. A listener may close the client, which uses that
-    // context to avoid waiting for its own caller.
+    // Capture the work's async context, and run abort listeners in that context. If a listener closes the client,
+    // `close()` then counts as part of the work. Such a call does not wait for the work, which avoids a deadlock.
     this.#workContext = new AsyncResource('leasehold');
     this.#leaveWork = leaveWork;
   }
@@ -226,7 +232,8 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
 
   /** Aborts the signal to stop the work, and releases the hold when the work has ended. */
   async close(reason: LeaseholdError): Promise<void> {
-    // Nothing to do for a hold that has ended. After a downgrade, the shared hold is closed instead.
+    // Do nothing if this `Hold` has already ended. If a downgrade ended it, the new shared `Hold` gets its own
+    // `close()` call.
     if (this.#state !== 'held') return;
     this.#controller ??= new AbortController();
     this.#abort(reason);

@@ -10,13 +10,13 @@ import { ProcessHold, type LossReport } from './process-hold.ts';
 import { release } from './release.ts';
 
 /**
- * After holding a lock for this long, the process starts to watch its Lease. The release then knows the current waiters
- * without a GET.
+ * After holding a lock for this long, the process starts to watch the lock's Lease. The process then knows the current
+ * waiters, and needs no GET to release the lock.
  */
 const WATCH_AFTER_MS = 1_000;
 /**
- * The delay before a copy of the lock's Lease is sent to the supervisor. With the delay, short holds send nothing, and
- * a busy lock sends at most one copy per interval.
+ * The delay before a copy of the lock's Lease is sent to the supervisor (the parent process). No copy is sent if the
+ * lock is released sooner. For a busy lock, at most one copy is sent per interval.
  */
 const NOTIFY_SUPERVISOR_AFTER_MS = 100;
 /**
@@ -31,8 +31,8 @@ const REMOVED = 'the record no longer names it as a holder: somebody deleted or 
 
 /**
  * The annotation that makes this process a holder in a lock's Lease. One or more callers hold the lock through this
- * entry; see `Cohort`. The entry ends with {@link release}. It is lost when the session is lost or the Lease no longer
- * lists it.
+ * entry; see `Cohort`. The entry ends with {@link release}. The entry is lost if its session is lost, or if somebody
+ * removes the annotation.
  */
 export class HolderEntry extends ProcessHold {
   readonly #target: LockTarget;
@@ -51,15 +51,15 @@ export class HolderEntry extends ProcessHold {
   /** The last resourceVersion of the Lease that is known to contain this entry. */
   #seenInVersion: bigint;
   /**
-   * Set while `#verify()` checks whether this entry is still in the Lease. Calling it cancels the next retry of that
-   * check.
+   * Cancels the next retry of `#verify()`. Defined only while `#verify()` is checking whether this entry is still in
+   * the Lease.
    */
   #cancelVerify: (() => void) | undefined;
-  /** After this entry was lost: the holds whose work may still be running. */
+  /** The `Hold` objects whose work may still be running after the lock was lost. Undefined before the loss. */
   #lostHolds: Set<Hold> | undefined;
   /**
-   * Until `#turns` reaches this value, callers in this process pass the lock on without checking whether other
-   * processes wait.
+   * `#turns` counts the callers that have held the lock through this entry. Below this value, the lock passes to the
+   * next local caller without a check for waiting processes.
    */
   #queueCheckTurn = MAX_CONSECUTIVE_TURNS + 1n;
 
@@ -114,24 +114,24 @@ export class HolderEntry extends ProcessHold {
   }
 
   /**
-   * Whether more callers may use this entry. False once the entry has ended, a release has been requested, or the entry
-   * has issued all of its fencing tokens.
+   * Whether more callers may use this entry. False after the entry has ended, or after somebody has asked this process
+   * to release the lock. Also false if the entry has no fencing tokens left.
    */
   get isOpen(): boolean {
     return this.valid && this.#turns < MAX_TURNS && !this.isReleaseRequested;
   }
 
   /**
-   * Whether the next caller in this process may take over the lock. That is allowed `MAX_CONSECUTIVE_TURNS` times in a
-   * row, and after that only while no other process waits.
+   * Whether the next caller in this process may take over the lock. The first `MAX_CONSECUTIVE_TURNS` handovers are
+   * always allowed. Further handovers are allowed only while no other process waits.
    */
   get mayBeHandedOver(): boolean {
     if (this.#turns < this.#queueCheckTurn) return true;
     const { othersWait } = this;
     if (othersWait === undefined) {
       this.#watch();
-      // It is unknown whether other processes wait. Allow one more series of handovers while the watch syncs, and then
-      // release the lock.
+      // It is unknown whether other processes wait. Allow `MAX_CONSECUTIVE_TURNS` more handovers while the watch syncs,
+      // and then release the lock.
       return this.#turns < this.#queueCheckTurn + MAX_CONSECUTIVE_TURNS;
     }
     if (!othersWait) this.#queueCheckTurn = this.#turns + MAX_CONSECUTIVE_TURNS;
@@ -144,7 +144,10 @@ export class HolderEntry extends ProcessHold {
     return fence;
   }
 
-  /** Writes the metadata of the oldest current hold into the Lease, if that hold lasts longer than a second. */
+  /**
+   * Writes a caller's metadata into the Lease after a delay of one second. If several callers share this entry, uses
+   * the metadata of the earliest caller.
+   */
   publishMetadata(): void {
     if (this.holds.size === 0) return;
     const [data] = this.holds.values();
@@ -169,8 +172,8 @@ export class HolderEntry extends ProcessHold {
       this.#ownsWatch = true;
       this.#target.view.startWatch();
     } else if (!this.#isWatchNeeded()) {
-      // The process has reached `MAX_HOLD_WATCHES`, so stop the watch that it started while waiting for this lock.
-      // Otherwise every wait would leave a watch open.
+      // The process has reached `MAX_HOLD_WATCHES`, so stop the watch that was started while waiting for this lock.
+      // Otherwise such watches would stay open and exceed the limit.
       this.#target.view.stopWatch();
       this.#grant.attempt.session.seen(this.id, undefined);
     }
@@ -197,14 +200,15 @@ export class HolderEntry extends ProcessHold {
   }
 
   override lost(reason: string, loss?: LossReport): void {
-    // Save the holds before notifying their callers of the loss, because a caller may release its hold immediately.
+    // Copy `this.holds` before notifying the callers of the loss, because a notified caller may call `release()`
+    // immediately.
     this.#lostHolds = new Set(this.holds.keys());
     super.lost(reason, loss);
   }
 
   /**
-   * Called when the work of a lost hold has ended. Once the work of all lost holds has ended, removes the entry from
-   * the Lease if its session was deleted.
+   * Called when a caller's work has ended after the lock was lost. After the last such call, removes the entry from the
+   * Lease if the session was deleted.
    */
   async onLostWorkEnded(hold: Hold): Promise<void> {
     if (this.#lostHolds?.delete(hold) && this.#lostHolds.size === 0)
@@ -212,9 +216,9 @@ export class HolderEntry extends ProcessHold {
   }
 
   /**
-   * Removes this entry from the Lease if its session was deleted. Otherwise other processes would wait a full TTL for
-   * the lock. Call it only after all work under the entry has ended. An entry with a lock-delay is kept, because the
-   * delay must apply after a loss.
+   * Removes this entry from the Lease if the session was deleted. Otherwise other processes would wait a full TTL for
+   * the lock. Call this method only after the work of all callers has ended. Does nothing if the lock has a
+   * `lockDelay`, because the lock must stay taken for that delay.
    */
   async removeIfSessionDeleted(): Promise<void> {
     const { attempt } = this.#grant;
@@ -248,8 +252,8 @@ export class HolderEntry extends ProcessHold {
 
   /**
    * Checks with a linearizable GET whether this entry still exists. Called when the watch shows an older version of the
-   * Lease, which means an etcd restore or a stale watch. Giving up an entry that still exists would let other processes
-   * take the lock while the work is still stopping.
+   * Lease, without this entry. The cause is either an etcd restore or a stale watch. With a stale watch the entry still
+   * exists, and abandoning it would free the lock before the work has stopped.
    */
   async #verify(): Promise<void> {
     const { view } = this.#target;
@@ -277,22 +281,25 @@ export class HolderEntry extends ProcessHold {
     );
   }
 
-  /** Sends a copy of the lock's Lease to the supervisor, which uses it to release the lock if this process dies. */
+  /**
+   * Sends a copy of the lock's Lease to the supervisor (the parent process). The supervisor uses the copy to release
+   * the lock if this process dies.
+   */
   #updateSupervisor(): void {
     const { view } = this.#target;
     const { session } = this.#grant.attempt;
     if (!session.reportsRecords) return;
     this.#cancelSupervisorUpdate ??= this.clock.schedule(NOTIFY_SUPERVISOR_AFTER_MS, () => {
       this.#cancelSupervisorUpdate = undefined;
-      // Send the Lease only if the watch is synced. With a stale copy, the supervisor's release would need an extra
-      // request.
+      // Send the Lease only if the watch is synced. With a stale copy, the supervisor would need an extra request to
+      // release the lock.
       if (view.synced) session.seen(this.id, view.state()?.lease);
     });
   }
 
   /**
-   * Reads the Lease when a waiter asks this holder to confirm its entry. Without a watch, only this read shows that the
-   * entry was removed.
+   * Reads the Lease after a waiter has asked this process to confirm that it still holds the lock. A holder without a
+   * watch has no other way to notice that its entry was removed.
    */
   async #reread(): Promise<void> {
     if (this.#hasEnded()) return;

@@ -10,7 +10,7 @@ import type { AcquireOptions, Lock, TryOptions } from './lock.ts';
 import { runInside } from './run-inside.ts';
 import { waitForCleanup } from './until-held.ts';
 
-/** One lock of a `lockAll()` call, with all of the caller's names that map to its Lease. */
+/** One lock of a `lockAll()` call. `names` lists all requested names that refer to this lock's Lease. */
 export interface NamedLock<N extends string> {
   readonly lock: Lock;
   readonly names: readonly N[];
@@ -75,8 +75,8 @@ export class LockAll<N extends string = string> {
   }
 
   /**
-   * Waits for all of the locks. `timeout` applies to all of them together. While it waits for a later lock, it holds
-   * the earlier ones. If it fails to get one or loses one, it releases all of them and fails with that error.
+   * Waits for all of the locks. `timeout` applies to the whole call. The call keeps the earlier locks while it waits
+   * for a later lock. If any lock cannot be acquired or is lost, the call releases all locks and fails with that error.
    *
    * @throws LeaseholdError `LOST`, and those of {@link Lock.acquire}
    */
@@ -85,7 +85,8 @@ export class LockAll<N extends string = string> {
   }
 
   /**
-   * Takes all of the locks if all are free. If one is taken, it releases the others and resolves with undefined.
+   * Takes all of the locks if all are free. If any lock is not free, releases the locks acquired so far and resolves
+   * with undefined.
    *
    * @throws LeaseholdError `LOST`, and those of {@link Lock.tryAcquire}
    */
@@ -103,7 +104,8 @@ export class LockAll<N extends string = string> {
       assertValid(holds);
       isComplete = true;
     } finally {
-      // Release the locks that were already acquired. Stop waiting for the releases if the caller's signal aborts.
+      // Release the locks that were already acquired. If the caller's signal aborts, continue releasing them in the
+      // background.
       if (!isComplete) await unlessAborted(releaseAll(holds), options.signal);
     }
     // Start the `atMost` timers only after all locks are held, so that they expire together.
@@ -183,7 +185,8 @@ async function acquireNext(
 }
 
 /**
- * Throws if any of the locks was lost. A process that was paused may lose the first lock before it is granted the last.
+ * Throws if any of the locks was lost. For example, a paused process may lose the first lock before it acquires the
+ * last lock.
  */
 function assertValid(holds: readonly Held[]): void {
   for (const { valid, name, signal } of holds) {

@@ -22,25 +22,25 @@ export interface AcquireOptions {
   /** Stops the wait. */
   readonly signal?: AbortSignal;
   /**
-   * If true, a call inside `run()` of the same lock shares the outer hold instead of failing with `REENTRANT`. False by
-   * default.
+   * If true, acquiring a lock inside a `run()` call on the same lock succeeds immediately. If false (the default), such
+   * a nested call fails with `REENTRANT`.
    */
   readonly reentrant?: boolean;
   /**
-   * Whether the wait fails with `DEADLOCK` if it is part of a deadlock. False by default: then only a warning is
-   * logged. Set it only if the caller keeps its other locks until the wait ends: see `docs/deadlocks.md`.
+   * Whether the wait fails with `DEADLOCK` if it is part of a deadlock. If false (the default), a deadlock only logs a
+   * warning. Set this option only if the caller keeps its other locks until the wait ends: see `docs/deadlocks.md`.
    */
   readonly detectDeadlock?: DetectDeadlock;
   /**
-   * How long the lock may be held, such as `'10m'`. Then `signal` aborts with `EXPIRED`, and the lock goes to the next
-   * waiter, even if the work continues. By default there is no limit. If the lock is held for over a second, this costs
-   * one PUT.
+   * How long the lock may be held, such as `'10m'`. After that time, `signal` aborts with `EXPIRED`, and the lock goes
+   * to the next waiter, even if the work continues. By default there is no limit. This option costs one PUT if the lock
+   * is held for over a second.
    */
   readonly atMost?: Duration;
   /**
-   * Who wants the lock and why, such as `{ change: 'CHG-4711' }`, for `leasehold describe`. At most 256 characters as
-   * JSON, in which a space counts as 6. When the lock is handed over within a process, the next caller's metadata
-   * appears only if it holds the lock for over a second, which costs one PUT.
+   * Who wants the lock and why, such as `{ change: 'CHG-4711' }`, for `leasehold describe`. The JSON may have at most
+   * 256 characters, and a space counts as 6. If the lock passes between callers in one process, the new caller's
+   * metadata is written after one second. That write costs one PUT.
    */
   readonly metadata?: Metadata;
 }
@@ -116,15 +116,15 @@ export class Lock {
 
   /**
    * @internal
-   * @param acquired - holds that the same call has acquired, and releases if it fails
+   * @param acquired - the locks that the same `lockAll()` call has already acquired; that call releases them on failure
    */
   acquireWhileHolding(acquired: readonly Held[], options: AcquireOptions): Promise<Held> {
     return untilHeld(this.#backend, options, this.#requestOf(options, acquired));
   }
 
   /**
-   * Takes the lock if it is free. Resolves with undefined if it is taken. If the holder seems to be dead, the call
-   * waits for up to one TTL to be sure, and then for the holder's `lockDelay`.
+   * Takes the lock if it is free. Resolves with undefined if the lock is already held. If the holder seems dead, the
+   * call waits up to one TTL to confirm the death. The call then also waits for the holder's `lockDelay`.
    *
    * @throws LeaseholdError as {@link Lock.acquire}, except `TIMEOUT` and `DEADLOCK`; also `API_UNREACHABLE`
    */
@@ -168,8 +168,8 @@ export class Lock {
   }
 
   /**
-   * Returns the hold of an enclosing `run()` call on this lock, for a reentrant call to share. Undefined if there is
-   * none.
+   * If an enclosing `run()` call already holds this lock, returns a handle that shares the lock with that call.
+   * Otherwise returns undefined.
    */
   #outer(reentrant: boolean): Held | undefined {
     const enclosing = enclosingHolds.getStore();
@@ -186,8 +186,8 @@ export class Lock {
   }
 
   /**
-   * Throws for a write lock inside a read lock of the same name, or the reverse, because the call would wait for
-   * itself.
+   * Throws if an enclosing `run()` call holds this lock in the opposite mode (read or write). Acquiring the lock would
+   * then deadlock.
    */
   #checkOtherMode(enclosing: ReadonlyMap<unknown, Held> | undefined): void {
     if (!enclosing?.get(this.#otherModeKey)?.valid) return;
@@ -198,7 +198,9 @@ export class Lock {
   }
 }
 
-/** The hold of a reentrant call. It mirrors the outer hold, but releasing it does nothing. */
+/**
+ * Creates the handle for a reentrant call. The handle mirrors the state of `outer`, but its `release()` does nothing.
+ */
 function reentrantHold(outer: Held): Held {
   const release = (): Promise<void> => Promise.resolve();
   return {

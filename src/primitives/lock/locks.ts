@@ -99,8 +99,8 @@ export class Locks {
   }
 
   /**
-   * Returns a function that finds or creates the lock's `Cohort`, which queues the callers of this process. The lookup
-   * runs on each use, because idle cohorts are deleted.
+   * Returns a function that finds or creates the lock's `Cohort`, the queue of this process's callers. The function
+   * looks up the cohort on every call, because idle cohorts are deleted.
    */
   #cohortOf(name: LeaseName, spec: HoldSpec): () => Cohort {
     const { mode, of = 1, lockDelay = 0 } = spec;

@@ -9,8 +9,8 @@ import type { Attempt, LockTarget } from './context.ts';
 import { writeSettlement } from './writes.ts';
 
 /**
- * When the lock passes between callers in one process, the new caller's metadata is written only after it has held the
- * lock for this long.
+ * The delay before a new caller's metadata is written, after the lock has passed between callers in one process.
+ * Nothing is written if the caller releases the lock sooner.
  */
 const METADATA_DELAY_MS = 1_000;
 /** A short timeout, because the metadata is only informational. */
@@ -19,10 +19,10 @@ const METADATA_TIMEOUT_MS = 5_000;
 type Write = Extract<Settlement, { action: 'write' }>;
 
 /**
- * Turns an exclusive hold into a shared one. Resolves with true when the change is stored, and with false when the
- * session has ended or the record no longer lists the attempt.
+ * Downgrades a held lock from exclusive to shared mode. Resolves with true when the change is stored. Resolves with
+ * false if the session has ended or the Lease no longer lists the attempt.
  *
- * @throws LeaseholdError if the API server rejects the write permanently; the hold is then still exclusive
+ * @throws LeaseholdError if the API server rejects the write permanently; the lock is then still exclusive
  */
 export function downgrade(target: LockTarget, { id, session }: Attempt): Promise<boolean> {
   const { view, context, name } = target;
@@ -57,8 +57,8 @@ export async function updateMetadata(
 /**
  * Updates the entry of a holder by compare-and-swap.
  *
- * @param change - returns the write; or true if the entry is already correct, false to give up
- * @returns whether the record has the change; false if the record no longer lists the holder
+ * @param change - returns the write to send, or true if the entry is already correct, or false to give up
+ * @returns whether the change is stored; false if the Lease no longer lists the holder
  */
 async function rewrite(
   target: LockTarget,

@@ -18,7 +18,8 @@ export interface LossReport {
 
 /**
  * A lock that this process holds, either through an entry in the lock's Lease or through a lock server. One or more
- * callers, or a group membership, share it. It notifies them when a release is requested or the lock is lost.
+ * callers, or a group membership, share this object. The object notifies them if the lock is lost, or if somebody asks
+ * them to release the lock.
  */
 export abstract class ProcessHold {
   readonly name: string;
@@ -26,7 +27,7 @@ export abstract class ProcessHold {
   readonly server: string | undefined;
   readonly clock: Clock;
   readonly observe: Observer;
-  /** The holds of the callers, in order of arrival, each with its metadata. */
+  /** Maps each caller's `Hold` to that caller's metadata, in order of arrival. */
   readonly holds = new Map<Hold, string | undefined>();
   #request: LeaseholdError | undefined;
   /** Created lazily, because most callers never read the signal. */
@@ -48,8 +49,8 @@ export abstract class ProcessHold {
   abstract get validUntil(): number;
   abstract nextFence(): bigint;
   /**
-   * Publishes the metadata of the oldest hold in {@link holds}. Called whenever that hold or its metadata may have
-   * changed.
+   * Publishes the metadata of the first caller in {@link holds}. Called whenever the first caller or its metadata may
+   * have changed.
    */
   abstract publishMetadata(): void;
 
@@ -64,7 +65,10 @@ export abstract class ProcessHold {
     return server === undefined ? { lock, attempt } : { lock, server, attempt };
   }
 
-  /** Creates a hold for a caller. The hold `before`, if given, ends when the new one begins. */
+  /**
+   * Creates a `Hold` (a handle to the lock) for a caller. `before` is the previous `Hold`, if the new `Hold` replaces
+   * one.
+   */
   createHold<S extends ProcessHold>(
     this: S,
     owner: HoldOwner<S>,
@@ -76,7 +80,8 @@ export abstract class ProcessHold {
     const hold = new Hold(this, owner);
     this.holds.set(hold, caller.data);
     this.publishMetadata();
-    // Report the release only after the new hold is registered, because a listener may request the lock immediately.
+    // Emit the `released` event only after the new `Hold` is registered, because a listener may request the lock
+    // immediately.
     before?.reportReleased(true);
     const { fence, acquiredAt } = hold;
     const waitedMs = acquiredAt - caller.since;
@@ -95,14 +100,14 @@ export abstract class ProcessHold {
     return this.#request !== undefined;
   }
 
-  /** Aborts when a release is requested; see `Lock.requestRelease`. */
+  /** Aborts when somebody asks this process to release the lock; see `Lock.requestRelease`. */
   get releaseRequested(): AbortSignal {
     this.#requested ??= new AbortController();
     if (this.#request) this.#requested.abort(this.#request);
     return this.#requested.signal;
   }
 
-  /** Handles a release request. Only the first request counts. */
+  /** Handles a request to release the lock. Later requests are ignored. */
   onReleaseRequested(reason: string): void {
     if (this.#request) return;
     const why = reason === '' ? '' : `: ${reason}`;
@@ -111,7 +116,7 @@ export abstract class ProcessHold {
     this.#requested?.abort(this.#request);
   }
 
-  /** Notifies all holds that the lock is lost, so that their work stops. */
+  /** Notifies all callers that the lock is lost, so that their work stops. */
   lost(reason: string, { event, message } = this.#lossOfLock(reason)): void {
     const holds = [...this.holds.keys()];
     this.holds.clear();

@@ -35,8 +35,8 @@ export class ReadWriteLock {
   }
 
   /**
-   * Turns a held `write` into a held `read`, without a gap in which others can write. Stop writing before the call, as
-   * `held` ends at once. Release the hold that is returned. Sends one PUT.
+   * Downgrades a held write lock to a read lock. No other writer can take the lock in between. Stop writing before the
+   * call, because `held` becomes invalid at once. Release the returned read lock when you are done. Sends one PUT.
    *
    * @example
    * ```ts
@@ -46,7 +46,7 @@ export class ReadWriteLock {
    * await using reading = await catalogue.downgrade(writing);
    * await readReport(reading);
    * ```
-   * @param held - of `write` of this lock
+   * @param held - the result of `write.acquire()` on this lock
    * @throws LeaseholdError `INVALID_ARGUMENT`; `LOST` if the lock is not held; `FORBIDDEN`, `FOREIGN_LEASE` or
    * `API_ERROR`, which also release the lock
    */

@@ -5,11 +5,11 @@ import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-sw
 import { unlessNotFound } from '../../kube/status-error.ts';
 
 /**
- * Requests that the holders of a lock release it. Each holder decides whether to comply. Sends one GET, and one PUT
- * unless all of them already have a request.
+ * Asks the holders of a lock to release it, by adding an annotation for each holder. Each holder decides whether to
+ * comply. Sends one GET and one PUT. Skips the PUT if all holders were already asked.
  *
- * @param attempts - the holders to send the request to; all if undefined
- * @returns the attempt ids of the holders that have a request, from this call or an earlier one
+ * @param attempts - the holders to ask; all if undefined
+ * @returns the attempt ids of the holders that were asked, by this call or an earlier call
  */
 export async function writeReleaseRequests(
   casContext: CasContext,

@@ -11,22 +11,23 @@ import type { Attempt, LockTarget } from './context.ts';
 import { removeEntries, writeSettlement } from './writes.ts';
 
 /**
- * After this many rejected writes, a release stops granting the lock to the next waiter, and only removes its own entry
- * with a patch. Another client may be editing the Lease in a loop, or the guard (admission policy) may be denying the
- * write. The patch needs no resourceVersion, and the guard always allows it. After twice as many rejections, the
- * session marks the attempt as abandoned.
+ * Normally one write both releases the lock and grants it to the next waiter. After this many rejections of that write,
+ * the holder only removes its own entry, with a patch. The rejections may come from conflicts with another client, or
+ * from the guard (admission policy). The patch needs no resourceVersion, and the guard always allows it. After twice as
+ * many rejections, the session marks the attempt as abandoned.
  */
 const MAX_REJECTIONS = 5;
 const FIRST_RETRY_MS = 20;
 const MAX_RETRY_MS = 1_000;
 
 /**
- * Releases an attempt that holds or may hold the lock, and grants the lock to the next waiters in the same write. The
- * attempt is no longer valid from the moment of the call.
+ * Removes an attempt from the lock, and grants the lock to the next waiters in the same write. The attempt is no longer
+ * valid from the moment of the call.
  *
- * Resolves with true when the entry is known to be removed. Resolves with false if the session ends first, in which
- * case waiters wait for its TTL. Also resolves with false if the API server rejects the release permanently, in which
- * case the attempt is abandoned.
+ * Resolves with true when the entry is known to be removed. Resolves with false in two cases:
+ *
+ * - The session ends first. Waiters must then wait for the session's TTL.
+ * - The API server rejects the write permanently. The session then marks the attempt as abandoned.
  *
  * If the session was deleted, retries until the session would have expired.
  *
@@ -89,8 +90,8 @@ export async function removeStaleEntry(
   const delay = 2 * attempt.session.ttl + (spec.lockDelay ?? 0);
   await pause(context.deps.clock, delay * 1_000, stop);
   if (!mayRemain(attempt) || stop.aborted) return;
-  // Nothing to remove if the session is alive and lists the attempt as abandoned: other processes already treat the
-  // entry as dead.
+  // The live session lists this attempt as abandoned. Other processes therefore already treat the entry as dead, so it
+  // need not be removed.
   if (attempt.state === 'void' && !attempt.session.signal.aborted) return;
   // Use a new `LeaseView`, because the cached Lease may be older than the entry.
   const view = new LeaseView(context.api, name.lease, context.deps);
@@ -111,8 +112,9 @@ class ReleaseBackoff implements Backoff {
   }
 
   onFailure(failure: Failure): number {
-    // A release also removes dead entries, and the guard (admission policy) denies that if it does not yet see them as
-    // dead. Count the denial as a rejection, so that the release eventually removes only its own entry.
+    // The write also removes dead entries. The guard (admission policy) denies the write if it does not yet see those
+    // entries as dead. Count the denial as a rejection, so that this holder eventually falls back to removing only its
+    // own entry.
     const isGuard = failure.kind === 'refused' && isGuardDenial(failure.message);
     if (isGuard || !isTemporary(failure)) this.onConflict();
     const delay = Math.max(this.#retry, failure.retryAfter ?? 0);
@@ -128,7 +130,7 @@ class ReleaseBackoff implements Backoff {
   }
 
   reset(): void {
-    // Nothing to reset: each instance is used for one release.
+    // Nothing to reset: each instance is used for one `release()` call.
   }
 }
 
@@ -141,8 +143,8 @@ async function writeRelease(
   const { deaths, deps } = target.context;
   const lock = target.name.original;
   const holds = record.holders.some((entry) => entry.id === attempt.id);
-  // While other readers hold the lock, no waiter can be granted it. So remove this entry with a patch, which cannot
-  // conflict with concurrent releases.
+  // If other readers still hold the lock, this write cannot grant the lock to a waiter. So remove the entry with a
+  // patch, which cannot conflict with the writes of other readers.
   const isShared = target.spec.mode === 'shared' && record.holders.length > 1;
   if (maySettle && holds && !isShared) {
     const settlement = settle(record, deaths.isDead, attempt.id);

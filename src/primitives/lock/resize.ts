@@ -43,12 +43,12 @@ export type ResizeResult =
       readonly confirmed: boolean;
     }
   | { readonly kind: 'already' }
-  /** Another client resized the semaphore after the snapshot was read, so nothing was written. */
+  /** Nothing was written, because another client resized the semaphore after this client had read it. */
   | { readonly kind: 'changed'; readonly resized: PermitsOverride | undefined };
 
 /**
- * The field manager for resizes. It has its own name so that the operator does not mistake a resize for the end of a
- * hold.
+ * The field manager for writes that resize a semaphore. With a separate name, the operator does not mistake such a
+ * write for the removal of a holder.
  */
 const RESIZE_FIELD_MANAGER = 'leasehold-resize';
 
@@ -79,8 +79,8 @@ export async function findSemaphore(
 }
 
 /**
- * Changes how many permits of a semaphore may be in use. Holders keep their permits. This write grants nothing: waiters
- * watch the record and settle when there is capacity.
+ * Changes how many permits of a semaphore may be in use. Holders keep their permits. This write grants no permits: the
+ * waiters see the new limit and take any free permits themselves.
  *
  * Sends one PUT, CREATE or DELETE, or nothing if the limit is already correct.
  *
@@ -121,8 +121,8 @@ export function hasPermits(
   const text = record?.lease.metadata.annotations?.[PERMITS_ANNOTATION];
   if (text === undefined || !record) return permits === stated;
   if (permits !== stated) return isSameResizing(record.resized, { limit: permits, stated });
-  // The caller wants to undo the resize. An annotation that resizes a different declared number does not apply here,
-  // and is kept. An unparsable annotation must still be removed.
+  // The caller wants to restore the declared number of permits. Nothing needs to change if the resize annotation
+  // applies to a different declared number. An annotation that cannot be parsed must still be removed.
   return record.resized !== undefined && record.resized.stated !== stated;
 }
 

@@ -4,26 +4,27 @@ import { resultOf } from '../../util/work-result.ts';
 import { Hold, type Held } from './held.ts';
 
 /**
- * The holds of the `run()` calls that enclose the current code. The key is `Lock.holdKey` for a lock, and the hold
- * itself for a semaphore.
+ * The locks that the enclosing `run()` calls hold. The key is `Lock.holdKey` for a lock, and the `Held` object itself
+ * for a semaphore.
  */
 export const enclosingHolds = new AsyncLocalStorage<ReadonlyMap<unknown, Held>>();
 
 /**
- * Runs the work of a `run()` call. Registers the holds in {@link enclosingHolds} for nested calls, and makes the
- * client's `close()` wait for the work.
+ * Runs the `work` callback of a `run()` call. Records the held locks in {@link enclosingHolds} for nested calls, and
+ * makes the client's `close()` wait for the work.
  */
 export async function runInside<T>(
   holds: ReadonlyMap<unknown, Held>,
   work: () => T | Promise<T>,
 ): Promise<T> {
-  // Skip the hold of a reentrant call: the enclosing `run()` has already registered it.
+  // Skip the lock of a reentrant call, because the enclosing `run()` has already registered that lock.
   const own = new Map([...holds].filter((one): one is [unknown, Hold] => one[1] instanceof Hold));
   for (const held of own.values()) {
     // The lock may have been lost since it was granted, or released because the client was closed.
     if (!held.valid) throw held.loss ?? closed();
   }
-  // Drop holds that have ended. Otherwise memory would leak if each `run()` call starts the next one.
+  // Drop the locks that are no longer held. Otherwise a chain of `run()` calls, each started inside the previous call,
+  // would leak memory.
   const enclosing = [...(enclosingHolds.getStore() ?? [])].filter(([, held]) => held.valid);
   const working = enclosingHolds.run(new Map([...enclosing, ...own]), () => resultOf(work));
   for (const held of own.values()) held.attachWork(working);

@@ -100,8 +100,8 @@ export class Semaphore {
   }
 
   /**
-   * Changes the number of permits for all programs that declare the same number as this one. To undo the change, pass
-   * the declared number. See `docs/semaphore.md`.
+   * Changes the number of permits. The change applies to all programs that passed the same `permits` option to
+   * `semaphore()` as this program. To undo the change, resize to that original number. See `docs/semaphore.md`.
    *
    * Sends one GET and one PUT, or a CREATE or DELETE if no permit is held.
    *

@@ -5,8 +5,8 @@ import { parseRecord, type LockRecord } from '../../protocol/record.ts';
 import type { LockTarget } from './context.ts';
 
 /**
- * Whether a holder or waiter that is not known to be dead uses this Lease differently, for example as a semaphore with
- * another number of permits.
+ * Whether any holder or waiter uses this Lease with different settings, such as another number of permits. Ignores
+ * entries that are known to be dead.
  */
 export function hasConflictingSpec({ spec, context }: LockTarget, record: LockRecord): boolean {
   return conflictingEntries(record, spec, context.deaths.isDead).length > 0;

@@ -14,8 +14,8 @@ const MAX_BACKOFF_MS = 1_000;
  */
 export class TryBackoff implements Backoff {
   /**
-   * Whether the guard (admission policy) denied a write because it does not yet see that the holders are dead.
-   * `tryAcquire()` then reports the lock as taken.
+   * Whether the guard (admission policy) denied the removal of dead holders, because the guard does not yet see them as
+   * dead. `tryAcquire()` then reports the lock as taken.
    */
   isDeniedByGuard = false;
   readonly #target: LockTarget;

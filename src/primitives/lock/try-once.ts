@@ -18,8 +18,8 @@ import { TryBackoff } from './try-backoff.ts';
 import { create, directGrant, writeSettlement } from './writes.ts';
 
 /**
- * How many times `tryAcquire()` tries to take an exclusive lock. Each try removes all entries that are proven dead, so
- * if these tries fail, live processes are competing for the lock.
+ * How many times `tryAcquire()` tries to take an exclusive lock. Each try removes all entries that are proven dead. So
+ * if all tries fail, live processes are competing for the lock.
  */
 const MAX_ROUNDS = 4;
 
@@ -112,7 +112,8 @@ async function tryExistingLease(
   const decide = async (lease: Lease | undefined): Promise<Decision<RoundResult>> => {
     backoff.checkProgress();
     const grant = granted();
-    // Return `again` and not `taken`: the lock may be available now, even if another process wrote first.
+    // Return `again`, so that the caller tries once more. The lock may be free now, because its Lease is gone or its
+    // dead holders were removed.
     if (grant || !lease || hasSettled || signal?.aborted) return { result: grant ?? 'again' };
     const record = parseRecord(lease);
     const joining = directGrant(target, attempt, record);
@@ -130,7 +131,7 @@ async function tryExistingLease(
     const settlement = settle(record, context.deaths.isDead, attempt.id);
     if (settlement.action === 'none') return { result: 'taken' };
     hasSettled = true;
-    // Removing the dead holders may grant the lock to a waiter. For an exclusive lock, that means it is taken.
+    // Removing the dead holders may grant the lock to a waiter. An exclusive lock is then unavailable to this attempt.
     const result = settlement.action === 'delete' || spec.mode !== 'exclusive' ? 'again' : 'taken';
     return { write: () => writeSettlement(target, record, settlement), done: () => result };
   };
@@ -147,8 +148,8 @@ async function tryExistingLease(
 }
 
 /**
- * Whether the holders of the lock are alive. If not, also finds the dead waiters, so that the next write can remove
- * them too.
+ * Whether live holders keep the lock taken. If a holder is dead, also checks the waiters, so that the next write can
+ * remove dead waiters too.
  */
 async function isHeldByLiveHolders(
   target: LockTarget,
@@ -169,7 +170,10 @@ async function isHeldByLiveHolders(
   return false;
 }
 
-/** Whether the entry is proven stale: its process is dead, or this process owns it and has given it up. */
+/**
+ * Whether the entry is proven stale. An entry is stale if its process is dead, or if it is left over from an ended
+ * attempt of this process.
+ */
 async function isProvenDead(
   { context, name }: LockTarget,
   entry: Entry,

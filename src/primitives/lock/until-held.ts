@@ -15,7 +15,9 @@ import { Hold, heldAtMost, type Held } from './held.ts';
 import { enclosingHolds } from './run-inside.ts';
 import type { AcquireOptions } from './lock.ts';
 
-/** A caller that gives up waits at most this long for the API server to confirm that its entry is gone. */
+/**
+ * After a caller gives up, its promise rejects once the API server has removed the queue entry, or after this timeout.
+ */
 const LEAVE_MS = 250;
 
 /**
@@ -43,7 +45,9 @@ export interface Caller {
   readonly weight?: number | undefined;
   readonly since: number;
   readonly context: CallContext;
-  /** Emits events in the caller's async context, so that the span of the wait belongs to the caller's trace. */
+  /**
+   * Emits events in the caller's async context, so that tracing attaches the span for the wait to the caller's trace.
+   */
   readonly observe: Observer;
 }
 
@@ -59,8 +63,8 @@ export function currentCaller(
 }
 
 /**
- * Cancels a wait. If the process has to leave the lock's queue as a result, returns a promise that resolves when it has
- * left.
+ * Cancels a caller's wait. If the process must then leave the lock's queue, returns a promise. That promise resolves
+ * when the process has left the queue.
  */
 export type CancelWait = () => Promise<unknown> | undefined;
 
@@ -120,18 +124,23 @@ interface AcquireRequest {
   readonly what: string;
   /** The number of semaphore permits to take. */
   readonly weight?: number;
-  /** Returns the hold of an enclosing `run()` call, if this call is reentrant and shares that hold. */
+  /**
+   * For a reentrant call, returns the lock that an enclosing `run()` call already holds. Otherwise returns undefined.
+   */
   readonly outer?: () => Held | undefined;
-  /** The locks that the same `lockAll()` call has already acquired. It releases them if this acquisition fails. */
+  /**
+   * The locks that the same `lockAll()` call has already acquired. That call releases these locks if this acquisition
+   * fails.
+   */
   readonly acquired?: readonly Held[];
 }
 
 /**
- * Waits until the caller holds the lock or gives up. The promise rejects only after the process has left the queue, or
- * after `LEAVE_MS`. Otherwise the process could exit while it is still queued, be granted the lock, and block the lock
- * for a TTL.
+ * Waits until the caller holds the lock or gives up. If the caller gives up, the promise rejects only after the process
+ * has left the queue, or after `LEAVE_MS`. Otherwise the process could exit and leave its entry in the queue. That
+ * entry could then be granted the lock and block it for a TTL.
  *
- * @throws LeaseholdError synchronously, if the options are invalid or the call would wait for itself
+ * @throws LeaseholdError synchronously, if the options are invalid or an enclosing `run()` call already holds the lock
  */
 export function untilHeld(
   backend: LockBackend,
@@ -182,8 +191,8 @@ export function untilHeld(
     signal?.addEventListener('abort', onAbort, { once: true });
     if (limit !== undefined) cancelTimer = clock.schedule(limit, onTimeout);
     if (kept.length > 0) watch = granter.watchDeadlocks?.(kept, fail);
-    // Call `wait()` last. If the client is closed, it rejects synchronously, and the timer and listeners must already
-    // exist to be cleaned up.
+    // Call `wait()` last, because it calls the error callback synchronously if the client is closed. That callback
+    // cancels the timer and the listeners, so they must already exist.
     leave = granter.wait(
       caller,
       (hold) => {
@@ -238,7 +247,7 @@ function prepareCall(
   return { atMost, outer: outer?.(), caller: currentCaller(deps, data, weight) };
 }
 
-/** Waits for a release or cancellation to finish, but for at most `LEAVE_MS`. */
+/** Waits until `cleanup` has released a lock or removed a queue entry, but for at most `LEAVE_MS`. */
 export async function waitForCleanup(clock: Clock, cleanup: Promise<unknown>): Promise<void> {
   const over = new AbortController();
   void cleanup.finally(() => over.abort());
@@ -273,7 +282,7 @@ function holdsOf(held: readonly (Held | HeldAll)[]): readonly Hold[] {
     one instanceof HoldAll ? one.holds : [one],
   );
   const holds = [...new Set(each)].filter((one) => one instanceof Hold);
-  // Skip released holds. A background task that was started inside `run()` still sees its hold after `run()` has
-  // returned.
+  // Skip locks that were already released. A background task inherits the async context of `run()`, and that context
+  // still lists the lock after `run()` has returned.
   return holds.filter(({ attempt }) => attempt !== undefined);
 }

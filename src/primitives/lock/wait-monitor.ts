@@ -8,11 +8,12 @@ import type { Attempt, LockTarget } from './context.ts';
 import { LongWaitReporter } from './held-by.ts';
 import type { AttemptPosition } from './attempt-position.ts';
 
-/** The number of entries at the head of the queue whose sessions are watched, in addition to the holders. */
+/** A waiter watches the sessions of the holders, and of this many waiters at the head of the queue. */
 const OBSERVED_WAITERS = 3;
 /**
- * A waiter watches the holders' sessions only after the holders have been unchanged for this long. A lock that keeps
- * changing hands has no dead holder. The delay is multiplied by the waiter's position in the queue.
+ * A waiter starts to watch the holders' sessions only after the holders have been unchanged for this long. Frequent
+ * holder changes show that no dead holder blocks the lock. The delay is multiplied by the waiter's position in the
+ * queue.
  */
 const OBSERVE_AFTER_MS = 1_000;
 /**
@@ -87,8 +88,8 @@ export class WaitMonitor {
     this.#follow(found.record, index);
     // Wait at least 1 ms, because a delay below the clock's precision would never elapse.
     this.#scheduleCheck(this.#now + Math.max(1, this.#longWait.check(found.record)));
-    // Waiters earlier in the queue ask the holders for confirmation first. Count only live waiters, because an etcd
-    // restore may have brought back dead ones.
+    // Waiters take turns, in queue order, to ask the holders whether they still hold the lock. Count only live waiters
+    // for this order, because an etcd restore may have brought back dead waiters.
     const { isDead } = this.#target.context.deaths;
     const living = found.record.queue.slice(0, index).filter((entry) => !isDead(entry));
     this.#challenge(found.record, living.length);
@@ -132,8 +133,8 @@ export class WaitMonitor {
     const cappedDelay = Math.min(delay, ttl / 2);
     const from = history.update(record, this.#now) + cappedDelay;
     if (this.#now < from) this.#scheduleCheck(from);
-    // Apply the delay to each holder separately. The holders of a busy semaphore keep changing, so a dead one would
-    // otherwise never be watched.
+    // Measure the delay for each holder separately. In a busy semaphore the set of holders keeps changing, so a common
+    // timer would never expire. A dead holder would then never be watched.
     const holders = record.holders.filter(
       ({ id }) => this.#now >= history.sinceOf(id) + cappedDelay,
     );
@@ -144,16 +145,16 @@ export class WaitMonitor {
     const anyDead = [...record.holders, ...record.queue].some(deaths.isDead);
     const waiters = anyDead ? record.queue : record.queue.slice(0, OBSERVED_WAITERS);
     const others = [...holders, ...(this.#now < from ? [] : waiters)].filter(
-      // Skip only our own current entries. Entries that this process has given up need the same proof of death as any
-      // other.
+      // Do not watch this process's active entries. Do watch entries that are left over from its ended attempts,
+      // because those entries must be proven dead before removal.
       (entry) => entry.version <= FORMAT_VERSION && !sessions.isCurrentEntry(entry),
     );
     this.#followed.follow(others, index);
   }
 
   /**
-   * Challenges live holders: asks them to confirm their entries. An etcd restore or a manual edit may have brought back
-   * an entry that its owner has already released.
+   * Asks live holders to confirm that they still hold the lock (a challenge). An etcd restore or a manual edit may have
+   * brought back the entry of a holder that had already released the lock.
    */
   #challenge(record: LockRecord, index: number): void {
     const { deaths, deps } = this.#target.context;
@@ -161,7 +162,7 @@ export class WaitMonitor {
     const challengedAt = ({ id }: Entry): number => this.#challenges.get(id)?.challenged ?? -1;
     for (const entry of [...record.holders].sort((a, b) => challengedAt(a) - challengedAt(b))) {
       if (deaths.isDead(entry) || entry.version > FORMAT_VERSION) continue;
-      // Skip a dead holder whose lock-delay is still running, because it cannot confirm its entry.
+      // Skip a dead holder, which cannot answer. Its entry remains only because its `lockDelay` has not passed yet.
       if (deaths.delayLeft(entry) > 0) continue;
       if (entry.session === this.#attempt.session.name) continue;
       const ttl = entry.ttl * 1_000;

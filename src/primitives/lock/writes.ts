@@ -15,7 +15,10 @@ import type { Attempt, Grant, LockTarget } from './context.ts';
 /** A CREATE of the lock that was rejected, or whose outcome is unknown. */
 export interface CreateFailure {
   readonly failure: Failure;
-  /** The change counter of the `LeaseView` when the CREATE was sent. It shows whether the cache was updated since. */
+  /**
+   * The change counter of the `LeaseView` when the CREATE was sent. A different counter later means that the cache was
+   * updated in between.
+   */
   readonly changes: number;
 }
 
@@ -41,15 +44,15 @@ function entryFields({ spec }: LockTarget, { session, data }: Attempt) {
 }
 
 /**
- * Returns the write that makes this attempt a holder immediately, if it is compatible with the holders and no waiter is
- * ahead of it.
+ * Returns the write that makes this attempt a holder without waiting in the queue. Returns undefined if a holder or an
+ * earlier waiter blocks the attempt.
  */
 export function directGrant(
   target: LockTarget,
   attempt: Attempt,
   record: LockRecord,
 ): RecordChange | undefined {
-  // Do not skip the queue if it has an unparsable entry, because the guard (admission policy) would deny the write.
+  // Do not bypass a queue that has an unparsable entry, because the guard (admission policy) would deny the write.
   if (target.spec.mode === 'exclusive' || record.unreadableQueue.length > 0) return undefined;
   const { deaths, deps } = target.context;
   const since = microTime(deps.clock.wall());
@@ -77,8 +80,8 @@ export function join(
 }
 
 /**
- * Removes the attempt from the queue. Never removes a holder entry, because the attempt may have been granted the lock
- * meanwhile.
+ * Removes the attempt's queue entry. If the attempt was granted the lock meanwhile, its holder entry stays, and the
+ * caller must release the lock.
  */
 export async function leaveQueue(
   { context, name, view }: LockTarget,

@@ -15,8 +15,8 @@ import { isConflict, isMissing, type LeaseOutcome } from '../../kube/outcome.ts'
 import type { Attempt, Session } from '../../session/session.ts';
 
 /**
- * A fencing token is a resourceVersion times this factor, as for locks. The gaps let a future version issue several
- * tokens per run.
+ * A fencing token is a resourceVersion times this factor, as for locks. The unused numbers between tokens let a future
+ * version of leasehold issue several tokens per run.
  */
 const FENCE_SCALE = 65_536n;
 
@@ -58,7 +58,7 @@ export async function tryStartRun(
   const pendingRun = choose(record, clock.now());
   if (!pendingRun) return { kind: 'taken' };
   if (!isDue(target, pendingRun)) return AGAIN;
-  // Check whether the job is paused only for the first try of a scheduled tick. Retries check that elsewhere, and a
+  // Check for a pause only before the first try of a scheduled run. For a retry, `nextTry()` has already checked. A
   // manually triggered run starts even while the job is paused.
   const isScheduledTick = pendingRun.tryNumber === 1 && pendingRun.request === undefined;
   if (isScheduledTick && isSkipped(record, pendingRun.tick)) return { kind: 'paused' };
@@ -80,7 +80,10 @@ function isDue({ clock, ticks }: ScheduleTarget, { tick, until }: PendingRun): b
   return tick <= now && now <= until && (ticks.latest(now) ?? -Infinity) <= tick;
 }
 
-/** Whether a run that the job's Lease still lists has in fact ended, because its process is dead or has stopped it. */
+/**
+ * Whether a run has ended although the job's Lease still lists it. That happens if the run's process is dead or has
+ * abandoned the run, or if the time limit has passed.
+ */
 async function isOver(
   target: ScheduleTarget,
   run: RunEntry,
@@ -95,13 +98,13 @@ async function isOver(
 }
 
 /**
- * Whether the job's Lease has listed the run for longer than its time limit. If so, no process is executing the run,
- * even if its session is alive. A manual edit or an etcd restore can bring back such a run.
+ * Whether the job's Lease has listed the run for longer than the run's time limit. If so, the run is over, even if its
+ * session is alive. A manual edit or an etcd restore can bring back such a run.
  */
 function isOverdue({ observation, context }: ScheduleTarget, run: RunEntry): boolean {
   const now = context.deps.clock.now();
-  // The process that owns the run started its timer before this process first saw the run. But its clock may run slower
-  // by up to the fraction `MARGIN`, so wait that much longer.
+  // The run's process started its timer before this process first saw the run. But that process's clock may be slower
+  // by up to the fraction `MARGIN`, so extend the limit accordingly.
   return now - observation.observe(run.id, now) > (run.atMost + GRACE_MS) / (1 - MARGIN);
 }
 
@@ -111,18 +114,18 @@ export interface StartedRun {
   readonly run: RunEntry;
   readonly record: ScheduleRecord;
   /**
-   * The start of the run's time limit, on the monotonic clock. It is the last moment at which the job's Lease certainly
-   * did not list the run.
+   * When the run's time limit starts, on the monotonic clock. This is the latest time at which the run's start was
+   * certainly not yet stored.
    */
   readonly sentAt: number;
 }
 
 /**
- * Records the start of the run by compare-and-swap. If a response is lost, reads the record and retries until one of
- * the writes is stored or none can be stored any more, so that the outcome is always known. The run is rolled back if
- * `signal` aborts meanwhile, the tick is no longer due, the session is lost, or the run's time limit has passed.
+ * Records the start of the run by compare-and-swap. If a response is lost, reads the Lease and retries until the
+ * outcome is known. Rolls the start back if `signal` aborts, the tick is no longer due, the session is lost, or the
+ * time limit has passed.
  *
- * @param record - must list no other run, or one that has ended
+ * @param record - must not list another run that is still in progress
  * @returns undefined if another process was faster, or if the run was rolled back
  * @throws LeaseholdError if the API server rejects a request
  */
@@ -157,7 +160,7 @@ async function writeRunStart(
   let run = runFrom(clock.now());
   let sentAt = 0;
   let entered: ScheduleRecord | undefined;
-  // Whether the API server may have stored a write that names the run, or may still do so.
+  // True if a write that starts this run may have been stored, or may still be stored later.
   let isDoubtful = false;
   try {
     while (!entered && !signal.aborted && session.valid && isDue(target, pendingRun)) {
@@ -176,8 +179,8 @@ async function writeRunStart(
           break;
         }
         entered = found;
-        // The Lease is unchanged, so no write of this run was stored before the read. The time limit can start at that
-        // read.
+        // The Lease is unchanged, so the run's start was not stored before the read. Count the run's time limit from
+        // the time of that read.
         if (!entered && read.kind === 'done') sentAt = readAt;
         // Back off before the next try, unless the write conflicted and the read succeeded.
         const isUnclear = read.kind !== 'done' || !isConflict(outcome);
@@ -224,9 +227,9 @@ function outcomeOfWrite(
 }
 
 /**
- * Rolls back the start of a run that may have been stored, so that other processes can run the tick. Writes the
- * previous state again. That undoes the start if it was stored, and makes it conflict if it is still in flight. Sends a
- * GET and a PUT.
+ * Rolls back the start of a run, so that other processes can run the tick. Writes the previous state to the Lease
+ * again. If the start was stored, this write undoes it. If the start is still in flight, it will then fail with a
+ * conflict. Sends a GET and a PUT.
  *
  * @param before - the record before the run
  * @returns whether the run can no longer start; never rejects

@@ -8,9 +8,9 @@ const TOLERANCE_MS = 2_000;
 const WHOLE_SECOND_MS = 1_000;
 
 /**
- * The clock for scheduled jobs. It uses the local clock if that is within two seconds of the API server's clock, and
- * otherwise the API server's clock. So a machine with a wrong clock neither runs a job too early nor keeps other
- * processes from running it.
+ * The clock for scheduled jobs. It uses local time, unless local time differs from the API server's time by more than
+ * two seconds. In that case it uses the API server's time. So a machine with a wrong clock cannot run a job too early,
+ * which would make other processes skip that run.
  */
 export class JobClock {
   readonly #clock: Clock;
@@ -30,8 +30,8 @@ export class JobClock {
 
   /**
    * Whether the local wall clock has jumped since the last response from the API server. `now()` ignores a jump until
-   * the next response. But the jump may be correct, for example after a virtual machine was paused, so the caller
-   * should send a request.
+   * the next response. But the new time may be correct, for example after a virtual machine was paused. So after a
+   * jump, the caller should send a request to get the server's time.
    */
   get hasJumped(): boolean {
     return this.#jump(this.#clock.wall()) !== 0;
@@ -52,9 +52,9 @@ export class JobClock {
     if (now - before > TOLERANCE_MS) return;
     const ahead = serverTime - wall;
     const behind = serverTime + WHOLE_SECOND_MS - (wall - (now - sentAt));
-    // The server's time is truncated to seconds and the response may have been slow, so the true offset lies between
-    // `ahead` and `behind`. Keep the previous offset if it is in that range. Otherwise each response would set this
-    // clock back by up to a second.
+    // The server's time is truncated to seconds, and the response may have been slow. So the true offset lies between
+    // `ahead` and `behind`. Keep the previous offset if it is in that range. Replacing the offset on each response
+    // would set this clock back by up to a second.
     const isWrong = ahead > TOLERANCE_MS || behind < -TOLERANCE_MS;
     this.#offset = isWrong ? Math.min(behind, Math.max(ahead, this.now() - wall)) : 0;
     this.#wallOffset = wall - now;

@@ -66,7 +66,10 @@ export class JobLoop {
     }
   }
 
-  /** Returns the time after which this newly started process handles ticks. It ignores all earlier ticks. */
+  /**
+   * Returns the starting point for a newly started process. The process handles only the scheduled times (ticks) after
+   * that point.
+   */
   async #initialTick(): Promise<number> {
     const record = await readSchedule(this.#target, this.#stop);
     const now = this.#target.clock.now();
@@ -176,8 +179,8 @@ export class JobLoop {
   }
 
   /**
-   * Sleeps until the tick. Wakes early if a retry or a triggered run becomes due, or if the wall clock jumps, which may
-   * change the next tick.
+   * Sleeps until the next scheduled time (tick). Wakes early if a retry or a triggered run becomes due. Also wakes if
+   * the wall clock jumps, because the next tick may then be different.
    */
   async #sleepUntil(tick: number | undefined): Promise<void> {
     const { clock } = this.#target;
@@ -195,8 +198,8 @@ export class JobLoop {
   }
 
   /**
-   * Waits for a run that is in progress to end, but not past the next tick. Waits at most one TTL, so that the caller
-   * can check again whether the run's process has died.
+   * Waits until the current run has ended or the next tick is due. Returns after at most one TTL, so that the caller
+   * can check whether the run's process has died.
    */
   async #whileRunning({ id, ttl }: RunEntry): Promise<void> {
     const { view, ticks, clock } = this.#target;

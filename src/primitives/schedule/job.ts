@@ -71,7 +71,7 @@ export class ScheduledJob {
    * and the work has ended. If `work` throws, the error is stored as the outcome and reported as an event, and the job
    * continues.
    *
-   * `work` has to stop when its `signal` aborts. If it still runs 5 s after `atMost`, the next run may start beside it.
+   * `work` has to stop when its `signal` aborts. If `work` still runs 5 s after `atMost`, the next run may overlap it.
    *
    * @example
    * ```ts
@@ -94,12 +94,13 @@ export class ScheduledJob {
   }
 
   /**
-   * Runs `work` once, for the latest tick, unless another process has. Use it in programs that an external scheduler
-   * starts. With `retries`, another call retries a failed tick, in any process and without `backoff`.
+   * Runs `work` once for the latest scheduled time (tick), unless another process has already done so. Use this method
+   * in programs that an external scheduler starts. With `retries`, a later call in any process retries a failed tick,
+   * without `backoff`.
    *
-   * @returns undefined if another process has run this tick, is running it or an earlier one, or has started a run less
-   *   than `atLeast` ago, or if the job is paused
-   * @throws the error of `work`; LeaseholdError `TIMEOUT` if it took longer than `atMost`, `LOST`, `ABORTED`, or as
+   * @returns undefined if `work` was not started. Possible reasons: another process has run this tick, a run is in
+   *   progress, the last run started less than `atLeast` ago, or the job is paused
+   * @throws the error of `work`; LeaseholdError `TIMEOUT` if `work` took longer than `atMost`, `LOST`, `ABORTED`, or as
    *   {@link ScheduledJob.run}
    */
   tryRun<T>(
@@ -129,7 +130,7 @@ export class ScheduledJob {
   }
 
   /**
-   * Ends a pause. Ticks that were skipped are not caught up. Sends two GETs and one PUT.
+   * Ends a pause. The runs that were skipped during the pause do not run later. Sends two GETs and one PUT.
    *
    * @throws as {@link ScheduledJob.pause}
    */
@@ -138,9 +139,9 @@ export class ScheduledJob {
   }
 
   /**
-   * Requests one immediate run from the processes that are in {@link ScheduledJob.run}. One of them runs the job, even
-   * if it is paused. If another run is in progress, they wait up to a minute for it to end. Resolves when the request
-   * is stored. Sends two GETs and one PUT.
+   * Requests one immediate run, even if the job is paused. One of the processes that called {@link ScheduledJob.run}
+   * starts the run. If another run is in progress, the request waits up to a minute for that run to end. Resolves when
+   * the request is stored. Sends two GETs and one PUT.
    *
    * @throws as {@link ScheduledJob.pause}
    */

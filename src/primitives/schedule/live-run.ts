@@ -8,7 +8,7 @@ import type { StartedRun } from './begin.ts';
 /** The grace period after `atMost`, in which the work can still stop cleanly. */
 export const GRACE_MS = 5_000;
 
-/** One run of a job, as its work sees it. */
+/** Information about one run of a job. It is passed to the `work` callback. */
 export interface ScheduledRun {
   /** The job's name, as given to `job()`. */
   readonly name: string;
@@ -52,8 +52,8 @@ export class LiveRun implements ScheduledRun {
     this.tryNumber = begun.run.tryNumber;
     this.#begun = begun;
     this.#clock = clock;
-    // Count the time limit from before the start of the run was stored. So it ends here earlier than in other
-    // processes, which count from when they see the run.
+    // Start the time limit at `sentAt`, before the API server stored the run. Other processes start counting only when
+    // they see the run. So this process always reaches the limit first.
     this.#until = begun.sentAt + begun.run.atMost;
   }
 
@@ -81,8 +81,8 @@ export class LiveRun implements ScheduledRun {
     stop: AbortSignal,
   ): Promise<RunEnd<T>> {
     const { session } = this.#begun.attempt;
-    // Bind the check to the work's async context. An abort listener may close the client, which uses that context to
-    // avoid waiting for its own caller.
+    // Bind the check to the work's async context, so that abort listeners run in that context. If a listener closes the
+    // client, `close()` then does not wait for the work, which avoids a deadlock.
     const check = AsyncResource.bind((): void => this.#abortIfNeeded(stop));
     const left = this.#until - this.#clock.now();
     const outOfTime: PromiseWithResolvers<void> = Promise.withResolvers();

@@ -19,7 +19,8 @@ export interface OnceOptions {
   /** The IANA time zone of `cron`, such as `'Europe/Berlin'`. The default is UTC. */
   readonly timeZone?: string;
   /**
-   * The longest time that a run may take, with all of its `retries`: from 1 s to 168 h. Then its `signal` aborts.
+   * The longest time that a run may take, including all `retries`: from 1 s to 168 h. After that time, the run's
+   * `signal` aborts.
    */
   readonly atMost: Duration;
   /** The shortest time between the starts of two runs. It has to be shorter than the time between ticks. Default: 0. */
@@ -30,8 +31,8 @@ export interface OnceOptions {
    */
   readonly catchUp?: 'skip' | 'last';
   /**
-   * How many times a tick is retried, in any process, if its run fails or is stopped, or if its process dies: up to
-   * 100. A retry starts before the next tick, and before `atMost` has passed. Default: 0.
+   * How many times a run is retried: from 0 (the default) to 100. A run is retried if it fails, is stopped, or its
+   * process dies. Any process may start the retry, but only before the next tick and before `atMost` has passed.
    */
   readonly retries?: number;
   /** The delay before the first retry. It doubles with each further retry. The default is 10 s. */

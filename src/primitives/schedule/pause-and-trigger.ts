@@ -25,8 +25,8 @@ export type JobChange = 'changed' | 'already' | 'missing';
 
 export type RequestOutcome =
   /**
-   * A process has started the requested run. `run` is undefined if the job's Lease no longer listed the run when this
-   * process read it.
+   * A process has started the requested run. `run` is undefined if the run was already gone from the job's Lease at the
+   * time of the read.
    */
   | { readonly kind: 'began'; readonly run: Pick<RunEntry, 'process' | 'tick'> | undefined }
   /** No process started the run in time, and none will, because the request was withdrawn. */
@@ -83,11 +83,11 @@ export function setPaused(
 }
 
 /**
- * Requests a single run of a job. The first process that sees the request starts the run. If another request is still
- * pending, one run serves both.
+ * Requests a single run of a job. The first process that sees the request starts the run. If an earlier request is
+ * still pending, no second request is added.
  *
  * @param name - the name of the job's Lease
- * @returns the request that is in the record; undefined if the job's Lease no longer exists
+ * @returns the stored request; undefined if the job's Lease no longer exists
  * @throws LeaseholdError if the write fails, or its outcome is unknown
  */
 export function requestRun(

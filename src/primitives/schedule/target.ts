@@ -91,8 +91,8 @@ async function withClockSync(
 }
 
 /**
- * How long to retry writing a run's outcome during shutdown if the session is lost. It can be short, because other
- * processes treat the run of a dead session as ended anyway.
+ * During shutdown, a process with a lost session retries writing a run's outcome for this long. A short timeout is
+ * enough, because other processes treat the run of a dead session as ended anyway.
  */
 const TIMEOUT_WITHOUT_SESSION_MS = 1_000;
 

@@ -7,7 +7,7 @@ import { builtins } from '../../util/builtins.ts';
 const MAX_LOAD_FACTOR = 1.2;
 
 /**
- * Assigns each shard to a member. The result depends only on the set of members, not on their order, so processes that
+ * Assigns each shard to a member. The result depends only on the set of members, not on their order. So processes that
  * know the same members agree without communicating.
  *
  * This is consistent hashing with bounded loads (Mirrokni, Thorup and Zadimoghaddam, "Consistent Hashing with Bounded
@@ -16,8 +16,8 @@ const MAX_LOAD_FACTOR = 1.2;
  * member.
  *
  * A member's ranking is a random permutation of the shards, rather than an independent hash per shard. So all members
- * have equally many high ranks, which halves the initial imbalance, and few shards are displaced by a bound. Only those
- * shards can move between two members when a third one joins or leaves.
+ * have equally many high ranks, which halves the initial imbalance. Few shards then have to be passed on because of the
+ * bound. When a member joins or leaves, only those few shards can move between the other members.
  *
  * @param members - unique member ids
  * @param count - the number of shards

@@ -35,8 +35,8 @@ export interface ShardWorkerContext {
   /** Limits how fast shards start, to spread the load on the API server. */
   readonly starts: RequestSemaphore;
   /**
-   * Limits how many shard locks are watched at a time during handovers. Such a watch shows when the next owner has
-   * queued.
+   * Limits how many shard locks are watched at a time during handovers. The current owner watches a shard's lock to see
+   * when the next owner joins the lock's queue.
    */
   readonly handovers: RequestSemaphore;
   readonly work: ShardWork;
@@ -44,8 +44,8 @@ export interface ShardWorkerContext {
 }
 
 /**
- * How long a handover watches one shard's lock before it gives up its slot. The number of slots is limited, so a shard
- * whose next owner never queues must not keep one.
+ * The number of concurrent handover watches is limited, so each watch stops after this time and waits for its turn
+ * again. Otherwise a shard whose next owner never requests the lock would block the other handovers.
  */
 const WATCH_SLICE_MS = 5_000;
 /** The interval between shard starts, which limits a member to 100 starts per second. */
@@ -75,7 +75,7 @@ export class ShardWorker {
   #moving: AbortController | undefined;
   #retry = FIRST_RETRY_MS;
 
-  /** @param startupDelay - until this aborts, the shard is taken only if it is free */
+  /** @param startupDelay - until this signal aborts, the worker takes the shard only if no other member owns it */
   constructor(context: ShardWorkerContext, shard: number, startupDelay: AbortSignal) {
     this.shard = shard;
     this.#context = context;
@@ -93,8 +93,9 @@ export class ShardWorker {
    * Hands the shard over, because it is now assigned to another member. The work continues until that member queues for
    * the lock.
    *
-   * @param isMember - if given, a worker that is still waiting for the lock keeps waiting while the holder is not a
-   *   group member. That holder may be dead, and a new waiter would need another full TTL to detect that.
+   * @param isMember - applies to a worker that does not hold the lock yet. If given, the worker keeps waiting as long
+   *   as a non-member holds the lock. That holder may be dead, and a new waiter would need another full TTL to detect
+   *   the death.
    */
   move(reason: LeaseholdError, isMember?: (session: string) => boolean): void {
     if (!this.isOwner && !isMember) {
@@ -134,7 +135,8 @@ export class ShardWorker {
         await this.#lock.run((held) => this.#runWhileHeld(held), { signal });
         break;
       } catch (error) {
-        // After a loss, `ShardsRun` starts a new worker if the shard is still assigned to this member.
+        // Stop this worker if the lock was lost or the client was closed. After a loss, `ShardsRun` starts a new worker
+        // if the shard is still assigned to this member.
         if (isLeaseholdError(error, 'LOST') || isLeaseholdError(error, 'CLOSED')) break;
         if (isAborted(signal)) break;
         await this.#backOff(error, signal);
@@ -170,7 +172,7 @@ export class ShardWorker {
     const startedAt = clock.now();
     try {
       await resultOf(() => this.#context.work(owned));
-      // The work is done. Keep the lock, so that no other member starts it again.
+      // The work is done. Keep the lock, so that no other member runs the shard's work again.
       await firstAbort(signal);
     } catch (error) {
       // Ignore errors after the signal has aborted, because work often stops by throwing.
@@ -231,8 +233,8 @@ async function untilFreeOrOwnedByMember(
 }
 
 /**
- * Resolves when the next owner of a shard has queued for its lock, or when `signal` aborts. Releasing the lock only
- * then grants it directly to the next owner, so the shard is never without an owner.
+ * Resolves when the next owner of a shard has queued for the shard's lock, or when `signal` aborts. The current owner
+ * releases the lock only after that. The lock then passes directly to the next owner, so the shard always has an owner.
  */
 async function untilNextOwnerQueues(
   { api, deps, handovers }: ShardWorkerContext,

@@ -8,8 +8,8 @@ import type { MemberOptions } from './shards.ts';
 import { ShardWorker, type ShardWorkerContext } from './shard-worker.ts';
 
 /**
- * How long a new member waits before it takes shards. Otherwise the first of several members that start together would
- * take all shards.
+ * How long a new member waits before it takes shards. When several members start together, this delay keeps the first
+ * member from taking all shards.
  */
 const STARTUP_DELAY_MS = 1_000;
 /**
@@ -22,19 +22,22 @@ const STARTUP_DELAY_WITH_CLIENTS_MS = 2_000;
  * Pod, the kubelet kills the process within this time.
  */
 const AFTER_DELETION_MS = 2_000;
-/** How long a leaving member keeps a shard if the next owner does not queue for it. */
+/**
+ * When a member leaves, it waits at most this long for the next owners to request its shards. Then it releases the
+ * shards anyway.
+ */
 const HANDOVER_TIMEOUT_MS = 10_000;
 /**
- * How long a leaving lock server (`hasClients`) keeps a shard if the next owner does not queue for it. It can be short,
- * because the next owner takes a free shard immediately. It must be short, because all shards must be released before
- * the kubelet kills a force-deleted Pod after 2 s.
+ * Like `HANDOVER_TIMEOUT_MS`, but for lock servers (`hasClients`). A short timeout is enough, because the next owner
+ * takes a free shard immediately. It is also necessary: the kubelet kills a force-deleted Pod after 2 s, and all shards
+ * must be released before then.
  */
 const HANDOVER_TIMEOUT_WITH_CLIENTS_MS = 500;
 
 /**
- * One running member of a sharded group. It joins the group, recomputes its shards whenever the members change, and
- * runs a worker for each shard. Each shard has its own lock, so a stale member list can delay a shard but cannot give
- * it two owners.
+ * One running member of a sharded group. The member joins the group, recomputes its shards whenever the members change,
+ * and runs a worker for each shard. Each shard has its own lock. So a stale member list can delay the work on a shard,
+ * but a shard never has two owners.
  */
 export class ShardsRun {
   readonly #context: ShardWorkerContext;
@@ -69,8 +72,8 @@ export class ShardsRun {
         this.#membership = await this.#join(stop);
         if (!this.#membership) break;
         await this.#reconcileWhileMember(this.#membership, stop);
-        // If the session was deleted, this process may be killed soon. Delay rejoining, so that other members do not
-        // hand shards to it.
+        // If the session was deleted, the Pod may have been force-deleted, and this process may be killed soon. Delay
+        // rejoining, so that other members do not hand shards to this process.
         if ((await this.#membership.withdraw()) && this.#hasOtherMembers) {
           await pause(this.#context.deps.clock, AFTER_DELETION_MS, stop);
         }
@@ -108,8 +111,8 @@ export class ShardsRun {
       await this.#wakeup.wait();
     }
     if (stop.aborted) return;
-    // The membership was lost. Keep the held shards and rejoin, but cancel pending waits, because those shards may be
-    // reassigned.
+    // The membership was lost, and this process will rejoin. Keep the shards that it already owns. Stop waiting for
+    // other shards, because they may now be assigned to other members.
     const reason = this.#aborted('the membership of its owner was lost');
     for (const worker of this.#workers.values()) if (!worker.isOwner) worker.end(reason);
   }
@@ -136,8 +139,8 @@ export class ShardsRun {
   }
 
   #reconcile(mine: ReadonlySet<number>): void {
-    // False if the oldest member uses a different shard count. No other member would then queue for these shards, so
-    // stop them instead of handing them over.
+    // False if the oldest member uses a different shard count. In that case no other member will request this member's
+    // shards, so stop the workers without waiting for a handover.
     const isCountAgreed = this.#assigned?.members !== '';
     const isMember = this.#options.hasClients ? this.#isMember : undefined;
     for (const [shard, worker] of this.#workers) {
@@ -159,15 +162,15 @@ export class ShardsRun {
     this.#workers.set(shard, worker);
     void worker.done.then(() => {
       this.#workers.delete(shard);
-      // Reconcile again, because the shard may need a new worker: it may have been lost, or assigned to this member
-      // again.
+      // Reconcile again, because the shard may need a new worker. The shard's lock may have been lost, or the shard may
+      // have been assigned to this member again.
       this.#wakeup.wake();
     });
   }
 
   /**
-   * Leaves the group, so that other members queue for this member's shards, and releases each shard once its next owner
-   * has queued.
+   * Leaves the group, which makes the other members queue for this member's shards. Releases each shard when its next
+   * owner has queued.
    */
   async #leave(stop: AbortSignal): Promise<void> {
     this.#cancelStartupDelay();

@@ -31,9 +31,9 @@ export interface MemberOptions extends ShardsRunOptions {
   /** Metadata of this member, visible to other processes. */
   readonly metadata?: Metadata;
   /**
-   * Set this if clients connect to the members, as they do to lock servers, and there are only a few shards. A sole
-   * member then starts all shards immediately. A member that joins others gives the clients time to connect before it
-   * takes over shards.
+   * Set this option for members that serve clients and have only a few shards, such as lock servers. If a member is
+   * alone, it starts all shards immediately. Otherwise a new member gives the clients time to connect before it takes
+   * over shards.
    */
   readonly hasClients?: boolean;
   /** Members for which this returns false get no shards. By default, all members take part. */
@@ -76,8 +76,8 @@ export class Shards {
    * Makes this process a member, and calls `work` for each shard that the member owns. When `signal` aborts or the
    * client is closed, the member stops its work and hands its shards over. Then `run` resolves.
    *
-   * `work` must stop when its `signal` aborts, as the next owner waits for that. `docs/shards.md` says what happens if
-   * it returns earlier or throws.
+   * `work` must stop when its `signal` aborts, because the next owner cannot start before then. `docs/shards.md` says
+   * what happens if `work` returns earlier or throws.
    *
    * @example
    * ```ts
@@ -85,7 +85,7 @@ export class Shards {
    *   while (!signal.aborted) await processOrders(shard, signal);
    * });
    * ```
-   * @throws LeaseholdError `REENTRANT` (this client already runs them), or as {@link Group.join}
+   * @throws LeaseholdError `REENTRANT` (this client already runs these shards), or as {@link Group.join}
    */
   async run<T>(
     work: ((owned: OwnedShard) => T | Promise<T>) & Ended<T>,

@@ -58,7 +58,7 @@ export class Arrival {
     while (!isOver) isOver = await this.#attempt();
   }
 
-  /** @returns false if the session was lost before this party arrived, so that it must try again */
+  /** @returns false if the session was lost before this party arrived; the caller must then try again */
   async #attempt(): Promise<boolean> {
     const { signal } = this.#deadline;
     const session = await rejectOnAbort(this.#context.sessions.current(), signal);
@@ -147,8 +147,8 @@ export class Arrival {
 
   async #awaitOutcome(session: Session, id: string, joined: GenerationId): Promise<PartyOutcome> {
     const monitor = new PeerMonitor(this.#context, this.#name, { id, session }, (dead) => {
-      // Another party has died, so mark the barrier as broken. Ignore a failed write: the wait below detects the cause
-      // of the failure on its own.
+      // Another party has died, so mark the barrier as broken. Ignore errors here, because the `follow()` call below
+      // detects and reports API errors itself.
       this.#break(dead, joined).catch(() => undefined);
     });
     try {

@@ -30,8 +30,8 @@ export interface GenerationId {
 
 export interface BarrierResult extends GenerationId {
   /**
-   * Set if the last party cannot arrive yet, because it must first check that these other parties are alive. The state
-   * is then unchanged.
+   * The waiting parties that are not yet confirmed to be alive. If set, the last party has not arrived, and the state
+   * is unchanged. The last party must check these parties and then try again.
    */
   readonly unseen?: ReadonlyMap<string, string>;
 }
@@ -96,8 +96,8 @@ export function barrierKind(
     },
     recall: (note) => {
       const texts = note.split(':');
-      // The note stores only how many parties had arrived. That number determines the result of an operation, so
-      // placeholder entries are enough.
+      // The summary from `note()` stores only the number of arrived parties, not their entries. Operations depend only
+      // on that number, so placeholder entries are enough.
       const size = whole(texts[6]) ?? 0;
       const placeholders = Array.from(
         { length: size },
@@ -141,8 +141,8 @@ function arrive(
     );
   }
   if (state.isBroken) throw brokenBarrier(name);
-  // A new barrier takes the first party's attempt id as its unique `era`. So parties can tell a recreated barrier from
-  // a deleted one with the same name.
+  // A new barrier uses the first party's attempt id as its unique `era`. This lets parties distinguish a recreated
+  // barrier from a deleted barrier with the same name.
   const era = state.era === NONE ? id : state.era;
   const { generation } = state;
   const arrived = new Map(state.arrived).set(id, text);

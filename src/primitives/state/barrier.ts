@@ -11,7 +11,8 @@ export interface BarrierOptions {
 }
 
 /**
- * How long a party that gives up keeps trying to mark the barrier as broken, so that the other parties stop waiting.
+ * A party that gives up marks the barrier as broken, so that the other parties stop waiting. This is the timeout for
+ * that write.
  */
 const GRACE_MS = 5_000;
 

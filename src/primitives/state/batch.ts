@@ -8,9 +8,9 @@ export interface PendingOperation<Operation, Result> {
   readonly operation: Operation;
   /** The async context of the caller. */
   readonly context: AsyncResource;
-  /** Whether a caller that gives up after the operation was sent still waits for its outcome. */
+  /** Whether the call still waits for the outcome of its write if it is canceled after the write was sent. */
   readonly awaitsOutcome: boolean;
-  /** Whether the API server may have stored a write that contains this operation, or may still do so. */
+  /** True if a write with this operation may have been stored, or may still be stored later. */
   isSent: boolean;
   /** The reason why the caller gave up. If set, the operation is not sent again. */
   cancelReason: Error | undefined;
@@ -20,8 +20,8 @@ export interface PendingOperation<Operation, Result> {
 }
 
 /**
- * The state after a batch of operations, and the callbacks that deliver the results to the callers once that state is
- * stored.
+ * The result of applying a batch of operations. `state` is the new state. The `settle` callbacks deliver the results to
+ * the callers after that state is stored.
  */
 interface Applied<State> {
   readonly state: State;
@@ -36,9 +36,9 @@ interface UnconfirmedWrite<Operation, Result> {
 }
 
 /**
- * The operations that are written together, and the earlier writes of them whose responses were lost. While such a
- * write may still be stored, each retry uses the same resourceVersion, so at most one of the writes succeeds. A retry
- * omits the operations whose callers have given up, and may be empty.
+ * A group of operations that are written in one PUT. Also tracks earlier tries of that PUT whose responses were lost.
+ * While an earlier try may still be stored, each retry uses the same resourceVersion. So at most one try succeeds. A
+ * retry omits the operations of callers that have given up, and may contain no operations.
  */
 export class Batch<State, Operation, Result> {
   readonly #kind: StateKind<State, Operation, Result>;
@@ -151,7 +151,7 @@ export class Batch<State, Operation, Result> {
     }
   }
 
-  /** Rejects the callers that have given up, as soon as it is certain that their operations will not be stored. */
+  /** Rejects each canceled call as soon as its operation can no longer be stored. */
   #rejectCanceled(): void {
     for (const member of this.#members) {
       member.isSent = this.#unconfirmed.some(({ members }) => members.includes(member));
@@ -170,8 +170,8 @@ export function unknownOutcome(name: string, why: string, cause?: unknown): Leas
 }
 
 /**
- * Explains why the current `record` cannot show whether a write based on the version `on` was stored. Returns undefined
- * if the record does show that.
+ * Returns the reason why the outcome of a write cannot be determined, or undefined if it can. `on` is the record that
+ * the write was based on, and `record` is the current record.
  */
 function whyUnknown(on: StateRecord, record: StateRecord | undefined): string | undefined {
   if (record?.uid !== on.uid) return 'it was deleted while a write was in flight';

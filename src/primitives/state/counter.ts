@@ -38,7 +38,8 @@ export const COUNTER: StateKind<number, CounterOperation, CounterResult> = {
 type Cell = StateCell<number, CounterOperation, CounterResult>;
 
 /**
- * A whole number that all processes share and that outlives them. It starts at 0. Create it with `Leasehold.counter`.
+ * An integer that all processes share. The value starts at 0, and persists after the processes exit. Create the counter
+ * with `Leasehold.counter`.
  */
 export class Counter {
   readonly name: string;

@@ -105,8 +105,8 @@ export class Latch {
     await cell.follow(
       ({ state, uid }) => {
         checkAgreed(this.name, this.size, state);
-        // The wait ends if the latch has opened since the wait began, even if it was reset afterwards. For a Lease that
-        // was created during the wait, any opening counts.
+        // The wait ends if the latch has opened since the wait began, even if the latch was reset afterwards. If the
+        // Lease was created during the wait, the latch only needs to have opened once.
         const isOpen = state.opened >= (uid === first.uid ? first.state.round : 1);
         return isOpen ? { uid } : undefined;
       },

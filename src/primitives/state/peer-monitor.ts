@@ -10,8 +10,8 @@ import type { BarrierContext } from './arrival.ts';
  */
 const OBSERVE_AFTER_MS = 1_000;
 /**
- * The waiting parties form a ring, and each one watches the sessions of this many successors. So a live party notices
- * when others die, and its cost does not grow with the number of parties.
+ * The waiting parties form a ring, and each party watches the sessions of this many successors. This detects dead
+ * parties with a constant number of watches per party.
  */
 const WATCHED_PEERS = 2;
 

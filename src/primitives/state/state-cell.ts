@@ -68,7 +68,7 @@ export class StateCell<State, Operation, Result> {
   /** Whether the last operation ended with a read, so that the next write can skip its own read. */
   #hasJustRead = false;
   #writing: Promise<void> | undefined;
-  /** Whether a caller has failed with `UNKNOWN_OUTCOME` and its write may still take effect. */
+  /** True while a write may still take effect although its caller has already failed with `UNKNOWN_OUTCOME`. */
   #hasUnknown = false;
   /** The `read()` calls that are waiting until the outcome of an unconfirmed write is known. */
   readonly #pendingReaders: (() => void)[] = [];
@@ -92,12 +92,12 @@ export class StateCell<State, Operation, Result> {
   }
 
   /**
-   * Applies the operation exactly once, in one PUT together with other waiting operations. First sends one GET if the
-   * state is unknown or other processes also write it, and one CREATE if there is no Lease.
+   * Applies the operation exactly once, in one PUT together with other waiting operations. First sends a GET if the
+   * state is unknown or other processes also write the state. Also sends a CREATE if there is no Lease.
    *
    * @param signal - rejects the call with the abort reason, or with `UNKNOWN_OUTCOME` if the operation may have been
    *   applied
-   * @param awaitsOutcome - if the operation was already sent when `signal` aborts, wait until its outcome is known
+   * @param awaitsOutcome - if true, an aborted call still waits for the outcome of a write that was already sent
    * @throws LeaseholdError `CLOSED`, `UNKNOWN_OUTCOME`, `FOREIGN_LEASE`, `UNREADABLE_RECORD`, or a rejection by the API
    *   server
    */
@@ -135,8 +135,9 @@ export class StateCell<State, Operation, Result> {
   }
 
   /**
-   * Reads the current state, or the initial one if there is no Lease. Sends one GET. After an `UNKNOWN_OUTCOME`, first
-   * waits until that write can no longer take effect, so that the result shows whether it was applied.
+   * Reads the current state with one GET. Returns the initial state if there is no Lease. If an earlier write failed
+   * with `UNKNOWN_OUTCOME`, first waits until that write can no longer take effect. The result then shows whether the
+   * write was applied.
    *
    * @throws LeaseholdError as {@link submit} does
    */
@@ -255,8 +256,8 @@ export class StateCell<State, Operation, Result> {
   }
 
   /**
-   * Runs `check` on the cached state. If that throws, tries again after a GET, because the cache may hold a deleted
-   * Lease with the same name.
+   * Runs `check` on the cached state. If `check` throws, reads the Lease and runs `check` again. The cache may still
+   * contain an earlier, deleted Lease with the same name.
    */
   async #checkCached<T>(check: StateCheck<State, T>): Promise<T | undefined> {
     try {
@@ -358,8 +359,8 @@ export class StateCell<State, Operation, Result> {
   }
 
   /**
-   * Parses the Lease. If that fails, throws for a freshly read Lease, and returns `doubtful` for a cached one. The
-   * cache may hold a deleted Lease with the same name.
+   * Parses the Lease. A parse error is thrown only if the Lease was just read. For a cached Lease, returns `doubtful`
+   * instead, because the cache may contain an earlier, deleted Lease with the same name.
    */
   #tryParse(
     lease: Lease | undefined,
