@@ -15,10 +15,7 @@ import { LAST_TERM_ANNOTATION, type Lease } from './lease.ts';
 export type TermEnding =
   'resigned' | 'asked' | 'unhealthy' | 'stopped' | 'ended' | 'forced' | 'silent';
 
-/**
- * The most recently finished term of an election. Times are Unix time in ms, by the clock of the process that wrote
- * them.
- */
+/** The most recently finished term of an election. Times are Unix time in ms, by the writer's clock. */
 export interface LastTerm {
   readonly leader: string;
   readonly since: number | undefined;
@@ -37,8 +34,8 @@ export function lastTermAnnotation(
 }
 
 /**
- * Reads the most recent finished term from the Lease's annotation. Returns undefined if the annotation is missing or
- * outdated. It can be outdated because other leader election libraries do not update it.
+ * Reads the most recently finished term from the Lease's annotation. Returns undefined if the annotation is missing or
+ * outdated. Other leader election libraries do not update the annotation, so it may describe an older term.
  */
 export function lastTerm({ metadata, spec }: Lease): LastTerm | undefined {
   const changes = spec?.leaseTransitions ?? 0;

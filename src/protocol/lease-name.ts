@@ -11,15 +11,16 @@ export interface LeaseName {
   /** `metadata.name` of the Lease: a DNS subdomain. */
   readonly lease: string;
   /**
-   * The name that applications use. If it differs from the Lease name, the annotation `leasehold.dev/name` stores it.
+   * The name that applications use. If this name differs from the Lease name, it is stored in the annotation
+   * `leasehold.dev/name`.
    */
   readonly original: string;
 }
 
 /**
- * Maps the name of a lock or election to a Lease name. A valid DNS subdomain is used unchanged, so mapping a result
- * again does not change it. Any other string becomes a readable slug plus 16 hex digits of its SHA-256. Two such names
- * collide with a probability of 2^-64.
+ * Maps the name of a lock or election to a Lease name. A valid DNS subdomain is used unchanged, so the function is
+ * idempotent. Any other name becomes a readable slug plus 16 hex digits of the name's SHA-256. Two hashed names collide
+ * with a probability of 2^-64.
  */
 export function leaseName(original: string): LeaseName {
   if (typeof original !== 'string' || original === '' || original.length > MAX_NAME_LENGTH) {
@@ -62,7 +63,7 @@ export function sessionPrefix(host: string): string {
 }
 
 function hashOf(name: string): string {
-  // UTF-8 cannot encode half of a surrogate pair, which a truncated string may contain. Hash such a name as UTF-16.
+  // A truncated name may contain half of a surrogate pair, which UTF-8 cannot encode. Hash such a name as UTF-16.
   const bytes = Buffer.from(name, name.isWellFormed() ? 'utf8' : 'utf16le');
   return builtins.crypto.createHash('sha256').update(bytes).digest('hex').slice(0, 16);
 }

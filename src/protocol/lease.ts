@@ -35,22 +35,27 @@ export const ROLE_LABEL = 'leasehold.dev/role';
 export const POD_UID_LABEL = 'leasehold.dev/pod-uid';
 export const CONTAINER_ANNOTATION = 'leasehold.dev/container';
 /**
- * A value of `CONTAINER_ANNOTATION`. It means that programs in other containers may rely on this session. No container
- * has this name, so the operator never treats a terminated container as proof that the session is dead.
+ * A special value of `CONTAINER_ANNOTATION`: programs in other containers may rely on this session. No real container
+ * is named `*`. So the operator never treats a terminated container as proof that the session is dead.
  */
 export const ANY_CONTAINER = '*';
 export const NAME_ANNOTATION = 'leasehold.dev/name';
 export const PERMITS_ANNOTATION = 'leasehold.dev/permits';
 export const VOID_ANNOTATION = 'leasehold.dev/void';
 export const CHALLENGE_ANNOTATION = 'leasehold.dev/challenge';
-/** On a session: the SHA-256 of the secret with which its process authenticates to lock servers. */
+/**
+ * A session annotation with the SHA-256 of a secret. The session's process uses that secret to authenticate to lock
+ * servers.
+ */
 export const SECRET_ANNOTATION = 'leasehold.dev/secret';
-/** On a session: the locks that its process waits for while it holds others, for deadlock detection. */
+/**
+ * A session annotation for deadlock detection. It lists the locks that the process waits for while holding other locks.
+ */
 export const WAITS_ANNOTATION = 'leasehold.dev/waits';
 export const TRANSFER_ANNOTATION = 'leasehold.dev/transfer-to';
 /**
- * On an election's Lease: for how many seconds the last leader had been a candidate. A leader writes it when it
- * releases the Lease during shutdown.
+ * An election annotation: for how many seconds the last leader had been a candidate. The leader writes this annotation
+ * when it releases the Lease during shutdown.
  */
 export const CANDIDACY_AGE_ANNOTATION = 'leasehold.dev/stood';
 export const RESIGN_ANNOTATION = 'leasehold.dev/resign';
@@ -58,17 +63,20 @@ export const RESIGN_TO_ANNOTATION = 'leasehold.dev/resign-to';
 /** On an election's Lease: the previous leader, for display only. */
 export const LAST_TERM_ANNOTATION = 'leasehold.dev/last-term';
 /**
- * On an election's Lease: the term in which `leasehold.dev/value` and `leasehold.dev/priority` were written. They are
- * ignored in any other term.
+ * An election annotation that identifies the term in which `leasehold.dev/value` and `leasehold.dev/priority` were
+ * written. Those two annotations are ignored in any other term.
  */
 export const TERM_ANNOTATION = 'leasehold.dev/term';
 export const VALUE_ANNOTATION = 'leasehold.dev/value';
 export const PRIORITY_ANNOTATION = 'leasehold.dev/priority';
-/** On an election's Lease: whether the operator labels its leader's Pod. */
+/** A label on an election's Lease. If it is set to `enabled`, the operator labels the leader's Pod. */
 export const LEADER_LABEL_LABEL = 'leasehold.dev/leader-label';
 /** The label value that turns on an optional feature of the operator. */
 export const ENABLED = 'enabled';
-/** The Pod or user that holds a session or an election. The admission policies check it; see {@link Principal}. */
+/**
+ * An annotation that names the Pod or user that holds a session or an election. The admission policies check this
+ * annotation; see {@link Principal}.
+ */
 export const HOLDER_PRINCIPAL_ANNOTATION = 'leasehold.dev/holder-principal';
 
 /**
@@ -100,7 +108,7 @@ export function annotated(
   return { ...lease, metadata: { ...lease.metadata, annotations } };
 }
 
-/** The resourceVersion as a number, to compare it with those of other Leases. */
+/** Returns the Lease's resourceVersion as a number, so that versions can be compared. */
 export function versionOf(lease: Lease): bigint {
   return parseVersion(lease.metadata.resourceVersion ?? '');
 }

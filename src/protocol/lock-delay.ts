@@ -3,15 +3,19 @@ import { MAX_LOCK_DELAY, type Entry } from './entry.ts';
 import { invalid } from '../util/errors.ts';
 
 /**
- * Returns how many ms a holder's entry stays in the lock after the holder has died. Each process counts this time from
- * when it first saw the death. The delay does not apply to waiters, or to entries that a live process has abandoned.
+ * Returns how many ms a lock stays taken after its holder has died. Each process counts this time from the moment it
+ * first saw the death. The delay does not apply to waiters. It also does not apply to entries that a live process has
+ * marked as invalid (abandoned).
  */
 export function lockDelayOf({ lockDelay, seen }: Pick<Entry, 'lockDelay' | 'seen'>): number {
   // An entry with the field `seen` is a waiter, and waiters have no lock-delay.
   return seen === undefined ? lockDelay * 1_000 : 0;
 }
 
-/** Converts the `lockDelay` option to whole seconds, as entries store it. Returns undefined if there is no delay. */
+/**
+ * Converts the `lockDelay` option to whole seconds, the unit in which the lock's Lease stores the delay. Returns
+ * undefined if there is no delay.
+ */
 export function lockDelaySeconds(
   duration: Duration | undefined,
   what = 'lockDelay',

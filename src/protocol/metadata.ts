@@ -2,11 +2,12 @@ import type { Entry } from './entry.ts';
 import { invalid } from '../util/errors.ts';
 import { isObject } from '../util/json-fields.ts';
 
-/** Application data attached to a hold, a wait or a group member, such as a reason or an address. */
+/** Application data, such as a reason or an address. A lock holder, a waiter or a group member can attach it. */
 export type Metadata = Readonly<Record<string, string | number | boolean>>;
 
 /**
- * Maximum length of metadata. It is small because the API server sends the whole Lease to every watcher on each change.
+ * The maximum length of metadata. The limit is small because the API server sends the whole Lease to every watcher on
+ * each change.
  */
 const MAX_LENGTH = 256;
 
@@ -31,8 +32,8 @@ export function formatMetadata(metadata: Metadata | undefined): string | undefin
 }
 
 /**
- * Adds the key `until`, the time at which the hold ends, to metadata from {@link formatMetadata}. Leaves the metadata
- * as it is if it already has that key or would become too long.
+ * Adds the key `until` to serialized metadata; see {@link formatMetadata}. The key tells when the lock will be
+ * released. Returns the metadata unchanged if the key already exists or the result would be too long.
  *
  * @param until - Unix time in ms
  */
@@ -67,8 +68,8 @@ export function checkReason(reason: string): void {
 }
 
 /**
- * Marks an entry as a group member. Members and readers both use the mode `shared`, so the mode cannot distinguish
- * them.
+ * Marks a lock entry as a group member. The mode cannot show this, because group members and readers both use the mode
+ * `shared`.
  */
 export const MEMBER_FIELD = 'member=1';
 

@@ -19,8 +19,8 @@ export function mayHoldBeside(
 }
 
 /**
- * Whether the requested mode and an existing entry disagree on whether the lock is a semaphore, or on its number of
- * permits.
+ * Whether the caller's settings conflict with an existing entry of the lock. They conflict if only one side uses the
+ * lock as a semaphore, or if the numbers of permits differ.
  */
 export function contradicts(
   wanted: { readonly mode: Mode; readonly of?: number },

@@ -7,7 +7,10 @@ import {
   type Try,
 } from './schedule.ts';
 
-/** How long after a tick or a manual trigger the run may still start, unless the job catches up on missed ticks. */
+/**
+ * How late a run may start after its scheduled time or manual trigger. The limit does not apply to scheduled runs of a
+ * job with `catchUp: 'last'`.
+ */
 export const MAX_START_DELAY_MS = 60_000;
 /**
  * The minimum time that a retry needs. No retry starts if less time is left before the run's deadline. This is also the
@@ -15,7 +18,7 @@ export const MAX_START_DELAY_MS = 60_000;
  */
 const MIN_TRY_MS = 1_000;
 
-/** The fields of a schedule that determine whether a tick is retried. */
+/** The fields of a schedule that determine whether a run is retried. */
 type RetryFields = Pick<ScheduleRecord, 'run' | 'last' | 'pausing'>;
 
 /** A run that is due, with the time window in which it may start. Times are Unix time in ms. */
@@ -29,7 +32,10 @@ export interface PendingRun extends Try {
   readonly ends: number;
 }
 
-/** Returns the first try for a tick. Returns undefined if a run for this tick or a later tick has already started. */
+/**
+ * Returns the first try of the run for a tick (a scheduled time). Returns undefined if a run has already started for
+ * this tick or a later tick.
+ */
 export function firstTry(
   record: ScheduleRecord,
   plan: Plan,
@@ -54,12 +60,13 @@ export function firstTry(
 }
 
 /**
- * Returns the next retry of the most recently started tick. If the record shows that run as unfinished, the caller must
- * first have proven that its process is dead.
+ * Returns the next retry of the most recently started run. If the record shows that run as unfinished, the caller must
+ * first prove that the run's process is dead.
  *
- * A run is retried only if it has stored a `retries` field. Jobs without retries and version 0.1.0 do not store it.
+ * A run is retried only if its stored data has a `retries` field. Jobs without retries do not store that field, and
+ * neither does leasehold 0.1.0.
  *
- * @returns undefined if the run succeeded, or if no retry or no time is left
+ * @returns undefined if the run succeeded, or if no retries or no time remain
  */
 export function nextTry(record: RetryFields, plan: Plan): PendingRun | undefined {
   const { run, last } = record;
@@ -73,8 +80,8 @@ export function nextTry(record: RetryFields, plan: Plan): PendingRun | undefined
   const firstBegan = before.firstBegan ?? began;
   const ends = firstBegan + plan.atMost;
   const until = ends - MIN_TRY_MS;
-  // A failed run is retried after the backoff. A crashed run is retried at least one TTL after its start. A run that
-  // its own process stopped is retried immediately.
+  // A failed run is retried after the backoff. A crashed run is retried at least one TTL after its start. A run with
+  // the outcome `stopped` is retried immediately.
   const afterFailure = last?.outcome === 'failed' ? plan.backoff * 2 ** (tryNumber - 1) : 0;
   const pause = run ? run.ttl * 1_000 : afterFailure;
   const endedAt = run ? began : (last?.ended ?? began);
@@ -92,7 +99,10 @@ export function nextTry(record: RetryFields, plan: Plan): PendingRun | undefined
   };
 }
 
-/** The run for a manual trigger. Its tick is the current time, so that it does not use up a scheduled tick. */
+/**
+ * Returns the run for a manual trigger. The run uses the current time as its tick (scheduled time), so the next
+ * scheduled run still takes place.
+ */
 export function requestedRun(
   record: ScheduleRecord,
   plan: Plan,

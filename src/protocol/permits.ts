@@ -1,4 +1,4 @@
-/** An override of a semaphore's number of permits, stored in its record. */
+/** An override of a semaphore's number of permits. The override is stored in the semaphore's Lease. */
 export interface PermitsOverride {
   readonly limit: number;
   /**
@@ -27,7 +27,10 @@ export function isPermits(value: number | undefined): value is number {
   return Number.isSafeInteger(value) && Number(value) >= 1 && Number(value) <= MAX_PERMITS;
 }
 
-/** Whether `leasehold resize` accepts this number of permits. Unlike programs, that command may set 0. */
+/**
+ * Whether `leasehold resize` accepts this number of permits. That command also accepts 0, which applications cannot
+ * configure.
+ */
 export function isLimit(value: number): boolean {
   return value === 0 || isPermits(value);
 }

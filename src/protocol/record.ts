@@ -12,7 +12,7 @@ export const QUEUE_PREFIX = 'queue.leasehold.dev/';
  */
 export const RELEASE_PREFIX = 'release.leasehold.dev/';
 
-/** The largest possible `leaseDurationSeconds`. A lock's Lease never expires; only the sessions of its holders do. */
+/** The largest possible `leaseDurationSeconds`. A lock's Lease never expires. Only the holders' sessions expire. */
 export const NEVER_EXPIRES = 2_147_483_647;
 
 /** The parsed Lease of a lock. */
@@ -21,19 +21,23 @@ export interface LockRecord {
   readonly uid: string;
   readonly version: bigint;
   readonly holders: readonly Entry[];
-  /** In the order in which the waiters will be granted the lock. */
+  /** The waiters, in the order in which they will get the lock. */
   readonly queue: readonly Entry[];
-  /** Attempt ids of holder annotations that cannot be read. They block the lock. */
+  /** The attempt ids of malformed holder annotations. The lock cannot be granted while such an annotation exists. */
   readonly unreadableHolders: readonly string[];
-  /** Attempt ids of queue annotations that cannot be read. They are ignored. */
+  /** The attempt ids of malformed waiter annotations. These waiters are ignored. */
   readonly unreadableQueue: readonly string[];
-  /** An override of the number of permits. While it is set, the record is kept even without holders or waiters. */
+  /**
+   * An override of the semaphore's number of permits. A Lease with an override is kept even without holders or waiters.
+   */
   readonly resized: PermitsOverride | undefined;
-  /** Reasons of requests to release the lock, by attempt id of the holder. */
+  /** The pending requests to release the lock. Maps the holder's attempt id to the reason for the request. */
   readonly releaseRequests: ReadonlyMap<string, string>;
 }
 
-/** Parses the Lease of a lock. Throws `FOREIGN_LEASE` if it is not a leasehold lock, or has a `strategy`. */
+/**
+ * Parses the Lease of a lock. Throws `FOREIGN_LEASE` if the Lease is not a leasehold lock, or has a `spec.strategy`.
+ */
 export function parseRecord(lease: Lease): LockRecord {
   const { annotations = {} } = lease.metadata;
   const { entries: holders, unreadable: unreadableHolders } = entriesIn(annotations, HOLDER_PREFIX);

@@ -20,8 +20,8 @@ import {
 } from './schedule.ts';
 
 /**
- * How many older runs the history keeps in addition to the last run. The number is small because every process that
- * runs the job receives the whole Lease on each change.
+ * How many older runs the history keeps in addition to the last run. The number is small because each change sends the
+ * whole Lease to all of the job's processes.
  */
 const MAX_EARLIER_RUNS = 4;
 
@@ -38,8 +38,8 @@ export function newSchedule(name: LeaseName, namespace: string, plan: Plan, wall
 }
 
 /**
- * Returns the Lease with `run` as the current run. An unfinished previous run is recorded as the last run, with the
- * outcome `lost`. If a manual trigger started `run`, the same write removes the trigger, so that it starts only one
+ * Returns the Lease with `run` as the current run. An unfinished previous run becomes the last run, with the outcome
+ * `lost`. If `run` was triggered manually, the same write removes the trigger. One trigger therefore starts only one
  * run.
  */
 export function withRun(record: ScheduleRecord, plan: Plan, run: RunEntry, wall: number): Lease {
@@ -67,8 +67,8 @@ export function withEnd(record: ScheduleRecord, last: LastRun, wall: number): Le
 }
 
 /**
- * Undoes the write that registered a run whose work then did not start. Keeps any pause or manual trigger that was
- * added after that write.
+ * Reverts `withRun()`. Use this if a run was recorded in the Lease, but its work never started. A pause or manual
+ * trigger that was added in the meantime is kept.
  */
 export function withoutRun(record: ScheduleRecord, before: ScheduleRecord, wall: number): Lease {
   const { metadata, spec } = before.lease;

@@ -10,8 +10,8 @@ export const PLAN_ANNOTATION = 'schedule.leasehold.dev/plan';
 export const RUN_ANNOTATION = 'schedule.leasehold.dev/run';
 export const LAST_ANNOTATION = 'schedule.leasehold.dev/last';
 /**
- * The following data has separate annotations for compatibility with leasehold 0.1.0. That version preserves unknown
- * annotations, but drops unknown fields from the plan, run and last annotations.
+ * The run history, the pause and the manual trigger have their own annotations, for compatibility with leasehold 0.1.0.
+ * That version preserves unknown annotations, but drops unknown fields inside the annotations `plan`, `run` and `last`.
  */
 export const EARLIER_ANNOTATION = 'schedule.leasehold.dev/earlier';
 export const PAUSED_ANNOTATION = 'schedule.leasehold.dev/paused';
@@ -20,8 +20,8 @@ export const REQUEST_ANNOTATION = 'schedule.leasehold.dev/request';
 export const FORMAT = 1;
 
 /**
- * What happens to ticks that were missed because no process could run them. `skip` drops them all. `last` runs the most
- * recent one late.
+ * What happens to scheduled runs that were missed because no process was available. `skip` drops all missed runs.
+ * `last` starts the most recent missed run late.
  */
 type CatchUp = 'skip' | 'last';
 
@@ -31,7 +31,7 @@ export interface Plan extends Timing {
   /** The minimum time between the starts of two runs. */
   readonly atLeast: number;
   readonly catchUp: CatchUp;
-  /** Maximum number of retries of a tick. */
+  /** The maximum number of retries for one scheduled run. */
   readonly retries: number;
   /** The delay before the first retry. It doubles with each further retry. */
   readonly backoff: number;
@@ -39,11 +39,11 @@ export interface Plan extends Timing {
 
 /** The retry state of a run. */
 export interface Try {
-  /** Counts the tries for one tick. The first try is 1. */
+  /** The number of this try of the run, starting at 1. */
   readonly tryNumber: number;
   /** Maximum number of retries after the first try. */
   readonly retries: number;
-  /** When the first try began. Undefined if this is the first one. */
+  /** When the first try began. Undefined during the first try. */
   readonly firstBegan: number | undefined;
   /** The id of the {@link RunRequest} that triggered the run. */
   readonly request: string | undefined;
@@ -62,13 +62,18 @@ export interface RunEntry extends Try {
   readonly began: number;
   /** In milliseconds. */
   readonly atMost: number;
-  /** The fencing token that is passed to the work. */
+  /** The fencing token that is passed to the job's callback. */
   readonly fence: bigint;
 }
 
 /**
- * `done`: the work returned. `failed`: it threw. `timed-out`: it took longer than `atMost`. `stopped`: its program
- * stopped it. `lost`: its process died or lost its session before it could report the end.
+ * How a run ended.
+ *
+ * - `done`: the job's callback returned.
+ * - `failed`: the callback threw an error.
+ * - `timed-out`: the callback took longer than `atMost`.
+ * - `stopped`: the application stopped the run.
+ * - `lost`: the process died or lost its session before reporting the end of the run.
  */
 const RUN_OUTCOMES = ['done', 'failed', 'timed-out', 'stopped', 'lost'] as const;
 export type RunOutcome = (typeof RUN_OUTCOMES)[number];
@@ -77,9 +82,9 @@ export type RunOutcome = (typeof RUN_OUTCOMES)[number];
 export interface JobPause {
   /** When the job was paused; undefined if the annotation is malformed. */
   readonly since: number | undefined;
-  /** When the job was resumed. Ticks up to then stay skipped. */
+  /** When the job was resumed. Runs that were due before that time stay skipped. */
   readonly until: number | undefined;
-  /** The Kubernetes user or the process that paused the job. Set only while it is paused. */
+  /** The Kubernetes user or the process that paused the job. Set only while the job is paused. */
   readonly by?: string | undefined;
   readonly reason?: string | undefined;
 }
@@ -118,7 +123,7 @@ export interface ScheduleRecord {
   readonly request: RunRequest | undefined;
 }
 
-/** Whether the Lease is a schedule, even if it cannot be read. */
+/** Whether the Lease belongs to a scheduled job, even if its annotations are malformed. */
 export function isSchedule({ metadata }: Lease): boolean {
   if (metadata.labels?.[ROLE_LABEL] !== 'state') return false;
   return PLAN_ANNOTATION in (metadata.annotations ?? {});
@@ -154,8 +159,8 @@ export function parseSchedule(lease: Lease): ScheduleRecord {
 }
 
 /**
- * Parses the run history, the pause and the manual trigger. No safety guarantee depends on these annotations, so a
- * malformed one does not cause an error.
+ * Parses the run history, the pause and the manual trigger. A malformed annotation causes no error here, because no
+ * safety guarantee depends on this data.
  */
 function extrasOf(
   annotations: Readonly<Record<string, string>>,
@@ -163,7 +168,7 @@ function extrasOf(
   const read = <T>(key: string, as: (fields: Fields) => T): T | undefined =>
     unlessThrown(() => as(objectOf(JSON.parse(annotations[key] ?? ''))));
   const runs = read(EARLIER_ANNOTATION, ({ runs: all }) => all);
-  // Any value pauses the job, so that users can pause it with `kubectl annotate`.
+  // Any value of the annotation pauses the job, so that users can pause a job with `kubectl annotate`.
   const isPausing = annotations[PAUSED_ANNOTATION] !== undefined;
   const unknown = { since: undefined, until: undefined };
   return {
@@ -239,7 +244,7 @@ function lastOf(fields: Fields): LastRun {
   };
 }
 
-/** The last tick for which a run began. Undefined if there was none. */
+/** Returns the scheduled time of the latest run that has started. Returns undefined if no run has started. */
 export function lastTick({ run, last }: Pick<ScheduleRecord, 'run' | 'last'>): number | undefined {
   if (!run || !last) return run?.tick ?? last?.tick;
   return Math.max(run.tick, last.tick);
@@ -250,12 +255,15 @@ export function lastBegan({ run, last }: ScheduleRecord): number | undefined {
   return Math.max(run.began, last.began);
 }
 
-/** Whether the job is paused, so that no tick may start. */
+/** Whether the job is paused, so that no scheduled run may start. */
 export function isPaused({ pausing }: Pick<ScheduleRecord, 'pausing'>): boolean {
   return pausing !== undefined && pausing.until === undefined;
 }
 
-/** Whether the tick is skipped because the job is paused, or was paused when the tick was due. */
+/**
+ * Whether a pause prevents the run that is scheduled for `tick`. That is the case if the job is paused now, or was
+ * resumed after `tick`.
+ */
 export function isSkipped(record: ScheduleRecord, tick: number): boolean {
   return isPaused(record) || tick <= (record.pausing?.until ?? -Infinity);
 }
@@ -266,7 +274,10 @@ export function startOf(run: RunEntry): Omit<LastRun, 'ended' | 'outcome' | 'mes
   return { tick, began, process, session, tryNumber, retries, firstBegan, request };
 }
 
-/** Converts a run to a lock entry, so that the death detection for locks can check its session. */
+/**
+ * Converts a run to a lock entry. `DeathDetector` accepts only lock entries, and can then check whether the run's
+ * process is dead.
+ */
 export function entryOf(
   run: Pick<RunEntry, 'id' | 'session' | 'sessionUid' | 'ttl'> & Partial<RunEntry>,
 ): Entry {

@@ -43,19 +43,19 @@ export function newSessionLease(session: {
   };
 }
 
-/** Whether this Lease is a session. Leasehold revokes no other Lease. */
+/** Whether this Lease is a session. Leasehold revokes only Leases that pass this check. */
 export function isSession(lease: Lease): boolean {
   return lease.metadata.labels?.[ROLE_LABEL] === 'session' && !lease.spec?.strategy;
 }
 
-/** Whether the session was revoked. All processes then treat it as dead, and it loses all its locks. */
+/** Whether the session was revoked. A revoked session counts as dead for all processes, and loses all its locks. */
 export function isSessionRevoked(lease: Lease): boolean {
   return !lease.spec?.holderIdentity;
 }
 
 /**
- * Returns a string that changes with each renewal of the session. The resourceVersion is not suitable for this, because
- * it also changes when someone adds a label to a dead session.
+ * Returns a string that changes with each renewal of the session. The resourceVersion is not suitable, because other
+ * writes change it too. For example, adding a label would make a dead session look alive.
  */
 export function heartbeat(lease: Lease | undefined, uid: string): string {
   // A Lease that was deleted and recreated has another uid, and also counts as missing.
@@ -71,7 +71,10 @@ export function asRevoked(lease: Lease, now: string): Lease {
   };
 }
 
-/** The ids of the attempts that the session's owner has abandoned. */
+/**
+ * Returns the ids of the attempts that the session's owner has abandoned. All processes ignore the lock entries of
+ * these attempts.
+ */
 export function abandonedAttempts(lease: Lease): ReadonlySet<string> {
   const text = lease.metadata.annotations?.[VOID_ANNOTATION] ?? '';
   return new Set(text.split(' ').filter((id) => id !== ''));

@@ -9,7 +9,9 @@ import {
   type LockRecord,
 } from './record.ts';
 
-/** The change to apply to a lock record, provided that the record is unchanged since it was read. */
+/**
+ * The result of `settle()`: how to change a lock's Lease. The result is valid only for the Lease version that was read.
+ */
 export type Settlement = { readonly action: 'none' } | RecordChange;
 
 /** A result of `settle()` that requires a write to the API server. */
@@ -19,7 +21,7 @@ export type RecordChange =
       readonly action: 'write';
       /**
        * Annotations to set, or to remove if `null`. New holders have no `since` timestamp yet, because `settle()` has
-       * no clock. `settledLease()` adds it.
+       * no clock. `settledLease()` adds the timestamp.
        */
       readonly annotations: Readonly<Record<string, string | null>>;
       readonly holderIdentity: string;
@@ -28,13 +30,14 @@ export type RecordChange =
     };
 
 /**
- * Computes the next state of a lock. It removes entries that are dead or leaving. It then grants the lock to as many
- * waiters from the front of the queue as their modes allow. If no entry is left, the record is to be deleted.
+ * Computes the next state of a lock. First removes the holders and waiters that are dead or leaving. Then grants the
+ * lock to waiters in queue order, as long as their modes are compatible. If nobody is left, the result is to delete the
+ * Lease.
  *
- * The function is pure, so the releasing holder, the waiters and the operator all compute the same state. The
- * compare-and-swap on `record.version` lets exactly one of them write it.
+ * The function is pure, so the releasing holder, the waiters and the operator all compute the same state. Each of them
+ * writes by compare-and-swap on `record.version`, so only one write succeeds.
  *
- * @param isDead - whether the entry's session is proven dead, or its attempt is abandoned
+ * @param isDead - whether the entry's session is proven dead, or the entry's attempt is abandoned
  */
 export function settle(
   record: LockRecord,
@@ -78,8 +81,8 @@ export function settle(
   }
   if (Object.keys(annotations).length === 0) return { action: 'none' };
   for (const entry of granted) {
-    // Derive the fence from the version that was read. This write gets at least that version + 1, so any later grant
-    // gets a higher fence.
+    // The fencing token is the resourceVersion that was read, plus 1. After this write, the Lease's resourceVersion is
+    // at least that high. So any later grant gets a higher token.
     const fence = String(record.version + 1n);
     const withoutWaitFields = withField(
       withField(entry.text, 'seen', undefined),
@@ -91,8 +94,8 @@ export function settle(
   for (const entry of holders) {
     if (granted.includes(entry) || entry.fence !== undefined) continue;
     if (entry.version > FORMAT_VERSION) continue;
-    // The process that created the Lease could not store its own fence, which depends on the resourceVersion. Add a
-    // fence to its entry now, for display only.
+    // The holder that created the Lease has no stored fencing token, because the resourceVersion was unknown before the
+    // CREATE. Add a token to that holder's entry now, for display only.
     annotations[HOLDER_PREFIX + entry.id] = withField(entry.text, 'fence', String(record.version));
   }
   return {
@@ -119,7 +122,7 @@ export function settledLease(
   const settled = annotated(record.lease, changes);
   const { annotations = {} } = settled.metadata;
   const requests = Object.keys(annotations).filter((key) => key.startsWith(RELEASE_PREFIX));
-  // Remove release requests whose holder is gone.
+  // Remove the requests to release the lock if they are addressed to a former holder.
   const obsolete = requests.filter((key) => !(holderKeyOf(key) in annotations));
   const granted = settlement.granted.length > 0;
   return {

@@ -7,7 +7,10 @@ import { formatPairs, parsePairs } from '../util/pairs.ts';
 export const STATE_ANNOTATION = 'leasehold.dev/state';
 /** Prefix of the annotations that record the last write of each client. The key ends with the writer's id. */
 const APPLIED_PREFIX = 'applied.leasehold.dev/';
-/** Prefix of the annotations that list the parties that have arrived at a barrier. The key ends with the attempt id. */
+/**
+ * Prefix of the annotations that list the arrivals at a barrier. Each waiting caller has one annotation, whose key ends
+ * with the caller's attempt id.
+ */
 export const PARTY_PREFIX = 'party.leasehold.dev/';
 export const STATE_ROLE = 'state';
 /** Maximum number of writers whose last write is kept in the record. */
@@ -17,14 +20,14 @@ const STATE_VERSION = 1;
 const COMMON_FIELDS: readonly string[] = ['v', 'kind', 'writes', 'forgotten'];
 
 /**
- * The last write of one writer. If the response was lost, the writer uses this to find out whether the write was
- * applied.
+ * The last write of one client to a counter, latch or barrier. After a lost response, the client reads this data to
+ * find out whether its write was applied.
  */
 export interface Applied {
   readonly sequence: number;
   /** The record's write count after this write. */
   readonly at: number;
-  /** The state before the write, in compact form. The writer can recompute the write's result from it. */
+  /** The state before the write, in compact form. The writer can recompute the write's result from this state. */
   readonly from: string;
 }
 
@@ -37,8 +40,8 @@ export interface StateRecord {
   /** Number of writes since the record was created. */
   readonly writes: number;
   /**
-   * The highest write number that was dropped from `applied`. A write up to this number may have succeeded although
-   * `applied` does not list it.
+   * The highest write number that was evicted from `applied`. A write up to this number may have succeeded even if it
+   * is missing from `applied`.
    */
   readonly forgotten: number;
   readonly applied: ReadonlyMap<string, Applied>;
@@ -68,8 +71,8 @@ export function parseState(lease: Lease): StateRecord {
     if (entry) applied.set(key.slice(APPLIED_PREFIX.length), entry);
     else isGarbled = true;
   }
-  // A malformed `applied` annotation may belong to any writer. So treat all writes as forgotten: a writer that is
-  // not listed cannot conclude that its write failed.
+  // A malformed `applied` annotation may belong to any writer. So treat all writes as possibly evicted. Otherwise a
+  // writer could miss its own annotation and wrongly conclude that its write failed.
   return { lease, uid, kind, fields, writes, forgotten: isGarbled ? writes : forgotten, applied };
 }
 

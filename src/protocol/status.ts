@@ -26,8 +26,8 @@ export interface Status {
    */
   readonly holders: readonly StatusEntry[];
   /**
-   * The first 100 waiters, in queue order. For an election these are the candidates with a `priority`, for a barrier
-   * the parties that have arrived. Processes that wait for a latch are not known.
+   * The first 100 waiters, in queue order. For an election, these are the candidates that have a `priority`. For a
+   * barrier, these are the callers that have arrived. The waiters of a latch are not known.
    */
   readonly queue: readonly StatusEntry[];
   /** The total number of holders. */
@@ -45,13 +45,16 @@ export interface StatusEntry {
   /** The `identity` that the process passed to `connect`. */
   readonly process: string | null;
   readonly pod: string | null;
-  /** The name of the process's session Lease, which `leasehold revoke` accepts. */
+  /** The name of the process's session Lease. You can pass this name to `leasehold revoke`. */
   readonly session: string | null;
-  /** When the hold or wait started, by the process's own clock, in RFC 3339 format. */
+  /**
+   * When the process acquired the lock or started to wait, in RFC 3339 format. The time comes from that process's
+   * clock.
+   */
   readonly since: string | null;
   /**
-   * Seconds until the process counts as dead unless it renews. Negative if the renewal is overdue, and `null` if the
-   * process has ended.
+   * Seconds until the process's session expires without a renewal. Negative if the renewal is overdue, and `null` if
+   * the process has ended.
    */
   readonly remainingSeconds: number | null;
   /** `exclusive`, `shared` (a reader or a member) or `permit`. */
@@ -60,13 +63,13 @@ export interface StatusEntry {
   /** The fencing token, as text. */
   readonly fence: string | null;
   /**
-   * The metadata that the process has attached. If the hold is limited by `atMost`, the key `until` has its end time.
-   * For a leader, the key `value` has the value that it published.
+   * The metadata that the process has attached. For a lock acquired with `atMost`, the key `until` tells when the lock
+   * will be released. For a leader, the key `value` contains the leader's published value.
    */
   readonly metadata: Metadata | null;
 }
 
-/** Reads the status of locks and other primitives. It needs no session. */
+/** Reads the status of locks and other primitives without creating a session. */
 export interface StatusReader {
   /**
    * Reads the status of a primitive that is stored in a Lease.

@@ -51,7 +51,10 @@ export function stateNameOf(lease: string): string {
   return lease.startsWith(LEASE_PREFIX) ? lease.slice(LEASE_PREFIX.length) : lease;
 }
 
-/** Terraform and OpenTofu write the same labels, so tell them apart by the field manager of `holderIdentity`. */
+/**
+ * Returns whether Terraform or OpenTofu took the lock. Both write the same labels, so this checks the field manager of
+ * `holderIdentity`.
+ */
 function programOf({ metadata }: Lease): TerraformLock['program'] {
   const writer = metadata.managedFields?.find(({ fieldsV1 }) => {
     const spec = fieldsV1?.['f:spec'];

@@ -22,8 +22,8 @@ export function ticksOf({ every, cron = '', timeZone = 'UTC' }: Timing): Ticks {
 }
 
 /**
- * Returns ticks at multiples of the interval since the Unix epoch. All processes therefore get the same ticks, whenever
- * they started.
+ * Returns ticks at multiples of the interval since the Unix epoch. So the ticks do not depend on when a process
+ * started.
  */
 function intervalTicks(every: number): Ticks {
   return {

@@ -3,13 +3,16 @@ import { WAITS_ANNOTATION, type Lease } from './lease.ts';
 /**
  * Describes a caller that waits for one lock while it holds other locks.
  *
- * - `inside`: the wait started in the `run()` callback of the held locks. They may be released before the wait ends.
+ * - `inside`: the wait started in the `run()` callback of the held locks. Those locks may be released during the wait.
  * - `awaited`: the caller keeps the held locks until the wait ends.
  * - `yields`: like `awaited`, but the wait may be aborted to resolve a deadlock.
  */
 export type WaitKind = 'inside' | 'awaited' | 'yields';
 
-/** A wait by a caller that holds other locks, as published on its session. */
+/**
+ * Describes a caller that waits for a lock while holding other locks. The process publishes this on its session Lease
+ * for deadlock detection.
+ */
 export interface Wait {
   /** Identifies the wait within its session. Numbers are never reused. */
   readonly number: number;
@@ -17,8 +20,8 @@ export interface Wait {
   readonly namespace: string;
   readonly lock: string;
   /**
-   * The id of the attempt that this wait depends on. That attempt belongs to the same process, and is either queued for
-   * the lock or holds it for another caller.
+   * The id of the attempt (lock acquisition) that the caller waits for. The attempt belongs to the same process. It is
+   * either in the lock's queue, or holds the lock for another caller.
    */
   readonly behind: string;
   readonly keeps: readonly string[];
@@ -26,7 +29,10 @@ export interface Wait {
 
 const KINDS: readonly WaitKind[] = ['inside', 'awaited', 'yields'];
 const WAIT = /^([1-9][0-9]{0,14}):([a-z]+):([^/:]+)\/([^/:]+):([^:,]+):([^:,]+(?:,[^:,]+)*)$/;
-/** Maximum length of the waits annotation. Every session renewal sends the annotation, so it has to be small. */
+/**
+ * The maximum length of the annotation `leasehold.dev/waits`. The limit is small because every session renewal sends
+ * the annotation.
+ */
 const MAX_LENGTH = 8_192;
 
 /** Serializes waits for the session's annotation. Waits that exceed the length limit are omitted. */
@@ -40,7 +46,7 @@ export function formatWaits(waits: Iterable<Wait>): string {
   return text;
 }
 
-/** The waits that a session announces. Unreadable ones are omitted. */
+/** Parses the session's annotation `leasehold.dev/waits`. Malformed items are omitted. */
 export function waitsOf(lease: Lease): readonly Wait[] {
   const words = (lease.metadata.annotations?.[WAITS_ANNOTATION] ?? '').split(' ');
   return words.flatMap((word) => {

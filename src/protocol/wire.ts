@@ -1,6 +1,6 @@
 /**
- * A model of `@kubernetes/client-node` as the API server sends it in JSON. Timestamps are strings, because a `Date`
- * would lose the microseconds of a Lease, and an unset timestamp can be null.
+ * Converts a model type of `@kubernetes/client-node` to the JSON form that the API server sends. Timestamps are
+ * strings, because a `Date` would lose the microseconds. An unset timestamp can be null.
  */
 export type Wire<T> = T extends Date
   ? string | null

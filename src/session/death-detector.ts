@@ -17,8 +17,9 @@ const FORGOTTEN_AFTER_MS = 3_600_000;
 const POLL_MS = 500;
 
 /**
- * Detects and remembers which sessions of other processes are dead. Proving a death takes a full TTL without a renewal.
- * Observations are kept between acquisitions, so several short waits can add up to that TTL.
+ * Detects and remembers which sessions of other processes are dead. A session is proven dead after it was observed for
+ * a full TTL without a renewal. The observation continues across lock acquisitions, so no single caller has to wait for
+ * the whole TTL.
  */
 export class DeathDetector {
   readonly #api: LeaseApi;
@@ -32,14 +33,17 @@ export class DeathDetector {
     this.#deps = deps;
   }
 
-  /** Whether the entry may be removed: its attempt is abandoned, or its session has been dead for the lock-delay. */
+  /**
+   * Whether a holder or waiter may be removed from the lock. True if its process has abandoned the attempt, or if its
+   * session is dead and the lock-delay has passed.
+   */
   readonly isDead = (entry: Entry): boolean => {
     const session = this.#cachedSession(entry);
     if (!session) return false;
     return session.isAbandoned(entry.id) || (session.deadFor ?? -1) >= lockDelayOf(entry);
   };
 
-  /** The remaining lock-delay of the entry in ms; 0 if its session is not known to be dead. */
+  /** Returns the entry's remaining lock-delay in ms. Returns 0 if the entry's session is not known to be dead. */
   delayLeft(entry: Entry): number {
     const session = this.#cachedSession(entry);
     if (session?.deadFor === undefined || session.isAbandoned(entry.id)) return 0;
@@ -57,8 +61,8 @@ export class DeathDetector {
   }
 
   /**
-   * Tries to prove the entry's session dead with {@link WatchedSession.proveDead}, then waits for the lock-delay.
-   * Returns whether the entry may be removed.
+   * Tries to prove that the entry's session is dead, and then waits for the lock-delay; see
+   * {@link WatchedSession.proveDead}. Returns whether the entry may be removed from the lock.
    */
   async provenDeadNow(entry: Entry, lock: string, signal?: AbortSignal): Promise<boolean> {
     await this.#sessionOf(entry, lock).proveDead(entry, signal);
@@ -73,8 +77,8 @@ export class DeathDetector {
   }
 
   /**
-   * Whether the process behind the entry is alive. Sends one GET if the session was renewed within its ttl by the
-   * API server's clock. Otherwise waits until the session is renewed, or proven dead.
+   * Whether the entry's process is alive. One GET is enough if the session was renewed within its TTL, by the API
+   * server's clock. Otherwise this method waits until the session is renewed or proven dead.
    */
   async isAlive(entry: Entry, lock: string, signal: AbortSignal): Promise<boolean> {
     const session = this.#sessionOf(entry, lock);
@@ -99,8 +103,8 @@ export class DeathDetector {
   }
 
   /**
-   * Asks the entry's owner whether it still uses the entry, by annotating its session. If not, the owner marks the
-   * attempt as abandoned in its next renewal.
+   * Asks another process whether it still uses this lock entry. The request is an annotation on that process's session
+   * Lease. If the entry is stale, the process lists the attempt as abandoned in its next renewal.
    */
   async challenge({ id, session, sessionUid: uid }: Entry): Promise<void> {
     const annotations = { [CHALLENGE_ANNOTATION]: id };
@@ -111,7 +115,7 @@ export class DeathDetector {
     );
   }
 
-  /** Calls `listener` whenever another entry turns out to be dead. */
+  /** Calls `listener` whenever an observed session is found dead or abandons an attempt. */
   subscribe(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -123,8 +127,8 @@ export class DeathDetector {
   }
 
   /**
-   * Returns the cached state of the entry's session. A session that has been dead for `FORGOTTEN_AFTER_MS` is evicted,
-   * so that it is checked again.
+   * Returns the cached state of the entry's session. A dead session is evicted after `FORGOTTEN_AFTER_MS`, so that its
+   * Lease is read again.
    */
   #cachedSession(entry: Entry): WatchedSession | undefined {
     const key = keyOf(entry);

@@ -1,14 +1,17 @@
 import type { Entry } from '../protocol/entry.ts';
 import type { DeathDetector } from './death-detector.ts';
 
-/** The sessions that one waiter, group member or barrier party watches, to detect the death of their processes. */
+/**
+ * Watches the sessions of other processes to detect their death. Each lock waiter, group member and barrier party has
+ * its own instance.
+ */
 export class FollowedSessions {
   readonly #deaths: DeathDetector;
   readonly #lock: string;
   readonly #unsubscribe: () => void;
   readonly #unfollow = new Map<string, () => void>();
 
-  /** @param changed - called whenever any entry turns out to be dead, even one that is not watched here */
+  /** @param changed - called whenever any lock entry is found dead, even if this instance does not watch that entry */
   constructor(deaths: DeathDetector, lock: string, changed: () => void) {
     this.#deaths = deaths;
     this.#lock = lock;

@@ -5,7 +5,7 @@ import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import { isConflict, isMissing, type Failure, type LeaseOutcome } from '../kube/outcome.ts';
 
 export interface KeepAliveTimes {
-  /** How long the Lease may go without a renewal before others may revoke or take it, in ms. */
+  /** After this many ms without a renewal, other processes may revoke or take over the Lease. */
   readonly ttl: number;
   /** How long before the end of the TTL the owner stops relying on the Lease. */
   readonly margin: number;
@@ -16,7 +16,7 @@ export interface KeepAliveTimes {
 }
 
 const MIN_DEADLINE_MS = 500;
-/** Caps the request timeout, so that a dead connection is detected in this time even with a long TTL. */
+/** The maximum request timeout. It ensures that a dead connection is detected quickly even with a long TTL. */
 const MAX_DEADLINE_MS = 20_000;
 
 export interface Loss {
@@ -25,7 +25,7 @@ export interface Loss {
 }
 
 export interface KeepAliveOwner {
-  /** Whether the Lease as read from the server is still the owner's. */
+  /** Whether this process still owns the given Lease, which was just read from the API server. */
   isMine(lease: Lease): boolean;
   /** Builds the next renewal of the Lease. It must use the given `renewTime`. */
   renewal(lease: Lease, renewTime: string): Lease;
@@ -59,12 +59,12 @@ export class KeepAlive {
   #cancelExpiry: () => void = () => undefined;
   #renewing: Promise<void> | undefined;
   /**
-   * Counts the calls of `renewNow()` that arrive while a renewal is in flight. That renewal may lack the caller's
-   * change, so another one is sent after it.
+   * Counts the calls of `renewNow()` during a renewal in flight. That renewal may lack a change that the caller wants
+   * to store, so a second renewal follows.
    */
   #requested = 0;
   readonly #abort = new AbortController();
-  /** The send time of each renewal with an unknown outcome, by its `renewTime`. */
+  /** The renewals with an unknown outcome. Maps each `renewTime` to the time when the request was sent. */
   readonly #unconfirmedRenewals = new Map<string, number>();
 
   /** @param sentAt - when the write that returned `lease` was sent */
@@ -107,7 +107,8 @@ export class KeepAlive {
   /** Renews immediately. Resolves when the renewal has finished, whether or not it succeeded. */
   async renewNow(): Promise<void> {
     if (this.#renewing) {
-      // The renewal in flight may have been built before the caller's change, so request another one.
+      // The caller may have changed the Lease's content after the renewal in flight was built. So request another
+      // renewal.
       this.#requested += 1;
       await this.#renewing;
       return;
@@ -118,8 +119,8 @@ export class KeepAlive {
   }
 
   /**
-   * Returns the options for the next request. A request may hang on a dead connection, so its timeout is half of the
-   * remaining validity. That leaves time for a retry.
+   * Returns the options for the next request. The timeout is normally at most half of the time until the Lease expires.
+   * That leaves time for a retry if the request hangs on a dead connection.
    */
   limits(): { deadline: number; signal: AbortSignal; lane: 'heartbeats' } {
     const left = this.#validUntil - this.#clock.now();
@@ -141,7 +142,9 @@ export class KeepAlive {
     await this.#renewing;
   }
 
-  /** A method, because TypeScript keeps a getter narrowed across `await`. */
+  /**
+   * Returns `valid`. After an `await`, TypeScript would assume that the getter is unchanged; a method call avoids that.
+   */
   #isValid(): boolean {
     return this.valid;
   }
@@ -169,7 +172,10 @@ export class KeepAlive {
     this.#cancelExpiry();
   }
 
-  /** Schedules the next renewal, the warning and the expiry, counted from when the last successful write was sent. */
+  /**
+   * Schedules the next renewal, the warning and the expiry. All three timers count from `sentAt`, the send time of the
+   * last successful write.
+   */
   #arm(sentAt: number): void {
     this.#disarm();
     const now = this.#clock.now();
@@ -204,10 +210,10 @@ export class KeepAlive {
         this.#owner.renewal(this.#lease, renewTime),
         this.limits(),
       );
-      // Store the new resourceVersion even if `end()` was called meanwhile. The caller of `end()` needs it for its
-      // own write.
+      // Store the new resourceVersion even if `end()` was called meanwhile. The caller of `end()` needs that version to
+      // release or delete the Lease.
       if (outcome.kind === 'done') this.#lease = outcome.body;
-      // The Lease may have expired while the request was in flight. It then stays lost, even if this renewal
+      // The Lease may have expired while the request was in flight. An expired Lease stays lost, even if this renewal
       // succeeded.
       if (!this.#isValid()) return;
       if (outcome.kind === 'done') {
@@ -241,18 +247,22 @@ export class KeepAlive {
     const lease = read.body;
     const storedAt = this.#unconfirmedRenewals.get(lease.spec?.renewTime ?? '');
     if (storedAt !== undefined && lease.spec?.renewTime !== this.#lease.spec?.renewTime) {
-      // The Lease contains our own renewal, whose response was lost.
+      // An earlier renewal was stored although its response was lost. Count that renewal as successful.
       this.#succeeded(lease, storedAt);
       return false;
     }
     this.#lease = lease;
     if (isConflict(outcome)) return true;
-    // The API server may serve reads while all writes fail. Without a delay this would be a hot loop.
+    // Wait before the retry. The API server may serve reads while all writes fail, which would otherwise cause a hot
+    // loop.
     this.#retryLater(outcome.retryAfter);
     return false;
   }
 
-  /** Returns why the Lease is lost, if the result of a GET shows that it was deleted, revoked or taken. */
+  /**
+   * Checks the result of a GET. Returns the reason if the Lease was deleted, revoked or taken over, and undefined
+   * otherwise.
+   */
   #lossIn(read: LeaseOutcome): Loss | undefined {
     if (isMissing(read)) return { reason: 'deleted', detail: 'the Lease was deleted' };
     if (read.kind !== 'done') return undefined;
@@ -289,8 +299,8 @@ export class KeepAlive {
   }
 
   /**
-   * Returns a `renewTime` that differs from that of earlier renewals. The API server does not store an unchanged Lease,
-   * so other processes would not see the renewal.
+   * Returns a `renewTime` that no earlier renewal has used. The API server does not store an unchanged Lease, so other
+   * processes would miss a renewal with the same time.
    */
   #nextRenewTime(): string {
     let wall = this.#clock.wall();

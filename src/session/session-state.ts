@@ -10,7 +10,7 @@ import {
 import type { CasContext } from '../kube/lease/compare-and-swap.ts';
 import { unlessNotFound } from '../kube/status-error.ts';
 
-/** The state of a session after one read or a short observation. */
+/** The state of another process's session, as read from the API server. */
 export type SessionState =
   | { readonly state: 'missing' }
   | { readonly state: 'foreign' }
@@ -22,9 +22,12 @@ export type SessionState =
       readonly identity: string;
       /** In milliseconds. */
       readonly ttl: number;
-      /** Time since the server stored its last renewal, by the server's clock: milliseconds, accurate to a second. */
+      /** Milliseconds since the session's last renewal, by the API server's clock. The precision is one second. */
       readonly renewedAgo: number | undefined;
-      /** The ids of abandoned attempts. */
+      /**
+       * The ids of the attempts that the session has abandoned. All processes ignore the lock entries of these
+       * attempts.
+       */
       readonly void: ReadonlySet<string>;
     };
 
@@ -64,7 +67,10 @@ export function sessionState(
   };
 }
 
-/** Whether the attempt is certainly dead: its session is revoked, or lists it as abandoned. */
+/**
+ * Whether the attempt is certainly dead. That is the case if the session is revoked, or if the session lists the
+ * attempt as abandoned.
+ */
 export function isKnownDead(session: SessionState, attempt: string): boolean {
   if (session.state === 'blank') return true;
   return session.state === 'present' && session.void.has(attempt);
@@ -75,8 +81,8 @@ export function isAbandoned(session: SessionState, attempt: string): boolean {
 }
 
 /**
- * How long to observe a live session to see a renewal: the renewal interval, a third of the TTL, plus a tenth of the
- * TTL for delays.
+ * Returns how long it can take to see a renewal of a live session. That is the renewal interval (TTL / 3) plus an
+ * allowance for delays (TTL / 10).
  */
 export function observationTime(session: PresentSession): number {
   return session.ttl / 3 + session.ttl / 10;
@@ -87,7 +93,10 @@ export interface Observed {
   readonly renewed: boolean;
 }
 
-/** Reads a session until it renews, ends, or has had enough time to renew. Sends a GET every 250 ms. */
+/**
+ * Polls a session every 250 ms. Stops when the session is renewed, when it ends, or when `observationTime()` has
+ * passed.
+ */
 export async function observeSession(
   context: CasContext,
   session: PresentSession,

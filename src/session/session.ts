@@ -16,8 +16,8 @@ import { KeepAlive, type Loss, type KeepAliveTimes } from './keep-alive.ts';
 import type { Announcer } from '../kube/lease/announcer.ts';
 
 /**
- * A session with this many abandoned attempts accepts no new attempts. Every renewal lists the abandoned attempts, so
- * this limits the size of the Lease.
+ * The maximum number of abandoned attempts per session. A session that reaches the limit accepts no new attempts. The
+ * session's Lease lists every abandoned attempt, so the limit bounds the size of the Lease.
  */
 const MAX_ABANDONED = 256;
 
@@ -28,8 +28,8 @@ const MAX_PUBLISH_RENEWALS = 3;
 const MAX_RETRY_MS = 5_000;
 
 /**
- * Returns the timing of a session. The owner renews it three times per TTL, and relies on it for 80 % of the TTL after
- * each renewal.
+ * Returns the timing of a session. The owner renews the session three times per TTL. After each renewal, the owner
+ * relies on the session for 80 % of the TTL.
  */
 export function sessionTimes(ttlSeconds: number): KeepAliveTimes {
   const ttl = ttlSeconds * 1_000;
@@ -41,20 +41,21 @@ export function sessionTimes(ttlSeconds: number): KeepAliveTimes {
 type AttemptState = 'current' | 'leaving' | 'gone' | 'void';
 
 /**
- * One attempt of this process to hold a lock, to run a job or to pass a barrier. Its unique id is the key of its entry
- * in the record.
+ * One attempt of this process to hold a lock, to run a job or to pass a barrier. The attempt has a unique id. That id
+ * is the key of the attempt's entry, an annotation on the Lease of the lock, job or barrier.
  *
  *     current --leave()--> leaving
  *     current, leaving --gone()--> gone
  *     current, leaving --abandon(), or gone() while a request has an unknown outcome--> void
  *
- * - current: the entry counts, or will count when it is written.
- * - leaving: the process no longer relies on the entry, and is removing it from the record.
- * - gone: the record does not contain the entry, and no request can bring it back.
- * - void (abandoned): the entry may be in the record or appear there. The session lists it, so others ignore it.
+ * - current: the entry is valid, or will be valid when it is written.
+ * - leaving: the process no longer relies on the entry, and is removing the entry from the Lease.
+ * - gone: the Lease does not contain the entry, and no request can bring the entry back.
+ * - void (abandoned): the entry may still be in the Lease, or appear later. All processes ignore the entry.
  *
- * If the session is lost, its attempts keep their state, because other processes detect the dead session. If the
- * session was deleted, the attempts still remove their entries, because other processes need a TTL to detect that.
+ * If the session is lost, the attempts keep their state, because other processes detect the dead session. If the
+ * session was deleted, the attempts still remove their entries, because other processes need a TTL to detect a
+ * deletion.
  */
 export class Attempt {
   readonly session: Session;
@@ -62,11 +63,11 @@ export class Attempt {
   /** The metadata of the attempt's entry, in its stored form; see `protocol/metadata.ts`. */
   readonly data: string | undefined;
   /**
-   * Set when a request that adds the entry got no definite response. The API server may still apply that request at any
-   * time.
+   * Set if a request to add the attempt's entry had an unknown outcome, such as a timeout. The API server may still
+   * apply that request at any time.
    */
   doubtful = false;
-  /** Called when another process asks whether the attempt still holds. */
+  /** Called when another process asks whether this attempt still holds the lock. */
   onChallenge: (() => void) | undefined;
   #state: AttemptState = 'current';
 
@@ -80,20 +81,22 @@ export class Attempt {
     return this.#state;
   }
 
-  /** Call this before sending the request that takes the entry out of the record. */
+  /**
+   * Marks the attempt as leaving. Call this before sending the request that removes the attempt's entry from the Lease.
+   */
   leave(): void {
     if (this.#state === 'current') this.#setState('leaving', '');
   }
 
-  /** Call this when the record is known not to contain the attempt. */
+  /** Ends the attempt. Call this when the attempt's entry is known to be absent from the Lease. */
   gone(): void {
     if (this.doubtful) this.abandon('a request of unknown outcome may still take effect');
     else this.#setState('gone', '');
   }
 
   /**
-   * Abandons the attempt, so that all processes ignore its entry. The session is renewed immediately to list the
-   * attempt as abandoned.
+   * Declares the attempt invalid, so that all processes ignore its entry. An immediate renewal adds the attempt's id to
+   * the list of abandoned attempts on the session's Lease.
    */
   abandon(why: string): void {
     this.#setState('void', why);
@@ -116,8 +119,8 @@ export class Session {
   readonly uid: string;
   readonly ttl: number;
   /**
-   * The Pod or user that owns the session, if known. Lock entries include it, so that the admission policies can check
-   * it.
+   * The Pod or user that owns the session, if known. Lock entries include this value for the admission policies to
+   * check.
    */
   readonly principal: string | undefined;
   readonly #keepAlive: KeepAlive;
@@ -125,14 +128,17 @@ export class Session {
   readonly #announcer: Announcer;
   readonly #lost = new AbortController();
   #allocated = 0;
-  /** The attempts that are current or leaving, by id. */
+  /** The attempts in the state `current` or `leaving`, by id. */
   readonly #attempts = new Map<string, Attempt>();
-  /** The ids of abandoned attempts, which each renewal lists. */
+  /**
+   * The ids of the attempts whose lock entries all processes must ignore. Each renewal writes these ids to the
+   * session's Lease.
+   */
   readonly #abandoned = new Set<string>();
   readonly #whenIdle: (() => void)[] = [];
   readonly #waits = new Map<number, () => Omit<Wait, 'number'> | undefined>();
   #lastWaitNumber = 0;
-  /** Annotations that each renewal stores. */
+  /** Extra annotations that each renewal writes to the session's Lease. */
   readonly #published = new Map<string, string>();
   readonly #whenRenewed: (() => void)[] = [];
 
@@ -196,8 +202,8 @@ export class Session {
   }
 
   /**
-   * Whether the session is lost because its Lease was deleted. Other processes keep respecting its locks for one TTL
-   * after they notice the deletion.
+   * Whether the session is lost because its Lease was deleted. Other processes notice the deletion, and then wait one
+   * TTL before they take the session's locks.
    */
   get isDeleted(): boolean {
     return (this.#lost.signal.reason as Loss | undefined)?.reason === 'deleted';
@@ -220,12 +226,12 @@ export class Session {
     return this.#allocated;
   }
 
-  /** Whether the session has no attempts: no hold, no wait and no group membership. */
+  /** Whether the session is unused: it holds no lock, waits for no lock, and is in no group. */
   get idle(): boolean {
     return this.#attempts.size === 0;
   }
 
-  /** Whether every attempt is known to be permanently removed from its record. */
+  /** Whether all entries of this session are known to be permanently removed from their locks. */
   get settled(): boolean {
     return this.#attempts.size === 0 && this.#abandoned.size === 0;
   }
@@ -249,7 +255,10 @@ export class Session {
     return this.#attempts.get(id)?.state === 'current';
   }
 
-  /** Abandons a finished attempt whose entry has reappeared in a record, for example after an etcd restore. */
+  /**
+   * Marks a finished attempt as abandoned, so that all processes ignore its entry. The entry of a finished attempt can
+   * reappear in a lock, for example after an etcd restore.
+   */
   abandonIfFinished(id: string): void {
     if (this.#isFinished(id)) this.#abandon(id, 'found in a record after it had been given up');
   }
@@ -259,16 +268,16 @@ export class Session {
   }
 
   /**
-   * Sends the supervisor a copy of the lock's Lease, which saves it a GET if this process dies. Pass undefined when the
-   * Lease is no longer watched.
+   * Sends the supervisor a copy of the lock's Lease. If this process dies, the supervisor can then release the lock
+   * without a GET. Pass undefined when the Lease is no longer watched.
    */
   seen(id: string, record: Lease | undefined): void {
     this.#announcer.seen?.(id, record);
   }
 
   /**
-   * Lists a lock wait in every renewal, so that other processes can detect deadlocks. The wait is omitted while the
-   * callback returns undefined.
+   * Publishes that a caller waits for a lock, so that other processes can detect deadlocks. Each session renewal calls
+   * `wait` and stores the result, unless the result is undefined.
    */
   publishWait(wait: () => Omit<Wait, 'number'> | undefined): {
     readonly number: number;
@@ -287,7 +296,7 @@ export class Session {
     });
   }
 
-  /** Adds an annotation to the session's Lease. Resolves when it is stored, or when the session is lost. */
+  /** Adds an annotation to the session's Lease. Resolves when the annotation is stored, or when the session is lost. */
   async publish(key: string, value: string): Promise<void> {
     this.#published.set(key, value);
     // A renewal that is already in flight lacks the annotation, so one try may not be enough. The tries are limited
@@ -356,7 +365,10 @@ export class Session {
     this.#observe({ type: 'void', session: this.name, attempt: id, why });
   }
 
-  /** Whether this session issued the id, and the attempt is neither active nor already abandoned. */
+  /**
+   * Whether the id belongs to a past attempt of this session. Returns false if the attempt is still active or already
+   * listed as abandoned.
+   */
   #isFinished(id: string): boolean {
     if (this.#attempts.has(id) || this.#abandoned.has(id)) return false;
     const [suffix, counter] = id.split('-');

@@ -24,27 +24,35 @@ export interface SessionOptions {
   readonly owner: OwnerReference | undefined;
   readonly principal?: Principal;
   readonly container?: string | undefined;
-  /** Notifies a supervisor of sessions and attempts, if set. */
+  /** Reports this process's sessions and lock attempts to the supervisor (`leasehold run`), if there is one. */
   readonly announcer?: Announcer | undefined;
   /** The session ends after it has been idle for this many ms, or up to twice as long. */
   readonly restAfter?: number | undefined;
-  /** Watch the session's own Lease. Needed if renewals are too rare to notice a revocation or deletion in time. */
+  /**
+   * Whether to watch the session's own Lease. With a long TTL, renewals alone would detect a revocation or deletion too
+   * late.
+   */
   readonly isWatched?: boolean;
 }
 
 const LIMITS = { lane: 'heartbeats', deadline: 3_000 } as const;
-/** How often to try to delete an ended session, once per TTL. If all tries fail, the operator cleans it up. */
+/**
+ * The maximum number of tries to delete the Lease of an ended session, with one try per TTL. If all tries fail, the
+ * operator deletes the Lease.
+ */
 const MAX_DELETE_ATTEMPTS = 10;
 const MAX_TRIES = 5;
 /**
- * How long an idle session is kept by default. Renewing it soon costs more requests than creating a new one would. But
- * keeping it lets occasional callers take a lock without waiting for a new session.
+ * The default time for which an idle session is kept. Keeping a session lets occasional callers take a lock without
+ * waiting for a new session. The time is limited because the renewals soon cost more requests than creating a new
+ * session.
  */
 const IDLE_TIMEOUT_MS = 60_000;
 
 /**
- * The sessions of this process in one namespace. Usually there is one, which starts with the first lock and ends after
- * an idle timeout. A session that is lost or has too many abandoned attempts is replaced by a new one.
+ * Manages the sessions of this process in one namespace. Usually there is one session, which starts with the first lock
+ * and ends after an idle timeout. A new session replaces the current one if that is lost or has too many abandoned
+ * attempts.
  */
 export class Sessions {
   readonly #api: LeaseApi;
@@ -59,13 +67,13 @@ export class Sessions {
   readonly #failFastCallers = new Set<(error: LeaseholdError) => void>();
   readonly #closing = new AbortController();
   /**
-   * Aborts the request that creates a session, a few seconds after `close()`. An immediate abort could leak a Lease
-   * that the API server has already stored.
+   * Aborts a pending CREATE of a session a few seconds after `close()`. An immediate abort could leak a Lease that the
+   * API server has already stored.
    */
   readonly #abortCreate = new AbortController();
   /**
-   * Aborts after `close()`, when all work under locks has stopped. An expired session can then be ended before its TTL
-   * is over.
+   * Aborts after `close()`, when the application has stopped all work that its locks protect. From then on, an expired
+   * session can be ended without waiting for the rest of its TTL.
    */
   readonly #drained = new AbortController();
   #keepers = 0;
@@ -105,8 +113,8 @@ export class Sessions {
   }
 
   /**
-   * Suspends the idle timeout until the returned function is called. Use it when a session will soon be needed and
-   * creating one would take too long.
+   * Keeps the session open even while it is idle, until the returned function is called. Use this if a session will
+   * soon be needed and creating a new session would take too long.
    */
   keep(): () => void {
     this.#keepers += 1;
@@ -119,7 +127,10 @@ export class Sessions {
     if (this.#current) this.#watch(this.#current);
   }
 
-  /** The session of this process that the entry refers to; undefined if there is none or it has ended. */
+  /**
+   * Returns the session of this process that owns the lock entry. Returns undefined if the entry belongs to another
+   * process or to an ended session.
+   */
   ownerOf(entry: Entry): Session | undefined {
     for (const session of this.#all) {
       if (session.name === entry.session && session.uid === entry.sessionUid) return session;
@@ -127,15 +138,19 @@ export class Sessions {
     return undefined;
   }
 
-  /** Whether an entry is a current attempt of this process, in a valid session. */
+  /**
+   * Whether this process still uses the lock entry. The entry's attempt must be in the state `current`, and its session
+   * must be valid.
+   */
   isCurrentEntry(entry: Entry): boolean {
     const owner = this.ownerOf(entry);
     return owner !== undefined && owner.valid && owner.isCurrent(entry.id);
   }
 
   /**
-   * Abandons entries that belong to finished attempts of this process. An etcd restore or a manual edit may have
-   * brought them back, and they would block the lock for as long as this process lives.
+   * Marks stale lock entries of this process as abandoned, so that all processes ignore them. An etcd restore or a
+   * manual edit can bring back an entry that was already removed. That entry would block the lock for as long as this
+   * process lives.
    */
   abandonStaleEntries(entries: readonly Entry[]): void {
     for (const entry of entries) this.ownerOf(entry)?.abandonIfFinished(entry.id);
@@ -148,10 +163,10 @@ export class Sessions {
   }
 
   /**
-   * Ends all sessions. Deletes them, or revokes those whose attempts may still be in a record.
+   * Ends all sessions. A session is deleted, or revoked if a lock may still contain one of its entries.
    *
-   * @param workFinished - resolves when all work has stopped. Until then an expired session is kept for the rest of its
-   *   TTL, because ending it would grant its locks to others.
+   * @param workFinished - resolves when all work has stopped. Until then, an expired session is kept for the rest of
+   *   its TTL. Ending the session earlier would let other processes take its locks.
    */
   async close(workFinished: Promise<void> = Promise.resolve()): Promise<void> {
     this.#closing.abort();
@@ -179,8 +194,8 @@ export class Sessions {
       const confirmed = await this.#createOnce(lease);
       if (confirmed.kind === 'done') {
         if (isSessionRevoked(confirmed.body)) {
-          // The response to the CREATE was lost, and someone has revoked the session since. No lock refers to it
-          // yet, so delete it and create another.
+          // The CREATE succeeded but its response was lost, and someone has since revoked the session. No lock refers
+          // to the session yet, so delete it and create a new session.
           void this.#api.remove(confirmed.body);
           return this.#start();
         }
@@ -189,7 +204,7 @@ export class Sessions {
           this.#retire(session);
           throw closed();
         }
-        // The session may have expired already if its confirmation was slow.
+        // If the response to the CREATE was slow, the session may have expired already.
         if (session.valid) return session;
         this.#retire(session);
         return this.#start();
@@ -261,7 +276,7 @@ export class Sessions {
     } while (!session.idle || session.attempts !== before || this.#keepers > 0);
     this.#current = undefined;
     this.#retire(session);
-    // Keep the process running until the client closes, as an active session would.
+    // Keep the Node event loop alive until the client closes. The timers of an active session have the same effect.
     this.#keepProcessAlive ??= pause(this.#deps.clock, Infinity, this.#closing.signal);
   }
 
@@ -280,8 +295,8 @@ export class Sessions {
   }
 
   /**
-   * Waits until all locks of the session are released. If the session is lost, waits until its TTL is over instead, so
-   * that work under its locks has time to stop.
+   * Waits until all locks of the session are released. For a lost session, waits until the TTL is over instead. That
+   * gives the application time to stop the work that the locks protect.
    */
   async #untilUnused(session: Session): Promise<void> {
     const { clock } = this.#deps;
@@ -293,18 +308,21 @@ export class Sessions {
     }
   }
 
-  /** Deletes the session. If deleting it is not safe yet, revokes it now and deletes it one TTL later. */
+  /**
+   * Deletes the session's Lease. If a lock may still refer to the session, revokes the session now and deletes the
+   * Lease one TTL later.
+   */
   async #remove(session: Session): Promise<void> {
-    // Wait only briefly for a renewal in flight. The delete or revocation below is a compare-and-swap, so it is safe
-    // without that response.
+    // Wait only briefly for a renewal in flight. The deletion or revocation below uses compare-and-swap, so it is safe
+    // even if the renewal is still pending.
     const late = new AbortController();
     const cancel = this.#deps.clock.schedule(LIMITS.deadline, () => late.abort());
     await unlessAborted(session.end(), late.signal);
     cancel();
     const left = await this.#removeOrRevoke(session, session.lease);
     const deleted = left === undefined;
-    // If someone else deleted the session, locks may still refer to it. Do not report its end to the supervisor yet:
-    // if this process dies, the supervisor can then free those locks without waiting a TTL.
+    // If someone else deleted the session, locks may still refer to the session. So do not report the session's end to
+    // the supervisor yet. If this process dies, the supervisor can then release those locks without waiting a TTL.
     const isReferenced = session.isDeleted && !session.idle;
     if (!isReferenced) this.#announceEnd(session, left);
     this.#deps.observe({ type: 'session-ended', session: session.name, deleted });
@@ -328,7 +346,8 @@ export class Sessions {
   }
 
   /**
-   * Deletes the session. Revokes it instead if a delayed request may still add one of its attempts to a record.
+   * Deletes the session. Revokes the session instead if a delayed request may still add one of the session's entries to
+   * a lock.
    *
    * @param lease - the last known state of the session's Lease
    * @param isOld - whether the session has been revoked for a TTL, so that all observers have seen the revocation
@@ -356,7 +375,8 @@ export class Sessions {
     return compareAndSwap<Lease | undefined>(context, session.name, { lease }, (found) => {
       if (found?.metadata.uid !== session.uid) return { result: undefined };
       left = found;
-      // Limit the tries: the API server may serve reads while all writes fail.
+      // Limit the number of tries. The API server may serve reads while all writes fail, and this loop would then never
+      // end.
       tries += 1;
       if (tries > MAX_TRIES) return { result: found };
       if (session.settled || (isOld && isSessionRevoked(found))) {

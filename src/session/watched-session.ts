@@ -17,8 +17,8 @@ import { LeaseView } from '../kube/lease/lease-view.ts';
 import { isMissing } from '../kube/outcome.ts';
 
 /**
- * Observers of an expired session try to revoke it one after another, this far apart, so that they do not all write at
- * once.
+ * Several processes may try to revoke the same expired session. Their requests are staggered by this interval, so that
+ * they do not all write at once.
  */
 const STAGGER_MS = 150;
 /** Initial backoff after a failed revocation; doubled each time. */
@@ -42,7 +42,7 @@ export class WatchedSession {
   readonly #changed: () => void;
   readonly #revoked: (lease: Lease, keepFor: number) => void;
   readonly #view: LeaseView;
-  /** The last observed {@link heartbeat} of the session, and when it was first seen. */
+  /** The last observed {@link heartbeat} of the session, and the time when that heartbeat was first seen. */
   readonly #observation = new Observation();
   #ttl = 0;
   #diedAt: number | undefined;
@@ -59,7 +59,7 @@ export class WatchedSession {
 
   /**
    * @param changed - called when the session has died, or has abandoned an attempt
-   * @param revoked - called when this process has revoked it; the Lease can be deleted after `keepFor` ms
+   * @param revoked - called when this process has revoked the session; the Lease can be deleted after `keepFor` ms
    */
   constructor(
     api: LeaseApi,
@@ -76,8 +76,8 @@ export class WatchedSession {
     this.#revoked = revoked;
     this.#view = new LeaseView(api, session, deps);
     this.#view.subscribe(() => {
-      // There is no state if the watch event was unreadable. Skip it, because it does not mean that the session is
-      // missing.
+      // The state is undefined if the watch event was unreadable. Ignore such an event, because it does not prove that
+      // the session is missing.
       const state = this.#view.state();
       if (state) this.#update(state.lease);
     });
@@ -114,8 +114,8 @@ export class WatchedSession {
   }
 
   /**
-   * Watches the session, and revokes it if it is not renewed for a TTL. The observer with the lowest `turn` revokes
-   * first.
+   * Watches the session, and revokes it after a TTL without a renewal. If several processes watch the session, the
+   * process with the lowest `turn` tries first.
    */
   follow(entry: Entry, turn: number): () => void {
     this.#trackEntry(entry);
@@ -132,7 +132,9 @@ export class WatchedSession {
     };
   }
 
-  /** Stops the watch. Observations are kept, and the next call of `follow` continues from them. */
+  /**
+   * Stops the watch. The last observed heartbeat and its time are kept, so a later `follow()` does not restart the TTL.
+   */
   stop(): void {
     this.#view.stopWatch();
     this.#view.forget();
@@ -140,9 +142,11 @@ export class WatchedSession {
   }
 
   /**
-   * Tries to prove within one TTL that the session is dead, and revokes it if so. Callers that do not queue, such as
-   * `tryAcquire()`, use this. It waits only if the session is missing, or was last renewed over two TTLs ago by the API
-   * server's clock. Concurrent calls with the same signal share their requests.
+   * Tries to prove within one TTL that the session is dead, and revokes a dead session. This method is for callers that
+   * do not join the queue, such as `tryAcquire()`.
+   *
+   * The method waits in only two cases: the session is missing, or its last renewal is over two TTLs old by the API
+   * server's clock. Concurrent calls with the same signal share their API requests.
    */
   async proveDead(entry: Entry, signal?: AbortSignal): Promise<void> {
     if (this.#isDead()) return;
@@ -179,7 +183,10 @@ export class WatchedSession {
     return read.serverTime - renewedAt <= this.#ttl;
   }
 
-  /** A method, because TypeScript keeps a getter narrowed across `await`. */
+  /**
+   * Whether the session is dead. After an `await`, TypeScript would assume that a getter is unchanged; a method call
+   * avoids that.
+   */
   #isDead(): boolean {
     return this.#diedAt !== undefined;
   }
@@ -189,16 +196,19 @@ export class WatchedSession {
     this.#maxLockDelay = Math.max(this.#maxLockDelay, lockDelayOf(entry));
   }
 
-  /** How much longer the session must go without a renewal to be proven dead; undefined if it is probably alive. */
+  /**
+   * Returns how many more ms without a renewal would prove that the session is dead. Returns undefined if the session
+   * is probably alive.
+   */
   #untilProven(lease: Lease | undefined, serverTime: number | undefined): number | undefined {
     const { clock } = this.#deps;
     const seenFor = clock.now() - (this.#observation.since ?? clock.now());
-    // A missing session has no renewal time, so a full TTL must pass from when it was first seen missing.
+    // A missing session has no renewal time. It counts as dead one full TTL after this process first found it missing.
     if (this.#observation.seen === 'missing' || seenFor >= this.#ttl) return this.#ttl - seenFor;
     const renewedAt = lease && renewedAtServer(lease);
     if (renewedAt === undefined || serverTime === undefined) return undefined;
-    // The server's clock only decides whether to wait for a proof. It cannot prove the death, because the clocks of
-    // API servers may differ.
+    // Use the API server's clock only to decide whether waiting is worthwhile. That clock cannot prove that the session
+    // is dead, because the clocks of API servers may differ.
     if (serverTime - renewedAt <= 2 * this.#ttl) return undefined;
     return this.#ttl - seenFor;
   }
@@ -237,7 +247,10 @@ export class WatchedSession {
     this.#cancelCheck = this.#deps.clock.schedule(wait, () => void this.#check());
   }
 
-  /** Runs when no renewal was seen for a TTL: reads the session once more, then revokes it. */
+  /**
+   * Reads the session once more, and revokes it if there is still no renewal. Called after a TTL without an observed
+   * renewal.
+   */
   async #check(): Promise<void> {
     if (this.#checking || this.#isDead()) return;
     this.#checking = true;
@@ -249,8 +262,8 @@ export class WatchedSession {
         this.#retry = 0;
         return;
       }
-      // Declare a missing session dead only if the GET above succeeded. A revocation is verified by its
-      // compare-and-swap, but nothing else verifies that a session is missing.
+      // Declare a missing session dead only if the GET above succeeded, because the cached state may be stale. An
+      // existing session needs no such check: its revocation is a compare-and-swap, which fails on stale state.
       if (read || this.#observation.seen !== 'missing') await this.#declareDead();
       this.#retry = Math.min(MAX_RETRY_MS, Math.max(FIRST_RETRY_MS, this.#retry * 2));
     } finally {
@@ -301,8 +314,8 @@ export class WatchedSession {
     const lock = this.#lock;
     const proof = 'unseen for a ttl';
     this.#deps.observe({ type: 'session-revoked', session: this.name, lock, unseenMs, proof });
-    // Do not delete the revoked Lease yet. Other observers may see the revocation later, and each counts the
-    // lock-delay from that moment.
+    // Do not delete the revoked Lease yet. Other processes still have to see the revocation, because their lock-delay
+    // starts at that moment.
     this.#revoked(outcome.body, this.#ttl + this.#maxLockDelay);
     this.#update(outcome.body);
   }

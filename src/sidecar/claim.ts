@@ -12,7 +12,7 @@ const UNDELIVERED = new Error('the program had left before the sidecar could res
 
 /** A lock, an election term or a job run that the library has granted. */
 export interface Grant extends Pick<Held, 'fence' | 'validFor' | 'signal' | 'releaseRequested'> {
-  /** Set only if the grant is a run of a scheduled job. */
+  /** Set only for a run of a scheduled job. */
   readonly run?: { readonly tick: string; readonly tryNumber: number };
   /**
    * Releases the lock, term or run. Never rejects.
@@ -26,9 +26,11 @@ export interface Grant extends Pick<Held, 'fence' | 'validFor' | 'signal' | 'rel
 export interface ClaimSpec {
   /** Uniquely identifies the lock, election or job. */
   readonly lock: string;
-  /** The lock mode, such as `read` or `write`. All HTTP requests with the same id must use the same mode. */
+  /**
+   * The lock mode, such as `read` or `write`. A client that retries a request with the same id must send the same mode.
+   */
   readonly mode: string;
-  /** How much longer the lock stays taken after the HTTP client has failed to renew it. */
+  /** Extra time for which the lock stays taken if the HTTP client fails to renew the lock. */
   readonly lockDelayMs?: number;
   /** @param signal - cancels the wait */
   readonly acquire: (signal: AbortSignal) => Promise<Grant>;
@@ -43,13 +45,13 @@ export interface Guarantee {
   readonly run: Grant['run'];
   /** How many milliseconds from now the lock is guaranteed to be held. */
   readonly heldFor: number;
-  /** The reason of a pending release request, or null. */
+  /** If the holder was asked to release the lock, the reason for that request. Otherwise null. */
   readonly releaseRequested: string | null;
 }
 
 /**
- * One acquisition that the sidecar manages for a client program, under the id in the program's HTTP requests. The
- * program first waits for the lock, then holds it and has to renew it.
+ * One lock acquisition that the sidecar manages for a client program. The program identifies the acquisition by an id
+ * in its HTTP requests. The program first waits for the lock, and then has to renew the lock periodically.
  */
 export class Claim {
   readonly lock: string;
@@ -63,8 +65,8 @@ export class Claim {
   /** Resolves when the lock is granted. Rejects if the wait ends without the lock. */
   readonly #granted = Promise.withResolvers<undefined>();
   /**
-   * Aborts when the sidecar releases the lock. This can be later than `#over`, to give the client program time to stop
-   * its work.
+   * Aborts when the sidecar releases the lock. The sidecar may do that some time after `#over` aborts, so that the
+   * client program can stop its work.
    */
   readonly #released = new AbortController();
   readonly #lockDelayMs: number;
@@ -74,17 +76,17 @@ export class Claim {
   #waitingRequests = 0;
   /** How long the lock is held without a renewal. */
   #holdMs = 0;
-  /** When the wait or hold expires unless the client program renews it. Never before `#promisedUntil`. */
+  /**
+   * When the client program loses the lock or its place in the queue, unless it sends another request. Never before
+   * `#promisedUntil`.
+   */
   #expiresAt = Infinity;
   #cancelEnd: () => void = () => undefined;
-  /** Until when the responses sent so far guarantee that the client program holds the lock. */
+  /** The latest time until which an HTTP response has guaranteed the lock to the client program. */
   #promisedUntil = 0;
-  /**
-   * When the client program's work must have stopped: the end of the time that responses have guaranteed, plus a safety
-   * margin.
-   */
+  /** The time by which the client program must have stopped its work. This is `#promisedUntil` plus a safety margin. */
   #workStoppedBy = 0;
-  /** The requests to release the lock that a response has already reported to the client program. */
+  /** The signals that ask the client program to release the lock and that an HTTP response has already reported. */
   readonly #reportedRequests = new Set<AbortSignal>();
 
   /** @param closing - aborts when the sidecar starts to shut down */
@@ -107,12 +109,15 @@ export class Claim {
       .catch((error: unknown) => this.#end(asError(error)));
   }
 
-  /** Aborts when the wait or hold ends. The abort reason is the error to return to the client program. */
+  /**
+   * Aborts when the client program no longer waits for or holds the lock. The abort reason is the error to return to
+   * the program.
+   */
   get over(): AbortSignal {
     return this.#over.signal;
   }
 
-  /** Aborts when the sidecar releases the lock or leaves its queue. */
+  /** Aborts when the sidecar releases the lock or leaves the lock's queue. */
   get released(): AbortSignal {
     return this.#released.signal;
   }
@@ -123,9 +128,10 @@ export class Claim {
   }
 
   /**
-   * Resolves when the client program holds the lock, which it then keeps for `holdMs`.
+   * Resolves when the client program holds the lock. The program then keeps the lock for `holdMs`.
    *
-   * @param disconnected - aborts when the HTTP connection is lost. The wait ends unless the program reconnects.
+   * @param disconnected - aborts when the HTTP connection is lost. The program then leaves the queue unless it
+   *   reconnects.
    * @throws the abort reason of `over` or `disconnected`
    */
   async granted(holdMs: number, disconnected: AbortSignal): Promise<void> {
@@ -147,7 +153,7 @@ export class Claim {
   }
 
   /**
-   * Extends the hold to `holdMs` from now, unless the sidecar is shutting down.
+   * Lets the client program keep the lock for `holdMs` from now, unless the sidecar is shutting down.
    *
    * @throws LeaseholdError in the same cases as {@link promise}
    */
@@ -158,8 +164,8 @@ export class Claim {
   }
 
   /**
-   * Returns how long an HTTP response may promise the lock to the client program. The sidecar does not release the lock
-   * on its own before that time.
+   * Returns for how long an HTTP response may guarantee the lock to the client program. Before that time ends, the
+   * sidecar releases the lock only at the program's request.
    *
    * @throws LeaseholdError `LOST`, `EXPIRED`, or `TIMEOUT` if the program is still waiting for the lock
    */
@@ -169,8 +175,8 @@ export class Claim {
     const { fence, run } = held;
     const heldFor = Math.min(this.#expiresAt - now, held.validFor);
     this.#promisedUntil = Math.max(this.#promisedUntil, now + heldFor);
-    // The safety margin is the time that the program gets to stop its work, normally 20 % of the TTL. For a short
-    // `hold` it shrinks: the hold counts as the other 80 % of a shorter TTL.
+    // The safety margin gives the program time to stop its work. The margin is 20 % of the TTL or 25 % of `holdMs`,
+    // whichever is smaller.
     const margin = MARGIN * Math.min(this.#ttlMs, this.#holdMs / (1 - MARGIN));
     this.#workStoppedBy = Math.max(this.#workStoppedBy, now + heldFor + margin);
     if (held instanceof Hold) held.promisedUntil = this.#promisedUntil;
@@ -184,7 +190,8 @@ export class Claim {
   }
 
   /**
-   * Long poll: resolves when the lock is lost or its release is requested, or after `waitMs`.
+   * Implements a long poll. Resolves when the lock is lost, when the holder is asked to release the lock, or after
+   * `waitMs`.
    *
    * @throws LeaseholdError in the same cases as {@link promise}, or the abort reason of `disconnected`
    */
@@ -197,7 +204,10 @@ export class Claim {
     if (disconnected.aborted) throw reasonOf(disconnected);
   }
 
-  /** Called on shutdown. Cancels a wait immediately. Ends a hold when the time that responses have promised is over. */
+  /**
+   * Called on shutdown. A waiting client program leaves the queue immediately. A program that holds the lock keeps it
+   * for the time that HTTP responses have guaranteed.
+   */
   close(): void {
     if (this.over.aborted) return;
     if (this.#held) this.#expireAt(this.#promisedUntil);
@@ -205,7 +215,8 @@ export class Claim {
   }
 
   /**
-   * Ends the wait or hold and releases the lock immediately. The client program has reported that its work has stopped.
+   * Releases the lock or leaves the queue immediately. Called when the client program reports that its work has
+   * stopped.
    *
    * @param reason - the error for later requests with this id
    * @param failure - see {@link Grant.release}
@@ -216,8 +227,8 @@ export class Claim {
   }
 
   /**
-   * Ends the wait or hold although the client program has not asked for that. The program may still be working, so the
-   * lock is released only after the promised time and a safety margin have passed.
+   * Ends the acquisition without a request from the client program, which may still be working. So the sidecar releases
+   * the lock only after the guaranteed time plus a safety margin.
    */
   #end(reason: Error, lockDelayMs = 0): void {
     if (this.over.aborted) return;
@@ -251,12 +262,12 @@ export class Claim {
     this.#held = held;
     held.signal.addEventListener('abort', () => this.#end(reasonOf(held.signal)));
     this.#granted.resolve(undefined);
-    // Start the hold time only if an HTTP request is waiting. Otherwise the client program is disconnected, and its
-    // deadline to reconnect still applies.
+    // Start the `holdMs` timer only if an HTTP request is waiting. Otherwise the client program is disconnected, and
+    // its deadline to reconnect still applies.
     if (this.#waitingRequests > 0) this.renew();
   }
 
-  /** Returns the granted lock. Throws if the hold has ended or the client program is still waiting. */
+  /** Returns the granted lock. Throws if the client program no longer holds the lock, or is still waiting. */
   #current(): Grant {
     const held = this.#held;
     // Check the clock too, because the expiry timer may fire late.
@@ -287,8 +298,8 @@ export class Claim {
 }
 
 /**
- * Whether someone has asked for the release of the lock. For a `Hold` this avoids the `releaseRequested` getter, which
- * would create an AbortSignal that most locks never need.
+ * Whether someone has asked the holder to release the lock. For a `Hold`, this function avoids the `releaseRequested`
+ * getter. That getter creates an AbortSignal, which most locks never need.
  */
 function isReleaseRequested(held: Grant): boolean {
   return held instanceof Hold ? held.isReleaseRequested : held.releaseRequested.aborted;

@@ -4,22 +4,22 @@ import { onceEach } from '../util/once-each.ts';
 import { Claim, type Timing, type ClaimSpec } from './claim.ts';
 import { HttpError } from './http-error.ts';
 
-/** The maximum number of acquisitions, waiting or holding, that the sidecar manages at a time. */
+/** The maximum number of concurrent lock acquisitions in the sidecar. Both waiters and holders count. */
 const MAX_CLAIMS = 1_000;
 /**
- * How many ids of finished holds are remembered. A delayed HTTP request with such an id is rejected instead of starting
- * a new hold.
+ * How many ids of finished acquisitions are remembered. The sidecar rejects a delayed HTTP request with such an id, so
+ * that the request does not acquire the lock again.
  */
 const MAX_FINISHED_IDS = 10_000;
 /**
- * A `DELETE` can overtake the `POST` that it is meant to cancel. So a `POST` with the same id is rejected for this long
- * after the `DELETE`.
+ * How long a `POST` is rejected after a `DELETE` with the same id. A client cancels a `POST` with a `DELETE`, but the
+ * `DELETE` may arrive first.
  */
 const CANCELLATION_MS = 30_000;
 
 /**
- * The error for requests whose id was already released. All ids share this instance, because creating an error is slow
- * and a message for each id costs memory.
+ * The error for a request that reuses the id of a released lock. All ids share this instance, because creating errors
+ * is slow and separate messages cost memory.
  */
 const RELEASED = new LeaseholdError(
   'EXPIRED',
@@ -27,8 +27,8 @@ const RELEASED = new LeaseholdError(
 );
 
 /**
- * Why a hold ended. This is not an `Error`, because a stack trace and cause would take over a kilobyte for each
- * remembered id.
+ * Why a client program no longer holds its lock. This is not an `Error`, because a stack trace and cause would take
+ * over a kilobyte for each remembered id.
  */
 interface EndReason {
   readonly code: LeaseholdErrorCode;
@@ -37,12 +37,15 @@ interface EndReason {
   readonly until: number;
 }
 
-/** Tracks the waits and holds of all client programs of the sidecar, by the id in their HTTP requests. */
+/**
+ * Tracks the lock acquisitions of all client programs of the sidecar. Each acquisition is identified by the id in its
+ * HTTP requests.
+ */
 export class Claims {
   readonly #timing: Timing;
   readonly #warn: (message: string) => void;
   readonly #claims = new Map<string, Claim>();
-  /** Why the hold of each finished id ended, oldest first. */
+  /** Maps the id of each finished acquisition to the reason why it ended, oldest first. */
   readonly #finished = new Map<string, EndReason>();
   /**
    * Yields the oldest id in `#finished`, for eviction. The iterator is reused, because a new one would have to skip
@@ -50,11 +53,11 @@ export class Claims {
    */
   readonly #oldest = this.#finished.keys();
   /**
-   * Ids whose last `POST` was answered with an error. That `POST` is no longer in flight, so a `DELETE` does not need
-   * to block the id.
+   * The ids whose last `POST` got an error response. A `DELETE` normally blocks its id, in case a `POST` is still in
+   * flight. That is unnecessary for these ids.
    */
   readonly #rejected = new Set<string>();
-  /** Aborts on shutdown. New requests to acquire a lock then fail with its reason. */
+  /** Aborts on shutdown. New requests to acquire a lock then fail with the abort reason. */
   readonly #closing = new AbortController();
 
   constructor(timing: Timing, log: (message: string) => void) {
@@ -63,11 +66,12 @@ export class Claims {
   }
 
   /**
-   * Resolves when the client program holds the lock. A repeated request with the same id continues the existing wait or
-   * hold.
+   * Resolves when the client program holds the lock. A repeated request with the same id continues the existing
+   * acquisition.
    *
    * @param disconnected - aborts when the connection is lost
-   * @throws LeaseholdError from the library's `acquire()`; `EXPIRED` or `LOST` if the id was used for an earlier hold
+   * @throws LeaseholdError from the library's `acquire()`; `EXPIRED` or `LOST` if the id belongs to a finished
+   *   acquisition
    */
   async acquire(
     id: string,
@@ -82,7 +86,7 @@ export class Claims {
   }
 
   /**
-   * Returns the wait or hold with this id.
+   * Returns the acquisition with this id.
    *
    * @throws LeaseholdError `LOST` or `EXPIRED` if there is none
    */
@@ -97,14 +101,14 @@ export class Claims {
   }
 
   /**
-   * Cancels the wait or releases the lock with this id, if there is one.
+   * Ends the acquisition with this id, if there is one: releases the lock, or leaves the queue.
    *
    * @param failure - why the work did not finish
    */
   async release(id: string, lock: string, failure?: Error): Promise<void> {
     const releasing = this.#claims.has(id) && this.get(id, lock).release(RELEASED, failure);
-    // Block the id for a while, because its POST or a retry may still be in flight. Do this only for random ids: a
-    // script with a constant id may send a DELETE to clean up, and then a POST.
+    // Reject this id for a while, because a delayed POST could otherwise acquire the lock. Do this only for random ids.
+    // A script with a constant id may send a DELETE to clean up, and its next POST must succeed.
     if (!this.#rejected.has(id) && !this.#endReasonOf(id) && looksRandom(id)) {
       this.#remember(id, RELEASED, this.#timing.clock.now() + CANCELLATION_MS);
     }
@@ -112,8 +116,8 @@ export class Claims {
   }
 
   /**
-   * Rejects new acquisitions. Resolves when all locks are released, which happens after the time that responses have
-   * promised.
+   * Rejects new acquisitions, and resolves when all locks are released. Each client program keeps its lock for the time
+   * that HTTP responses have guaranteed.
    */
   async close(): Promise<void> {
     const reason = new LeaseholdError('CLOSED', 'the sidecar ends');
@@ -149,7 +153,7 @@ export class Claims {
     return claim;
   }
 
-  /** Returns why this id's hold ended, or undefined if the id is unused or has been forgotten. */
+  /** Returns why the acquisition with this id ended. Returns undefined if the id is unused or has been forgotten. */
   #endReasonOf(id: string): LeaseholdError | undefined {
     const ending = this.#finished.get(id);
     if (!ending || this.#timing.clock.now() >= ending.until) return undefined;
@@ -170,8 +174,8 @@ export class Claims {
 }
 
 /**
- * Whether the id could come from a random generator, such as `$RANDOM$RANDOM`, hex, a UUID, base32 or base64. Words and
- * small numbers, such as `nightly` or `worker-1`, cannot.
+ * Whether the id looks randomly generated, such as `$RANDOM$RANDOM`, hex, a UUID, base32 or base64. Returns false for
+ * words and small numbers, such as `nightly` or `worker-1`.
  */
 function looksRandom(id: string): boolean {
   if (id.length >= 16 && /[a-z]/.test(id) && /[A-Z]/.test(id)) return true;

@@ -6,8 +6,8 @@ import type { Election, Leadership, Leasehold } from '../index.ts';
 import type { Grant, ClaimSpec } from './claim.ts';
 
 /**
- * How long to wait for the result of a campaign. A takeover from a dead leader takes the lease duration of 15 s, so
- * this is longer.
+ * How long a candidate waits for the result of an election. The timeout exceeds the lease duration of 15 s, because
+ * taking over from a dead leader takes that long.
  */
 const OUTCOME_TIMEOUT_MS = 20_000;
 const MIN_POLL_MS = 100;
@@ -44,14 +44,14 @@ export async function untilOtherLeads(
 }
 
 /**
- * Runs election campaigns for the sidecar's client programs. The sidecar has only one candidate per election, so the
- * programs queue to use it one at a time.
+ * Takes part in elections for the sidecar's client programs. The sidecar has only one candidate per election. So only
+ * one program at a time can use that candidate, and the other programs queue.
  */
 export class Elections {
   readonly #leasehold: Leasehold;
   /**
-   * The client programs that wait to use each election's candidate, as callbacks in queue order. An election is in the
-   * map while its candidate is in use.
+   * The queue of client programs for each election. Each callback lets one program use the sidecar's candidate. The map
+   * contains an election only while a program uses that candidate.
    */
   readonly #queues = new Map<string, Set<() => void>>();
 
@@ -68,7 +68,10 @@ export class Elections {
     return { lock: electionOf(name), mode: 'lead', acquire };
   }
 
-  /** Reserves the candidate of this election until {@link Elections.endTurn}. Returns false if it is in use. */
+  /**
+   * Reserves the sidecar's only candidate in this election for the caller, until {@link Elections.endTurn}. Returns
+   * false if another caller is using the candidate.
+   */
   tryTurn(name: string): boolean {
     if (this.#queues.has(name)) return false;
     this.#queues.set(name, new Set());
@@ -111,7 +114,7 @@ export class Elections {
   }
 
   /**
-   * Resolves when the campaign should give up.
+   * Resolves when the candidate should stop trying to become the leader.
    *
    * @throws LeaseholdError if the API server is unreachable, because it is then unknown whether another process leads
    */
@@ -128,7 +131,7 @@ export class Elections {
   }
 
   /**
-   * Waits until the election's candidate is free, and reserves it.
+   * Waits until no other caller uses the sidecar's candidate in this election, and then reserves the candidate.
    *
    * @throws the abort reason of `signal`; the candidate is then not reserved
    */
@@ -148,8 +151,8 @@ function notElected(name: string): LeaseholdError {
 }
 
 /**
- * Wraps a term as a `Grant`. The term's signal aborts both when leadership is lost and when resignation is requested.
- * Client programs must distinguish these cases, so the grant has a signal for each.
+ * Wraps a leadership term as a `Grant`. The term has one signal for two cases: the leadership is lost, or the leader is
+ * asked to resign. Client programs must distinguish these cases, so the `Grant` has two signals.
  */
 function grantOf(term: Leadership, onResigned: () => void): Grant {
   const lost = new AbortController();

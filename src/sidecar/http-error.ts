@@ -61,8 +61,8 @@ export interface ErrorResponse {
 
 /** Converts an error to an HTTP response. */
 export function toErrorResponse(error: unknown): ErrorResponse {
-  // If another error caused the timeout, report that error. `TIMEOUT` tells the client that another process holds
-  // the lock, which is unknown if the API server was unreachable.
+  // If another error caused the timeout, report that error instead. The client reads `TIMEOUT` as "another process
+  // holds the lock". That may be false, for example if the API server was unreachable.
   const cause = isLeaseholdError(error, 'TIMEOUT') ? error.cause : undefined;
   const reported = isLeaseholdError(cause) ? cause : error;
   if (!isLeaseholdError(reported)) {
@@ -70,7 +70,8 @@ export function toErrorResponse(error: unknown): ErrorResponse {
     return { status: 500, headers: {}, code: 'API_ERROR', message };
   }
   const { code } = reported;
-  // The library's messages say "this process". Replace that, because an HTTP client would think that it is meant.
+  // Replace "this process" in the library's messages with "this sidecar". An HTTP client could otherwise think that the
+  // message is about the client's own process.
   const message = reported.message
     .replace(/\s*\n\s*/g, ' ')
     .replaceAll('this process', 'this sidecar');

@@ -8,13 +8,16 @@ import type { PodGate } from './pod-gate.ts';
 import { readRequest, type ParsedRequest } from './request.ts';
 import { HttpError, toErrorResponse } from './http-error.ts';
 
-/** How long idle connections stay open. This exceeds the minute or so for which HTTP clients reuse them. */
+/**
+ * How long idle connections stay open. HTTP clients reuse an idle connection for about a minute, so the server waits
+ * longer than that.
+ */
 const KEEP_ALIVE_MS = 75_000;
 /** How long in-flight responses get to finish on shutdown. */
 const SHUTDOWN_GRACE_MS = 1_000;
 /**
- * The limit on concurrent requests. Each of up to 1,000 acquisitions may need two: one that acquires or renews, and one
- * long poll.
+ * The limit on concurrent HTTP requests. The sidecar manages up to 1,000 lock acquisitions. Each acquisition may need
+ * two requests: one to acquire or renew, and one long poll.
  */
 const MAX_REQUESTS = 2_500;
 

@@ -4,7 +4,7 @@ import type { Leasehold, OnceOptions, ScheduledJob, Status } from '../index.ts';
 import { LiveRun } from '../primitives/schedule/live-run.ts';
 import type { Grant, ClaimSpec } from './claim.ts';
 
-/** Timeout for starting a run. Without it, the library would retry forever while the API server is unreachable. */
+/** The timeout for starting a run. The library would otherwise retry forever while the API server is unreachable. */
 const START_TIMEOUT_MS = 20_000;
 const MAX_CACHED_JOBS = 100;
 
@@ -25,8 +25,8 @@ export class Jobs {
   readonly #leasehold: Leasehold;
   readonly #log: (message: string) => void;
   /**
-   * Job objects are reused between requests because they keep state: the offset of the API server's clock, and how long
-   * an unfinished run has been observed.
+   * Caches job objects between requests, because the objects keep state. Each one knows the offset of the API server's
+   * clock, and for how long it has observed an unfinished run.
    */
   readonly #cache = new Map<string, ScheduledJob>();
 
@@ -62,7 +62,7 @@ export class Jobs {
     return job;
   }
 
-  /** Starts a run with `tryRun()`. The run stays open until the returned grant is released. */
+  /** Starts a run with `tryRun()`. The run continues until the caller calls `release()` on the result. */
   async #start(job: ScheduledJob, signal: AbortSignal): Promise<Grant> {
     const timeout = new AbortController();
     const cancelTimeout = this.#leasehold.clock.schedule(START_TIMEOUT_MS, () => {
@@ -78,9 +78,9 @@ export class Jobs {
     const work = Promise.withResolvers<undefined>();
     const running = job.tryRun(
       (run) => {
-        // The sidecar needs `validFor`, which only `LiveRun` has and the public interface does not.
+        // The sidecar needs `validFor`. The class `LiveRun` has that property, but the public interface does not.
         if (!(run instanceof LiveRun)) throw new TypeError('tryRun has passed an unknown run');
-        // The run has started, so the start timeout and the caller's signal must no longer abort it.
+        // The run has started. From now on, neither the start timeout nor the caller's signal may abort the run.
         stopWaiting();
         started.resolve(run);
         return work.promise;
@@ -118,7 +118,7 @@ function grantOf(run: LiveRun, release: Grant['release']): Grant {
       return run.validFor;
     },
     signal: stop.signal,
-    // Runs do not support release requests, so this signal never aborts.
+    // Job runs do not support `requestRelease()`, so this signal never aborts.
     releaseRequested: new AbortController().signal,
     release,
   };

@@ -22,7 +22,7 @@ export interface HttpAddress {
 }
 
 /**
- * Reads an address as `--http` takes it: `:4040`, `127.0.0.1:4040`, `[::1]:4040`, `localhost:4040` or `4040`.
+ * Parses the value of `--http`: `:4040`, `127.0.0.1:4040`, `[::1]:4040`, `localhost:4040` or `4040`.
  *
  * @throws LeaseholdError `INVALID_ARGUMENT`
  */
@@ -33,16 +33,17 @@ export function httpAddress(text: string): HttpAddress {
     throw invalid(`--http must be an address such as :4040, 127.0.0.1:4040 or 4040, not ${text}`);
   }
   const host = match[1] ?? match[2];
-  // Node would resolve `localhost` to the IPv6 address, which programs that connect to 127.0.0.1 cannot reach.
+  // Use 127.0.0.1 for `localhost`. Node would listen on the IPv6 address, and clients of 127.0.0.1 could then not
+  // connect.
   return { port, host: host === 'localhost' ? '127.0.0.1' : host || undefined };
 }
 
 /**
- * Returns the leader name to report to HTTP clients. Clients compare it with their own host name to find out whether
- * they lead. So it must equal this process's name only while this process leads.
+ * Returns the leader name to report to HTTP clients. A client compares the result with its own host name to find out
+ * whether it leads. So the result may equal this process's name only while this process leads.
  *
- * Another leader can have the same host name, for example this container before a restart. Such a leader is reported by
- * its full identity.
+ * Another leader can have the same host name, for example this container before a restart. For such a leader, the
+ * result is the full identity.
  *
  * @param own - the identity of this candidate
  * @param observed - the identity in the Lease
@@ -62,10 +63,11 @@ export type ElectionTimes = Pick<
 >;
 
 /**
- * Returns how many milliseconds before the renew deadline a leader stops reporting that it leads. This allows for clock
- * drift: a response sent at the deadline would stay valid until the exact moment when another candidate may take over.
+ * Returns a safety margin for clock drift, in milliseconds. The leader stops reporting its leadership this long before
+ * the renew deadline. Without the margin, clients could rely on a response until the exact moment when another
+ * candidate may take over.
  *
- * The result is 20 % of the lease duration, as for locks. It is smaller if a healthy leader would otherwise have too
+ * The margin is 20 % of the lease duration, as for locks. The margin is reduced if it would leave a healthy leader too
  * little time to renew.
  */
 export function clockMargin({ leaseDuration, renewDeadline, retryPeriod }: ElectionTimes): number {
@@ -80,7 +82,7 @@ interface LeaderResponse {
 
 /** Reports the leader of an election to other programs over HTTP. See `leasehold elect --help`. */
 export class LeaderServer {
-  /** How long an HTTP client may rely on a response that says that this process leads. */
+  /** How long an HTTP client may rely on the response "this process leads". */
   readonly #responseValidityMs: number;
   readonly #clockMargin: number;
   readonly #clock: Clock;
@@ -90,7 +92,7 @@ export class LeaderServer {
   #observed: string | undefined;
   /** When a response last reported that this process leads. */
   #reportedAt = Number.NEGATIVE_INFINITY;
-  /** The term that is about to be resigned. */
+  /** The leadership term from which this process is about to resign. */
   #draining: Leadership | undefined;
 
   constructor(times: ElectionTimes, { clock = systemClock(), log = printMessage } = {}) {
@@ -123,8 +125,8 @@ export class LeaderServer {
   }
 
   /**
-   * Tracks the current leader until the client closes or `signal` aborts. Retries after every error without reporting
-   * it, because the election itself reports permanent errors.
+   * Tracks the current leader until the client closes or `signal` aborts. Errors are retried silently, because the
+   * election itself reports permanent errors.
    */
   async follow(election: Election, signal?: AbortSignal): Promise<void> {
     this.#election = election;
@@ -143,18 +145,15 @@ export class LeaderServer {
   }
 
   /**
-   * The leader callback for the election. HTTP clients do the actual work, so it only waits for the term to end. It
-   * then delays the resignation until no client may still rely on an earlier response.
+   * The callback that runs while this process leads. HTTP clients do the actual work, so the callback only waits for
+   * the term to end. Then `drain()` delays the resignation until all earlier responses have expired.
    */
   readonly lead = async (term: Leadership): Promise<void> => {
     await firstAbort(term.signal);
     await this.drain(term);
   };
 
-  /**
-   * Stops reporting that this process leads. Resolves when clients may no longer rely on earlier responses that said
-   * so.
-   */
+  /** Stops responding "this process leads". Resolves when all earlier responses of that kind have expired. */
   async drain(term: Leadership): Promise<void> {
     this.#draining = term;
     const left = this.#reportedAt + this.#responseValidityMs - this.#clock.now();
@@ -201,8 +200,8 @@ export class LeaderServer {
   }
 
   /**
-   * Whether a response may say that this process leads: its term is valid and it was not asked to stop. If so, records
-   * the current time for `drain()`.
+   * Whether the server may respond "this process leads". The term must be valid, and the leader must not have been
+   * asked to stop. A true result also records the current time for `drain()`.
    */
   #leads(): boolean {
     const term = this.#election?.leadership;

@@ -9,15 +9,14 @@ import { HttpError } from './http-error.ts';
 
 /** The library's default election timing, in milliseconds. */
 const ELECTION_TIMES = { leaseDuration: 15_000, renewDeadline: 10_000, retryPeriod: 2_000 };
-/**
- * The Pod leaves the election if no client program asks for the leader for this long, because the program may have
- * died.
- */
+/** The Pod leaves the election after this long without a leader query, because the client program may have died. */
 const IDLE_TIMEOUT_MS = 30_000;
 /**
- * A shorter idle timeout. It applies when this Pod has won, no response has reported that yet, and no client program
- * polls regularly. Without it, Pods that poll rarely would each lead only between their own requests, and none would
- * ever see itself as the leader.
+ * A shorter idle timeout for a Pod that has become the leader without its client program knowing. It applies only if no
+ * program polls regularly.
+ *
+ * With the normal timeout, a Pod that polls rarely would lead only between its own requests. If all Pods polled rarely,
+ * no program would ever see its own Pod as the leader.
  */
 const UNREPORTED_TERM_MS = 2_000;
 const MAX_ELECTIONS = 100;
@@ -31,9 +30,9 @@ class Candidacy {
   readonly #server: LeaderServer;
   readonly #clock: Clock;
   readonly #leaving = new AbortController();
-  /** Aborts when the first campaign has been won, or the candidacy ends. */
+  /** Aborts when this Pod first becomes the leader, or leaves the election. */
   readonly #decided = new AbortController();
-  /** Resolves when the first campaign is won or another leader is found. Reset to undefined afterwards. */
+  /** Resolves when this Pod first becomes the leader or finds another leader. Reset to undefined afterwards. */
   #outcome: Promise<unknown> | undefined;
   #pendingRequests = 0;
   #firstRequestAt: number | undefined;
@@ -99,8 +98,8 @@ class Candidacy {
   #scheduleLeave(): void {
     this.#cancelLeave();
     if (this.#pendingRequests > 0 || this.isLeaving) return;
-    // A client counts as polling regularly only if its requests span some time. A single burst does not show that it
-    // will ask again.
+    // A client counts as polling regularly only if its first and last requests are far enough apart. After a single
+    // burst of requests, the client may never ask again.
     const isPolled = this.#lastRequestAt - (this.#firstRequestAt ?? Infinity) > UNREPORTED_TERM_MS;
     const idleMs = this.#isTermUnreported && !isPolled ? UNREPORTED_TERM_MS : IDLE_TIMEOUT_MS;
     const delay = Math.max(0, this.#lastRequestAt + idleMs - this.#clock.now());
@@ -108,7 +107,7 @@ class Candidacy {
   }
 }
 
-/** Keeps this Pod a candidate in an election for as long as client programs poll for that election's leader. */
+/** Serves leader queries. This Pod stays a candidate in an election for as long as client programs keep polling. */
 export class Leaders {
   readonly #leasehold: Leasehold;
   readonly #elections: Elections;
@@ -138,7 +137,7 @@ export class Leaders {
     throw candidacy.failure;
   }
 
-  /** Leaves all elections. Resolves when clients may no longer rely on any response that said that this Pod leads. */
+  /** Leaves all elections. Resolves when all earlier "this Pod leads" responses have expired. */
   async close(): Promise<void> {
     this.#isClosing = true;
     const all = [...this.#candidacies.values()];

@@ -6,7 +6,7 @@ import { heldAtMost } from '../primitives/lock/held.ts';
 import { JobClock } from '../primitives/schedule/job-clock.ts';
 import type { ClaimSpec } from './claim.ts';
 
-/** Timeout for storing the time until which the `atLeast` option blocks the lock. */
+/** The timeout for the write that stores when the `atLeast` interval ends. */
 const STORE_TIMEOUT_MS = 10_000;
 
 export interface LockAddress {
@@ -27,8 +27,8 @@ export interface LockRequest extends LockAddress {
 }
 
 /**
- * Returns a readable key for the lock. The key is unambiguous although a lock name can be any text, because the service
- * name at its end has no spaces.
+ * Returns a unique, readable key for the lock. A lock name can be any text, but keys cannot collide: the service name
+ * comes last and has no spaces.
  */
 export function lockOf({ name, service }: LockAddress): string {
   return service === undefined ? `lock ${name}` : `served lock ${name} of ${service}`;
@@ -73,8 +73,8 @@ export class Locks {
         await held.release();
         throw error;
       }
-      // Start the `atMost` timer only now, so that the API requests in `#reserve()` do not shorten the client's
-      // hold.
+      // Start the `atMost` timer only now. Otherwise the API requests in `#reserve()` would use up part of the client's
+      // time with the lock.
       return heldAtMost(held, atMost);
     };
     const requestedMode = permits === undefined ? (mode ?? 'write') : `${String(permits)} permits`;
@@ -83,10 +83,10 @@ export class Locks {
 
   /**
    * Implements `atLeast`, the minimum time between two acquisitions. Checks that the previous holder's interval has
-   * passed, and stores when the new interval ends. The caller must hold the lock.
+   * passed, and stores the end of the new interval. The caller must hold the lock.
    *
-   * The end is stored in a counter, as Unix time in ms. The lock itself cannot store it, because a hold ends with its
-   * Pod.
+   * A separate counter stores the end as Unix time in ms. The lock cannot store this time, because the lock is released
+   * when the holder's Pod ends.
    *
    * @throws LeaseholdError `TIMEOUT` if the previous holder's `atLeast` has not passed
    */
@@ -98,8 +98,8 @@ export class Locks {
     const status = await counter.status({ signal });
     const reservedUntil = Number(status.state);
     if (reservedUntil === 0 && atLeast === 0) return;
-    // A status has the API server's time only if its Lease exists. If the counter does not exist yet, read the
-    // lock's status instead.
+    // Get the API server's time from a status. A status has that time only if its Lease exists. So use the lock's
+    // status if the counter does not exist yet.
     const { serverTime } =
       reservedUntil === 0 ? await this.lock(address).status({ signal }) : status;
     this.#wallClock.sync(Date.parse(serverTime), sentAt);

@@ -9,8 +9,8 @@ import { printMessage } from '../cli-runtime/stderr.ts';
 const POD_PREFIX = /^\/pods\/([^/?]*)\/?(.*)$/s;
 const CONFLICT_PATH = '/port-conflicts';
 /**
- * How long to remember that another sidecar wanted this port. That sidecar reports the conflict at each start, and the
- * kubelet's restart backoff is at most 5 minutes.
+ * How long to remember that another sidecar tried to listen on this port. That sidecar crashes, and reports the
+ * conflict again at each restart. So this time must exceed the kubelet's maximum restart backoff of 5 minutes.
  */
 const CONFLICT_MS = 6 * 60_000;
 const REPORT_TIMEOUT_MS = 5_000;
@@ -19,11 +19,11 @@ const PORT_ADVICE = 'with hostNetwork, give each Pod of a node its own port';
 
 /**
  * Rejects requests that come from other Pods. Pods with `hostNetwork` share localhost, so a program can reach the wrong
- * sidecar. It could then take locks in the wrong namespace, or be told wrongly that its Pod leads.
+ * sidecar. The program could then take locks in the wrong namespace, or wrongly believe that its Pod leads.
  *
- * A program identifies its Pod by the path prefix `/pods/UID`. Requests without the prefix are rejected if the sidecar
- * knows that localhost is shared. It knows that if the Pod has the node's IP address, or if another sidecar has
- * reported that it wanted the same port.
+ * A program identifies its Pod by the path prefix `/pods/UID`. The sidecar rejects requests without the prefix if
+ * localhost is known to be shared. There are two signs of that: the Pod has the node's IP address, or another sidecar
+ * has reported a port conflict.
  */
 export class PodGate {
   /** Headers to add to every response. */
@@ -63,7 +63,7 @@ export class PodGate {
   }
 
   /**
-   * Returns the request's path and query without the Pod prefix, if the request may be served.
+   * Checks that the request is meant for this sidecar. Returns the path and query without the prefix `/pods/UID`.
    *
    * @throws HttpError 421 if the request is, or may be, meant for another sidecar
    */
@@ -89,9 +89,9 @@ export class PodGate {
     }
     const now = this.#now();
     if (now >= this.#otherPodUntil) return url;
-    // Another Pod's programs may be using this port. Reject leader queries, because their answer is specific to a
-    // Pod. Reject acquisitions only if the other sidecar serves another namespace. Renewals and releases are safe,
-    // because they carry an id that this sidecar has granted.
+    // Another Pod's programs may be using this port. Reject leader queries, because the response is specific to a Pod.
+    // Reject acquisitions only if the other sidecar serves another namespace. Allow requests to renew or release a
+    // lock, because those need an id that this sidecar knows.
     const isForThisPod = /^\/($|healthz$|leader($|\/))/.test(path);
     if (!isForThisPod && !(method === 'POST' && now < this.#otherScopeUntil)) return url;
     // Make the health probe fail by closing the connection. A probe that only calls `fetch()` ignores the status
@@ -104,8 +104,8 @@ export class PodGate {
   }
 
   /**
-   * Awaits `listening`. If the port is in use, reports the conflict to the process on that port before it throws,
-   * because that process may be another sidecar.
+   * Awaits `listening`, and rethrows any error. If the port is in use, first reports the conflict to the process that
+   * has the port. That process may be another sidecar, which then knows that localhost is shared.
    */
   async reportingConflict<T>(
     { host = '127.0.0.1', port }: { readonly host?: string | undefined; readonly port: number },

@@ -44,7 +44,9 @@ interface RawOperation {
   readonly parameters?: readonly Reference[];
 }
 
-/** An OpenAPI path item: its operations by lower-case method, and their shared parameters. */
+/**
+ * An OpenAPI path item. It has one operation per lower-case HTTP method, and the parameters that all operations share.
+ */
 interface RawPath extends Readonly<Record<string, unknown>> {
   readonly parameters?: readonly Reference[];
 }
@@ -69,7 +71,7 @@ export const ROUTES = Object.entries(RAW_PATHS).map(
 function parameterAt(reference: Reference): Parameter {
   const { name, in: location, required, schema } = resolveRef(reference) as RawParameter;
   const found = 'contentSchema' in schema ? schema.contentSchema : schema;
-  // Fields next to the `$ref`, such as a default, override those of its target.
+  // Fields next to the `$ref`, such as `default`, override the fields of the referenced schema.
   const described = { ...(resolveRef(found) as Schema), ...found };
   const pattern = new RegExp(described.pattern ?? '');
   return { name, in: location, required, schema: described, pattern };

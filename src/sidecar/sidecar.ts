@@ -13,7 +13,10 @@ import { Leaders } from './leaders.ts';
 import { lockOf, Locks, type LockAddress, type LockRequest } from './locks.ts';
 import type { ParsedRequest } from './request.ts';
 
-/** The smallest allowed `hold` parameter. A client could not renew a shorter hold in time. */
+/**
+ * The smallest allowed value of the `hold` parameter. With a shorter time, a client could not renew its lock before the
+ * lock expires.
+ */
 const MIN_HOLD_MS = 1_000;
 
 /** Parameters of the HTTP operations that acquire a lock, campaign in an election or start a job run. */
@@ -23,7 +26,7 @@ interface AcquireParams {
   readonly hold: Duration;
 }
 
-/** Parameters of the HTTP operations that refer to an existing wait or hold by its id. */
+/** Parameters of the HTTP operations that refer to an existing acquisition by its id. */
 interface ClaimParams extends LockAddress {
   readonly id: string;
 }
@@ -34,7 +37,7 @@ interface FinishParams extends ClaimParams {
   readonly error?: string;
 }
 
-/** Holds locks, election terms and job runs on behalf of programs that request them over HTTP. */
+/** Acquires locks, leads elections and starts job runs on behalf of HTTP clients. */
 export class Sidecar {
   readonly #leasehold: Leasehold;
   readonly #claims: Claims;
@@ -106,7 +109,10 @@ export class Sidecar {
     }
   }
 
-  /** Stops acquiring locks. Resolves when the hold times that responses have promised to clients are over. */
+  /**
+   * Stops acquiring locks. Resolves when all locks are released. Each client keeps its lock for the time that HTTP
+   * responses have guaranteed.
+   */
   async close(): Promise<void> {
     await Promise.all([this.#claims.close(), this.#leaders.close()]);
   }
@@ -166,8 +172,8 @@ export class Sidecar {
     { id, name }: ClaimParams,
     { arrivedAt }: RequestContext,
   ): HttpResponse {
-    // Compute `waited` before `heldFor`. If the sidecar is paused between the two steps, their sum is then too small
-    // instead of too large, which is safe for the client.
+    // Compute `waited` before `heldFor`. The client adds both values to get the lock's expiry. With this order, a
+    // process pause between the two steps makes that expiry earlier, which is safe.
     const waited = seconds(this.#leasehold.clock.now() - arrivedAt);
     const guarantee = claim.promise();
     const { releaseRequested, run } = guarantee;
@@ -202,9 +208,7 @@ function holdOf(hold: Duration): number {
   throw invalid(`hold is ${String(hold)}: ${advice}`);
 }
 
-/**
- * Converts milliseconds to seconds. Rounds down, so that a response never promises a longer hold than the client has.
- */
+/** Converts milliseconds to seconds. Rounds down, so that a response never guarantees a lock for too long. */
 function seconds(ms: number): number {
   return Math.floor(ms) / 1_000;
 }

@@ -14,7 +14,7 @@ import { leasePath, parseChecksummed } from '../client/lease-file.ts';
 import type { AnnouncedSession, AnnouncedTerm } from '../kube/lease/announcer.ts';
 import type { Lease } from '../protocol/lease.ts';
 
-/** An attempt to acquire a lock. The lock's record may have an entry for it. */
+/** An attempt of the supervised process to acquire a lock. The lock's Lease may have an entry for this attempt. */
 export interface AnnouncedAttempt {
   readonly id: string;
   readonly lock: string;
@@ -22,15 +22,15 @@ export interface AnnouncedAttempt {
   readonly seen?: Lease | undefined;
 }
 
-/** A term that the process may have held in an election. */
+/** A leadership term that the supervised process has started, or has tried to start. */
 export interface LastTerm extends AnnouncedTerm {
   /** The Lease as the process last saw it. */
   readonly seen?: Lease | undefined;
 }
 
 /**
- * The sessions and election terms that one client has reported to the supervisor. The supervisor ends them if the
- * client's process dies.
+ * The sessions and election terms that one client has reported to the supervisor. If the client's process dies, the
+ * supervisor revokes these sessions and ends these terms.
  */
 export interface Announced {
   readonly process: AnnouncedProcess;
@@ -48,8 +48,8 @@ const DIRECTORIES = ['/dev/shm', tmpdir()];
 const OWN_PID_NAMESPACE = pidNamespace();
 
 /**
- * The directory through which supervised processes report their sessions and election terms to the supervisor. Each
- * client writes one file.
+ * A directory for reports to the supervisor. Each leasehold client in a supervised process writes one file there, which
+ * lists its sessions and election terms.
  */
 export class Announcements {
   readonly #directory: string;
@@ -77,8 +77,8 @@ export class Announcements {
   }
 
   /**
-   * Calls `listener` for the first process that writes a file into the directory, and then stops watching. Does nothing
-   * if the node has run out of file watches.
+   * Calls `listener` once, for the first process that writes a file into the directory. Does nothing if the node has
+   * reached its limit of file watches (inotify).
    */
   onFirst(listener: (first: AnnouncedProcess) => void): void {
     try {
@@ -91,7 +91,7 @@ export class Announcements {
       });
       this.#watcher.on('error', () => this.#stopWatching());
     } catch {
-      // The watch is optional: the announcements are read again when the command exits.
+      // Ignore the error. The watch is optional, because the directory is read again when the command exits.
     }
   }
 
@@ -122,7 +122,7 @@ export class Announcements {
   }
 }
 
-/** Whether the process that wrote the file is the supervisor's direct child with the PID `child`. */
+/** Whether the reporting process is the supervisor's direct child, whose PID is `child`. */
 export function isChild(announced: AnnouncedProcess, child: number): boolean {
   return (
     announced.pid === child &&

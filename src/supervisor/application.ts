@@ -16,8 +16,8 @@ export function superviseCommand(
   [command = '', ...args]: readonly string[],
   environment: NodeJS.ProcessEnv,
 ): Promise<number> {
-  // Install the signal handlers before the command starts, so that no signal can kill the supervisor and orphan the
-  // command.
+  // Install the signal handlers before the command starts. Otherwise a signal could kill the supervisor and leave the
+  // command running.
   let child: ChildProcess | undefined;
   const shutdown = forwardSignals(() => child);
   const start = (variables: NodeJS.ProcessEnv): ChildProcess => {
@@ -46,7 +46,7 @@ export async function supervise(
   try {
     child = start(supervisor.variables);
   } catch (error) {
-    // `spawn` throws some errors synchronously, and reports the others by an `error` event.
+    // `spawn` throws some errors synchronously. The other errors arrive as an `error` event.
     await supervisor.ended(shutdown);
     return notStarted(command, error as NodeJS.ErrnoException);
   }
@@ -63,8 +63,8 @@ function exitCodeOf(child: ChildProcess, command: string): Promise<number> {
       if (child.pid !== undefined) return;
       resolve(notStarted(command, error));
     });
-    // Wait for `exit` instead of `close`. Child processes of the command may keep its output open, which would delay
-    // `close`.
+    // Wait for `exit` instead of `close`. The command's child processes may keep stdout or stderr open, which would
+    // delay `close`.
     child.once('exit', (code, signal) =>
       resolve(signal === null ? (code ?? 0) : exitCodeOfSignal(signal)),
     );
@@ -72,8 +72,8 @@ function exitCodeOf(child: ChildProcess, command: string): Promise<number> {
 }
 
 /**
- * Forwards signals to the command. The handlers are never removed, so that no signal kills the supervisor while it
- * releases locks.
+ * Forwards signals to the command. The handlers are never removed, so that a signal cannot kill the supervisor while
+ * locks are being released.
  *
  * @returns an AbortSignal that aborts on SIGTERM or SIGINT
  */
@@ -94,8 +94,8 @@ function forwardSignals(child: () => ChildProcess | undefined): AbortSignal {
 }
 
 /**
- * Whether the signal probably came from the terminal. The terminal signals the whole process group, so the command has
- * already received such a signal.
+ * Whether the signal probably came from the terminal. The terminal sends signals to the whole process group. The
+ * command then has the signal already, so the supervisor must not forward it.
  */
 function isFromTerminal(signal: NodeJS.Signals): boolean {
   const isSent = signal !== 'SIGUSR1' && signal !== 'SIGUSR2';

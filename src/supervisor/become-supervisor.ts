@@ -16,16 +16,16 @@ const NODE_ARGUMENTS = [
   '--no-opt',
   '--no-maglev',
   '--no-sparkplug',
-  // Keep compiled code, as it is needed when the command dies, perhaps days later.
+  // Keep the compiled bytecode. The supervisor needs that code when the command dies, perhaps days later.
   '--no-flush-bytecode',
   '--optimize-for-size',
   '--max-semi-space-size=1',
 ];
 
 /**
- * Replaces this process (`execve`) with the small supervisor program. That program does not load the other CLI
- * commands, and ignores `NODE_OPTIONS` that are meant for the command, such as a debugger or an agent. Returns only if
- * the platform cannot replace a process.
+ * Replaces this process with the small supervisor program, by `execve`. The supervisor does not load the other CLI
+ * commands. It also ignores `NODE_OPTIONS`, which may load a debugger or an agent for the command. This function
+ * returns only if the platform has no `execve`.
  */
 export function becomeSupervisor(
   args: readonly string[],

@@ -32,19 +32,18 @@ export interface Reclaimed {
 const REREAD_DELAY_MS = 100;
 /** The maximum retry backoff. It is short because other processes are waiting. */
 const MAX_BACKOFF_MS = 500;
-/**
- * The dead process's locks are released before its session is revoked. The revocation waits at most this long for them.
- */
+/** How long the revocation of a dead session waits for the session's locks to be released first. */
 const MAX_HEAD_START_MS = 50;
 
 /**
- * Releases the locks of a dead process, and revokes its session. The locks come first, because other processes are
- * waiting for them. Each lock takes one write, preceded by a GET unless the process left a copy of the Lease. The
- * revocation is a merge patch without a `resourceVersion`. A delayed renewal then fails with a conflict.
+ * Releases the locks of a dead process, and revokes its session. The locks are released first, because other processes
+ * are waiting for them. Each lock needs one GET and one write. The GET is skipped if the process left a copy of the
+ * lock's Lease. The revocation is a merge patch without a `resourceVersion`. Any delayed renewal then fails with a
+ * conflict.
  *
- * If a lock does not contain the expected entry, the request that adds it may still be in flight. That lock is read
- * again a little later. The session is deleted if every entry was found and none has a lock-delay. Otherwise it stays
- * revoked.
+ * A lock may lack the expected entry, because the process's request is still in flight. Such a lock is read again a
+ * little later. The session is deleted if all entries were found and no entry has a lock-delay. Otherwise the session
+ * stays revoked.
  *
  * @param signal - stops retries
  * @throws LeaseholdError if any step failed; the independent steps have still run
@@ -88,7 +87,7 @@ export async function reclaim(
   const isNeeded =
     results.some(({ isDelayed }) => isDelayed) ||
     attemptsNotFound(missed, results).length > 0 ||
-    // Keep the session's Lease if the process used lock servers. They need to see that it is revoked.
+    // Keep the session's Lease if the process used lock servers. The servers have to see that the session is revoked.
     named.length < session.attempts.length;
   if (revokedLease && !isNeeded) await deleteRevokedSession(casContext, revokedLease);
   const found = results.filter(({ attempts }) => attempts.length > 0);
@@ -148,7 +147,7 @@ async function readAndSettle(
   return settleOne(casContext, session, outcome.body);
 }
 
-/** Removes the session's entries from the lock, if it has any. */
+/** Removes the session's holder and waiter entries from the lock, if there are any. */
 async function settleOne(
   casContext: CasContext,
   session: DeadSession,
@@ -157,7 +156,8 @@ async function settleOne(
   const record = recordIn(lease);
   if (!record) return NOT_IN_LOCK;
   const isOwnEntry = belongsTo(session);
-  // Leave entries with a lock-delay to the waiters, because the supervisor exits before the delay ends.
+  // Do not remove entries with a lock-delay, because the supervisor exits before the delay ends. The waiters remove
+  // those entries later.
   const isDead = (entry: Entry): boolean => isOwnEntry(entry) && lockDelayOf(entry) === 0;
   const held = record.holders.some(isDead);
   const isDelayed = record.holders.some((entry) => isOwnEntry(entry) && !isDead(entry));
@@ -185,9 +185,11 @@ function valueOf<T>(result: PromiseSettledResult<T>): T {
 }
 
 /**
- * Releases the election Lease of a leader whose process has died. Reads the Lease, unless the process left a copy of
- * it, and sends one PUT if the Lease still shows the leader's term. If it does not, the request that starts the term
- * may still be in flight, so the Lease is read again a little later.
+ * Releases the election Lease of a leader whose process has died. Uses the process's copy of the Lease, or reads the
+ * Lease if there is no copy. Sends one PUT if the Lease still shows the dead leader's term.
+ *
+ * If the Lease does not show that term, the request that starts the term may still be in flight. The Lease is then read
+ * again a little later.
  *
  * @param signal - stops retries
  * @returns whether this call released the Lease
@@ -225,7 +227,9 @@ export async function giveUpTerm(
   });
 }
 
-/** Whether the Lease is still in this term. No other process writes the same identity with the same `acquireTime`. */
+/**
+ * Whether the Lease still shows this leadership term. The identity and `acquireTime` together identify a term uniquely.
+ */
 function isInTerm({ identity, acquireTime }: AnnouncedTerm, { spec }: Lease): boolean {
   return spec?.holderIdentity === identity && spec.acquireTime === acquireTime && !spec.strategy;
 }

@@ -7,8 +7,8 @@ import { SignalHandling } from '../cli-runtime/signal-receiver.ts';
 import { printMessage } from '../cli-runtime/stderr.ts';
 
 /**
- * Exit codes that indicate a crash; Node exits with 1 on an uncaught error. The server never chooses any of these
- * itself.
+ * The exit codes that indicate a crash. Node exits with 1 on an uncaught error. The lock server never uses these codes
+ * for an intentional exit.
  */
 const CRASH_EXIT_CODES: ReadonlySet<number> = new Set([
   1,
@@ -20,15 +20,16 @@ const CRASH_EXIT_CODES: ReadonlySet<number> = new Set([
 const STABLE_AFTER_MS = 30_000;
 const MAX_BACKOFF_MS = 10_000;
 /**
- * After a shutdown request, how long to try to release locks. Short, so that an unreachable API server does not delay
- * the exit.
+ * How long to try to release locks after a shutdown request. The timeout is short, so that an unreachable API server
+ * does not delay the exit.
  */
 const SHUTDOWN_TIMEOUT_MS = 1_000;
 
 /**
- * Runs a lock server and restarts it after each crash. Resolves with the exit code. The server shuts down gracefully on
- * its first signal and ignores further ones, because the terminal or init process may send it the same signal. A second
- * signal to the supervisor kills the server, and the supervisor exits.
+ * Runs a lock server and restarts it after each crash. Resolves with the exit code.
+ *
+ * The first signal makes the server shut down gracefully. The server ignores further signals, because the terminal or
+ * init process may send a duplicate. If the supervisor receives a second signal, it kills the server and exits.
  */
 export async function superviseServer(
   [command = '', ...args]: readonly string[],

@@ -7,8 +7,8 @@ import { Announcements, isChild, type Announced, type LastTerm } from './announc
 import { giveUpTerm, reclaim, type DeadSession } from './reclaim.ts';
 
 /**
- * The maximum time to spend on releasing a dead command's locks, so that a long TTL does not delay the container's
- * restart. Waiters get the locks after the TTL anyway.
+ * The maximum time to spend on releasing a dead command's locks. Without this limit, a long TTL could delay the
+ * container's restart. Waiters get the locks after the TTL anyway.
  */
 const MAX_RECLAIM_MS = 60_000;
 /** The default lease duration of an election. */
@@ -31,8 +31,8 @@ interface ReclaimCounts {
 const NOTHING: ReclaimCounts = { sessions: 0, locks: 0, passedOn: 0, terms: 0 };
 
 /**
- * The part of `leasehold run` that releases the command's locks if the command dies. While the command runs, it has no
- * timers and sends only two requests, which open its connections to the API server.
+ * The part of `leasehold run` that releases the command's locks if the command dies. The supervisor has no timers while
+ * the command runs. It sends only two requests in that time, to open its connections to the API server.
  */
 export class Supervisor {
   readonly #announcements: Announcements | undefined;
@@ -68,7 +68,8 @@ export class Supervisor {
   }
 
   /**
-   * Call this when the command has exited. Resolves when its locks are released, or after a timeout. Never rejects.
+   * Releases the command's locks. Call this when the command has exited. Resolves when the locks are released, or after
+   * a timeout. Never rejects.
    *
    * @param shutdown - aborts when a signal requests the shutdown of the command
    */
@@ -165,7 +166,7 @@ export class Supervisor {
 
   async #casContextOf(process: AnnouncedProcess): Promise<CasContext> {
     const { access, transport, clock } = await this.#clusterOf(process);
-    // Compare the API server URLs without a trailing slash, because a `KubeConfig` object strips it.
+    // Ignore a trailing slash when comparing the API server URLs, because a `KubeConfig` object strips that slash.
     if (access.server.replace(/\/$/, '') !== process.server.replace(/\/$/, '')) {
       throw new LeaseholdError(
         'CONFIGURATION',
@@ -186,7 +187,7 @@ export class Supervisor {
         transport.request({ ...version, lane: 'heartbeats' }),
       ]);
     } catch {
-      // Ignore the error. If it persists, it is reported when the supervisor tries to release locks.
+      // Ignore the error. A persistent error is reported later, when the supervisor tries to release locks.
     }
   }
 

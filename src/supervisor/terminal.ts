@@ -6,7 +6,7 @@ import type { CommandLine } from './watchdog/watchdog-messages.ts';
 /** How long to wait for the shell to move a command to the foreground. */
 const FOREGROUND_TIMEOUT_MS = 1_000;
 
-/** The shell that runs a command in the terminal. It may not exist, as in minimal container images. */
+/** The shell that runs a command in the terminal. This file may be missing, for example in minimal container images. */
 export const SHELL = '/bin/sh';
 
 /**
@@ -26,8 +26,8 @@ export function isForeground(id = 'self'): boolean {
 }
 
 /**
- * Waits until the shell has moved the process to the foreground. A command may check at startup that it is in the
- * foreground, so it must not start earlier.
+ * Waits until the shell has moved the process to the foreground. The command must not start earlier, because some
+ * commands check at startup that they are in the foreground.
  */
 export async function untilForeground(id: string): Promise<void> {
   const until = performance.now() + FOREGROUND_TIMEOUT_MS;
@@ -44,8 +44,8 @@ export function canBeResumed(): boolean {
 }
 
 /**
- * Whether this process is a shell job with its own process group. Only then does the shell notice when the process is
- * suspended. A script that started this process would wait forever instead.
+ * Whether this process is a job of an interactive shell, with its own process group. Only such a shell notices when the
+ * process is suspended. A parent script would not notice, and would wait forever.
  */
 export function isJob(): boolean {
   const [, , group, session] = procStatFields('self');
@@ -69,17 +69,17 @@ export function procStatFields(id: string): string[] {
 }
 
 /**
- * A shell script that runs a command in its own process group in the foreground of the terminal. Node cannot do that,
- * but a POSIX shell with job control can, if it runs in the terminal's session.
+ * A shell script that runs a command in its own process group, in the foreground of the terminal. Node cannot do that.
+ * A POSIX shell with job control can, if the shell runs in the terminal's session.
  *
- * The job writes its PID, which is also its process group, to file descriptor 3. It starts the command after it has
- * read a line from descriptor 4. Descriptor 5 is the command's stderr, because bash expects the terminal on its own
- * stderr. The job starts in the background and is then moved to the foreground. Unlike dash, bash gives the terminal to
- * a script's job only that way.
+ * The shell job writes its PID, which is also its process group, to file descriptor 3. The job then waits for a line on
+ * descriptor 4, and starts the command. The command's stderr is passed as descriptor 5, because bash needs the terminal
+ * as the shell's stderr. The job starts in the background and is then moved to the foreground. In a script, bash gives
+ * a job the terminal only that way; dash has no such restriction.
  *
- * A status from 145 to 150 (128 plus the signal) means that the job was suspended. The script then reports that on
- * descriptor 3, and reads `fg` or `bg` from descriptor 4. It uses recursion, because bash leaves a loop when a job is
- * suspended.
+ * A status from 145 to 150 (128 plus the signal) means that the job was suspended. The script then writes `stopped` to
+ * descriptor 3, and reads `fg` or `bg` from descriptor 4. The script uses recursion, because bash exits a loop when a
+ * job is suspended.
  */
 export const TERMINAL_SCRIPT = `
 set -m

@@ -8,8 +8,8 @@ import { Transport } from '../kube/transport/transport.ts';
 import type { ApiServer } from './api-server/api-server.ts';
 
 /**
- * Connects to an embedded API server as its admin, over HTTPS and in real time. If your code calls `connect` itself,
- * write {@link ApiServer.kubeconfig} to a file and set `KUBECONFIG`.
+ * Connects to an embedded API server as the admin user, over HTTPS and in real time. If your code calls `connect`
+ * itself, write {@link ApiServer.kubeconfig} to a file and set `KUBECONFIG`.
  *
  * @throws LeaseholdError in the same cases as `connect`
  */
@@ -20,7 +20,7 @@ export async function connectToServer(
   return connectTo(() => Promise.resolve(clusterOf(server, options.namespace)), options);
 }
 
-/** Access to an embedded API server as its admin. */
+/** Returns a connection to an embedded API server, authenticated as the admin user. */
 export function clusterOf(server: ApiServer, namespace = 'default'): Cluster {
   const clock = systemClock();
   const access: ClusterAccess = {

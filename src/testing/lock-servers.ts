@@ -13,14 +13,16 @@ interface RunningServer {
 }
 
 /**
- * Runs lock servers inside an embedded API server. A lock server starts when the first client looks for its service. It
- * stops while an external lock server runs for that service, and starts again afterwards.
+ * Runs lock servers inside an embedded API server. An embedded lock server starts when the first client looks up its
+ * service name. While an external lock server runs with the same service name, the embedded lock server is stopped.
  */
 export class LockServers {
   readonly #server: ApiServer;
   /** One client for each namespace. */
   readonly #clients = new Map<string, Promise<Leasehold>>();
-  /** The running reconcile loops, by namespace and service. */
+  /**
+   * The running reconcile loops, by namespace and service name. Each loop starts and stops one embedded lock server.
+   */
   readonly #loops = new Map<string, Promise<void>>();
   readonly #closing = new AbortController();
 
@@ -31,8 +33,8 @@ export class LockServers {
       const key = `${namespace}/${lease}`;
       if (service === undefined || this.#loops.has(key) || this.#closing.signal.aborted) return;
       const loop = this.#reconcile(namespace, service).catch((error: unknown) => {
-        // The lock server has failed, for example because its namespace was deleted. Forget it, so that the next
-        // client starts a new one.
+        // The lock server has failed, for example because its namespace was deleted. Remove the loop, so that the next
+        // client starts a new lock server.
         this.#loops.delete(key);
         warn(service, error);
       });
@@ -41,8 +43,8 @@ export class LockServers {
   }
 
   /**
-   * Stops the lock servers gracefully. They hand over their clients' locks, so that the locks survive if the API server
-   * is restarted from its saved state.
+   * Stops the lock servers gracefully, with a handover of their locks. The locks then survive a restart of the API
+   * server from its saved state.
    */
   async close(): Promise<void> {
     this.#closing.abort();

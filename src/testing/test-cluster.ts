@@ -16,8 +16,8 @@ import { VirtualTime } from './virtual/time.ts';
 
 export interface TestClusterOptions {
   /**
-   * The resourceVersion to start at. The default is 1. Pass `1763596440927791001n` to get versions and 24-digit fencing
-   * tokens as on some GKE clusters.
+   * The resourceVersion to start at. The default is 1. Some GKE clusters have very large versions, which give 24-digit
+   * fencing tokens. Pass `1763596440927791001n` to test with such versions.
    */
   readonly initialResourceVersion?: bigint | string | undefined;
 }
@@ -34,7 +34,7 @@ export interface LockPlace extends Place {
   readonly server?: string;
 }
 
-/** The options of a lock server process. Its `ttl` is 5 s by default. */
+/** The options of a simulated lock server process. The default `ttl` is 5 s. */
 export interface TestServerOptions extends TestProcessOptions {
   /** The name of the lock server's process. The default is `<service>-server-<number>`. */
   readonly name?: string;
@@ -91,8 +91,9 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
-   * Starts a lock server for `leasehold.server(service)`, as `leasehold server` does. Start two to test what happens
-   * when one crashes. To stop one gracefully, close its client.
+   * Starts a lock server for `leasehold.server(service)`, like the command `leasehold server`. Start two servers to
+   * test a failover. To stop a server gracefully, close the client of the returned process.
+   *
    * @throws LeaseholdError `INVALID_ARGUMENT` if the service name is invalid
    */
   server(service: string, options: TestServerOptions = {}): TestProcess {
@@ -109,8 +110,8 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
-   * Advances virtual time. Resolves when all work that is due by then has run. Other clocks, such as that of
-   * `setTimeout`, do not change.
+   * Advances virtual time. Resolves when all timers that are due by then have run. Real timers, such as `setTimeout`,
+   * are not affected.
    *
    * @param duration - milliseconds, or a string such as `20s`
    */
@@ -118,14 +119,17 @@ export class TestCluster implements AsyncDisposable {
     await this.#time.advance(milliseconds(duration, 'duration'));
   }
 
-  /** Moves time forward until the promise is settled, for ten minutes at most, and returns its result. */
+  /**
+   * Advances virtual time until the promise is settled, and returns the promise's result. Time advances by ten minutes
+   * at most.
+   */
   async settled<T>(promise: Promise<T>): Promise<T> {
     return this.#time.settled(promise);
   }
 
   /**
-   * Names of the processes that hold a lock, or permits of a semaphore, in the order in which they got it. A crashed
-   * process is included until another one has taken over.
+   * Returns the names of the processes that hold a lock or semaphore, in order of acquisition. A crashed holder is
+   * included until another process takes over.
    */
   holders(lock: string, place: LockPlace = {}): string[] {
     const served = [...(this.#servedLock(lock, place)?.holders ?? [])];
@@ -138,7 +142,7 @@ export class TestCluster implements AsyncDisposable {
     return this.#owners(holders);
   }
 
-  /** Names of the processes that wait for a lock, in the order in which they will get it. */
+  /** Returns the names of the processes that wait for a lock, in queue order. */
   waiters(lock: string, place: LockPlace = {}): string[] {
     const isServed = place.server !== undefined;
     const found = isServed ? this.#servedLock(lock, place) : this.#record(lock, place);
@@ -183,8 +187,8 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
-   * Returns the lock's state from the lock server that has its partition at the highest epoch. A crashed or paused
-   * server may still have a stale copy of a partition that another server took over.
+   * Returns the lock's state from the lock server that currently owns the lock's partition. That is the server with the
+   * highest epoch. A crashed or paused server may still have a stale copy of the partition.
    */
   #servedLock(lock: string, { server, namespace = 'default' }: LockPlace) {
     const number = partitionOf(lock);

@@ -19,8 +19,8 @@ export interface TestProcessOptions {
 }
 
 /**
- * A process of a {@link TestCluster}. Pass its client to the code under test. Only the client is
- * simulated: your code continues even if the process crashes.
+ * A simulated process in a {@link TestCluster}. Pass the process's client to the code under test. A simulated crash
+ * affects only the client: your own code keeps running.
  */
 export class TestProcess {
   /** The identity of the process in Leases. */

@@ -1,7 +1,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import { asError } from './errors.ts';
 
-/** Resolves like the promise, or with undefined as soon as `signal` aborts. */
+/** Returns the promise's result. If `signal` aborts first, resolves with undefined. */
 export function unlessAborted<T>(
   promise: Promise<T>,
   signal: AbortSignal | undefined,
@@ -15,7 +15,7 @@ export function unlessAborted<T>(
   });
 }
 
-/** Resolves like the promise, but rejects with the signal's reason as soon as it aborts. */
+/** Returns the promise's result. If `signal` aborts first, rejects with the abort reason. */
 export function rejectOnAbort<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const onAbort = (): void => reject(reasonOf(signal));
@@ -30,11 +30,11 @@ export function reasonOf({ reason }: { readonly reason: unknown }): Error {
 }
 
 /**
- * Returns a signal that aborts as soon as one of the given signals does, until `unlink()` is called. Its listeners run
- * in the caller's async context; see `TaskTracker`.
+ * Returns a signal that aborts when any of the given signals aborts. Call `unlink()` to detach the result from the
+ * given signals. The result's listeners run in the caller's async context; see `TaskTracker`.
  *
- * This replaces `AbortSignal.any()`, which can leak memory. Node 24 never frees its result if one of the inputs is
- * itself a combined signal that includes a timeout.
+ * Use this instead of `AbortSignal.any()`, which can leak memory. In Node 24, the leak occurs if an input is itself a
+ * combined signal that includes a timeout.
  */
 export function linked(given: readonly (AbortSignal | undefined)[]): {
   readonly signal: AbortSignal;
@@ -54,7 +54,10 @@ export function linked(given: readonly (AbortSignal | undefined)[]): {
   return { signal: controller.signal, unlink };
 }
 
-/** Returns `signal.aborted`. A function, because TypeScript keeps a property narrowed across `await`. */
+/**
+ * Returns `signal.aborted`. After an `await`, TypeScript would assume that the property is unchanged; a function call
+ * avoids that.
+ */
 export function isAborted(signal: AbortSignal | undefined): boolean {
   return signal?.aborted === true;
 }

@@ -9,12 +9,12 @@ export interface ServingCertificate {
 }
 
 const LIFETIME_MS = 365 * 24 * 3_600 * 1_000;
-/** Certificates are backdated by this much, so that clients whose clock is behind accept them too. */
+/** Certificates are backdated by this many ms, so that they are also valid for a client with a slow clock. */
 const BACKDATE_MS = 3_600 * 1_000;
 
 /**
- * Creates a CA and a serving certificate for localhost, with P-256 keys, which take a millisecond to generate. The few
- * ASN.1 structures are encoded by hand; `docs/decisions.md` explains why.
+ * Creates a CA and a serving certificate for localhost. The keys use P-256, because generating such a key takes only a
+ * millisecond. The few ASN.1 structures are encoded by hand; `docs/decisions.md` explains why.
  */
 export function createServingCertificate(wall: number, subject: string): ServingCertificate {
   const { generateKeyPairSync } = builtins.crypto;
@@ -123,7 +123,10 @@ function extension(id: Buffer, value: Buffer, critical = false): Buffer {
   return sequence(id, ...(critical ? [BOOLEAN_TRUE] : []), der(0x04, value));
 }
 
-/** Returns a random serial number. DER requires that it has no leading zero byte, and X.509 that it is positive. */
+/**
+ * Returns a random serial number. The number has no leading zero byte, as DER requires, and is positive, as X.509
+ * requires.
+ */
 function serialNumber(): Buffer {
   const bytes = builtins.crypto.randomBytes(16);
   bytes.writeUInt8((bytes.readUInt8(0) & 0x7f) | 0x40, 0);

@@ -1,14 +1,14 @@
-/** The source of time and timers. It is injected, so that tests can run the same code in virtual time. */
+/** The source of time and timers. The clock is injected, so that tests can run the same code in virtual time. */
 export interface Clock {
-  /** Milliseconds on a clock that never goes back and that includes the time while the machine was suspended. */
+  /** Milliseconds on a monotonic clock. The clock keeps counting while the machine is suspended. */
   now(): number;
   /** Milliseconds since the epoch, for human-readable timestamps. This clock may jump. */
   wall(): number;
   /** Calls `task` after `delay` milliseconds. The returned function cancels it. */
   schedule(delay: number, task: () => void): () => void;
   /**
-   * Runs `task` synchronously, in the same async context as the callbacks of `schedule()`. If this is not set,
-   * background tasks run in their caller's context.
+   * Runs `task` synchronously, in the same async context as the callbacks of `schedule()`. Without this function, a
+   * background task runs in the caller's context.
    *
    * @internal
    */
@@ -16,9 +16,9 @@ export interface Clock {
 }
 
 /**
- * Starts background work, such as renewals, in the async context of `connect()` instead of the caller's. Otherwise all
- * renewals would belong to the trace of the application request that took the first lock, and would keep that request's
- * data in memory.
+ * Starts background work, such as renewals, in the async context of `connect()`. Otherwise the renewals would inherit
+ * the context of the application request that took the first lock. They would then appear in that request's trace, and
+ * keep the request's data in memory.
  */
 export function inBackground<T>({ background }: Clock, task: () => T): T {
   return background ? background(task) : task();

@@ -1,7 +1,7 @@
 import type { Clock, Random } from './clock.ts';
 import type { Observer } from './events.ts';
 
-/** Dependencies that are injected into all layers instead of globals. */
+/** The dependencies that all layers receive by injection, so that no layer uses globals. */
 export interface Deps {
   readonly clock: Clock;
   readonly random: Random;

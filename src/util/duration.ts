@@ -13,8 +13,8 @@ export const MAX_TIMER_MS = 2_147_483_647;
  * Converts a duration to milliseconds.
  *
  * @param what - name of the option, for the message
- * @throws LeaseholdError `INVALID_ARGUMENT` if it is negative, not finite, longer than 24 days, or
- * not in one of the forms of {@link Duration}
+ * @throws LeaseholdError `INVALID_ARGUMENT` if the duration is negative, not finite, longer than 24 days, or not a
+ *   valid {@link Duration}
  */
 export function milliseconds(duration: Duration, what: string): number {
   const value = typeof duration === 'number' ? duration : parse(duration);
@@ -33,7 +33,9 @@ export function limitOf(duration: Duration | undefined, what = 'timeout'): numbe
   return duration === undefined || duration === Infinity ? undefined : milliseconds(duration, what);
 }
 
-/** Converts the option `atMost`, the maximum duration of a hold, to milliseconds. Undefined means no limit. */
+/**
+ * Converts the option `atMost` to milliseconds. The option limits how long a lock is held. Undefined means no limit.
+ */
 export function atMostOf(duration: Duration | undefined): number | undefined {
   const limit = limitOf(duration, 'atMost');
   if (limit !== 0) return limit;
@@ -62,14 +64,17 @@ export function ttlSeconds(duration: Duration, what: string): number {
 }
 
 /**
- * Formats a duration option for an error message. Numbers avoid `JSON.stringify()`, which would print `Infinity` as
- * `null`.
+ * Formats a duration option for an error message. Does not use `JSON.stringify()` for numbers, because that prints
+ * `Infinity` as `null`.
  */
 export function textOfDuration(duration: unknown): string {
   return typeof duration === 'number' ? String(duration) : JSON.stringify(duration);
 }
 
-/** Returns a hint for a number so small that the user probably meant seconds. Returns undefined for other values. */
+/**
+ * Returns a hint if the duration is a very small number, because the user then probably meant seconds. Returns
+ * undefined for other values.
+ */
 export function secondsHint(duration: unknown): string | undefined {
   const seconds = asSeconds(duration);
   return seconds && `numbers are milliseconds. For seconds, write ${seconds}`;

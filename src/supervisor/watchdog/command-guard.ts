@@ -20,32 +20,29 @@ interface Protection {
   readonly signal: AbortSignal;
 }
 
-/** How the command ended. `unwatched` means that it was terminated because the watchdog process died. */
+/** How the command ended. `unwatched` means that the watchdog process died, so the command had to be terminated. */
 type CommandOutcome =
   | Extract<FromWatchdog, { type: 'failed' | 'ended' | 'terminated' }>
   | { readonly type: 'unwatched' };
 
 /**
- * After a lock is lost, a safety margin passes before another process can take it. The command gets this fraction of
- * that time to exit after SIGTERM. The rest is reserved for SIGKILL and late timers.
+ * The command's grace period after SIGTERM, as a fraction of the safety margin. The margin is the time from losing a
+ * lock until another process can take the lock. The rest of the margin is reserved for SIGKILL and late timers.
  */
 const SIGTERM_GRACE_FRACTION = 0.5;
 /**
- * How long the watchdog may be late with SIGKILL before it counts as stuck. The value is a fraction of the safety
- * margin between losing the lock and another process taking it.
+ * The watchdog counts as stuck if its SIGKILL is late by this fraction of the safety margin. The margin is the time
+ * from losing a lock until another process can take the lock.
  */
 const SIGKILL_DELAY_FRACTION = 0.1;
 const MIN_POLL_MS = 10;
-/**
- * The watchdog may die after starting the command but before reporting its PID. This is how long to search for such a
- * command.
- */
+/** How long to search for the command's processes if the watchdog dies before reporting the command's PID. */
 const UNREPORTED_START_MS = 500;
 const MAX_POLL_MS = 1_000;
 
 /**
- * Runs one command under a watchdog process (`watchdog.ts`), and keeps the watchdog informed of how long the lock is
- * valid. Create it while waiting for the lock, so that the watchdog is ready when the lock is granted.
+ * Runs one command under a watchdog process (`watchdog.ts`), and tells the watchdog until when the lock is valid.
+ * Create this object before the lock is granted, so that the watchdog is ready in time.
  */
 export class CommandGuard implements SignalReceiver {
   readonly #margin: number;
@@ -64,26 +61,25 @@ export class CommandGuard implements SignalReceiver {
   #timer: NodeJS.Timeout | undefined;
   #stopped = false;
 
-  /**
-   * @param margin - milliseconds between this process losing the lock or term and another process being able to take it
-   */
+  /** @param margin - milliseconds from losing the lock or leadership until another process can take over */
   constructor(margin: number) {
     this.#margin = margin;
     this.#ownsTerminal = inputOfCommand() === 'terminal';
     const { NODE_OPTIONS: _, ...env } = process.env;
     this.#watchdog = fork(WATCHDOG, {
       env: { ...env, ...watchdogVariables() },
-      // Do not pass Node options such as --inspect to the watchdog. NODE_OPTIONS is removed too, as it is meant for
-      // the command.
+      // Do not pass Node options such as --inspect to the watchdog. NODE_OPTIONS is removed above, because those
+      // options are meant for the command.
       execArgv: ['--no-warnings'],
       stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
-      // A separate Unix session shields the watchdog from signals to our process group. But if the command uses the
-      // terminal, the watchdog must stay in the terminal's session to control it.
+      // Start the watchdog in a separate Unix session, so that it does not receive signals for our process group. The
+      // exception is a command that uses the terminal: the watchdog can control the terminal only from the terminal's
+      // session.
       detached: !this.#ownsTerminal,
     });
     this.#watchdog.on('message', (message: FromWatchdog) => this.#receive(message));
     this.#watchdog.on('error', () => void this.#onWatchdogExit());
-    // Use `disconnect` instead of `exit`, because it is emitted only after all of the watchdog's messages have
+    // Use `disconnect` instead of `exit`. Only `disconnect` guarantees that all of the watchdog's messages have
     // arrived.
     this.#watchdog.on('disconnect', () => void this.#onWatchdogExit());
   }
@@ -123,7 +119,7 @@ export class CommandGuard implements SignalReceiver {
     }
   }
 
-  /** Makes the watchdog exit if it has no command. */
+  /** Disconnects from the watchdog. An unused watchdog then exits. */
   dismiss(): void {
     if (this.#watchdog.connected) this.#watchdog.disconnect();
   }
@@ -157,7 +153,7 @@ export class CommandGuard implements SignalReceiver {
           break;
         }
         this.#stopped = true;
-        // Stop this process too: only then does the user's shell take the terminal back.
+        // Suspend this process too. The user's shell takes the terminal back only when this process is suspended.
         process.kill(process.pid, 'SIGSTOP');
         break;
       default:
@@ -186,8 +182,8 @@ export class CommandGuard implements SignalReceiver {
   }
 
   /**
-   * Computes when the watchdog must send SIGTERM and SIGKILL. The clock is read before `validFor`, so a process pause
-   * between the two reads can only make the deadline earlier.
+   * Computes when the watchdog must send SIGTERM and SIGKILL. Reads the clock first and `validFor` second. With this
+   * order, a process pause between the two reads makes the deadline earlier, which is safe.
    */
   #deadline(): Deadline {
     const now = machineNow();
@@ -196,8 +192,8 @@ export class CommandGuard implements SignalReceiver {
   }
 
   /**
-   * Asks the watchdog to terminate the command. If the leader was only asked to resign, its term is renewed until the
-   * command exits, so the command may take as long as it needs.
+   * Asks the watchdog to terminate the command. A leader that was asked to resign keeps renewing its Lease until the
+   * command exits. In that case the command has no time limit.
    */
   #stop(isTerminating: boolean): void {
     if (!this.#protection?.validFor) this.#end();
@@ -209,7 +205,7 @@ export class CommandGuard implements SignalReceiver {
   #end(): void {
     const killAt = (this.#killAt ??= this.#latestKillAt);
     this.#send({ type: 'end', killAt });
-    // If the watchdog does not kill the command in time, for example because it is stopped, kill the watchdog.
+    // Kill the watchdog if it misses the deadline for SIGKILL, for example because it is suspended.
     // {@link #onWatchdogExit} then kills the command.
     const backstop = killAt - machineNow() + this.#margin * SIGKILL_DELAY_FRACTION;
     setTimeout(() => this.#watchdog.kill('SIGKILL'), Math.max(0, backstop)).unref();
@@ -220,8 +216,8 @@ export class CommandGuard implements SignalReceiver {
     const end = (group: number): Promise<void> =>
       new CommandProcesses(group, this.#mark).end(() => machineNow() >= killAt);
     if (this.#group !== undefined) await end(this.#group);
-    // The watchdog may have started the command and died before reporting its PID. Find the command by its marker
-    // environment variable.
+    // The watchdog may have started the command and then died before reporting the command's PID. Find the command's
+    // processes by the environment variable `#mark`.
     for (
       const until = machineNow() + UNREPORTED_START_MS;
       this.#starting && machineNow() < until;

@@ -19,11 +19,11 @@ interface LiveProcess {
 }
 
 /**
- * Finds and signals the processes of a command. They are the command's process group, and any job groups that a shell
- * in the command has created.
+ * Finds and signals the processes of a command. This covers the command's process group, and the groups of any shell
+ * jobs that the command has started.
  *
  * A process that has left the Unix session, as with `setsid`, is excluded. The watchdog of a nested `leasehold exec` is
- * included, because it runs for as long as the nested command does.
+ * included, because that watchdog lives as long as the nested command.
  */
 export class CommandProcesses {
   readonly #group: number;
@@ -38,24 +38,25 @@ export class CommandProcesses {
     this.#mark = mark;
   }
 
-  /** Sends a signal to the command's own group, if that still exists. */
+  /** Sends a signal to the command's process group, if the group still exists. */
   signal(signal: NodeJS.Signals): void {
     signalGroup(this.#group, signal);
   }
 
-  /** Whether the command's first process is still running, as opposed to only its leftover children. */
+  /** Whether the command's main process is still running. Child processes do not count. */
   get isMainProcessAlive(): boolean {
     return stateOf(this.#group) !== 'gone';
   }
 
   get running(): boolean {
-    // Scan `/proc` twice. If a process forks and exits during the first scan, that scan can miss both it and its
-    // child.
+    // Scan `/proc` twice. If a process forks and exits during the first scan, that scan can miss both the parent and
+    // the child.
     return this.#groups().length > 0 || this.#groups().length > 0;
   }
 
   /**
-   * Waits until all processes have exited. Resolves with `false` if any is still running when `isLate` returns `true`.
+   * Waits until all processes have exited, and resolves with `true`. Gives up and resolves with `false` when `isLate`
+   * returns `true`.
    */
   async untilGone(isLate: () => boolean): Promise<boolean> {
     while (this.running) {
@@ -65,7 +66,7 @@ export class CommandProcesses {
     return true;
   }
 
-  /** Sends SIGTERM, and SIGKILL once `isLate` returns `true`. Resolves when all processes have exited. */
+  /** Sends SIGTERM. Sends SIGKILL later, when `isLate` returns `true`. Resolves when all processes have exited. */
   async end(isLate: () => boolean): Promise<void> {
     const groups = this.#groups();
     for (const group of groups) signalGroup(group, 'SIGTERM');
@@ -74,8 +75,8 @@ export class CommandProcesses {
     if (await this.untilGone(isLate)) return;
     while (this.running) {
       for (const group of this.#groups()) {
-        // Do not kill the watchdog of a nested `leasehold exec`, because it still has to kill its own command. It
-        // exits after that. Send it SIGCONT in case it is suspended.
+        // Do not kill the watchdog of a nested `leasehold exec`. That watchdog still has to kill the nested command,
+        // and then exits by itself. Send SIGCONT instead, in case the watchdog is suspended.
         signalGroup(group, execSessionOf(group) === undefined ? 'SIGKILL' : 'SIGCONT');
       }
       await delay(POLL_MS);
@@ -90,12 +91,12 @@ export class CommandProcesses {
     const own = liveProcess(process.pid);
     const belongsToCommand = (id: number, { group, session }: LiveProcess): boolean => {
       if (group === this.#group || session === this.#group) return true;
-      // In a terminal, the Unix session also contains the other jobs of the user's shell. Only processes with our
-      // marker variable count.
+      // In a terminal, the Unix session also contains the other jobs of the user's shell. So include only processes
+      // that have the environment variable `#mark`.
       if (session === own?.session) return group !== own.group && isMarked(id, this.#mark);
       if (session !== id || !isMarked(id, this.#mark)) return false;
-      // Include the watchdog of a nested `leasehold exec` only if that `leasehold exec` is still in the command's
-      // Unix session.
+      // This process may be the watchdog of a nested `leasehold exec`. Include the watchdog only if its
+      // `leasehold exec` runs in the command's Unix session.
       const watched = execSessionOf(id);
       return watched !== undefined && (watched === this.#group || watched === own?.session);
     };
@@ -103,7 +104,8 @@ export class CommandProcesses {
       const process = liveProcess(id);
       return process && belongsToCommand(id, process) ? process.group : [];
     });
-    // The command's group may now belong to another user. `/proc` may then hide it although it is still running.
+    // The command's process group is still running, but now belongs to another user. `/proc` may hide such a group, so
+    // add the group explicitly.
     if (state === 'foreign') found.push(this.#group);
     return [...new Set(found)];
   }
@@ -115,8 +117,8 @@ export function ownMark(): string {
 }
 
 /**
- * Whether this watchdog belongs to a nested `leasehold exec`. It then inherits the marker environment variable of the
- * outer one.
+ * Whether this watchdog's `leasehold exec` runs inside another `leasehold exec`. In that case the watchdog has
+ * inherited a `LEASEHOLD_UNDER_*` environment variable.
  */
 export function isNested(): boolean {
   return Object.keys(process.env).some((name) => name.startsWith(MARK_PREFIX));
@@ -151,7 +153,7 @@ function stateOf(target: number): 'there' | 'foreign' | 'gone' {
   }
 }
 
-/** All process ids; none without `/proc`. */
+/** Returns all process ids. Returns an empty array if there is no `/proc`. */
 function processIds(): number[] {
   try {
     return readdirSync('/proc')
@@ -177,8 +179,8 @@ function isMarked(id: number, mark: string): boolean {
 }
 
 /**
- * If the process is a watchdog, returns the Unix session ID of the `leasehold exec` that started it. Otherwise returns
- * undefined.
+ * Returns the Unix session ID of the `leasehold exec` that started this watchdog process. Returns undefined if the
+ * process is not a watchdog.
  */
 function execSessionOf(id: number): number | undefined {
   const start = `${EXEC_SESSION_VARIABLE}=`;

@@ -15,8 +15,11 @@ export interface CommandLine {
   /** Name of an environment variable that only this command and its children have. */
   readonly mark: string;
   /**
-   * The command's stdin. `terminal`: the command takes over the terminal. `none`: it has no input, because leasehold
-   * runs as a background job. `inherit`: it reads the stdin of leasehold.
+   * The command's stdin.
+   *
+   * - `terminal`: the command takes over the terminal.
+   * - `none`: the command has no input, because leasehold runs as a background job.
+   * - `inherit`: the command reads the stdin of leasehold.
    */
   readonly input: 'terminal' | 'inherit' | 'none';
 }
@@ -47,8 +50,8 @@ export type FromWatchdog =
     };
 
 /**
- * Milliseconds on the monotonic clock of the machine, which all processes share.
- * `performance.now()` starts at 0 in each process.
+ * Returns milliseconds on the machine's monotonic clock, which all processes share. `performance.now()` cannot be
+ * compared between processes, because it starts at 0 in each process.
  */
 export function machineNow(): number {
   return Number(process.hrtime.bigint() / 1_000n) / 1_000;

@@ -14,14 +14,14 @@ import { printMessage } from '../../cli-runtime/stderr.ts';
 import { SHELL, TERMINAL_SCRIPT, untilForeground } from '../terminal.ts';
 
 /**
- * The process between `leasehold exec` and its command. As the command's parent, it terminates the command when the
- * last known deadline has passed or `leasehold exec` has died. This works even if `leasehold exec` was killed, stopped
- * or stalled.
+ * The watchdog process: the child of `leasehold exec` and the parent of the command. The watchdog terminates the
+ * command when the lock expires or `leasehold exec` dies. This works even if `leasehold exec` was killed, suspended or
+ * stalled.
  *
  *     idle --start--> running --the command ends--> leftovers --its group is gone--> ended
  *                     running, leftovers --deadline | end | exec is gone--> ending --> ended
  *
- * It imports as little as possible, because every command has its own watchdog process.
+ * This file imports as little as possible to save memory, because every command has its own watchdog process.
  */
 
 /**
@@ -30,8 +30,8 @@ import { SHELL, TERMINAL_SCRIPT, untilForeground } from '../terminal.ts';
  */
 const TICK_MS = 250;
 /**
- * Grace period for processes that outlive the command in its process group. The last process of a pipeline may still
- * have output to write.
+ * The grace period for child processes that are still running after the command has exited. For example, the last
+ * process of a pipeline may still have output to write.
  */
 const LEFTOVERS_MS = 1_000;
 
@@ -81,8 +81,8 @@ function reportFailure({ code = '', message }: NodeJS.ErrnoException): void {
 }
 
 /**
- * Whether the deadline for SIGKILL has passed. The same deadline applies to the command and to processes that it left
- * behind.
+ * Whether the deadline for SIGKILL has passed. The same deadline applies to the command and to its remaining child
+ * processes.
  */
 function isLate(): boolean {
   return clock.now() >= deadline.killAt;
@@ -96,8 +96,8 @@ function watch(): void {
 }
 
 /**
- * Whether a renewal may still postpone the deadline. That includes a command that was asked to exit, as long as its
- * main process runs. Child processes that it leaves behind get no extra time.
+ * Whether a lock renewal may still postpone the deadline. After `leasehold exec` has asked the command to exit, this is
+ * true only while the command's main process runs. Remaining child processes get no extra time.
  */
 function mayExtendDeadline(): boolean {
   return !command?.ending || (isEndRequested && command.isMainProcessAlive);
@@ -115,8 +115,9 @@ function terminateWithoutRequest(killAt = deadline.killAt): void {
 }
 
 /**
- * Converts a deadline to this process's clock, which keeps counting while the machine is suspended. This clock is read
- * first, so a process pause between the two reads can only make the deadline earlier.
+ * Converts a deadline to this process's clock, which keeps counting while the machine is suspended. Reads the process's
+ * clock first and the machine's clock second. With this order, a pause between the two reads makes the deadline
+ * earlier, which is safe.
  */
 function toOwnClock({ validUntil, killAt }: Deadline): Deadline {
   const own = clock.now();
@@ -127,8 +128,8 @@ function toOwnClock({ validUntil, killAt }: Deadline): Deadline {
 function send(message: FromWatchdog): void {
   const last = ['failed', 'ended', 'terminated'].includes(message.type);
   if (!process.connected) {
-    // Exit by SIGKILL, because `process.exit()` would block until the last IPC message is read. An outer
-    // `leasehold exec` may be waiting for this process to end.
+    // Exit by SIGKILL, because `process.exit()` would block until the last IPC message is read. The exit must not
+    // block, because an outer `leasehold exec` may be waiting for this process.
     if (last) process.kill(process.pid, 'SIGKILL');
     return;
   }
@@ -176,7 +177,7 @@ class Command {
     return this.#ending;
   }
 
-  /** Whether the command's first process is still running, as opposed to only its leftover children. */
+  /** Whether the command's main process is still running. Child processes do not count. */
   get isMainProcessAlive(): boolean {
     return this.#processes?.isMainProcessAlive ?? false;
   }
@@ -186,14 +187,14 @@ class Command {
     else this.#pendingSignals.push(signal);
   }
 
-  /** Continues a command in the terminal after it was stopped. */
+  /** Resumes a suspended command that runs in the terminal. */
   resume(foreground: boolean): void {
     this.#shellInput?.write(foreground ? 'fg\n' : 'bg\n');
   }
 
   /**
-   * Kills the helper shell that runs the command in the terminal. When that shell exits normally, it gives the terminal
-   * to our process group, even if the user's shell has taken the terminal back.
+   * Kills the helper shell that runs the command in the terminal. On a normal exit, the helper would give the terminal
+   * to our process group. That would take the terminal away from the user's shell, which may be using it again.
    */
   abandonTerminal(): void {
     if (this.#shellInput) this.#child.kill('SIGKILL');
@@ -230,7 +231,10 @@ class Command {
     send({ type: 'ended', code, signal, leftovers });
   }
 
-  /** A method, because TypeScript keeps a field narrowed across `await`. */
+  /**
+   * Returns `#ending`. After an `await`, TypeScript would assume that the field is unchanged; a method call avoids
+   * that.
+   */
   #isEnding(): boolean {
     return this.#ending;
   }
@@ -282,12 +286,12 @@ process.on('disconnect', () => {
   if (!command) process.exit();
   if (!command.ending)
     printMessage('leasehold itself is gone: ending the command that the lock protects');
-  // A nested command gets no grace period. The outer `leasehold exec` may have killed the inner one because the
-  // outer lock is lost.
+  // In a nested `leasehold exec`, the command gets no grace period. The outer `leasehold exec` may have lost its lock
+  // and killed our parent, so the command must stop immediately.
   terminateWithoutRequest(isNested() ? clock.now() : undefined);
 });
-// `leasehold exec` forwards these signals to the command. They may also be sent to a whole process
-// group or container, and must not end the watchdog.
+// Ignore these signals, because `leasehold exec` forwards them to the command. The watchdog also receives signals that
+// are sent to a whole process group or container, and must survive them.
 for (const signal of [...FORWARDED_SIGNALS, 'SIGTSTP'] as const)
   process.on(signal, () => undefined);
 process.title = 'leasehold-watchdog';

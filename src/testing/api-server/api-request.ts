@@ -28,7 +28,8 @@ export interface WholeAnswer {
 }
 
 /**
- * The response to a watch request. The stream starts when `open()` is called, and continues until either side ends it.
+ * The response to a watch request. The stream starts with `open()`, and continues until the client or the server closes
+ * it.
  */
 export interface WatchAnswer {
   readonly status: number;
@@ -58,7 +59,7 @@ export interface Result {
   readonly warnings?: readonly string[];
 }
 
-/** The target of a path under `/api` or `/apis`. */
+/** The resource and object that a request path under `/api` or `/apis` refers to. */
 export interface Route {
   readonly resource: Resource;
   /** Undefined if the request covers all namespaces, or if the resource is cluster-scoped. */
@@ -82,7 +83,8 @@ export function findRoute(path: string): Route | 'unknown' | undefined {
   const version = parts.shift() ?? '';
   const watch = parts[0] === 'watch';
   if (watch) parts.shift();
-  // Whether the path addresses a resource inside a namespace, rather than the namespace itself or its subresource.
+  // Distinguish a namespaced resource (`namespaces/x/pods`) from a namespace or its subresource
+  // (`namespaces/x/status`).
   const [first, second, third] = parts;
   const inNamespace =
     first === 'namespaces' &&

@@ -28,13 +28,14 @@ export interface ApiServerOptions {
   /** The default is any free port. */
   readonly port?: number | undefined;
   /**
-   * The saved state of another server. Objects, versions and tokens are preserved, and so is the certificate until it
-   * expires after a year.
+   * The saved state of another server. Objects, resourceVersions and tokens are preserved. The certificate is also
+   * reused, unless it has expired; it is valid for a year.
    */
   readonly state?: ApiServerState | undefined;
   /**
-   * The resourceVersion to start at, unless `state` has a higher one. The default is 1. Pass `1763596440927791001n` to
-   * get versions and 24-digit fencing tokens as on some GKE clusters.
+   * The resourceVersion to start at. A higher version in `state` takes precedence. The default is 1. Some GKE clusters
+   * have very large versions, which give 24-digit fencing tokens. Pass `1763596440927791001n` to test with such
+   * versions.
    */
   readonly initialResourceVersion?: bigint | string | undefined;
   /** The default is the machine's clock. Pass another one to control time in tests. */
@@ -44,9 +45,9 @@ export interface ApiServerOptions {
   /** The minimum number of changes to keep; the default is 10,000. A watch or list from an older version gets a 410. */
   readonly history?: number | undefined;
   /**
-   * Whether to start embedded lock servers on demand, so that `leasehold.server(name)` works with any name. Each one
-   * starts on localhost when its first client appears. If you run your own `leasehold server` with that name, the
-   * embedded one hands its locks over. The default is `false`.
+   * Whether to start embedded lock servers on demand, so that `leasehold.server(name)` works with any name. A lock
+   * server starts on localhost when its first client appears. If you run your own `leasehold server` with the same
+   * name, your server takes over the locks. The default is `false`.
    */
   readonly lockServers?: boolean | undefined;
   /** Called after each request, and after the end of each watch. */
@@ -63,9 +64,9 @@ type Secrets = Pick<ApiServerState, 'tokenKey' | 'certificate'>;
 const POD_TOKEN_SECONDS = 3_607;
 
 /**
- * A Kubernetes API server in this process, on localhost, in memory: Leases, Pods, Events, ConfigMaps,
- * Services, ServiceAccounts and Namespaces as kube-apiserver serves them, with watches, over HTTPS.
- * Every valid token has full access. Nothing runs in its Pods.
+ * An in-memory Kubernetes API server that runs in this process and listens on localhost over HTTPS. The server supports
+ * Leases, Pods, Events, ConfigMaps, Services, ServiceAccounts and Namespaces, including watches, as kube-apiserver
+ * does. Every valid token has full access. Pods are only stored; no containers run.
  *
  * @example
  * ```ts
@@ -135,8 +136,8 @@ export class ApiServer implements AsyncDisposable {
   }
 
   /**
-   * Creates a bearer token. A Pod's token looks like the one that the kubelet mounts: it names the Pod, node and
-   * service account, and is rejected after the Pod is deleted.
+   * Creates a bearer token. A Pod's token resembles the token that the kubelet mounts: it names the Pod, node and
+   * service account. The server rejects that token after the Pod is deleted.
    *
    * @throws TypeError if the Pod does not exist
    */
@@ -166,13 +167,13 @@ export class ApiServer implements AsyncDisposable {
       contexts: [{ name, context: { cluster: name, user: name, namespace } }],
       'current-context': name,
     };
-    // JSON is valid YAML and needs no escapes.
+    // Write the kubeconfig as JSON, which is valid YAML. That avoids YAML's escaping rules.
     return `${JSON.stringify(kubeconfig, undefined, 2)}\n`;
   }
 
   /**
-   * Drops the history up to a version; the default is the current one. Watches, lists and continue
-   * tokens from before it get a 410, as after a compaction of etcd.
+   * Drops the history up to a resourceVersion, like an etcd compaction. The default is the current version. Watches,
+   * lists and continue tokens with an older version then get a 410.
    */
   compact(resourceVersion?: number): void {
     this.handler.store.compact(resourceVersion);
@@ -183,7 +184,7 @@ export class ApiServer implements AsyncDisposable {
     return this.#listener.interruptions.begin(options);
   }
 
-  /** Returns the state to pass to {@link ApiServer.start}, on the same port or another one. */
+  /** Returns the server's state. Pass the result to {@link ApiServer.start} to restore the server, on any port. */
   state(): ApiServerState {
     return { format: 1, store: this.handler.store.state(), ...this.#secrets };
   }
@@ -191,8 +192,8 @@ export class ApiServer implements AsyncDisposable {
   /** Stops the server and closes all connections. `state()` can still be called afterwards. */
   async stop(): Promise<void> {
     if (this.#lockServers) {
-      // End all simulated network failures first. The embedded lock servers need the API server to hand over their
-      // clients' locks.
+      // End all simulated network failures first. The embedded lock servers hand over their locks on shutdown, and must
+      // reach the API server for that.
       this.#listener.interruptions.endAll();
       await this.#lockServers.close();
     }

@@ -20,10 +20,10 @@ import { badRequest, conflict, StatusError } from './api-status.ts';
 import type { Context } from './object-store.ts';
 import { checkName, routeKey, update, type Updated } from './update.ts';
 
-/** The content type of server-side apply. It says YAML, but kubectl and client-go send JSON. */
+/** The content type of server-side apply. Although the name says YAML, kubectl and client-go send JSON. */
 export const APPLY_PATCH = 'application/apply-patch+yaml';
 
-/** Server-side apply: merges the fields of one manager into an object, or creates it. */
+/** Handles server-side apply. Merges the fields of one field manager into an object, or creates the object. */
 export function apply(
   context: Context,
   route: Route,

@@ -174,7 +174,7 @@ function printable(character: string): string {
   return isControl ? `\\u${code.toString(16).padStart(4, '0')}` : character;
 }
 
-/** Explains why a text is not JSON, with the message of Go's encoding/json. */
+/** Returns the error message that Go's encoding/json gives for this text. Returns an empty string for valid JSON. */
 export function jsonProblem(text: string): string {
   if (text.trim() === '') return 'unexpected end of JSON input';
   if (isTooDeep(text)) return "invalid character '[' exceeded max depth";

@@ -129,7 +129,7 @@ export class Controllers {
     else store.delete(storage, owner);
   }
 
-  /** Deletes the object if it has owners and none of them exists. */
+  /** Deletes the object if all of its owners are gone. An object without owner references is kept. */
   #collectOrphan({ storage, key }: ObjectLocation): void {
     const object = this.#context.store.get(storage, key);
     const owners = object?.metadata.ownerReferences ?? [];

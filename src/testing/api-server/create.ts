@@ -202,7 +202,7 @@ function pullPolicy(image: string): string {
   return image.includes('@') || (tag !== undefined && tag !== 'latest') ? 'IfNotPresent' : 'Always';
 }
 
-/** Sets the fields that the API server itself adds to a new object. No field manager owns them. */
+/** Sets the fields that the API server itself adds to a new object. These fields have no field manager. */
 function withInitialState(object: KubeObject, storage: string, random: Random): KubeObject {
   const spec = objectAt(object, 'spec');
   switch (storage) {
@@ -265,7 +265,7 @@ function qosClass(spec: Json): string {
   return isGuaranteed ? 'Guaranteed' : 'Burstable';
 }
 
-/** The spec fields, by resource, that keep their stored value if an update omits them. */
+/** The spec fields that keep their stored value if an update omits them. The key is the resource. */
 const KEPT_SPEC_FIELDS: Readonly<Record<string, readonly string[]>> = {
   services: ['clusterIP', 'clusterIPs', 'ipFamilies', 'ipFamilyPolicy'],
   pods: [
@@ -278,7 +278,7 @@ const KEPT_SPEC_FIELDS: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** Copies the `KEPT_SPEC_FIELDS` that an update has omitted from the stored object. */
+/** Fills in the `KEPT_SPEC_FIELDS` that an update has omitted. The values come from the stored object. */
 export function withKeptFields(
   next: KubeObject,
   previous: KubeObject,

@@ -12,8 +12,8 @@ export interface Decoded {
 }
 
 /**
- * Which Go decoder to imitate in error messages. `json` is encoding/json. `converter` is the one that reads the result
- * of a strategic merge patch; it also lets integers overflow.
+ * Selects which Go decoder the error messages imitate. `json` is encoding/json. `converter` is the decoder for the
+ * result of a strategic merge patch, which also lets integers overflow.
  */
 export type ErrorStyle = 'json' | 'converter';
 
@@ -24,7 +24,7 @@ export type ErrorStyle = 'json' | 'converter';
 const KEEPS_EMPTY = new Set(['LeaseSpec']);
 
 /**
- * Decodes a value like the API server. It drops unknown fields, normalizes times, and omits null and empty values.
+ * Decodes a value as the API server does. Drops unknown fields, normalizes times, and omits null and empty values.
  *
  * @param duplicates - paths of keys that occur twice in the text
  * @throws Error with the message of Go's encoding/json if a field has the wrong type
@@ -40,7 +40,10 @@ export function decode(
   return { value: decoded, problems: decoder.problems };
 }
 
-/** The path of a field. `name` includes list indexes; `go` omits them, as Go's error messages do. */
+/**
+ * The path of a field in two forms. `name` includes list indexes. `go` has no list indexes, like the paths in Go's
+ * error messages.
+ */
 interface FieldPath {
   readonly name: string;
   readonly go: string;
@@ -59,7 +62,8 @@ class Decoder {
   struct(value: Json, schema: Schema, fieldPath: FieldPath): Json {
     const { properties = {} } = resolved(schema);
     const type = structName(schema.ref ?? '');
-    // Read the fields in request order, which determines the order of errors. Write them in schema order.
+    // Read the fields in request order, because that determines the order of errors. The result has the fields in
+    // schema order.
     const read: Record<string, unknown> = {};
     for (const [key, given] of Object.entries(value)) {
       const at = { name: joined(fieldPath.name, key), go: joined(fieldPath.go, key) };
@@ -206,8 +210,8 @@ function goType(schema: Schema): string {
 type TimePart = readonly [pattern: RegExp, name: string];
 
 /**
- * The parts of a timestamp in order. Each is named by its part of Go's reference time layout, which Go's error messages
- * quote.
+ * The parts of a timestamp, in order. Each part has a name from Go's time layout, such as `2006` for the year. Go's
+ * error messages quote these names.
  */
 const DATE: readonly TimePart[] = [
   '2006',

@@ -257,7 +257,7 @@ function reference(definition: string): string {
   return `#/components/schemas/${definition}`;
 }
 
-/** Collects a schema and all schemas that it refers to. */
+/** Adds a schema to `into`, together with all referenced schemas. */
 function collect(definition: string, into: Record<string, object>): void {
   if (definition in into) return;
   into[definition] = {};

@@ -33,7 +33,10 @@ import { Tokens, type UserInfo } from './tokens.ts';
 import { remove, replace, routeKey, type Updated } from './update.ts';
 import { prepareWatch, WatchHub, type WatchDialect } from './watches.ts';
 
-/** The minimum number of changes kept for watches and lists from older versions. */
+/**
+ * The minimum number of changes that the server keeps. Watches and lists need these changes to start from an older
+ * resourceVersion.
+ */
 const DEFAULT_HISTORY = 10_000;
 
 /** @hidden */
@@ -42,17 +45,17 @@ export interface ApiHandlerOptions {
   readonly random: Random;
   /** The secret key that signs tokens. */
   readonly tokenKey: string;
-  /** A snapshot of another handler's store, to start from. */
+  /** The initial state: a snapshot of another handler's store. */
   readonly state?: StoreState | undefined;
   /** The minimum number of changes to keep; the default is 10,000. A watch or list from an older version gets a 410. */
   readonly history?: number | undefined;
-  /** The resourceVersion to start at, unless `state` has a higher one. The default is 1. */
+  /** The resourceVersion to start at. A higher version in `state` takes precedence. The default is 1. */
   readonly initialResourceVersion?: bigint | string | undefined;
 }
 
 /**
- * The API server without a network layer. It handles each request synchronously. {@link ApiServer} and
- * {@link TestCluster} create it.
+ * The API server without a network layer. Requests are handled synchronously. {@link ApiServer} and {@link TestCluster}
+ * each create a handler.
  */
 export class ApiHandler {
   /** @hidden */

@@ -5,7 +5,7 @@ const MAX_INITIAL_VERSION = 9_000_000_000_000_000_000n;
  * Parses the resourceVersion at which an API server starts.
  *
  * @param option - the name of the option, for the error message
- * @throws TypeError if the value is out of range, or a `number` that has already lost digits
+ * @throws TypeError if the value is out of range, or is a `number` too large to be exact
  */
 export function parseInitialVersion(value: bigint | string, option: string): bigint {
   const given: unknown = value;

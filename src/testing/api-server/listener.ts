@@ -8,10 +8,10 @@ import type { ApiHandler } from './handler.ts';
 import type { ApiAnswer, ApiRequest, WatchAnswer } from './api-request.ts';
 import { StatusError } from './api-status.ts';
 
-/** A watch is closed when its client has this much unread data, as kube-apiserver does. */
+/** The server closes a watch if the client falls this many bytes behind. kube-apiserver also closes slow watches. */
 const MAX_UNREAD_BYTES = 16 * 1024 * 1024;
 
-/** A completed request: its response was sent, or its watch has ended. */
+/** Describes a completed request. A request is complete when the response was sent or the watch has ended. */
 export interface Served {
   readonly method: string;
   readonly url: string;
@@ -32,8 +32,8 @@ export class Listener {
     this.#onServed = onServed;
     const secrets = { cert: certificate.certificate, key: certificate.key };
     this.#server = createServer(secrets, (request, response) => this.#receive(request, response));
-    // Never close idle connections. Otherwise the server could close one just as a client reuses it, and tests would
-    // see an error that a real API server does not cause.
+    // Never close idle connections. Otherwise the server could close a connection just as a client reuses it. Tests
+    // would then see an error that a real API server does not cause.
     this.#server.keepAliveTimeout = 0;
     this.#server.on('tlsClientError', () => undefined);
   }
@@ -93,7 +93,7 @@ export class Listener {
     const { method, url } = request;
     response.sendDate = false;
     const served = (): void => this.#onServed?.({ method, url, status: apiResponse.status });
-    // The client has already disconnected. A watch opened now would stay open until its timeout.
+    // Do not open the watch if the client has already disconnected. The watch would stay open until its timeout.
     if (response.destroyed) {
       served();
       return;
@@ -160,7 +160,7 @@ interface Interruption extends InterruptionOptions {
   readonly held: (() => void)[];
 }
 
-/** Tracks the active simulated network failures and the traffic that they delay. */
+/** Tracks the active simulated network failures and the delayed traffic. */
 class Interruptions {
   readonly #current = new Set<Interruption>();
   readonly #open = new Set<Interruptible>();
@@ -180,8 +180,8 @@ class Interruptions {
   }
 
   /**
-   * Registers a request in flight, so that a later `reset` can break its connection. The returned function unregisters
-   * it.
+   * Registers a request in flight, so that a later `reset` failure can break the request's connection. The returned
+   * function unregisters the request.
    */
   track(exchange: Interruptible): () => void {
     this.#open.add(exchange);
@@ -189,7 +189,8 @@ class Interruptions {
   }
 
   /**
-   * Runs `task` when the request's network allows it: immediately, after a `stall` has ended, or never after a `reset`.
+   * Runs `task` subject to simulated network failures. Normally the task runs immediately. A `stall` delays the task
+   * until the failure ends. A `reset` drops the task.
    */
   pass(exchange: Interruptible, task: () => void): void {
     const applicable = [...this.#current].filter((one) => appliesTo(one, exchange));

@@ -60,7 +60,10 @@ export function selected(store: Store, selection: Selection, revision: bigint): 
 const CONTINUE_EXPIRED =
   'The provided continue parameter is too old to display a consistent list result. You can start a new list without the continue parameter, or use the continue token in this response to retrieve the remainder of the results. Continuing with the provided token results in an inconsistent list - objects that were created, modified, or deleted between the time the first chunk was returned and now may show up in the list.';
 
-/** A decoded continue token: the list resumes after key `after`, at `revision` (-1 means the current revision). */
+/**
+ * A decoded continue token. The list resumes after the key `after`, at `revision`. A revision of -1 means the current
+ * revision.
+ */
 interface Continuation {
   readonly revision: bigint;
   readonly after: string;
@@ -82,14 +85,14 @@ export function list({ store }: Context, selection: Selection, options: ListOpti
   const rest = selected(store, selection, revision).filter(
     (object) => from === undefined || relativeKey(object) > from.after,
   );
-  // `resourceVersion=0` accepts any version. The API server then returns everything from its cache.
+  // With `resourceVersion=0`, kube-apiserver serves the list from its cache and ignores `limit`.
   const isCached = options.resourceVersion === '0' && options.resourceVersionMatch === '';
   const limit = isCached ? 0 : options.limit;
   const found = rest.filter((object) => selection.matches(object));
   const objects = limit > 0 ? found.slice(0, limit) : found;
   const resourceVersion = String(revision);
   const last = objects.at(-1);
-  // A continue token is returned if any object follows, even one that does not match the selectors. So the last page
+  // Return a continue token if any object follows, even if that object does not match the selectors. So the last page
   // may be empty.
   if (limit === 0 || objects.length < limit || last === undefined || last === rest.at(-1)) {
     return { objects, resourceVersion };
@@ -146,7 +149,7 @@ function readToken(text: string): Continuation {
   const json = decoded.toString('utf8');
   const token: unknown = JSON.parse(json);
   const { v, start } = isJsonObject(token) ? token : {};
-  // `JSON.parse` rounds a revision above 2^53, so its digits are taken from the text.
+  // Take the revision's digits from the text, because `JSON.parse` rounds numbers above 2^53.
   const rv = /"rv"\s*:\s*(-?\d+)\s*[,}]/.exec(json)?.[1];
   if (v !== TOKEN_VERSION) throw problem('server does not recognize this encoded version');
   if (rv === undefined || typeof start !== 'string' || !start.startsWith('/')) {

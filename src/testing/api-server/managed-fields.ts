@@ -9,14 +9,14 @@ import {
 import { groupVersion, inVersion, type Resource } from './resources.ts';
 import { resolved, type Schema } from './schema.ts';
 
-/** The field manager of a write, and the subresource that it writes to. */
+/** The field manager and the target subresource of a write. */
 interface Writer {
   readonly manager: string;
   readonly subresource: string | undefined;
 }
 
 /**
- * The `managedFields` after an update. The writer becomes the only owner of all fields that it has changed.
+ * Returns the `managedFields` after an update. The writer becomes the only owner of each changed field.
  *
  * @param now - the formatted timestamp for the entry
  */
@@ -92,7 +92,9 @@ function entryOf(by: Manager, fields: FieldSet, time: string | undefined): Manag
   };
 }
 
-/** A field that another manager owns with a different value. */
+/**
+ * A server-side apply conflict: another manager owns the field, and the applied value differs from the stored value.
+ */
 export interface FieldConflict {
   readonly path: string;
   readonly owner: ManagedFieldsEntry;
@@ -102,13 +104,16 @@ interface Applied {
   /** Returns the new `managedFields`. If the apply changes nothing, the manager's entry keeps its old timestamp. */
   readonly entries: (isChanged: boolean) => readonly ManagedFieldsEntry[];
   readonly conflicts: readonly FieldConflict[];
-  /** Fields that this manager applied before and omits now, and that no other manager owns. */
+  /**
+   * The fields to remove from the object. This manager applied them earlier but omits them now, and no other manager
+   * owns them.
+   */
   readonly abandoned: readonly string[];
 }
 
 /**
  * Computes the field ownership and conflicts for a server-side apply of `config` to `live`. The manager owns exactly
- * the fields that it applies. If another manager owns a field with the same value, both share it.
+ * the fields in `config`. If another manager has set the same value for a field, both managers own that field.
  */
 export function managedAfterApply(
   live: KubeObject,
@@ -158,14 +163,14 @@ export function managedAfterApply(
 }
 
 /**
- * Whether the path refers to a list item. `managedFields` tracks the owner of an item separately from the owners of its
- * fields.
+ * Whether the path refers to a list item. In `managedFields`, the item itself and the item's fields can have different
+ * owners.
  */
 function isItem(path: string): boolean {
   return /^[kv]:/.test(path.slice(path.lastIndexOf(SEPARATOR) + 1));
 }
 
-/** Whether the field, or a field in it, has an owner. */
+/** Whether the field or any nested field has an owner. */
 function isOwned(path: string, fields: FieldSet): boolean {
   return [...fields].some((other) => other === path || other.startsWith(`${path}${SEPARATOR}`));
 }
@@ -190,12 +195,12 @@ type FieldSet = Set<string>;
 export const SEPARATOR = '\n';
 
 /**
- * The placeholder value of a field that contains other fields: a map, a list with keyed items, or an item of such a
- * list.
+ * The placeholder value for a field that contains other fields. Such a field is a map, a list with keyed items, or an
+ * item of such a list.
  */
 const NODE = Symbol('node');
 
-/** All fields of an object that can have an owner, with their values. */
+/** Returns the path and value of each field that a field manager can own. */
 function leaves(object: Json, { definition }: Resource): Map<string, unknown> {
   const { apiVersion: _, kind: _kind, metadata, ...fields } = object;
   const ownable = Object.entries(objectAt(metadata)).filter(([key]) => !SYSTEM_METADATA.has(key));
@@ -263,7 +268,7 @@ function writeSet(fields: FieldSet): Record<string, unknown> {
     let node = root;
     const above: string[] = [];
     for (const key of path.split(SEPARATOR)) {
-      // In `fieldsV1`, the key `.` means that the manager owns the parent field itself, in addition to its children.
+      // In `fieldsV1`, the key `.` means that the manager owns the parent field itself, not only the child fields.
       if (fields.has(above.join(SEPARATOR))) node['.'] ??= {};
       node = node[key] ??= {};
       above.push(key);

@@ -19,7 +19,9 @@ export interface StoreEvent {
   readonly revision: number;
   /** @internal The exact revision. */
   readonly version: bigint;
-  /** The object after the change. For a deletion, its last state with the version of the deletion. */
+  /**
+   * The object after the change. For a deletion, this is the object's last state with the deletion's resourceVersion.
+   */
   readonly object: KubeObject;
   /** The object before the change. */
   readonly previous: KubeObject | undefined;
@@ -28,12 +30,12 @@ export interface StoreEvent {
 /** A JSON snapshot of a store, from which another store can be restored. */
 export interface StoreState {
   readonly revision: number;
-  /** The revision as a decimal string. Present only above 2^53, where `revision` loses precision. */
+  /** The revision as a decimal string. Set only for revisions above 2^53, because `revision` then loses precision. */
   readonly exactRevision?: string;
   readonly objects: Readonly<Record<string, readonly KubeObject[]>>;
 }
 
-/** Converts a revision to the form that it has in a {@link StoreState}. */
+/** Converts a revision to the JSON fields of a {@link StoreState}. */
 export function revisionToJson(exact: bigint): Pick<StoreState, 'revision' | 'exactRevision'> {
   const revision = Number(exact);
   return Number.isSafeInteger(revision) ? { revision } : { revision, exactRevision: String(exact) };
@@ -57,8 +59,8 @@ export function keyOf(object: KubeObject): string {
 }
 
 /**
- * Objects, versions and history, in memory: the equivalent of etcd. Every write gets the next
- * revision, which becomes the object's `resourceVersion`.
+ * An in-memory equivalent of etcd, which stores objects and their change history. Every write gets the next revision,
+ * which becomes the object's `resourceVersion`.
  */
 export class Store {
   readonly #collections = new Map<string, Collection>();
@@ -70,7 +72,7 @@ export class Store {
 
   /**
    * @param historyLimit - minimum number of events to keep; the store keeps up to twice as many
-   * @param initialRevision - ignored if `state` has a higher one, because revisions must never decrease
+   * @param initialRevision - ignored if `state` has a higher revision, because revisions must never decrease
    */
   constructor(historyLimit: number, state?: StoreState, initialRevision = 1n) {
     this.#historyLimit = historyLimit;
@@ -154,7 +156,7 @@ export class Store {
     return this.#write(storage, object, false);
   }
 
-  /** Deletes an object and returns its last state with the version of the deletion. */
+  /** Deletes an object. Returns the object's last state with the deletion's resourceVersion. */
   delete(storage: string, last: KubeObject): KubeObject {
     return this.#write(storage, last, true);
   }
@@ -242,7 +244,9 @@ export class Store {
   }
 }
 
-/** Binary search: the number of leading items of a sorted list for which `isBefore` is true. */
+/**
+ * Counts the items of a sorted list that satisfy `isBefore`, by binary search. Those items must come first in the list.
+ */
 function countWhile<Item>(items: readonly Item[], isBefore: (item: Item) => boolean): number {
   let low = 0;
   let high = items.length;

@@ -34,7 +34,7 @@ export interface ObjectMeta {
   readonly managedFields?: readonly ManagedFieldsEntry[];
 }
 
-/** An API object. A stored object never changes: each write stores a new one. */
+/** A Kubernetes API object. Stored objects are immutable: each write stores a new copy. */
 export interface KubeObject {
   readonly kind: string;
   readonly apiVersion: string;
@@ -54,7 +54,7 @@ function at(value: unknown, path: readonly string[]): unknown {
   return found;
 }
 
-/** The object at this path, or an empty one. */
+/** Returns the object at this path, or an empty object if there is none. */
 export function objectAt(value: unknown, ...path: readonly string[]): Json {
   const found = at(value, path);
   return isJsonObject(found) ? found : {};

@@ -20,7 +20,7 @@ export interface WriteOptions {
   readonly fieldValidation: FieldValidation;
   readonly fieldManager: string;
   readonly force: boolean;
-  /** The owners of fields after the write, if a server-side apply has computed them. */
+  /** The `managedFields` to store. Set if server-side apply has already computed the field ownership. */
   readonly managedFields?: readonly ManagedFieldsEntry[];
 }
 
@@ -94,7 +94,7 @@ export function patchOptions(
   return options;
 }
 
-/** @param body - the body of the request, or empty; it overrides the query */
+/** @param body - the request body, or an empty string. Options in the body override those in the query. */
 export function deleteOptions(query: URLSearchParams, body: string): DeleteOptions {
   const given = body.trim() === '' ? deleteOptionsIn(query) : parseDeleteOptions(body);
   const { dryRun, gracePeriodSeconds: seconds, orphanDependents } = given;
@@ -229,7 +229,10 @@ function integer(value: string): number {
 const DURATION =
   /^[-+]?(\d+(\.\d*)?|\.\d+)(ns|us|µs|ms|s|m|h)((\d+(\.\d*)?|\.\d+)(ns|us|µs|ms|s|m|h))*$/;
 
-/** Validates only the format of `timeout`. Requests are handled synchronously, so they never time out. */
+/**
+ * Validates the format of the query parameter `timeout`. The value is unused, because requests are handled
+ * synchronously and never time out.
+ */
 export function checkTimeout(query: URLSearchParams): void {
   const timeout = query.get('timeout');
   if (timeout === null || timeout === '' || timeout === '0' || DURATION.test(timeout)) return;

@@ -192,8 +192,8 @@ function indexIn(list: readonly unknown[], key: string, maxIndex: number): numbe
 }
 
 /**
- * Applies one JSON patch operation in place. As in kube-apiserver, `replace` adds a missing field of an object instead
- * of failing.
+ * Applies one JSON patch operation in place. If the target field is missing, `replace` adds the field instead of
+ * failing, as in kube-apiserver.
  */
 function change(
   document: Json,
@@ -302,10 +302,10 @@ function mergedList(
 }
 
 /**
- * Orders a merged list like kube-apiserver. Patched items keep their order from the patch, and the other stored items
- * are inserted between them. New items come before existing ones.
+ * Orders a merged list as kube-apiserver does. The items from the patch keep the patch's order. The remaining stored
+ * items are inserted between those items. New items come before stored items.
  *
- * @param indexOf - index of the item in the stored list; -1 if it is new
+ * @param indexOf - index of the item in the stored list; -1 if the item is new
  */
 function interleaved<Item>(
   others: readonly Item[],

@@ -25,7 +25,10 @@ const UNSTORED_KINDS: Readonly<Record<string, string>> = {
   DeleteOptions: `${META}.DeleteOptions`,
 };
 
-/** For these fields, zero means not set. They are not pointers in Go, so clients encode a missing value as zero. */
+/**
+ * The fields for which zero means "not set". These fields are not pointers in Go, so clients encode a missing value as
+ * zero.
+ */
 const ZERO_MEANS_UNSET = new Set([
   'generation',
   'nodePort',
@@ -37,7 +40,7 @@ const ZERO_MEANS_UNSET = new Set([
 /**
  * Converts an object from protobuf to JSON.
  *
- * @throws StatusError 400 if it is invalid, or of an unknown kind
+ * @throws StatusError 400 if the object is invalid or has an unknown kind
  */
 export function protobufToJson(bytes: Buffer): string {
   if (bytes.length === 0) return '';
@@ -69,7 +72,7 @@ function bytesOf(value: Value | undefined): Buffer {
   return Buffer.isBuffer(value) ? value : Buffer.alloc(0);
 }
 
-/** If a field occurs more than once, the last value wins. */
+/** Returns the bytes of the field with this number. If the field occurs more than once, the last value wins. */
 function bytesAt(fields: Fields, number: number): Buffer {
   return bytesOf(fields.get(number)?.at(-1));
 }
@@ -82,7 +85,7 @@ function numberAt(fields: Fields, number: number): number {
   return Number(fields.get(number)?.at(-1) ?? 0n);
 }
 
-/** Parses a protobuf message into its values by field number. */
+/** Parses a protobuf message. Returns the values, indexed by field number. */
 function readFields(bytes: Buffer): Fields {
   const fields: Fields = new Map();
   let position = 0;

@@ -69,7 +69,7 @@ const INVOLVED = ['kind', 'namespace', 'name', 'uid', 'apiVersion', 'resourceVer
 /**
  * Returns the fields that field selectors can use for Events.
  *
- * @param involved - the name of the field that refers to the object that the Event is about
+ * @param involved - the name of the Event's object reference field, which differs between the two API versions
  */
 function eventFields(involved: 'involvedObject' | 'regarding'): Resource['fields'] {
   const fields = INVOLVED.map((key) => [`${involved}.${key}`, field('involvedObject', key)]);
@@ -152,14 +152,14 @@ export function findResource(group: string, version: string, plural: string): Re
   );
 }
 
-/** Returns the resource whose API version is used for storage. */
+/** Returns the resource definition in the storage version, for the name of a store collection. */
 export function storageResource(storage: string): Resource {
   const found = RESOURCES.find((known) => known.storage === storage);
   if (!found) throw new Error(`no resource is stored as ${storage}`);
   return found;
 }
 
-/** Events are stored as core/v1. events.k8s.io/v1 has other names for some fields. */
+/** The Event fields whose names differ between core/v1 and events.k8s.io/v1. Events are stored as core/v1. */
 const RENAMED: readonly (readonly [core: string, events: string])[] = [
   ['involvedObject', 'regarding'],
   ['message', 'note'],
@@ -190,8 +190,8 @@ export function toStored(object: KubeObject, { group }: Resource): KubeObject {
 }
 
 /**
- * Renames the fields of a stored Event for the requested API version. Unlike {@link toVersion}, it adds no empty
- * fields.
+ * Renames the fields of a stored Event for the requested API version. Unlike {@link toVersion}, this function adds no
+ * empty fields.
  */
 export function inVersion(object: KubeObject, { group }: Resource): KubeObject {
   return group === 'events.k8s.io' ? renamed(object, TO_EVENTS) : object;

@@ -4,7 +4,7 @@ import schemas from './schemas.json' with { type: 'json' };
 export interface Schema {
   readonly type?: string;
   readonly format?: string;
-  /** The name of the schema that this one refers to, like `$ref`. */
+  /** The name of a referenced schema, like `$ref` in OpenAPI. */
   readonly ref?: string;
   readonly properties?: Readonly<Record<string, Schema>>;
   readonly items?: Schema;

@@ -65,7 +65,7 @@ class LabelSelectorParser {
       case '>':
       case '<': {
         const limit = this.#integer();
-        // A missing label converts to NaN, so it matches neither operator.
+        // A missing label converts to NaN, so both `>` and `<` are false.
         return (labels) =>
           operator === '>' ? Number(labels[key]) > limit : Number(labels[key]) < limit;
       }
@@ -168,8 +168,8 @@ export function parseFieldSelector(text: string, resource: Resource): FieldRequi
 }
 
 /**
- * Returns the error message for an unsupported field selector. kube-apiserver words it differently for kinds that
- * support more than name and namespace.
+ * Returns the error message for an unsupported field selector. kube-apiserver has two wordings. One is for kinds that
+ * support only name and namespace, and the second is for all other kinds.
  */
 function unknownField(field: string, { fields }: Resource): string {
   const names = Object.keys(fields);

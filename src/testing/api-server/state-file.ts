@@ -4,8 +4,8 @@ import type { ApiServerState } from './api-server.ts';
 import { revisionFromJson, revisionToJson } from './object-store.ts';
 
 /**
- * How many resourceVersions a restored server skips. A killed server may have issued versions that it did not save, and
- * those must not be reused.
+ * How many resourceVersions a restored server skips. The previous server may have been killed before saving its latest
+ * versions. Those versions must not be reused.
  */
 const SKIPPED_VERSIONS = 1_000n;
 
@@ -31,10 +31,14 @@ export async function loadState(file: string): Promise<ApiServerState | undefine
   return { format: 1, store: { ...store, ...revision }, tokenKey, certificate };
 }
 
-/** Replaces the file atomically. Only the owner can read it, because it contains the token signing key. */
+/**
+ * Replaces the state file atomically. The file is readable only by its owner, because the state contains the token
+ * signing key.
+ */
 async function saveState(file: string, state: ApiServerState): Promise<void> {
   const unfinished = `${file}.${randomUUID()}`;
-  // Older leasehold versions would round a revision above 2^53. Write such a state as format 2, which they reject.
+  // Use format 2 for a revision above 2^53. Older leasehold versions reject that format; with format 1 they would
+  // silently round the revision.
   const format = state.store.exactRevision === undefined ? 1 : 2;
   try {
     await writeFile(unfinished, `${JSON.stringify({ ...state, format })}\n`, { mode: 0o600 });

@@ -3,7 +3,7 @@ import { listAt, objectAt, printed, textAt, type Json, type KubeObject } from '.
 /** @param now - milliseconds since the epoch */
 type Cell = (object: KubeObject, now: number) => unknown;
 
-/** A column of `kubectl get`. If `wide` is set, it appears only with `-o wide`. */
+/** A column of `kubectl get`. A column with `wide` set appears only with `-o wide`. */
 interface Column {
   readonly name: string;
   readonly description: string;

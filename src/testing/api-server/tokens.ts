@@ -40,8 +40,8 @@ interface Claims {
 }
 
 /**
- * Creates and checks bearer tokens. They are JWTs signed with HMAC, so nothing has to be stored. Real clusters sign
- * with RSA, but clients do not check the signature.
+ * Creates and checks bearer tokens. The tokens are JWTs signed with HMAC, so the server does not have to store them.
+ * Real clusters sign with RSA, but clients do not check the signature.
  */
 export class Tokens {
   readonly #key: string;
@@ -83,7 +83,8 @@ export class Tokens {
   }
 
   /**
-   * The owner of a token. Undefined if it is invalid or expired, or its Pod was deleted.
+   * Returns the owner of a token. Returns undefined if the token is invalid or expired, or if the token's Pod was
+   * deleted.
    *
    * @param wall - current time: milliseconds since the epoch
    * @param podExists - called if the token is bound to a Pod

@@ -44,7 +44,7 @@ export function routeKey({ namespace, name = '' }: Route): string {
   return namespace === undefined ? name : `${namespace}/${name}`;
 }
 
-/** PUT: replaces an object, or creates it if the resource allows that. */
+/** Handles PUT: replaces an object. A missing object is created if the resource has `createsOnUpdate`. */
 export function replace(
   context: Context,
   route: Route,
@@ -96,7 +96,7 @@ export function update(
   const next = withoutGatedFields(full, resource.storage);
   const writer = { manager: options.fieldManager, subresource };
   const now = formatTime(context.clock.wall());
-  // After `managedFields` has been reset, ownership is not tracked until the next apply.
+  // If a client has cleared `managedFields`, field ownership is not tracked until the next server-side apply.
   const isTracked = (full.metadata.managedFields ?? []).length > 0;
   const managedFields =
     options.managedFields ??
@@ -111,8 +111,8 @@ export function update(
   const managed = ordered(withMetadata(next, { managedFields }));
   if (options.dryRun) return managed;
   if (isRemovable(managed, resource)) {
-    // Removing the last finalizer deletes the object. Watchers receive the old object, while the response has the
-    // updated one.
+    // Removing the last finalizer deletes the object. The watch event contains the object before this update, and the
+    // response contains the updated object.
     context.store.delete(resource.storage, existing);
     return managed;
   }
@@ -141,8 +141,8 @@ function checkVersion(
 }
 
 /**
- * Builds the object to store for an update. Fields that the client cannot change keep their stored values, and so do
- * some that it has omitted.
+ * Builds the object to store for an update. Fields that the client cannot change keep their stored values. Some fields
+ * also keep their stored values if the client omits them.
  */
 function nextObject(
   { resource, subresource }: Route,
@@ -183,7 +183,7 @@ function nextObject(
   );
 }
 
-/** `managedFields` from the client replace the stored ones. If the client sends none, the stored ones are kept. */
+/** Returns the `managedFields` that the client has sent, or the stored `managedFields` if the client has sent none. */
 function effectiveManagedFields(
   given: readonly ManagedFieldsEntry[] = [],
   old: readonly ManagedFieldsEntry[] | undefined,
@@ -192,7 +192,7 @@ function effectiveManagedFields(
   return given.length > 0 ? given : old;
 }
 
-/** Whether the client asks to clear `managedFields`, which it does by sending `[{}]`. */
+/** Whether the client asks to clear `managedFields`. A client does that by sending `[{}]`. */
 function isReset(entries: readonly unknown[] | undefined): boolean {
   return entries?.length === 1 && Object.keys(entries[0] as object).length === 0;
 }
@@ -207,7 +207,7 @@ function hasSameWriters(
   return isSameJson(timeless(entries), timeless(metadata.managedFields));
 }
 
-/** Whether a terminating object has no finalizer or grace period left, so that it can be removed. */
+/** Whether a terminating object can be removed now. The object must have no finalizer and no remaining grace period. */
 function isRemovable(object: KubeObject, { storage }: Resource): boolean {
   const { deletionTimestamp, finalizers = [], deletionGracePeriodSeconds = 0 } = object.metadata;
   if (deletionTimestamp === undefined || finalizers.length > 0) return false;
@@ -261,7 +261,8 @@ interface Deletion {
   /** The object after the deletion, or its last state. */
   readonly object: KubeObject;
   /**
-   * Whether the object was removed. If not, it is only marked for deletion because of a finalizer or a grace period.
+   * Whether the object was removed. False if the object is only marked for deletion, because of a finalizer or a grace
+   * period.
    */
   readonly gone: boolean;
 }
@@ -326,7 +327,10 @@ function checkPreconditions(
   }
 }
 
-/** Finalizers of the garbage collector, which removes them after it has handled the dependents. */
+/**
+ * The garbage collector's finalizers. The collector removes such a finalizer after it has orphaned or deleted the
+ * object's dependents.
+ */
 export const COLLECTOR = { Orphan: 'orphan', Foreground: 'foregroundDeletion' } as const;
 
 export function withoutCollector(finalizers: readonly string[]): readonly string[] {
@@ -358,7 +362,7 @@ function markedForDeletion(existing: KubeObject, seconds: number, now: number): 
   );
 }
 
-/** The grace period of a Pod in seconds: 0 if it has no node or has ended. */
+/** Returns a Pod's grace period in seconds. Returns 0 if the Pod has no node or has terminated. */
 function gracePeriod(pod: KubeObject, { gracePeriod: requested }: DeleteOptions): number {
   const phase = textAt(pod, 'status', 'phase');
   if (textAt(pod, 'spec', 'nodeName') === '' || phase === 'Succeeded' || phase === 'Failed') {

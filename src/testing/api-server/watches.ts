@@ -29,7 +29,7 @@ const NO_PROGRESS =
 const BOOKMARK_INTERVAL_MS = 60_000;
 /** The last bookmark is sent this long before the server ends the watch. */
 const LAST_BOOKMARK_MS = 2_000;
-/** A watch without `timeoutSeconds` ends after a random time between this value and twice this value. */
+/** The minimum lifetime of a watch without `timeoutSeconds`. The actual lifetime is random, and up to twice as long. */
 const MIN_LIFETIME_SECONDS = 1_800;
 
 interface WatchRequest {
@@ -76,7 +76,9 @@ class Watch {
   readonly #hub: WatchHub;
   readonly #request: WatchRequest;
   readonly #sink: WatchSink;
-  /** Changes up to this version have already been sent, or precede the start of the watch. */
+  /**
+   * The watch skips changes up to this version. Those changes were already sent, or happened before the watch started.
+   */
   #seen = 0n;
   /** The version from which the watch streams changes. */
   #startVersion = 0n;
@@ -150,8 +152,8 @@ class Watch {
     for (const object of selected(store, selection, store.version)) {
       if (selection.matches(object)) this.#write('ADDED', object);
     }
-    // Mark the end of the initial events. This bookmark is sent even if the client requested them implicitly, by
-    // giving no resourceVersion.
+    // Send a bookmark to mark the end of the initial events. Do this even for a watch that gets initial events only
+    // because it has no resourceVersion.
     if (options.allowWatchBookmarks && dialect !== 'no-watch-list') {
       this.#bookmark({ annotations: { 'k8s.io/initial-events-end': 'true' } });
     }
@@ -211,7 +213,9 @@ class Watch {
   }
 }
 
-/** The serialized forms of one event, by representation. Each is computed once and shared by all watches. */
+/**
+ * Caches the serialized forms of one event, by response format. Each form is computed once and shared by all watches.
+ */
 type Lines = Map<string, string>;
 
 interface Watcher {
@@ -219,7 +223,7 @@ interface Watcher {
   notify(event: StoreEvent, lines: Lines): void;
 }
 
-/** Dispatches store events to the matching watches, which are indexed by name, namespace and resource. */
+/** Dispatches store events to the matching watches. The watches are indexed by name, namespace and resource. */
 export class WatchHub {
   readonly #watchers = new Map<string, Set<Watcher>>();
   #count = 0;
@@ -262,8 +266,8 @@ export class WatchHub {
 }
 
 /**
- * Converts a store event to the watch event for a selector. An object that starts to match is ADDED, and one that stops
- * matching is DELETED.
+ * Converts a store event to the watch event for a selector. The event is ADDED if the object has started to match the
+ * selector. The event is DELETED if the object no longer matches.
  */
 function changeFor(
   event: StoreEvent,

@@ -16,7 +16,7 @@ export class DirectNetwork {
   readonly #pipes = new Set<readonly [End, End]>();
   #listenCount = 0;
 
-  /** The network as one process sees it. */
+  /** Returns the network interface for one simulated process. */
   of(host: VirtualHost): Network {
     return {
       dial: ({ address, key }, listener) => {
@@ -71,8 +71,8 @@ export class DirectNetwork {
         });
       },
       backlog: 0,
-      // `pause()` and `resume()` do nothing. A receiver has to handle messages after `pause()` anyway, because some
-      // may be in flight.
+      // `pause()` and `resume()` do nothing. That is allowed: on a real network, messages in flight also arrive after
+      // `pause()`.
       pause: () => undefined,
       resume: () => undefined,
       end: () => soon(() => soon(() => this.#end(pipe, 'the other side has ended it'))),

@@ -12,8 +12,8 @@ import { VirtualStream } from './stream.ts';
 const DEFAULT_DEADLINE_MS = 10_000;
 
 /**
- * The requests of one simulated process to an in-memory API server. They take no virtual time. While the process is
- * disconnected, a request times out at its deadline.
+ * Sends the requests of one simulated process to an in-memory API server. Requests take no virtual time. While the
+ * process is disconnected, each request times out at its deadline.
  */
 export class DirectRequests implements Requests {
   readonly #client: DirectClient;
@@ -51,7 +51,7 @@ export class DirectRequests implements Requests {
     }
   }
 
-  /** Closes all watches without notifying the process, which has crashed. */
+  /** Closes all watches silently. Called when the simulated process has crashed. */
   close(): void {
     for (const watch of this.#watches) watch.close();
   }
@@ -85,8 +85,7 @@ export class DirectRequests implements Requests {
       this.#watches.delete(stream);
       end();
     });
-    // Deliver watch events asynchronously, as a network would. They then arrive after the request that caused them
-    // has returned.
+    // Deliver watch events asynchronously, as a network would. A write then returns before its watch event arrives.
     const deliver = (task: () => void): void => {
       soon(() => {
         if (!this.#host.cut) this.#host.run(task);

@@ -9,7 +9,7 @@ const ROUNDING_MS = 1e-6;
 /** The machine of one simulated process. It can be paused, crashed or disconnected. */
 export class VirtualHost implements Clock {
   readonly #time: VirtualTime;
-  /** The active timers, each with the stack trace of its creation if tracing is on. */
+  /** The active timers. If `tracing` is on, each timer has the stack trace of its creation. */
   readonly #timers = new Set<{ source: Error | undefined }>();
   #state: 'running' | 'paused' | 'crashed' = 'running';
   #deferred: (() => void)[] = [];
@@ -24,8 +24,8 @@ export class VirtualHost implements Clock {
   /** Whether the process is disconnected from the network. */
   cut = false;
   /**
-   * Called whenever the process reads its clock or sends something. Returns for how many milliseconds the process
-   * freezes at that point.
+   * Lets a test freeze the process. Called whenever the process reads its clock or sends something. Returns the
+   * duration of the freeze in milliseconds.
    */
   stallHook: (() => number) | undefined;
 
@@ -47,7 +47,7 @@ export class VirtualHost implements Clock {
     return [...this.#timers].map(({ source }) => source?.stack ?? '').join('\n');
   }
 
-  /** Whether to record where timers are set, which is slow. */
+  /** Whether to record a stack trace for each new timer. Recording is slow. */
   static tracing = false;
 
   now(): number {
@@ -65,8 +65,8 @@ export class VirtualHost implements Clock {
   }
 
   /**
-   * The virtual time that the running code has reached. After `stall()`, it is ahead of the simulation's time until the
-   * simulation catches up.
+   * The virtual time as the running code sees it. After `stall()`, this value is ahead of the global virtual time until
+   * the simulation catches up.
    */
   get reached(): number {
     return this.#peeking ? this.#time.now : Math.max(this.#time.now, this.#busyUntil);
@@ -91,8 +91,8 @@ export class VirtualHost implements Clock {
   }
 
   /**
-   * Simulates a pause, such as garbage collection, in the middle of synchronous code. The running code sees its clock
-   * jump by `duration`, and the process's other tasks are delayed by as much.
+   * Simulates a pause, such as garbage collection, in the middle of synchronous code. The process's clock jumps forward
+   * by `duration`. The process's other tasks are delayed by the same time.
    */
   stall(duration: number): void {
     this.#busyUntil = this.reached + duration;
@@ -119,7 +119,7 @@ export class VirtualHost implements Clock {
     };
   }
 
-  /** Runs a task in the process: immediately, after a pause or stall has ended, or never if the process has crashed. */
+  /** Runs a task in the process. A pause or stall delays the task. After a crash, the task never runs. */
   run(task: () => void): void {
     if (this.#state === 'crashed') return;
     if (this.#state === 'paused') this.#deferred.push(task);

@@ -14,9 +14,11 @@ const LEASE_PATH = /^\/apis\/coordination\.k8s\.io\/v1\/namespaces\/([^/]+)\/lea
 const MICRO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z$/;
 
 /**
- * Fast path for a renewal that changes only `renewTime`: stores it as the API server would, and returns the new Lease.
- * It skips serialization and validation, because a session with the default TTL is renewed 720 times per simulated
- * hour. Returns undefined for any other request.
+ * A fast path for a renewal that changes only `renewTime`. Stores the renewal as the API server would, and returns the
+ * new Lease. Returns undefined for any other request.
+ *
+ * The fast path skips serialization and validation, because renewals are frequent: by default, 720 per session and
+ * simulated hour.
  *
  * @param wall - current time: milliseconds since the epoch
  */
@@ -43,7 +45,7 @@ export function renew(
   return store.put('leases', withMetadata(renewed, { managedFields }));
 }
 
-/** Normalizes a Lease for comparison by removing the fields that clients omit or send empty. */
+/** Normalizes a Lease for comparison. Removes the fields that a client may omit or leave empty. */
 function normalized(lease: unknown): Json {
   const { managedFields: _, annotations, ...metadata } = objectAt(lease, 'metadata');
   const hasAnnotations = Object.keys(objectAt(annotations)).length > 0;

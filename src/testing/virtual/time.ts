@@ -12,12 +12,11 @@ export class NotInTime extends Error {
   }
 }
 
-/** Virtual time. It advances only on request, and only after all work at the current time has finished. */
+/**
+ * A virtual clock with timers. Time advances only on request, and only after all work at the current time has finished.
+ */
 export class VirtualTime {
-  /**
-   * The pending timers, sorted so that the next one to fire is last. Timers that are due at the same time fire in the
-   * order of their creation.
-   */
+  /** The pending timers, in reverse firing order. Timers with the same due time fire in creation order. */
   readonly #timers: Timer[] = [];
   readonly #afterStep: (() => void)[] = [];
   readonly #drain: () => Promise<void>;
@@ -57,7 +56,10 @@ export class VirtualTime {
     return low;
   }
 
-  /** Calls `check` after each timer has fired. If it throws, the call that advances time fails with that error. */
+  /**
+   * Calls `check` after each timer has fired. If `check` throws, the call that is advancing time fails with the same
+   * error.
+   */
   afterStep(check: () => void): void {
     this.#afterStep.push(check);
   }
@@ -107,7 +109,7 @@ export class VirtualTime {
 /** Saves the real `setImmediate`, because a test may replace the global with a fake. */
 const immediate = setImmediate;
 
-/** Waits until all pending microtasks have run. Node always runs them before a `setImmediate()` callback. */
+/** Waits until all pending microtasks have run. Node always runs microtasks before a `setImmediate()` callback. */
 function nextEventLoopTurn(): Promise<void> {
   return new Promise((resolve) => immediate(resolve));
 }
