@@ -38,8 +38,8 @@ export class LeaseholdError extends Error {
 }
 
 /**
- * Whether the value is an Error. `instanceof Error` is not enough: under Jest and jsdom, it is false for errors that
- * Node's own modules create.
+ * Whether the value is an Error. `instanceof Error` is not enough: under Jest and jsdom, that check fails for errors
+ * from Node's built-in modules.
  */
 export function isError(value: unknown): value is Error {
   return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]';
@@ -59,7 +59,10 @@ export function unlessThrown<T>(read: () => T): T | undefined {
   }
 }
 
-/** Returns the message of a thrown value. Never throws, even if converting the value to a string does. */
+/**
+ * Returns the message of a thrown value. Never throws: returns a fixed text if the value cannot be converted to a
+ * string.
+ */
 export function textOf(error: unknown): string {
   try {
     return String(isError(error) ? error.message || error.name : error);
@@ -69,10 +72,10 @@ export function textOf(error: unknown): string {
 }
 
 /**
- * Whether `error` is a {@link LeaseholdError}, with this `code` if given.
+ * Whether `error` is a {@link LeaseholdError}. If `code` is given, the error must also have that code.
  *
- * It compares `name` and `code` instead of using `instanceof`, so it also recognizes errors from another copy of the
- * package in the same application.
+ * The function compares `name` and `code` instead of using `instanceof`. It therefore also recognizes errors from
+ * another copy of the package in the same application.
  */
 export function isLeaseholdError(
   error: unknown,
@@ -87,7 +90,7 @@ export function invalid(message: string, options?: ErrorOptions): LeaseholdError
   return new LeaseholdError('INVALID_ARGUMENT', message, options);
 }
 
-/** Creates the `CLOSED` error, which a client throws if it is used after `close()`. */
+/** Creates the `CLOSED` error. A client throws this error when the application uses the client after `close()`. */
 export function closed(): LeaseholdError {
   return new LeaseholdError('CLOSED', 'this client was closed: make a new one with connect()');
 }

@@ -1,30 +1,35 @@
 /**
- * Events of locks, elections and sessions, for logs, metrics and hooks. `docs/telemetry.md`
- * explains each one. Fields ending in `Ms` are milliseconds. An `attempt` is the id of one try to get a lock. `server`
- * names the lock server that has the lock, and is missing if the lock is a Lease.
+ * Events of locks, elections and sessions, for logs, metrics and hooks. `docs/telemetry.md` explains each event.
+ *
+ * Fields ending in `Ms` are milliseconds. `attempt` is the id of one try to acquire a lock. `server` is the name of the
+ * lock server that manages the lock. Locks that are stored in Leases have no `server` field.
  */
 export type LeaseholdEvent =
   | { type: 'session-started'; session: string; ttlSeconds: number }
   /**
-   * The session has not been renewed in time. All its locks are lost in `validForMs`, unless a renewal succeeds first.
+   * The session has not been renewed in time. Unless a renewal succeeds within `validForMs`, this process loses all
+   * locks of the session.
    */
   | { type: 'session-warning'; session: string; validForMs: number }
   /** This process has lost its session. `reason` is `expired`, `taken` or `deleted`. */
   | { type: 'session-lost'; session: string; reason: string; detail: string }
   /**
    * This process has ended its session. If `deleted` is false, the session's Lease is marked as revoked and kept for a
-   * while, because a delayed write to a lock may still refer to the session.
+   * while. The Lease is kept because a delayed write to a lock may still refer to the session.
    */
   | { type: 'session-ended'; session: string; deleted: boolean }
-  /** This process has revoked the `session` of a dead process, which held `lock` or waited for it. */
+  /** This process has revoked the `session` of a dead process. The dead process was a holder or a waiter of `lock`. */
   | { type: 'session-revoked'; session: string; lock: string; unseenMs: number; proof: string }
-  /** Never emitted. It remains so that programs written for version 0.1.0 still compile. */
+  /** This event is never emitted. The type remains so that programs written for version 0.1.0 still compile. */
   | { type: 'session-revived'; session: string; lock: string }
   /** This process has joined the queue of a lock. `position` is the number of waiters ahead of it. */
   | { type: 'waiting'; lock: string; attempt: string; position: number }
-  /** An attempt has been waiting for a long time. `why` names the holder, and how long it has held the lock. */
+  /** An attempt to acquire a lock has been waiting for a long time. `why` says who holds the lock, and for how long. */
   | { type: 'long-wait'; lock: string; attempt: string; waitedMs: number; why: string }
-  /** The lock's holder has stopped renewing its session (`holder`) and seems dead. It loses the lock in `freeInMs`. */
+  /**
+   * The lock's holder has stopped renewing its session and seems dead. `holder` is the name of that session. The holder
+   * loses the lock after `freeInMs`.
+   */
   | {
       type: 'holder-silent';
       lock: string;
@@ -34,13 +39,17 @@ export type LeaseholdEvent =
       freeInMs: number;
     }
   /**
-   * `close()` is waiting for callbacks that still run although their signals were aborted. `work` names their locks,
-   * elections and jobs.
+   * `close()` has aborted the signals of the application's callbacks, but some callbacks are still running. `close()`
+   * is waiting for them. `work` names the locks, elections and jobs of those callbacks.
    */
   | { type: 'close-waits'; work: readonly string[]; waitedMs: number }
   /**
-   * This process has acquired a lock. `how` is `created` if the lock was free, `granted` if another process granted it,
-   * `downgraded` after a downgrade, and `local` after a handover within this process.
+   * This process has acquired a lock. `how` is one of:
+   *
+   * - `created`: the lock was free.
+   * - `granted`: another process granted the lock to this process.
+   * - `downgraded`: this process downgraded its write lock to a read lock.
+   * - `local`: another caller in this process handed the lock over.
    */
   | {
       type: 'acquired';
@@ -54,8 +63,8 @@ export type LeaseholdEvent =
   /** This process has granted the lock to a waiter. `to` is the attempt id of that waiter. */
   | { type: 'granted'; lock: string; to: string }
   /**
-   * This process has updated the holders and the queue of a lock. `dropped` lists the removed attempts of dead
-   * processes, and `granted` lists the attempts that became holders.
+   * This process has updated the holders and the queue of a lock. `dropped` lists the attempt ids that were removed
+   * because their processes are dead. `granted` lists the attempt ids that became holders.
    */
   | { type: 'settled'; lock: string; dropped: readonly string[]; granted: readonly string[] }
   /** This process has released a lock. `confirmed` is whether the API server has confirmed the release. */
@@ -69,8 +78,8 @@ export type LeaseholdEvent =
     }
   | { type: 'lost'; lock: string; server?: string; attempt: string; reason: string }
   /**
-   * The lock was held for longer than its `atMost` option allows. It is released although the callback may still be
-   * running.
+   * The lock was held for longer than its `atMost` option allows. The client releases the lock, although the
+   * application's callback may still be running.
    */
   | {
       type: 'expired';
@@ -89,11 +98,17 @@ export type LeaseholdEvent =
   | { type: 'unreadable'; lease: string; detail: string }
   /** An API request for this Lease has failed. `lease` is empty if the failure occurred during `connect()`. */
   | { type: 'api-trouble'; lease: string; error: string }
-  /** A warning from the API server, for example from a guard in warning mode. Emitted once for each text. */
+  /**
+   * The API server has sent a warning, for example from the guard's admission policies in warning mode. Each distinct
+   * text is emitted only once.
+   */
   | { type: 'api-warning'; warning: string }
   /** A call is waiting for a lock, but none of the lock servers named `server` is currently serving that lock. */
   | { type: 'server-trouble'; server: string; error: string }
-  /** The outage that `server-trouble` reported is over: all locks of these lock servers are available again. */
+  /**
+   * The lock servers named `server` serve all their locks again. This ends the outage that a `server-trouble` event
+   * reported.
+   */
   | { type: 'server-answers'; server: string }
   | { type: 'leading'; election: string; identity: string; fence: bigint }
   | { type: 'leadership-warning'; election: string; validForMs: number }
@@ -140,7 +155,10 @@ export type LeaseholdEvent =
       joined: readonly string[];
       left: readonly string[];
     }
-  /** Reports the shard assignment: this member is assigned `assigned` shards out of a total of `count`. */
+  /**
+   * Reports how the shards are distributed. There are `count` shards in total, and `assigned` of them belong to this
+   * member.
+   */
   | { type: 'shards-assigned'; shards: string; members: number; assigned: number; count: number }
   | { type: 'shard-started'; shards: string; shard: number; fence: bigint }
   | { type: 'shard-ended'; shards: string; shard: number; reason: string }
@@ -155,5 +173,7 @@ interface RunEnd {
   confirmed: boolean;
 }
 
-/** Receives all events. If it throws or rejects, the error is logged and has no other effect. */
+/**
+ * A callback that receives all events. If the callback throws or rejects, the error is logged and has no other effect.
+ */
 export type Observer = (event: LeaseholdEvent) => void;

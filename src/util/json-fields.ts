@@ -5,8 +5,8 @@ export function isObject(value: unknown): value is Json {
 }
 
 /**
- * Returns the value if it is a JSON object. Like the other parsers in this file, it throws on an invalid value, because
- * anybody may have edited the JSON.
+ * Returns the value if it is a JSON object, and throws otherwise. All parsers in this file validate their input,
+ * because a user or another program may have edited the stored JSON.
  */
 
 export function objectOf(value: unknown): Json {
@@ -25,8 +25,8 @@ export function nonNegativeInteger(value: unknown): number {
 }
 
 /**
- * Matches an RFC 3339 timestamp. The UTC offset is required: without it, each process would parse the time in its own
- * time zone.
+ * Matches an RFC 3339 timestamp. The UTC offset is required. Without an offset, each process would parse the time in
+ * its own time zone.
  */
 const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/i;
 

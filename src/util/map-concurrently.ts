@@ -1,6 +1,6 @@
 /**
  * Calls `work` for each item, with at most `concurrency` calls at a time. If a call rejects, the returned promise
- * rejects, but the other concurrent loops continue with the remaining items.
+ * rejects too. That does not cancel the other work: the remaining items may still be processed in the background.
  */
 export async function mapConcurrently<Item, Result>(
   items: readonly Item[],

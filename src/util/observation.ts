@@ -1,7 +1,9 @@
 /**
- * Tracks how long this process has seen a value stay unchanged, for example the last renewal of a session, the holder
- * of a lock, or the current run of a job. One instance is reused across acquisition attempts, so the observed time adds
- * up even if each attempt waits only briefly.
+ * Tracks how long this process has observed the same value. Examples of such values are a session's last renewal time,
+ * a lock's holder, and a job's current run.
+ *
+ * Several attempts to acquire a lock share one instance. The observed time therefore accumulates, even if each attempt
+ * waits only briefly.
  */
 export class Observation {
   #seen: string | undefined;

@@ -1,6 +1,6 @@
 /**
- * Maximum number of distinct messages to report and remember. A limit is needed because admission warnings may contain
- * object names, so there can be any number of distinct messages.
+ * Maximum number of distinct messages to report and remember. Admission warnings may contain object names, so without a
+ * limit the set of messages could grow forever.
  */
 const MAX_REPORTED = 100;
 

@@ -1,6 +1,7 @@
 /**
- * Returns a value that all copies of leasehold in this process share. An application and its dependencies may each have
- * a copy, possibly of different versions. The first copy to call this function creates the value.
+ * Returns a value that is shared by all copies of the leasehold package in this process. An application and its
+ * dependencies may each load their own copy, possibly in different versions. The first call with a given `name` creates
+ * the value.
  */
 export function sharedByCopies<T extends object>(name: string, make: () => T): T {
   const key = Symbol.for(`leasehold ${name}`);

@@ -1,15 +1,18 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 
-/** A running application callback ("work") that is protected by a lock, a leadership or a similar hold. */
+/** An application callback that is currently running under a lock, as a leader, or with similar protection. */
 interface Work {
   /** A description for messages, such as `lock invoices`. */
   readonly what: string;
   readonly of: TaskTracker;
   /** The pending `close()` calls that this callback has made. */
   readonly closes: Set<PendingClose>;
-  /** The number of locks or leaderships that this callback has acquired and not lost. */
+  /** The number of locks and leader terms that this callback has acquired and has not lost. */
   holds: number;
-  /** Whether `close()` has stopped waiting for this callback, because it has ended or lost all its locks. */
+  /**
+   * Whether the callback has ended or has lost all its locks. In both cases, `close()` no longer waits for the
+   * callback.
+   */
   isOver: boolean;
 }
 
@@ -18,18 +21,18 @@ interface PendingClose {
   readonly end: () => void;
 }
 
-/** The stack of application callbacks in which the current async context runs, with the innermost one last. */
+/** The nested application callbacks that enclose the current async context. The innermost callback is last. */
 const currentWork = new AsyncLocalStorage<readonly Work[]>();
 /**
- * The pending `close()` calls that application callbacks have made. The set is shared by all clients, because a
+ * The pending `close()` calls that were made from inside application callbacks. All clients share this set, because a
  * callback of one client may close another client.
  */
 const closing = new Set<PendingClose>();
 
 /**
- * Tracks the running application callbacks ("work") of one client, so that `close()` can wait for them.
+ * Tracks the running application callbacks of one client, so that `close()` can wait for those callbacks.
  *
- * Waiting could deadlock: a callback may close its own client, or callbacks of two clients may each close the other
+ * Waiting could deadlock in two ways: a callback closes its own client, or callbacks of two clients close each other's
  * client. {@link breakDeadlocks} resolves such `close()` calls early.
  */
 export class TaskTracker {
@@ -42,11 +45,11 @@ export class TaskTracker {
     return [...new Set([...this.#running].map(({ what }) => what))];
   }
 
-  /** Runs `task` and registers it, so that `close()` waits for it. */
+  /** Runs and tracks `task`, so that `close()` waits until the task has ended. */
   async run<T>(what: string, task: () => Promise<T>): Promise<T> {
     const work: Work = { what, of: this, closes: new Set(), holds: 0, isOver: false };
-    // Drop enclosing tasks that have finished. Otherwise, if each task starts the next one, the list would grow
-    // forever.
+    // Remove the finished tasks from the list of enclosing tasks. Otherwise the list would grow forever when each task
+    // starts the next task.
     const outer = (currentWork.getStore() ?? []).filter(({ isOver }) => !isOver);
     this.#running.add(work);
     this.#unfinished += 1;
@@ -59,7 +62,10 @@ export class TaskTracker {
     }
   }
 
-  /** Resolves when all tasks have ended. This includes tasks that have lost their locks, which may never end. */
+  /**
+   * Resolves when all tasks have ended, including tasks that have lost their locks. Such a task may run forever, so the
+   * promise may never resolve.
+   */
   finished(): Promise<void> {
     if (this.#unfinished === 0) return Promise.resolve();
     return new Promise((resolve) => this.#onFinished.push(resolve));
@@ -72,8 +78,8 @@ export class TaskTracker {
   }
 
   /**
-   * Resolves when the promise `closed` resolves. If the caller is itself a callback that `close()` waits for, that
-   * would deadlock, so this resolves as soon as all other callbacks have ended.
+   * Waits for the promise `closed`. There is one exception: `close()` may itself be waiting for the callback that calls
+   * this method. To avoid that deadlock, the method then resolves as soon as all other callbacks have ended.
    */
   untilClosed(closed: Promise<void>): Promise<void> {
     const works = currentWork.getStore() ?? [];
@@ -93,7 +99,8 @@ export class TaskTracker {
   }
 
   /**
-   * Returns one list per running callback: the pending `close()` calls that the callback has made on any of `clients`.
+   * Returns one list for each running callback. The list contains the callback's pending `close()` calls whose target
+   * is one of `clients`.
    */
   closesOf(clients: ReadonlySet<TaskTracker>): readonly (readonly PendingClose[])[] {
     return [...this.#running].map(({ closes }) => [...closes].filter(({ of }) => clients.has(of)));
@@ -101,8 +108,8 @@ export class TaskTracker {
 }
 
 /**
- * Resolves deadlocked `close()` calls. A set of clients is deadlocked if each of their running callbacks is waiting for
- * `close()` of a client in the same set.
+ * Resolves deadlocked `close()` calls. A set of clients is deadlocked when every running callback of those clients is
+ * waiting for one of those clients to close.
  */
 function breakDeadlocks(): void {
   const stuck = new Set([...closing].map(({ of }) => of));
@@ -114,22 +121,25 @@ function breakDeadlocks(): void {
   for (const { end } of [...stuck].flatMap((client) => client.closesOf(stuck).flat())) end();
 }
 
-/** Whether the caller runs inside an application callback that `close()` would wait for. */
+/**
+ * Whether the calling code runs inside an application callback. Callbacks that have ended or lost all their locks do
+ * not count.
+ */
 export function isInsideWork(): boolean {
   return (currentWork.getStore() ?? []).some(({ isOver }) => !isOver);
 }
 
 /**
- * Runs `task` detached from the enclosing application callbacks. If `task` calls `close()`, that call therefore waits
- * for those callbacks too.
+ * Runs `task` as if no application callback enclosed it. A `close()` call inside `task` therefore waits for all
+ * callbacks, including the enclosing callbacks.
  */
 export function outsideOfWork<T>(task: () => T): T {
   return currentWork.run([], task);
 }
 
 /**
- * Records that the current application callback holds one more lock or leadership. Call the returned function once if
- * that hold is lost: `close()` does not wait for a callback that has lost all its holds.
+ * Records that the current application callback has acquired one more lock or leader term. Call the returned function
+ * once if that lock or term is lost. `close()` does not wait for a callback that has lost all its locks and terms.
  */
 export function registerHold(): () => void {
   const work = currentWork.getStore()?.at(-1);

@@ -7,7 +7,7 @@ type ReadInside = 'this is read only after the work has ended: read it inside of
 
 type IsLazy<T> =
   T extends AsyncIterable<unknown>
-    ? // Streams and database clients are also async iterables. Unlike generators, they have additional members.
+    ? // Streams and database clients are async iterables too, but they have more keys than `AsyncGenerator`.
       keyof T extends keyof AsyncGenerator
       ? true
       : false
@@ -27,19 +27,20 @@ type LazyMarker<T> = 0 extends 1 & T
       : [];
 
 /**
- * Makes the compiler reject a callback that returns a generator, because the lock would be released before the
- * generator runs.
+ * Makes the compiler reject a callback that returns a generator. The generator's code would run only after the lock has
+ * been released.
  */
-// The check uses a tuple's length so that generic functions, in which `T` is not known yet, still compile.
+// The check uses the length of a tuple instead of testing `T` directly. That way, a generic function still compiles
+// although its `T` is not known yet.
 export type Ended<T> = [...LazyMarker<T>]['length'] extends 1 ? ReadInside : unknown;
 
 /**
- * Runs a callback and rejects lazy results such as generators. The lock is released when the callback resolves, so a
- * lazy result would be read without the lock.
+ * Runs a callback, and throws if the callback returns a lazy result such as a generator. The lock is released when the
+ * callback resolves, so the caller would read a lazy result without the lock.
  *
  * @returns the result of `work`
- * @throws any error of `work`; LeaseholdError `INVALID_ARGUMENT` if it returns a generator or a stream, which is then
- *   closed
+ * @throws any error of `work`; LeaseholdError `INVALID_ARGUMENT` if `work` returns a generator or a stream. That
+ *   generator or stream is closed.
  */
 export async function resultOf<T>(work: () => T | Promise<T>): Promise<T> {
   const result = await work();
@@ -51,7 +52,7 @@ export async function resultOf<T>(work: () => T | Promise<T>): Promise<T> {
   );
 }
 
-/** The methods of generators and streams that are needed to close them. */
+/** A generator or a stream. The type lists only the methods that are needed to close such an object. */
 type LazyResult = Partial<
   Pick<Readable, 'on' | 'destroy'> & Pick<ReadableStream, 'cancel'> & Pick<AsyncGenerator, 'return'>
 >;
@@ -71,16 +72,17 @@ function describeLazy(result: object): string | undefined {
     const isIterator = typeof next === 'function' && on === undefined;
     return isIterator || keysOf(result).length === 1 ? 'an async iterable' : undefined;
   }
-  // A generator has a `return()` method, unlike an iterator over an array or a Map. Iterator helpers such as `map()`
-  // also have one, but they may wrap in-memory data, so they are allowed.
+  // Detect a generator by its `return()` method, which iterators over an array or a Map do not have. The results of
+  // iterator helpers such as `map()` have that method too. They are allowed, because their source may be in-memory
+  // data.
   const isOpen = typeof next === 'function' && typeof end === 'function';
   const isHelper = Object.prototype.toString.call(result) === '[object Iterator Helper]';
   return isOpen && !isHelper ? 'a generator' : undefined;
 }
 
 /**
- * Whether the stream is useful even if it is never read. That is true for an HTTP response, which has headers, and for
- * a socket, which can be written to.
+ * Whether the stream is useful to a caller that never reads from it. For example, an HTTP response has headers, and a
+ * socket is writable.
  */
 function hasOtherUse(stream: Readable): boolean {
   if ('headers' in stream) return true;
@@ -101,7 +103,7 @@ async function close(unread: LazyResult): Promise<void> {
     if (unread.destroy) {
       // Ignore errors: a stream that was still opening may emit one even after `destroy()`.
       unread.on?.('error', () => undefined);
-      // Also close the streams that were piped into this one, which would otherwise stay open.
+      // Also close the source streams that were piped into this stream. Otherwise those sources would stay open.
       unread.on?.('unpipe', (source: Readable) => {
         if (source.listenerCount('data') === 0) void close(source);
       });

@@ -4,16 +4,19 @@ import { Driver, type Api } from '../../harness/clients/driver.ts';
 import { FaultProxy, proxyVariables } from './proxy.ts';
 
 /**
- * A driver (a test program that calls a client library on command), plus methods that manipulate the sidecar or the
- * fake that the driver uses.
+ * What a client test works with: a driver, and methods that control the sidecar or the in-memory fake behind the
+ * driver. A driver is a test program that receives commands and calls a client library.
  */
 export interface Backend extends AsyncDisposable {
   readonly driver: Driver;
-  /** Makes the current holder of this lock, election or job run lose it. */
+  /** Takes the named lock, election or job run away from its current holder. */
   lose(name: string): Promise<unknown>;
   requestRelease(name: string, reason: string): Promise<unknown>;
   setUnavailable(on: boolean): Promise<unknown>;
-  /** Makes the job's next tick start, now or within its interval. */
+  /**
+   * Advances the job to its next tick. With a real sidecar this does nothing, and the tick starts within the job's
+   * interval.
+   */
   nextTick(name: string): Promise<unknown>;
   /** Resolves when exactly this many callers wait for the lock. */
   untilWaiting(name: string, count: number): Promise<unknown>;
@@ -26,7 +29,7 @@ interface RealBackend extends Backend {
 }
 
 /**
- * Starts a backend that uses the client package's in-memory fake instead of a sidecar. `firstFence` is the first
+ * Starts a backend that uses the in-memory fake of the client package instead of a sidecar. `firstFence` is the first
  * fencing token that the fake issues.
  */
 export async function startFake(api: Api, firstFence?: bigint): Promise<Backend> {
@@ -55,8 +58,8 @@ export async function startReal(
 ): Promise<RealBackend> {
   const proxy = await FaultProxy.start(sidecarUrl);
   const broken = await FaultProxy.broken();
-  // Point `LEASEHOLD_URL` and the proxy variables at a broken proxy, to check that the client prefers the URL that it
-  // is given in code.
+  // Set `LEASEHOLD_URL` and the HTTP proxy variables to an address that refuses all requests. The client must ignore
+  // these variables and use the URL that the driver passes in code.
   const env = { ...proxyVariables(broken), LEASEHOLD_URL: broken.url, DRIVER_URL: proxy.url };
   const driver = Driver.start(api, 'real', env);
   const sendToClaims = (name: string, method: string): Promise<number[]> =>
@@ -68,8 +71,8 @@ export async function startReal(
       const response = await fetch(proxy.claimsOf(name)[0] ?? '');
       return BigInt(((await response.json()) as { fence: string }).fence);
     },
-    // Release the holder's id behind the client's back. The sidecar then responds as if the hold had expired. Ids that
-    // are still waiting (status 423) are not touched.
+    // Release the lock directly at the sidecar, without telling the client. The sidecar then responds to the client as
+    // if the lock had expired. Requests that are still waiting (status 423) are not changed.
     async lose(name) {
       const claims = proxy.claimsOf(name);
       const statuses = await sendToClaims(name, 'GET');
@@ -82,8 +85,8 @@ export async function startReal(
       return Promise.resolve();
     },
     nextTick: () => Promise.resolve(),
-    // Count the ids with status 423 (waiting). The lock's own status would omit callers that are queued inside the
-    // sidecar.
+    // Count the client's requests that have status 423 (waiting). The status of the lock cannot be used, because it
+    // omits the callers that are queued inside the sidecar.
     untilWaiting: (name, count) =>
       eventually(`${String(count)} waiters for ${name}`, async () => {
         const statuses = await sendToClaims(name, 'GET');

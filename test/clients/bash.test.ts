@@ -28,7 +28,7 @@ function runInBash(url: string, ...words: readonly string[]): Program {
 }
 
 describe.concurrent('leasehold_run in bash', () => {
-  it('runs a command under a lock and returns its exit code', async () => {
+  it("runs a command under a lock and returns the command's exit code", async () => {
     const lock = cluster.node.lock('invoices/ü/bash');
     const first = await lock.acquire();
     expect(await runInBash(sidecar.url, '--wait', '0', lock.name, 'true').finished).toMatchObject({
@@ -49,8 +49,8 @@ describe.concurrent('leasehold_run in bash', () => {
     await (await next).release();
   });
 
-  it('keeps the lock if a signal kills the script while the command still runs', async () => {
-    // The command reads stdin until it closes, which happens when the script has exited.
+  it('keeps the lock for a running command after a signal kills the calling script', async () => {
+    // The command reads until its stdin is closed. That happens only after the script has exited.
     await runInBash(sidecar.url, 'orphan', 'sh', '-c', 'kill -USR1 $PPID; read _').finished;
     expect((await cluster.node.lock('orphan').status()).held).toBe(true);
   });
@@ -66,7 +66,7 @@ describe.concurrent('leasehold_run in bash', () => {
 });
 
 it.concurrent.for(['SIGSTOP', 'SIGKILL'] as const)(
-  'if the sidecar gets %s, the bash client stops its command before another process gets the lock',
+  'given a sidecar that receives %s, the bash client stops its command before another process gets the lock',
   async (signal) => {
     const own = await cluster.startSidecar(SHORT_TTL);
     const holders = ['trap "" TERM', 'trap "exit 3" TERM'].map(async (trap, index) => {

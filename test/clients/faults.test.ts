@@ -1,6 +1,6 @@
 /**
- * Tests how the real clients handle failures of the network, the sidecar and their own process. The in-memory fakes
- * cannot simulate these failures.
+ * Tests how the real clients handle failures of the network, of the sidecar, and of the client's own process. The
+ * in-memory fakes cannot simulate these failures.
  */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../harness/process/program.ts';
@@ -25,21 +25,21 @@ beforeAll(async () => {
 describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s client', (_, api) => {
   const start = (url = sidecar.url) => startReal(api, cluster, url);
 
-  it('keeps a lock beyond its initial hold period, even if the response to a renewal is lost', async () => {
+  it('renews a lock before it expires, even if the response to one renewal is lost', async () => {
     await using backend = await start();
     const { driver, proxy } = backend;
     const [name, hold] = [unique('renewed'), 12_000];
     proxy.loseFirstResponses('PUT');
     await driver.ok('acquire', { h, name, wait, hold });
-    // The Node client waits for longer than the initial hold period. Its timeout therefore proves that the lock was
-    // renewed.
+    // The lock would expire after `hold` milliseconds without a renewal. The Node client waits longer than that, so its
+    // timeout proves that the lock was renewed.
     const rival = cluster.node.lock(name).acquire({ timeout: hold + 2_000 });
     await expect(rival).rejects.toMatchObject({ code: 'TIMEOUT' });
     expect(await driver.ok('valid', { h })).toMatchObject({ valid: 'true' });
     await driver.ok('release', { h });
   });
 
-  it('retries with the same request id if an acquire response is lost, and releases despite a lost response', async () => {
+  it('given lost responses, retries the acquire request with the same id and still releases the lock', async () => {
     await using backend = await start();
     const { driver, proxy } = backend;
     const lock = cluster.node.lock(unique('lossy/ü'));
@@ -54,7 +54,7 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     expect((await lock.acquire()).fence).toBeGreaterThan(fence);
   });
 
-  it('acquires a free lock without waiting, and starts a job run, even if the first response is lost', async () => {
+  it('given a lost first response, a non-blocking acquire and a scheduled job both still succeed', async () => {
     await using backend = await start();
     const { driver, proxy } = backend;
     proxy.loseFirstResponses('POST');
@@ -69,7 +69,7 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     expect(await result).toMatchObject({ ran: 'true' });
   });
 
-  it('does not treat a lock as held if the grant response arrives after the hold has expired', async () => {
+  it("does not treat a lock as held if the sidecar's grant arrives after the lock has expired", async () => {
     await using backend = await start();
     const { driver, proxy } = backend;
     const lock = cluster.node.lock(unique('late'));
@@ -80,7 +80,8 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     const rival = await lock.acquire();
     const sent = proxy.requests.length;
     rivalHolds.resolve(undefined);
-    // Three reactions to the late response are correct: the client fails, returns an invalid hold, or queues again.
+    // The client may react to the late response in three correct ways. It may fail, return a lock that is marked
+    // invalid, or join the queue again.
     const hasQueuedAgain = (): boolean =>
       proxy.requests.slice(sent).some(({ method }) => method === 'POST');
     let outcome: string | undefined;
@@ -92,7 +93,7 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
   });
 
   onlyIf(api.canCancel).test(
-    'releases the lock if the caller cancels after the grant but before the response arrives',
+    "releases a granted lock if the caller cancels before the sidecar's response arrives",
     async () => {
       await using backend = await start();
       const { driver, proxy } = backend;
@@ -107,7 +108,7 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     },
   );
 
-  it('marks a hold invalid before the sidecar has confirmed its release', async () => {
+  it("marks a lock as invalid when releasing it, without waiting for the sidecar's confirmation", async () => {
     await using backend = await start();
     const { driver, proxy } = backend;
     const lock = cluster.node.lock(unique('releasing'));
@@ -121,14 +122,14 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     await releasing;
   });
 
-  it('reports a hold as invalid if another process got the lock while the client was suspended', async () => {
+  it('after being suspended, reports its lock as invalid if another process has acquired that lock', async () => {
     await using backend = await start();
     const { driver } = backend;
     const lock = cluster.node.lock(unique('paused'));
     await driver.ok('acquire', { h, name: lock.name, wait, hold: 5_000 });
     driver.program.child.kill('SIGSTOP');
     await lock.acquire();
-    // With the sidecar unreachable, the client can detect the loss only by its own clock.
+    // Make the sidecar unreachable, so that the client must use its own clock to detect that the lock is lost.
     await backend.setUnavailable(true);
     const validity = driver.ok('valid', { h });
     driver.program.child.kill('SIGCONT');
@@ -142,7 +143,8 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     await using backend = await start(own.url);
     const { driver, proxy } = backend;
     await driver.ok('acquire', { h, name: unique('restart'), wait, hold: wait });
-    // Request a read lock. The killed sidecar's request stays in the queue, and only a reader is not blocked by it.
+    // Request a read lock. The request of the killed sidecar stays in the lock's queue and would block a writer. Two
+    // read requests do not block each other.
     const lock = cluster.node.readWriteLock(unique('awaited'));
     const writer = await lock.write.acquire();
     const acquiring = driver.ok('acquire', {
@@ -165,7 +167,7 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
 });
 
 it.concurrent.for(['SIGSTOP', 'SIGKILL'] as const)(
-  'if the sidecar gets %s, all clients report their locks and leadership as lost before another process gets them',
+  'given a sidecar that receives %s, every client reports its lock and leadership as lost before another process takes over',
   async (signal) => {
     const own = await cluster.startSidecar(SHORT_TTL);
     await using stack = new AsyncDisposableStack();

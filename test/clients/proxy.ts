@@ -14,7 +14,7 @@ export type Fault = 'refuse' | 'lose-response' | Promise<unknown>;
 export interface ProxiedRequest {
   readonly method: string;
   readonly url: URL;
-  /** The status of the sidecar's response, once there is one. */
+  /** The HTTP status of the sidecar's response. Undefined until the sidecar has responded. */
   status?: number | undefined;
 }
 
@@ -57,8 +57,8 @@ export class FaultProxy implements Disposable {
   }
 
   /**
-   * Returns the sidecar URL of each request id with which the client has requested this lock, election or job, oldest
-   * first.
+   * Returns one sidecar URL for each request id that the client has used for the named lock, election or job. The
+   * oldest id comes first.
    */
   claimsOf(name: string): string[] {
     const claims = this.requests
@@ -104,8 +104,8 @@ export class FaultProxy implements Disposable {
 }
 
 /**
- * Returns environment variables that set this proxy as the HTTP proxy. With a broken proxy, any client that honors them
- * fails.
+ * Returns environment variables that set the given proxy as the HTTP proxy. Tests pass a proxy that closes every
+ * connection, so a client that uses these variables fails.
  */
 export function proxyVariables({ url }: FaultProxy): Record<string, string> {
   const { hostname, port } = new URL(url);

@@ -1,6 +1,6 @@
 /**
- * Tests backward compatibility. The programs in `released/` were written for a release in which each client was a
- * single file. They must work both with that release and with the current client packages.
+ * Tests backward compatibility. The programs in `released/` were written for an older leasehold version, in which each
+ * client library was a single file. The programs must work with both the old and the current client libraries.
  */
 import { execFile } from 'node:child_process';
 import { copyFile, glob, mkdir, mkdtempDisposable, writeFile } from 'node:fs/promises';
@@ -17,13 +17,16 @@ import { FaultProxy } from './proxy.ts';
 const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, '../..');
 const PROGRAMS = join(import.meta.dirname, 'released');
-/** The last release whose clients were single files. */
+/** The commit of the last leasehold version in which each client library was a single file. */
 const RELEASE = 'b5bcb804';
 
 type Version = 'released' | 'current';
 type Command = readonly [string, ...string[]];
 
-/** For each language, builds the program in an empty directory and returns the command that runs it. */
+/**
+ * One build function for each language. The function builds the test program in an empty directory, and returns the
+ * command that runs the program.
+ */
 const BUILDS: Record<Language, (directory: string, version: Version) => Promise<Command>> = {
   async python(directory, version) {
     if (version === 'released') await copyReleased('python/leasehold.py', directory);
@@ -81,7 +84,7 @@ describe.concurrent.each(CASES)('an old %s program with the %s client', (languag
   const start = (url: string, ...args: readonly string[]): Program =>
     Program.spawn(command[0], [...command.slice(1), ...args], { LEASEHOLD_URL: url });
 
-  it('acquires a contended lock despite a lost response, and releases it when its callback fails', async () => {
+  it('acquires a contended lock despite a lost response, and releases the lock when the callback fails', async () => {
     using proxy = await FaultProxy.start(sidecar.url);
     proxy.loseFirstResponses('POST', 'DELETE');
     const program = start(proxy.url);
@@ -106,7 +109,7 @@ describe.concurrent.each(CASES)('an old %s program with the %s client', (languag
     expect(await send(program, 'end')).toBe('released');
   });
 
-  it('renews its lock, and reports it as invalid if another process got it while the program was suspended', async () => {
+  it('renews its lock, and after being suspended detects that another process has acquired the lock', async () => {
     const program = start(sidecar.url);
     const lock = cluster.node.lock(unique('paused'));
     expect(await send(program, `${lock.name} 60s 6s`)).toMatch(/^held/);

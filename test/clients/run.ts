@@ -1,4 +1,7 @@
-/** `npm run test:clients [-- LANGUAGE...]`: the linters and tests of the client packages, and the shared scenarios. */
+/**
+ * Implements `npm run test:clients [-- LANGUAGE...]`. Runs the linters and tests of each client package, and then the
+ * test scenarios that all languages share.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
@@ -11,8 +14,8 @@ if (process.argv.length > 2) process.env.LEASEHOLD_CLIENTS = process.argv.slice(
 const languages = selectedLanguages();
 
 await buildIfChanged();
-// Run the package checks before the scenarios, not in parallel: compilers could starve the scenarios of CPU until their
-// sessions expire.
+// Run the package checks before the scenarios, not in parallel. Otherwise the compilers could use so much CPU that the
+// sessions in the scenarios expire.
 const results = [...(await checkPackages()), await runScenarios()];
 process.exitCode = results.every(Boolean) ? 0 : 1;
 

@@ -1,6 +1,6 @@
 /**
- * Every scenario runs against each real client and against its in-memory fake. This ensures that a fake accepts nothing
- * that the real sidecar rejects.
+ * Runs every scenario against each real client library and against that library's in-memory fake. This ensures that the
+ * fakes reject the same calls as the real sidecar.
  */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../harness/process/program.ts';
@@ -17,7 +17,10 @@ import {
   type Response,
 } from '../../harness/clients/driver.ts';
 
-/** The acquisition timeout and the hold period in milliseconds, long enough not to expire on a busy machine. */
+/**
+ * Two durations in milliseconds: how long a call waits for a lock, and how long the sidecar keeps a lock without a
+ * renewal. Both are long enough not to expire on a busy machine.
+ */
 const [wait, hold] = [200_000, 200_000];
 /** Job options with an interval of 24 days, so that the job has only one tick during a test. */
 const SINGLE_TICK_JOB = { every: 24 * 24 * 3_600_000, atMost: 200_000 };
@@ -54,7 +57,8 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
   });
 
   /**
-   * Acquires a lock. Returns the fencing token, and the handle `h` by which later driver commands refer to the hold.
+   * Acquires a lock. Returns the fencing token and a handle `h`. Later driver commands use the handle to refer to the
+   * held lock.
    */
   async function acquire(lock: Arguments): Promise<{ h: string; fence: bigint }> {
     const h = unique('h');
@@ -121,7 +125,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     await acquire({ name });
   });
 
-  it('a second release succeeds and does not affect the next holder', async () => {
+  it('releasing a lock twice succeeds and does not affect the next holder', async () => {
     const name = unique('twice');
     const first = await acquire({ name });
     await driver.ok('release', { h: first.h });
@@ -130,7 +134,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     expect(await isFree({ name })).toBe(false);
   });
 
-  it('a scoped lock is released when its callback returns or throws', async () => {
+  it('a lock that was acquired for a callback is released when the callback returns or throws', async () => {
     const name = unique('scope');
     for (const [how, outcome] of [
       [{}, 'ok'],
@@ -176,7 +180,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     await acquire(semaphore);
   });
 
-  it('a lock on a lock server is separate from the Lease lock of the same name', async () => {
+  it('a lock on a lock server is independent of a same-named lock that is stored in a Lease', async () => {
     const lock = { name: unique('served'), server: 'orders' };
     const { h } = await acquire(lock);
     expect(await isFree(lock)).toBe(false);
@@ -209,7 +213,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
   });
 
   onlyIf(api.canCancel).test(
-    'a cancelled wait leaves the queue and never holds the lock',
+    'a cancelled acquire call leaves the queue and never gets the lock',
     async () => {
       const [name, h] = [unique('cancel'), unique('h')];
       const holder = await acquire({ name });
@@ -222,7 +226,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     },
   );
 
-  it('the holder is notified of a request to release, and keeps the lock', async () => {
+  it('a holder that is asked to release its lock is notified, but keeps the lock', async () => {
     const [name, reason] = [unique('request'), 'a deployment waits'];
     const { h } = await acquire({ name });
     await backend.requestRelease(name, reason);
@@ -231,7 +235,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     expect(await isFree({ name })).toBe(false);
   });
 
-  it('a lost lock notifies its holder and stays invalid, and releasing it reports the loss', async () => {
+  it('a holder that loses its lock is notified, sees the lock as invalid, and gets an error from release', async () => {
     const name = unique('lose');
     const first = await acquire({ name });
     const waiter = acquire({ name });
@@ -244,7 +248,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     expect(await isFree({ name })).toBe(false);
   });
 
-  it('a scoped lock reports an error if the lock was lost while its callback ran', async () => {
+  it('running a callback under a lock fails if the lock is lost during the callback', async () => {
     const name = unique('lose-scope');
     const { h, finish } = await enter('with', { name, wait, hold });
     await backend.lose(name);
@@ -252,7 +256,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     expect(await finish()).toMatchObject({ outcome: 'lost' });
   });
 
-  it('a hold that exceeds atMost is invalid before the next holder gets the lock', async () => {
+  it('a lock that is held for longer than atMost becomes invalid before the next holder gets it', async () => {
     const name = unique('at-most');
     const first = await acquire({ name, atMost: 5_000 });
     await acquire({ name });
@@ -266,8 +270,9 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     const first = await enter('lead', { name });
     let hasSecondLed = false;
     const following = enter('lead', { name }).finally(() => (hasSecondLed = true));
-    // Give the second candidate time to become leader wrongly, by acquiring and releasing an unrelated lock. The test
-    // cannot wait for it to be listed as a candidate, because the fakes do not list candidates.
+    // Acquire and release an unrelated lock as a short delay. A faulty implementation would make the second candidate
+    // the leader during this delay. The test cannot poll the list of candidates instead, because the fakes have no such
+    // list.
     await isFree({ name: unique('meanwhile') });
     expect(await isValid(first.h)).toBe(true);
     expect(hasSecondLed).toBe(false);
@@ -315,7 +320,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     expect(fenceOf(second)).toBeGreaterThan(first.fence);
   });
 
-  it('a job call reports an error if its run was lost while the callback ran', async () => {
+  it('running a scheduled job fails if the caller loses ownership of the run during the callback', async () => {
     const name = unique('lost-run');
     const { h, finish } = await enter('job', { name, ...SINGLE_TICK_JOB });
     await backend.lose(name);
@@ -354,7 +359,7 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     await own.driver.ok('acquire', { h: 'd', name, wait });
   });
 
-  it('fencing tokens larger than 64 bits keep their exact value, and reading them as a 64-bit integer fails', async () => {
+  it('a fencing token of more than 64 bits keeps its exact value, and cannot be read as a 64-bit integer', async () => {
     const name = unique('large');
     const below = await largeCluster.node.lock(name).run(({ fence }) => fence);
     expect(below).toBeGreaterThan(2n ** 64n);

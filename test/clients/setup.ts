@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { buildDriver, selectedLanguages } from '../../harness/clients/languages.ts';
 
 /**
- * Vitest's `globalSetup`: builds the drivers, the test programs that call each language's client. If
- * `LEASEHOLD_DRIVERS` names a directory, the drivers are kept there, and the next run reuses them.
+ * Vitest's `globalSetup`. Builds the drivers, which are test programs that call the client library of each language. If
+ * `LEASEHOLD_DRIVERS` names a directory, the drivers are kept there for the next test run.
  */
 export default async function setup(): Promise<() => Promise<void>> {
   const kept = process.env.LEASEHOLD_DRIVERS;

@@ -9,7 +9,7 @@ export default defineConfig({
     globalSetup: ['test/clients/setup.ts'],
     setupFiles: ['test/support/ending.ts'],
     experimental: { viteModuleRunner: false, nodeLoader: false },
-    // The tests mostly wait for locks to expire, so many run at once.
+    // The tests spend most of their time waiting for locks to expire, so many tests can run concurrently.
     maxWorkers: 2,
     maxConcurrency: 12,
     // These timeouts only serve to stop hanging tests.

@@ -48,8 +48,9 @@ test('a force-deleted Pod whose container still runs keeps its lock until the TT
   expect(processesOf(first)).not.toEqual([]);
   expect(next.at).toBeGreaterThanOrEqual(renewedAt + ttlMilliseconds);
   expect(lost).toMatchObject({ valid: false });
-  // The old holder's last report of a valid lock must precede the new hold. The time of its loss report is not used,
-  // because a busy machine may log that late. Both Pods use the same node's clock.
+  // The old holder must have last reported a valid lock before the new holder acquired the lock. The test does not use
+  // the time at which the old holder reported the loss, because a busy machine may delay that report. Both Pods use the
+  // same node's clock.
   expect(next.at).toBeGreaterThanOrEqual(held.at(-1)?.at ?? Infinity);
   const events = await world().client.expect<{ items: { reason: string }[] }>(
     'GET',
@@ -64,8 +65,8 @@ interface PodName {
 }
 
 /**
- * Waits for lines in the log file on the node. The log API is unavailable, because the kubelet is frozen and the Pod
- * object is deleted.
+ * Waits until the Pod's log file on the node contains the given event. The log API is unavailable, because the kubelet
+ * is suspended and the Pod object is deleted.
  */
 async function loggedOnNode({ name, uid }: PodName, event: string): Promise<[Line, ...Line[]]> {
   const directory = `${world().namespace}_${name}_${uid}`;

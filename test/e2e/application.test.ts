@@ -4,7 +4,7 @@ import { useWorld } from './use-world.ts';
 
 const world = useWorld();
 
-test('three replicas take turns at a lock and elect one leader, and each session is owned by its Pod', async () => {
+test('three replicas hold a lock one at a time and elect one leader, and each Pod owns its session Lease', async () => {
   await world().runDeployment('app', 'turns', 3);
   await world().logs.untilLogged('done', 3);
   await world().logs.untilLogged('leads');
@@ -23,7 +23,7 @@ test('three replicas take turns at a lock and elect one leader, and each session
   for (const name of pods) {
     const { metadata } = await world().pod(name);
     const [session] = await world().sessionsOf(metadata.uid);
-    // The client reads the owning Pod from its service account token, and the container name from the mounts that the
+    // The client finds the owning Pod in its service account token. It finds the container name in the mounts that the
     // kubelet creates.
     expect(session?.metadata.ownerReferences).toMatchObject([
       { kind: 'Pod', name, uid: metadata.uid },

@@ -49,8 +49,8 @@ describe("when the lock holder's container is killed", () => {
     const before = await revocations(world(), 1);
     expect(before.map(({ text }) => text)).toEqual([expect.stringContaining('containerd://')]);
 
-    // Wait until the restarted container waits for the lock, then kill the new holder. The operator must revoke only
-    // the killed container's session, not the waiter's.
+    // Wait until the restarted container has joined the lock's queue, and then kill the new holder. The operator must
+    // revoke only the session of the killed holder, not the session of the restarted container.
     await world().logs.until(
       'a new wait',
       ({ pod, event, at }) => pod === holder.pod && event === 'waiting' && at > killedAt,

@@ -21,7 +21,8 @@ beforeEach(() => {
 
 afterEach(async () => {
   await helm(world(), 'uninstall', release, '--ignore-not-found', '--wait');
-  // The chart keeps its ClusterRoles after an uninstall, and deleting the namespace does not remove them.
+  // The chart keeps its ClusterRoles after an uninstall. Deleting the namespace does not remove ClusterRoles either, so
+  // delete them here.
   const roles = '/apis/rbac.authorization.k8s.io/v1/clusterroles';
   await world().client.expect('DELETE', `${roles}?${ofRelease()}`);
 });
@@ -48,7 +49,7 @@ function ofRelease(): string {
   return `labelSelector=app.kubernetes.io%2Finstance%3D${release}`;
 }
 
-/** Lists the kind and name of all namespaced and cluster-scoped objects of the release. */
+/** Lists the kind and name of all objects of the Helm release, both namespaced and cluster-scoped. */
 async function installed(): Promise<string[]> {
   const rbac = '/apis/rbac.authorization.k8s.io/v1';
   const collections = [
@@ -75,7 +76,7 @@ async function installed(): Promise<string[]> {
   return found.flat();
 }
 
-test('after helm install, the lock of a crashed Pod is handed over, and helm uninstall keeps locks working', async () => {
+test("a crashed Pod's lock is handed over after helm install, and locks keep working after helm uninstall", async () => {
   const { namespace } = world();
   await world().create('/api/v1', 'serviceaccounts', { metadata: { name: account } });
   const startedAt = Date.now();
@@ -107,8 +108,8 @@ test('after helm install, the lock of a crashed Pod is handed over, and helm uni
   expect(tested).toMatch(/\nlocked \d+/);
   for (const name of ['test', 'test-orders'])
     await world().deletePod(`${release}-leasehold-${name}`);
-  // Start a Pod that depends on the release's RBAC objects. It uses the short default TTL, so it would soon lose its
-  // lock if the uninstall broke its renewals.
+  // Start a Pod that depends on the RBAC objects of the Helm release. The Pod uses the short default TTL. If the
+  // uninstall removed its permission to renew, the Pod would soon lose its lock.
   await runByTheChart('third', { LOCK: 'kept' });
   const [holding] = await world().logs.until('its lock', ({ pod, event }) => {
     return pod === 'third' && event === 'holds';
@@ -125,7 +126,7 @@ test('after helm install, the lock of a crashed Pod is handed over, and helm uni
   await expectStillHeld(holding);
 });
 
-test('an upgrade from the released chart keeps every lock', async () => {
+test('an upgrade from the last published chart version keeps every lock', async () => {
   await findReleased();
   const before = join(PACKAGES.released, 'charts/leasehold');
   await world().create('/api/v1', 'serviceaccounts', { metadata: { name: account } });

@@ -14,7 +14,10 @@ const LONG_SERVER_TTL = 'lockServers[0].ttl=15s';
 
 const world = useWorld();
 
-/** Replaces all Pods of a Deployment while the application takes locks, and prints the throughput and longest wait. */
+/**
+ * Replaces all Pods of a Deployment while the application is acquiring locks. Prints the throughput and the longest
+ * wait during the rollout.
+ */
 async function replace(deployment: string): Promise<void> {
   const from = Date.now();
   await rollOut(world(), deployment);
@@ -37,7 +40,7 @@ async function replace(deployment: string): Promise<void> {
   );
 }
 
-/** Checks that no Pod has lost a lock, and that the holds of the shared lock never overlapped. */
+/** Checks that no Pod has lost a lock, and that two Pods never held the contended lock at the same time. */
 function expectSafe(): void {
   const { logs } = world();
   // Check only application Pods. The operator's events about a dead server are expected.

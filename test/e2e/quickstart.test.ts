@@ -26,7 +26,7 @@ function leaderAmong(pods: readonly string[]): Promise<string> {
   });
 }
 
-test('the deployment steps of `npm run kind` start three replicas, can be repeated, and suggest commands that work', async () => {
+test('`npm run kind` deploys three replicas, can deploy them again, and suggests commands that work', async () => {
   const { surroundings, namespace } = world();
   const target = { ...surroundings, helm: await helmPath(world()), namespace };
   await deployExample(target);

@@ -19,10 +19,10 @@ test('a rolling update hands over the leadership without overlapping terms', asy
   });
   expect(old).not.toContain(leader);
   await world().logs.until('its lead', ({ pod, event }) => pod === leader && event === 'leads');
-  // Wait until the old Pods' logs are complete, because each Pod has its own log stream and these may lag.
+  // Wait until the logs of the old Pods are complete. Each Pod has its own log stream, and any stream may lag.
   await world().logs.untilEnded(old);
 
-  // Wait until every term except the current one has logged its end.
+  // Wait until every former leader has logged the end of its term.
   await world().logs.untilLogged('led', world().logs.events('leads').length - 1);
   const terms = turnsIn(world(), 'leads', 'led');
   expect(terms.length).toBeGreaterThan(1);

@@ -31,7 +31,7 @@ async function untilOnlyResponder(pod: string): Promise<void> {
   });
 }
 
-test('a Service routes to the leader, and during a rolling update every failed request succeeds on its first retry', async () => {
+test('a Service routes to the leader, and no request needs more than one retry during a rolling update', async () => {
   await installOperator(world(), '--set', 'operator.leaderLabel=true');
   const address = await createService();
   await world().runDeployment('web', 'serve', 3);

@@ -32,7 +32,7 @@ async function deploy(
   const patch = await readFile(join(root, 'deploy/sidecar/container.yaml'), 'utf8');
   const [sidecar] = (load(patch) as Patch).spec.template.spec.initContainers;
   const labels = { app: name };
-  // Make the sidecar the Pod's default container, which is the one that the test kills.
+  // Make the sidecar the Pod's default container, because `killContainer` kills the default container.
   const annotations = { 'kubectl.kubernetes.io/default-container': sidecar.name };
   await world().create('/apis/apps/v1', 'deployments', {
     metadata: { name },
@@ -77,11 +77,15 @@ async function installPython(): Promise<void> {
   await deploy('invoices', 3, main, [{ name: 'program', configMap: { name: 'program', items } }]);
 }
 
-/** Waits for the end of every hold that has begun so far, and checks that none of them overlap. */
+/**
+ * Waits until every process that has acquired the lock so far has released it. Then checks that two processes never
+ * held the lock at the same time.
+ */
 async function expectNoOverlap(): Promise<void> {
   const { logs } = world();
   const fences = new Set(logs.events('holds').map(({ fence }) => fence));
-  // Wait for the end of each hold to be logged: each Pod has its own log stream, and some streams lag.
+  // Wait until each holder has logged that it gave up the lock. Each Pod has its own log stream, and any stream may
+  // lag.
   await logs.until(
     'the end of each hold',
     ({ event, fence }) => event === 'held' && fences.has(fence),
@@ -90,10 +94,10 @@ async function expectNoOverlap(): Promise<void> {
   expectDisjoint(turnsIn(world(), 'holds', 'held').filter(([fence]) => fences.has(fence)));
 }
 
-test('Python programs with sidecars never hold a lock at the same time as a Node client, during a rolling update and a sidecar kill', async () => {
+test('Python programs and a Node client keep mutual exclusion during a rolling update and a sidecar crash', async () => {
   const { logs } = world();
-  // Install the operator to check that it does not free the lock when only the sidecar exits. The Python program still
-  // treats the lock as held until the sidecar's last response expires.
+  // Install the operator, which must not free the lock when only the sidecar exits. The Python program keeps using the
+  // lock until the expiry time in the sidecar's last response.
   await installOperator(world());
   await installPython();
   await world().runDeployment('node', 'share', 1);

@@ -12,7 +12,10 @@ const sends = /^sends the report of ([\d.]+)$/;
 
 const world = useWorld();
 
-/** Returns the Deployment of the sidecar example, with its images replaced by those available on the test nodes. */
+/**
+ * Returns the Deployment of the sidecar example. The images are replaced with images that are available on the test
+ * nodes.
+ */
 async function deployment(): Promise<object> {
   const { image, python } = world().surroundings;
   const text = await readFile(join(example, 'deployment.yaml'), 'utf8');
@@ -32,7 +35,7 @@ async function responseOf(pod: string): Promise<unknown> {
   return JSON.parse((await promisify(execFile)(kubectl, args)).stdout);
 }
 
-test('a Python program with a sidecar does its work only in the leader Pod, and another Pod takes over when that Pod is deleted', async () => {
+test('a Python program with a sidecar works only in the leader Pod, and fails over when that Pod is deleted', async () => {
   await world().createAccount('leasehold-example', applicationRules());
   await world().create('/api/v1', 'configmaps', {
     metadata: { name: 'reports' },
@@ -53,7 +56,7 @@ test('a Python program with a sidecar does its work only in the leader Pod, and 
   await world().logs.untilEnded([first]);
   const timeOf = (text: string): number => Number(sends.exec(text)?.[1]);
   const last = world().logs.lines.findLast(({ pod, text }) => pod === first && sends.test(text));
-  // The old leader may keep working for 5 s after its last response from the sidecar, so the new leader must start
-  // later than that (with 0.1 s tolerance). Both Pods use the same node's clock.
+  // The old leader may keep working for 5 s after the last response from its sidecar. The new leader must therefore
+  // start at least 5 s later, with a tolerance of 0.1 s. Both Pods use the same node's clock.
   expect(timeOf(next.text)).toBeGreaterThan(timeOf(last?.text ?? '') + 4.9);
 });

@@ -2,10 +2,13 @@ import { expect } from 'vitest';
 import type { Line } from '../../harness/pods/pod-logs.ts';
 import type { World } from '../../harness/pods/world.ts';
 
-/** A TTL so long that a handover within a test cannot be caused by its expiry, even on a slow machine. */
+/**
+ * A TTL that cannot expire during a test, even on a slow machine. Any handover must therefore have another cause than
+ * expiry.
+ */
 export const LONG_TTL = { TTL: '120s' };
 
-/** Starts two Pods, and waits until one holds the lock and the other waits for it. */
+/** Starts two Pods. Resolves when the first Pod holds the lock and the second Pod is waiting for the lock. */
 export async function holderAndWaiter(
   world: World,
   environment: Readonly<Record<string, string>> = {},
@@ -26,17 +29,17 @@ export async function nextHolder(world: World, holder: Line): Promise<Line> {
   return next;
 }
 
-/** Checks that no client revoked an expired session, so no handover relied on the TTL. */
+/** Checks that no client revoked an expired session. This proves that no handover had to wait for the TTL. */
 export function expectNoTtl(world: World): void {
   expect(world.logs.events('session-revoked')).toEqual([]);
 }
 
-/** A hold or a term: its fencing token, and the interval in which the holder relied on it. */
+/** One period in which a process held a lock or was the leader: the fencing token, the start time and the end time. */
 export type Turn = readonly [fence: string, from: number, until: number];
 
 /**
- * Returns the interval of each lock hold or leadership term, from the start and end events that the test application
- * has logged.
+ * Returns each period in which a process held a lock or was the leader. `beginning` and `end` name the log events with
+ * which the test application marks such a period.
  */
 export function turnsIn({ logs }: World, beginning: string, end: string): Turn[] {
   const ends = new Map(logs.events(end).map(({ fence, at }) => [fence, at]));
@@ -47,8 +50,8 @@ export function turnsIn({ logs }: World, beginning: string, end: string): Turn[]
 }
 
 /**
- * Checks that each hold or term ended before the next one began. The timestamps are comparable because all Pods use the
- * same node's clock.
+ * Checks that each holder or leader stopped before its successor started. The timestamps are comparable, because all
+ * Pods use the same node's clock.
  */
 export function expectDisjoint(turns: readonly Turn[]): void {
   for (const [index, [fence, from]] of turns.slice(1).entries()) {

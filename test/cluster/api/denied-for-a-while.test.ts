@@ -10,8 +10,8 @@ const USER = 'worker';
 const fixture = useFixture();
 
 /**
- * Starts one of each kind of operation that waits for the API server. Each promise resolves when its operation
- * succeeds.
+ * Starts one operation of each kind (lock, election, job and so on) that retries while the API server rejects its
+ * requests. Returns one promise per operation, which resolves when the operation succeeds.
  */
 function waits(leasehold: Leasehold): Promise<unknown>[] {
   const job = leasehold.once('job', { every: '1s', atMost: '1s' });
@@ -30,7 +30,7 @@ function waits(leasehold: Leasehold): Promise<unknown>[] {
 }
 
 describe('a temporarily denied permission', () => {
-  test('makes waiting calls retry until the permission is back, as after an API server restart', async () => {
+  test('does not fail pending calls: they retry until the permission is granted again', async () => {
     const { cluster, namespace } = fixture();
     const kubeconfig = await fixture().user(USER, applicationRules());
     const { leasehold, events } = await client(cluster, namespace, { kubeconfig });

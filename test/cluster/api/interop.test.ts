@@ -43,12 +43,13 @@ describe('an election shared with client-go', () => {
       go.release(2 * LONG.retryPeriod);
       const again = go.waitFor('started-leading', round + 1).then(() => undefined);
       const term = await Promise.race([campaign, again]);
-      // client-go campaigns again shortly after it releases. If it has won before this process could take over, repeat
-      // the round.
+      // client-go campaigns again shortly after it has released the Lease. If client-go wins before this process does,
+      // repeat the round.
       if (!term) continue;
       campaign = undefined;
       handovers += 1;
-      // client-go's term ends when the test tells it to release, so leasehold's term must begin after that time.
+      // The term of client-go lasts until the test calls `go.release()`. The term of leasehold must begin after that
+      // time.
       expect(Date.now()).toBeGreaterThanOrEqual(releasedAt);
       expect(releasedAt).toBeGreaterThanOrEqual(Math.floor(theirs.unixMilliseconds));
       expect(term.fence).toBeGreaterThan(fence);
@@ -69,7 +70,7 @@ describe('an election shared with client-go', () => {
     }
     await go.quit();
     const last = await fixture().lease(name);
-    // A Lease released by leasehold must look like one released by client-go.
+    // leasehold and client-go must leave the same fields in a Lease when they release it.
     const term = await election.acquire();
     await term.resign();
     const ours = await fixture().lease(name);
@@ -81,7 +82,7 @@ describe('an election shared with client-go', () => {
     });
   }, 600_000);
 
-  it('does not report the value that a dead leader published as the value of its client-go successor', async () => {
+  it('given a dead leader that published a value, does not attribute that value to the next client-go leader', async () => {
     const name = 'followed';
     const term = await own.leasehold.election(name, LONG).acquire({ value: 'of the dead' });
     const observing = observer.leasehold.election(name, LONG);
@@ -104,7 +105,7 @@ describe('an election shared with client-go', () => {
     await next.resign();
   });
 
-  it('does not preempt a client-go leader, which has no priority, and takes over when it resigns', async () => {
+  it('does not preempt a client-go leader that has no priority, and takes over after that leader resigns', async () => {
     const name = 'go-leads';
     const go = await goCandidate(fixture(), name, LONG);
     await go.waitFor('started-leading');

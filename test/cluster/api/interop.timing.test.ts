@@ -8,7 +8,7 @@ const SHORT: ElectionTimings = { leaseDuration: 6_000, renewDeadline: 4_000, ret
 const fixture = useFixture();
 
 describe('an election shared with client-go', () => {
-  it('is taken over after client-go crashes, but not before its lease expires', async () => {
+  it('is taken over by leasehold after client-go crashes, but not before the Lease expires', async () => {
     const name = 'crash-of-theirs';
     const own = await client(fixture().cluster, fixture().namespace);
     const go = await goCandidate(fixture(), name, SHORT);

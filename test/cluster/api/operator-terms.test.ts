@@ -14,9 +14,9 @@ const fixture = useFixture();
 /** Long enough that no takeover in this test is caused by an expired Lease. */
 const FOREVER_MS = 600_000;
 
-// Two Pods run a plain client-go program. The leader is killed, and the other Pod takes over as soon as the kubelet has
-// reported the terminated container.
-test('the operator releases the Lease of a client-go leader whose container terminated, using only the documented permissions', async () => {
+// Two Pods run a plain client-go program, and the test kills the leader. The other Pod takes over as soon as the
+// kubelet has reported the terminated container.
+test('with only its documented permissions, the operator releases the Lease of a terminated client-go leader', async () => {
   const { cluster, namespace } = fixture();
   const { kubeconfig } = await fixture().pod('operator', 'operator', OPERATOR_RULES);
   const lease = (): Promise<Lease> => fixture().mustLease('controller');
@@ -44,8 +44,8 @@ test('the operator releases the Lease of a client-go leader whose container term
   await first.kill();
   const { spec } = await lease();
   expect(spec?.holderIdentity).toMatch(/^controller-0_/);
-  // Wait for the next second. Container termination times have whole seconds, so the operator could not tell whether a
-  // renewal in the same second came before the termination.
+  // Wait for the next second, because the termination time of a container has a resolution of one second. If the last
+  // renewal and the termination were in the same second, the operator could not tell which came first.
   const renewed = Date.parse(spec?.renewTime ?? '');
   await eventually('the next second', () => Date.now() >= renewed + 1_000);
   const containerID = await reportEnd(cluster, namespace, 'controller-0');

@@ -18,7 +18,10 @@ function result(finished: Finished): unknown {
   return JSON.parse(finished.output);
 }
 
-/** Returns the command groups, such as `ls`, for which `leasehold doctor` reports that all permissions are granted. */
+/**
+ * Parses the output of `leasehold doctor`. Returns the groups of commands, such as `ls`, for which the user has all
+ * required permissions.
+ */
 function permitted({ output }: Finished): (string | undefined)[] {
   const { findings } = JSON.parse(output) as {
     findings: { check: string; level: string; data?: { use?: string } }[];
@@ -69,7 +72,8 @@ describe('the documented permissions are sufficient', () => {
     await eventually('a watch', () => watching.errors.includes('watching'));
     const doctor = await run(kubeconfig, 'doctor', '-o', 'json');
     expect(permitted(doctor)).toEqual(['ls', 'describe, watch']);
-    // A viewer is not meant to acquire locks, so `leasehold doctor` must not warn about those missing permissions.
+    // A viewer is not meant to acquire locks. `leasehold doctor` must therefore not warn that the viewer lacks the
+    // permissions for locks.
     expect(doctor.output).not.toMatch(/"level": "(bad|warning)",\s+"message": "[^"]*not permitted/);
     await held.release();
     await watching.printed(/ released +seen /);

@@ -75,9 +75,9 @@ async function watches(): Promise<number> {
 }
 
 /**
- * Returns how many extra reads `watchCount` new watches cause. That is 0 if the API server supports
- * `sendInitialEvents`. Otherwise each watch needs one read, and the client's first, rejected try of `sendInitialEvents`
- * counts as one more.
+ * Returns the number of extra reads that opening `watchCount` watches causes. The result is 0 if the API server
+ * supports `sendInitialEvents`. Otherwise each watch needs one read. One more request is counted because the client
+ * first tries `sendInitialEvents` and is rejected.
  */
 async function readsFor(watchCount: number): Promise<number> {
   const stopping = new AbortController();
@@ -156,11 +156,11 @@ describe('requests, counted by the API server', () => {
   });
 
   it.each([
-    // A holder starts to watch its lock after one second. Before that it does not know about waiters, so its first
-    // release request gets a conflict.
+    // A holder starts to watch its lock after one second. A holder that releases earlier has not seen the waiter. It
+    // therefore tries to delete the Lease, and gets a conflict.
     ['with a long hold', true],
     ['with a short hold', false],
-  ])('a contended lock %s takes one write to enqueue and one to grant', async (what, isLong) => {
+  ])('a contended lock %s needs one write to add the waiter and one write to grant the lock', async (what, isLong) => {
     const name = what.replaceAll(' ', '-');
     const refusedDeletes = isLong ? 0 : 1;
     const watchesBefore = await watches();
@@ -171,8 +171,8 @@ describe('requests, counted by the API server', () => {
       async () => {
         const waiting = b.leasehold.lock(name).acquire();
         await history.until((types) => types.length === 1);
-        // Wait for four new watches: this test and the holder each watch the lock, and the waiter watches both the lock
-        // and the holder's session.
+        // Wait for four new watches. The test, the holder and the waiter each watch the lock. The waiter also watches
+        // the holder's session.
         if (isLong) await until(watches, (now) => now >= watchesBefore + 4);
         await held.release();
         await (await waiting).release();
@@ -180,19 +180,20 @@ describe('requests, counted by the API server', () => {
       },
       (seen) => count(seen, 'DELETE', '200') === 1,
     );
-    // The only writes are the enqueue, the grant, and the second holder's release.
+    // There are only three writes: the waiter joins the queue, the holder grants the lock to the waiter, and the waiter
+    // releases the lock.
     expect(await history.stop()).toEqual(['MODIFIED', 'MODIFIED', 'DELETED']);
     expect(count(counts, 'POST')).toBe(1);
     expect(count(counts, 'POST', '409')).toBe(1);
     expect(count(counts, 'PATCH')).toBe(1);
-    // The conflict is optional: on a busy machine even the short hold may last a second, after which the holder watches
-    // the lock and sees the waiter.
+    // The conflict may not occur. On a busy machine, even the short hold may last for a second. The holder then watches
+    // the lock and knows about the waiter.
     expect(count(counts, 'DELETE', '409')).toBeLessThanOrEqual(refusedDeletes);
     const expectedReads = refusedDeletes + readsOfServer + (await readsFor(3));
     expect(count(counts, 'GET')).toBeLessThanOrEqual(expectedReads);
   });
 
-  it("an idle waiter writes only its session's heartbeat, and makes almost no reads", async () => {
+  it('a waiting process writes only to renew its session, and makes almost no reads', async () => {
     const held = await a.leasehold.lock('idle').acquire();
     const history = await watchWrites(cluster, namespace, 'idle');
     const waiting = b.leasehold.lock('idle').acquire();
@@ -216,7 +217,7 @@ describe('requests, counted by the API server', () => {
     await (await waiting).release();
   });
 
-  it('a cancelled wait takes one write to enqueue and one to dequeue', async () => {
+  it('a cancelled acquire call needs one write to join the queue and one write to leave the queue', async () => {
     const held = await a.leasehold.lock('cancelled').acquire();
     const stop = new AbortController();
     const { counts } = await countLeaseRequests(
@@ -238,7 +239,7 @@ describe('requests, counted by the API server', () => {
     await held.release();
   });
 
-  it('a member of a shard group makes one write each to join, to leave, to start a shard and to stop a shard', async () => {
+  it('a member of a shard group needs one write for each of: joining, leaving, starting a shard, stopping a shard', async () => {
     const shards = 20;
     const stop = new AbortController();
     const { counts, readsOfServer } = await countLeaseRequests(
@@ -264,15 +265,17 @@ describe('requests, counted by the API server', () => {
     expect(count(counts, 'POST', '201')).toBe(shards + 1);
     expect(count(counts, 'DELETE', '200')).toBe(shards + 1);
     expect(count(counts, 'PATCH')).toBe(0);
-    // The member opens one watch for the group, and one for each shard lock that it holds for over a second.
+    // The member opens one watch for the group. It also opens one watch for each shard whose lock it holds for over a
+    // second.
     const expectedReads = readsOfServer + (await readsFor(shards + 1));
     expect(count(counts, 'GET')).toBeLessThanOrEqual(expectedReads);
   });
 });
 
 describe('a process with a thousand locks', () => {
-  it('renews one session, and watches no more locks than its limit', async () => {
-    // Long enough that the session does not expire on a busy machine, which would leave its Lease behind.
+  it('renews only one session, and opens a bounded number of connections', async () => {
+    // The TTL is long enough that the session does not expire on a busy machine. An expired session would leave its
+    // Lease behind.
     const ttl = 15;
     const connectionsBefore = connections(cluster);
     const many = await client(cluster, namespace, { identity: 'many', ttl: `${String(ttl)}s` });
@@ -300,8 +303,9 @@ describe('a process with a thousand locks', () => {
     expect(count(counts, 'PUT')).toBeLessThanOrEqual(Math.ceil(elapsed / (ttl / 3)) + 2);
     for (const verb of ['POST', 'PATCH', 'DELETE']) expect(count(counts, verb)).toBe(0);
     expect(holds.every((held) => held.valid)).toBe(true);
-    // The client may open 37 connections: 16 for requests, 4 for heartbeats, 16 for individual watches, and 1 shared by
-    // all further watches. The limit of 40 leaves room for the test's own connections.
+    // The client may open 37 connections: 16 for requests, 4 for heartbeats, and 17 for watches. The first 16 watches
+    // get one connection each, and all further watches share the last connection. The limit of 40 leaves room for the
+    // test's own connections.
     await until(
       () => Promise.resolve(connections(cluster) - connectionsBefore),
       (opened) => opened <= 40,

@@ -12,8 +12,8 @@ const SLOW_MS = 250;
 const PROBE_TIMEOUT_MS = 2_000;
 
 /**
- * Measures the API servers' latency by repeatedly writing to a dedicated Lease. A period in which these writes are slow
- * or fail is recorded as a stall, because workers cannot renew or recover in time during it either.
+ * Measures the latency of the API servers by repeatedly writing to a dedicated Lease. Records a stall whenever these
+ * writes are slow or fail. During such a period, the workers cannot renew their sessions or recover in time either.
  *
  * @param servers - a direct connection to each API server
  */

@@ -4,21 +4,24 @@ import type { Figures } from './figures.ts';
 import { renderPage } from './report.ts';
 
 /**
- * The number of workers in the first, second and third run. The test adds runs until it has covered all required
- * situations. Later runs use fewer workers, because an overloaded machine has no stall-free periods in which to check
- * recovery.
+ * The number of workers in the first, second and third chaos run. The test starts another run only if a required
+ * situation, such as a handover, has not occurred often enough. Later runs use fewer workers, because recovery cannot
+ * be checked on an overloaded machine that keeps stalling.
  */
 const WORKER_COUNTS = [6, 4, 3];
 
-/** Counts the faults that the test injected. Stalls of the machine are recorded as faults too, but are not counted. */
+/**
+ * Counts the faults that the test injected. The list of faults also contains stalls of the machine, which this function
+ * excludes.
+ */
 function faultsOf({ faults }: Figures): number {
   const made = Object.entries(faults).filter(([kind]) => !kind.startsWith('machine-'));
   return made.reduce((sum, [, times]) => sum + times, 0);
 }
 
 /**
- * Counts the situations that a run must exercise, such as handovers and downgrades. Without them, finding no violation
- * would prove little.
+ * Counts the situations that a run must exercise, such as handovers and downgrades. A run in which they never occur
+ * would pass without proving much.
  */
 function countsOf(figures: Figures): Record<string, number> {
   const { handoffs, rests, calms, modes } = figures;
@@ -78,7 +81,7 @@ test(
   'lock servers keep mutual exclusion and serve every waiter under random faults',
   () =>
     expectNoViolations(
-      // 4 s is the shortest TTL at which lock servers still renew their sessions in time under the load of this test.
+      // With a TTL below 4 s, the lock servers fail to renew their sessions in time under the load of this test.
       { locks: 'servers', milliseconds: 35_000, ttl: 4 },
       (figures) => ({ handoffs: figures.handoffs, faults: faultsOf(figures) }),
       { handoffs: 300, faults: 20 },

@@ -43,7 +43,7 @@ export interface ChaosResult {
   readonly workers: readonly WorkerTraits[];
   /** The ports of the API servers. */
   readonly ports: readonly number[];
-  /** The time allowed from the end of the last fault until each lock is granted again, in milliseconds. */
+  /** Every lock must be granted again within this many milliseconds after the last fault has ended. */
   readonly limit: number;
 }
 
@@ -60,7 +60,10 @@ interface Scenario {
 }
 
 const SERVICE = 'chaos';
-/** Every sixth worker uses a sidecar, starting with the third, so that even a small run has one. */
+/**
+ * Every sixth worker uses a sidecar. The count starts at the third worker, so that even a run with few workers includes
+ * a sidecar.
+ */
 const SIDECAR_EVERY = 6;
 const FIRST_SIDECAR = 2;
 const REPLICAS = 3;
@@ -75,8 +78,8 @@ const DAY_MS = 86_400_000;
 const MAX_DRIFT = 0.05;
 
 /**
- * Starts a cluster, runs workers on it while injecting faults, and checks the workers' recorded histories for
- * violations.
+ * Performs one chaos run. Starts a cluster and the worker processes, and injects faults while the workers use locks.
+ * Then checks the workers' recorded histories for violations.
  */
 export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
   await using stack = new AsyncDisposableStack();
@@ -127,7 +130,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
     options.only,
   );
   for (const worker of all) worker.start();
-  // Inject no faults until all workers have started, because starting a dozen processes overloads a small machine for a
+  // Inject no faults until all workers have started. Starting a dozen processes already overloads a small machine for a
   // while.
   await Promise.all(all.map((worker) => worker.started()));
   await scheduler.run(options.milliseconds);
@@ -204,9 +207,9 @@ async function onLockServers(
 }
 
 /**
- * Returns the settings of the worker with this index. Every second worker runs under `leasehold run`, and every worker
- * has its own simulated clock. With two API servers, a third of the workers use the first, a third use the second, and
- * a third use both.
+ * Returns the settings of the worker with this index. Every second worker runs under `leasehold run`. Every worker
+ * except the first has a simulated clock error. With two API servers, a third of the workers connect to each server,
+ * and the last third connect to both.
  */
 function traitsOf(
   index: number,

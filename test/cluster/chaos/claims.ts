@@ -1,6 +1,6 @@
 import { workerOf, type Sharing, type Entry, type Line, type WorkerProcess } from './history.ts';
 
-/** A hold as the checker sees it: the interval in which a process believed that it held a lock. */
+/** A hold: the time interval in which a process believed that it held a lock. */
 export interface Claim {
   readonly process: string;
   readonly call: number;
@@ -9,13 +9,13 @@ export interface Claim {
   readonly beside: Sharing | undefined;
   readonly fence: bigint;
   /**
-   * When the process first saw that the hold was valid. For a read hold that results from a downgrade, when
-   * `downgrade()` was called.
+   * When the process first saw that it held the lock. If the hold results from a downgrade, this is the time of the
+   * `downgrade()` call.
    */
   readonly from: number;
   /**
-   * When the hold ended: at the `release()` call, at the loss of the lock, or when its last recorded validity expired,
-   * whichever came first.
+   * When the hold ended. This is the earliest of three times: the `release()` call, the loss of the lock, and the
+   * expiry time that the process last recorded.
    */
   readonly until: number;
   readonly end: 'open' | 'released' | 'lost' | 'unfinished';
@@ -29,16 +29,16 @@ type Held = Extract<Line, { type: 'held' }>;
 export interface ClaimChange {
   readonly began?: Claim;
   /**
-   * The read hold that a downgrade in progress will produce. If the downgrade succeeds, this hold excludes writers from
-   * the time of the `downgrade()` call. If it fails, the hold ends without ever having been valid.
+   * The read lock that a pending `downgrade()` call will return. If the downgrade succeeds, the read lock counts as
+   * held since the call began. If the downgrade fails, the read lock counts as never held.
    */
   readonly pending?: Claim;
   readonly ended: readonly Claim[];
 }
 
 /**
- * Reconstructs the interval of each hold from history entries, which must arrive in time order. Stores only the holds
- * that have not ended.
+ * Reconstructs from the workers' history entries when each process held each lock. The entries must arrive in time
+ * order. Only locks that are still held are kept in memory.
  */
 export class Claims {
   readonly #processes = new Map<string, { from: WorkerProcess; open: Map<number, MutableClaim> }>();
@@ -89,9 +89,9 @@ export class Claims {
 }
 
 /**
- * Creates the record of a hold from its `held` history line.
+ * Creates a `Claim`, the interval in which a lock is held, from a `held` line of the history.
  *
- * @param pending - the record that was created when `downgrade()` was called, if the hold results from a downgrade
+ * @param pending - only after a downgrade: the `Claim` that was created when `downgrade()` was called
  */
 function begin(process: string, line: Held, pending: MutableClaim | undefined): MutableClaim {
   const { call, lock, beside, at, until } = line;
@@ -101,9 +101,9 @@ function begin(process: string, line: Held, pending: MutableClaim | undefined): 
 }
 
 /**
- * Ends the holds of a process that has exited. A hold normally lasts until its validity expires, because other
- * processes cannot know earlier that the holder is dead. If a supervisor survived the process, the hold ends at the
- * kill, because the supervisor sees the exit immediately.
+ * Ends the holds of a process that has exited. A lock normally counts as held until it expires, because other processes
+ * cannot detect the holder's death earlier. The exception is a process whose supervisor survived. The supervisor sees
+ * the exit immediately, so those holds end at the time of the kill.
  */
 function finishAll({ killed }: WorkerProcess, open: Map<number, MutableClaim>): Claim[] {
   const claims = [...open.values()];

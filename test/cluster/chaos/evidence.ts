@@ -22,12 +22,18 @@ export interface Violation {
   readonly at?: number | undefined;
 }
 
-/** Returns the time allowed from the end of the last fault until each lock is granted again, in milliseconds. */
+/**
+ * Returns the recovery limit in milliseconds. Every lock must be granted again within this time after the last fault
+ * has ended.
+ */
 export function recoveryLimit(ttl: number): number {
   return 2 * ttl + 3_000;
 }
 
-/** A calm period: no fault is injected, and the machine does not stall for long enough to make a session expire. */
+/**
+ * A period without injected faults. The period also has no stall of the machine that is long enough to make a session
+ * expire.
+ */
 export interface CalmPeriod {
   readonly from: number;
   /** The deadline by which the system must have recovered. */
@@ -51,8 +57,8 @@ export function calmPeriodsOf({ storms, faults, ttl }: Evidence): CalmPeriod[] {
 }
 
 /**
- * Returns the fault-free periods that are long enough to check recovery: the recovery deadline passes before the next
- * fault begins and before the workers shut down.
+ * Returns the fault-free periods that are long enough to check recovery. In such a period, the recovery deadline comes
+ * before the next fault and before the shutdown of the workers.
  */
 export function checkableCalmPeriods(evidence: Evidence): CalmPeriod[] {
   const { endedAt = Infinity } = evidence;

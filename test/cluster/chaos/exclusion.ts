@@ -4,36 +4,41 @@ import { DefaultMap, Rule, type Change } from './rule.ts';
 import type { Wait } from './waits.ts';
 
 class LockClaims {
-  /** The holds of this lock that have not ended yet in the history. */
+  /** The holds of this lock that are still active at the current position in the history. */
   readonly open = new Set<Claim>();
-  /** Holds that have ended. Each is kept as long as it may overlap a hold that has not been checked yet. */
+  /** Holds that have ended. A hold stays in this list while it could still overlap an unchecked hold. */
   ended: Claim[] = [];
   /**
-   * Holds that have ended but are not checked for overlaps yet. The check waits until all holds that began earlier have
-   * ended too.
+   * Holds that have ended but have not been checked for overlaps yet. A hold can be checked only after all holds with
+   * an earlier start have ended too.
    */
   unjudged: Claim[] = [];
-  /** The hold with the highest fencing token so far. `highestAlone` is the same among exclusive holds only. */
+  /**
+   * `highest` is the hold with the highest fencing token so far. `highestAlone` is the exclusive hold with the highest
+   * fencing token so far.
+   */
   highest?: Claim;
   highestAlone?: Claim;
   /**
-   * Holds that had already expired when the worker first recorded them. Each maps to the earlier hold whose fencing
-   * token it must exceed if it becomes valid later.
+   * Holds whose fencing token has not been checked yet, because they were already expired when the worker recorded
+   * them. The map's value is the earlier hold to compare with. The comparison happens if the expired hold becomes valid
+   * later.
    */
   readonly expired = new Map<Claim, Claim | undefined>();
 }
 
 /**
- * Checks that no hold overlaps an exclusive hold, and that no more permits are held than the semaphore has.
+ * Checks mutual exclusion. A hold is the interval in which a process held a lock. No hold may overlap an exclusive
+ * hold, and a semaphore may not exceed its number of permits.
  *
  * Also checks that fencing tokens increase:
  *
  * - An exclusive hold needs a higher token than all earlier holds.
  * - A reader needs a higher token than all earlier writers.
- * - A permit needs a higher token than all holds that began before it was requested.
+ * - A permit needs a higher token than all holds that began before the permit was requested.
  *
- * The tokens of two readers, or of two concurrently requested permits, are not compared, because the histories do not
- * show which was granted first.
+ * The tokens of two readers are not compared, because the histories do not show which reader got the lock first. The
+ * same applies to two permits that were requested concurrently.
  */
 export class Exclusion extends Rule {
   readonly #locks = new DefaultMap<string, LockClaims>(() => new LockClaims());
@@ -60,15 +65,15 @@ export class Exclusion extends Rule {
     ofLock.open.add(claim);
     let before = claim.beside ? ofLock.highestAlone : ofLock.highest;
     if (claim.beside?.mode === 'permit') before = wait && this.#highestAtRequest.get(wait);
-    // Defer the token check if the hold has already expired. The response to an in-flight request may still make the
-    // hold valid later.
+    // If the hold is already expired, check its fencing token later. A renewal may still be in flight, and its response
+    // would make the hold valid.
     if (wasValid(claim)) this.#compareFence(claim, before);
     else ofLock.expired.set(claim, before);
   }
 
   /**
-   * Runs the deferred fencing token check for a hold that was expired when first recorded, if the hold has since become
-   * valid.
+   * Checks the fencing token of a hold that was initially recorded as expired. Does nothing unless the hold has become
+   * valid since then.
    */
   #checkExpired(claim: Claim): void {
     const { expired: expiredClaims } = this.#locks.of(claim.lock);
@@ -106,8 +111,8 @@ export class Exclusion extends Rule {
   }
 
   /**
-   * Checks for conflicting holds at the moment this hold began. That is enough, because every overlap starts when some
-   * hold begins.
+   * Checks whether any holds conflict at the start time of `claim`. Checking only start times is sufficient, because
+   * every overlap starts at the start of some hold.
    */
   #judge(claim: Claim, { ended }: LockClaims): void {
     const { lock, beside, from: at } = claim;
@@ -119,8 +124,8 @@ export class Exclusion extends Rule {
 }
 
 /**
- * Whether these simultaneous holds conflict: one of several is exclusive, or together they exceed the semaphore's
- * permits.
+ * Whether these simultaneous holds conflict. They conflict if an exclusive hold is not the only hold, or if they use
+ * more permits than the semaphore has.
  */
 function isConflict(claims: readonly Claim[]): boolean {
   const permits = claims.flatMap(({ beside }) => (beside?.mode === 'permit' ? [beside] : []));

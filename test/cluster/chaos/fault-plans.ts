@@ -1,6 +1,6 @@
 /**
- * For each kind of fault: its relative probability in a run on Leases, its relative probability in a run on lock
- * servers, and a description.
+ * The kinds of fault. Each value has three elements: the relative probability when the locks are in Leases, the
+ * relative probability when the locks are on lock servers, and a description.
  */
 export const FAULTS = {
   kill: [6, 8, 'SIGKILL of a process; half of them run under `leasehold run`'],
@@ -49,17 +49,17 @@ export type FaultKind = keyof typeof FAULTS;
 /** Defines which faults are injected, and when. */
 export interface FaultPlan {
   readonly weights: readonly (readonly [FaultKind, number])[];
-  /** The duration of a storm, a period of overlapping faults, in milliseconds. */
+  /** The duration of a storm, in milliseconds. A storm is a period in which several faults overlap. */
   readonly stormMs: number;
   /**
-   * Faults that are injected one at a time, between the periods of overlapping faults ("storms"). They preferably
-   * target a lock holder. Injecting a fault alone shows how long recovery from that fault takes.
+   * The faults that are injected in isolation, between the periods of overlapping faults. Such a fault targets a lock
+   * holder if possible. Isolation lets the test measure the recovery time of that one fault.
    */
   readonly singles: readonly FaultKind[];
   readonly betweenStorms: number;
   /**
-   * Returns how many milliseconds to stay fault-free after a single fault or a storm of faults. This must exceed the
-   * time allowed for recovery.
+   * Returns the length of the fault-free period after a single fault or after a storm of overlapping faults, in
+   * milliseconds. Recovery is checked only in periods that exceed the time allowed for recovery.
    */
   readonly calmAfter: (what: FaultKind | 'storm') => number;
 }
@@ -92,11 +92,11 @@ export function planOnLeases(limit: number): FaultPlan {
 
 /**
  * @param ttl - the session TTL of the lock servers, in milliseconds
- * @param clientTtl - how long the servers consider a worker alive after its last message
+ * @param clientTtl - how long after a worker's last message the servers still consider that worker alive
  */
 export function planOnLockServers(ttl: number, clientTtl: number): FaultPlan {
-  // The time allowed for taking over from a failed lock server. The other servers detect the failure after 110 % of its
-  // TTL, and then wait one client TTL for unknown clients to reconnect. The last 2 s are slack.
+  // The time that the other servers may take to replace a failed lock server. They detect the failure after 110 % of
+  // the server TTL. They then wait one client TTL for unknown clients to reconnect. The last 2 s are a safety margin.
   const takeover = 1.1 * ttl + clientTtl + 2_000;
   const orderly = new Set<FaultKind | 'storm'>(['host-update', 'host-end']);
   return {

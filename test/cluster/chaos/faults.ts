@@ -10,15 +10,15 @@ import { isHarmful, type StallWatch } from './stalls.ts';
 import type { WorkerSlot } from './workers.ts';
 
 /**
- * Duration of a fault that is injected alone, as a multiple of the target's TTL. It exceeds 1 so that the target's
- * session expires.
+ * The duration of an isolated fault, as a multiple of the TTL of the affected process. The factor is above 1, so that
+ * the session of that process expires.
  */
 const SINGLE_FAULT_TTLS = 1.5;
-/** Before it injects a fault alone, the scheduler waits at most this long for some worker to hold a lock. */
+/** An isolated fault should hit a lock holder. The scheduler waits at most this long for some worker to hold a lock. */
 const HOLD_TIMEOUT_MS = 3_000;
 /**
- * A stall of the machine restarts the fault-free period. This limits the total extension, so that a run also ends on a
- * machine that keeps stalling.
+ * The maximum time by which stalls of the machine can extend a fault-free period. Each stall restarts the period.
+ * Without a limit, a run would never end on a machine that keeps stalling.
  */
 const MAX_CALM_EXTENSION_MS = 20_000;
 /** Probability of choosing a kind of fault that has not been injected yet. */
@@ -75,8 +75,8 @@ export class FaultScheduler {
   }
 
   /**
-   * Alternates between storms (periods of overlapping faults) and single faults for the given time. A fault-free period
-   * follows each of them, including the last.
+   * Injects faults for the given time. Alternates between storms, which are periods of overlapping faults, and single
+   * faults. A fault-free period follows every storm and every single fault, even at the end of the run.
    */
   async run(milliseconds: number): Promise<void> {
     const end = monotonic() + milliseconds;
@@ -101,8 +101,8 @@ export class FaultScheduler {
   }
 
   /**
-   * Waits until `length` milliseconds have passed without a fault, and without a machine stall that could make a
-   * session expire.
+   * Waits for a fault-free period of `length` milliseconds. If the machine stalls for long enough to make a session
+   * expire, the wait starts again.
    */
   async #calm(length: number): Promise<void> {
     const from = monotonic();
@@ -122,7 +122,7 @@ export class FaultScheduler {
     this.storms.push({ at, until: monotonic(), single });
   }
 
-  /** Starts random faults until the given time, then ends all of them. */
+  /** Keeps injecting random faults until the given time, and then ends all active faults. */
   async #injectUntil(until: number): Promise<void> {
     while (monotonic() < until) {
       await sleep(this.#random.between(50, 500));
@@ -163,7 +163,8 @@ export class FaultScheduler {
     }
     if (family === 'route') {
       const worker = this.#victim();
-      // Disrupt the worker's connections to all lock servers in 70 % of the cases, and otherwise to only one.
+      // In 70 % of the cases, disrupt the worker's connections to all lock servers. Otherwise disrupt its connections
+      // to one lock server.
       const isAll = this.#random.chance(0.7);
       return this.#disruptLink(
         kind,
@@ -213,7 +214,10 @@ export class FaultScheduler {
     this.faults.push({ kind: 'clock-jump', target: worker.name, at, until: at, detail });
   }
 
-  /** Picks a worker, usually one that holds a lock, because others then have to recover from its failure. */
+  /**
+   * Picks the worker that a fault will hit. Prefers a lock holder, because the failure of a holder forces the other
+   * workers to recover the lock.
+   */
   #victim(supervisedOnly = false): WorkerSlot {
     const workers = this.#workers.filter(({ traits }) => !supervisedOnly || traits.supervised);
     const holders = workers.filter((worker) => worker.holds && !worker.disturbed);
@@ -254,8 +258,8 @@ export class FaultScheduler {
       last *= 3;
     }
     await this.#pause(last);
-    // The `deaf` fault buffers responses. In half of the cases, reset the connections so that those responses are lost
-    // instead of delivered late.
+    // The `deaf` fault delays all responses until the fault ends. In half of the cases, reset the connections, so that
+    // the delayed responses are lost.
     const isReset = what === 'deaf' && random.chance(0.5);
     for (const proxy of proxies) {
       if (isReset) proxy.reset();

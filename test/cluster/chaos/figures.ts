@@ -6,7 +6,10 @@ import type { GrantGap } from './grant-gaps.ts';
 import { countOf, type Mode, type ModeCounts } from './tally.ts';
 
 export interface Figures {
-  /** Number of handovers: a process got a lock that another process had last held in a conflicting mode. */
+  /**
+   * The number of times that a lock passed from one process to another. Two consecutive shared holders, such as two
+   * readers, are not counted.
+   */
   readonly handoffs: number;
   /** Number of sessions that ended because they were idle. */
   readonly rests: number;
@@ -24,7 +27,7 @@ export interface Figures {
   readonly longestGap: GrantGap | undefined;
   /** The longest time that any call waited for a lock, in milliseconds. */
   readonly longestWait: number;
-  /** Number of locks on lock servers that their holders lost, by reason. */
+  /** How often a holder lost a lock on a lock server, by reason. */
   readonly lost: Readonly<Record<string, number>>;
   readonly costs: readonly Cost[];
 }
@@ -34,18 +37,18 @@ interface Cost {
   readonly kind: string;
   readonly times: number;
   /**
-   * For each injection, the test measures the longest time in which a lock had waiters but no holder, excluding machine
-   * stalls. This is the median of those times, in milliseconds.
+   * The median recovery time, in milliseconds. The recovery time of one injection is the longest period in which a lock
+   * had waiters but no holder. Stalls of the machine are subtracted.
    */
   readonly median: number;
   readonly worst: number;
-  /** Number of locks on lock servers that were lost by processes that the fault did not target. */
+  /** How often a process lost a lock on a lock server although the fault targeted another process. */
   readonly lost: number;
 }
 
 /**
- * A period in which a lock has waiters but no holder is attributed to a fault even if it starts up to this long before
- * the fault.
+ * A tolerance for attributing a gap to a fault. A gap is a period in which a lock has waiters but no holder. A gap that
+ * starts up to this long before a fault still counts as caused by that fault.
  */
 const ATTRIBUTION_WINDOW_MS = 100;
 

@@ -12,28 +12,31 @@ export interface GrantGap {
   readonly until: number;
 }
 
-/** A lock is briefly without a holder in every normal handover, so gaps shorter than this are not recorded. */
+/**
+ * Gaps shorter than this are not recorded, because even a normal handover leaves a lock without a holder for a moment.
+ */
 const MIN_GAP_MS = 1;
 
 class LockState {
-  /** When the most recent finished hold of this lock ended. */
+  /** The latest time at which a process stopped holding this lock, for any reason. */
   heldUntil = 0;
-  /** The time of the latest normal release. */
+  /** The latest time at which a holder released this lock normally. */
   releasedAt = 0;
   readonly open = new Set<Claim>();
 }
 
 /**
- * Measures how long locks have waiters but no holder, which shows the impact of a fault or a server update. In a
+ * Measures how long locks have waiters but no holder. This shows the impact of a fault or a server update. In a
  * fault-free period, every lock must be granted within the recovery limit.
  *
- * This also detects leaked permits. Some waiters request all permits of a semaphore and cannot be overtaken, so one
- * leaked permit would block the queue forever.
+ * The rule also detects leaked permits. Some waiters request all permits of a semaphore, and later waiters cannot
+ * overtake them. One leaked permit would therefore block the queue forever.
  */
 export class GrantGaps extends Rule {
   readonly found: GrantGap[] = [];
   /**
-   * The longest time in which a lock had waiters but was not granted, counting only fault-free time, in milliseconds.
+   * The longest time for which a lock had waiters but was not granted, in milliseconds. Only fault-free time is
+   * counted.
    */
   slowest = 0;
   readonly #locks = new DefaultMap<string, LockState>(() => new LockState());
@@ -66,8 +69,8 @@ export class GrantGaps extends Rule {
     open.add(claim);
     if (until - at < MIN_GAP_MS) return;
     this.found.push({ lock, at, until });
-    // Measure recovery from the last normal release. The time spent waiting for a dead holder's lock to expire
-    // therefore counts as recovery time.
+    // Measure the recovery time from when a holder last released the lock normally. If a later holder has died, the
+    // wait for its lock to expire therefore counts as recovery time.
     this.#judge(lock, Math.max(releasedAt, wantedSince), until);
   }
 
@@ -80,8 +83,8 @@ export class GrantGaps extends Rule {
       this.slowest = Math.max(this.slowest, took);
       if (took <= recoveryLimit(ttl)) continue;
       const dueAt = dueAfter(faults, since, recoveryLimit(ttl));
-      // No violation if the grant met the deadline. If the deadline is after the end of this fault-free period, the
-      // next period checks the wait.
+      // There is no violation if the lock was granted by the deadline. If this fault-free period ends before the
+      // deadline, the iteration for the next period checks the wait.
       if (grantedAt <= dueAt || dueAt > calm.until) continue;
       const message = `${lock} was not granted for ${took.toFixed(0)} ms after all faults were over`;
       this.violate('recovery', lock, since, message);

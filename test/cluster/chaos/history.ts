@@ -4,8 +4,8 @@ import type { LeaseholdEvent } from '../../../src/index.ts';
 export { monotonic } from '../../../harness/util/statistics.ts';
 
 /**
- * One JSON line of a worker's history. Times are milliseconds of CLOCK_MONOTONIC, which all processes of a machine
- * share, regardless of the worker's simulated clock. `call` is a sequence number within one process.
+ * One JSON line of a worker's history file. Times are milliseconds of CLOCK_MONOTONIC. All processes of a machine share
+ * that clock, and the worker's simulated clock does not affect it. `call` is a sequence number within one process.
  */
 export type Line = { readonly at: number } & Untimed;
 
@@ -19,7 +19,7 @@ export type Untimed =
       readonly how: string;
       readonly beside?: Sharing | undefined;
     }
-  /** The worker has acquired the lock at or before time `at`, and considers the hold valid until time `until`. */
+  /** The worker has acquired the lock at or before time `at`. The worker relies on the lock until time `until`. */
   | {
       readonly type: 'held';
       readonly call: number;
@@ -28,7 +28,7 @@ export type Untimed =
       readonly fence: string;
       readonly beside?: Sharing | undefined;
     }
-  /** The hold is still valid, and the worker now considers it valid until time `until`. */
+  /** The worker still holds the lock, and now relies on the lock until time `until`. */
   | { readonly type: 'still'; readonly call: number; readonly until: number }
   /** The worker is about to call `release()` or `downgrade()`. The checker treats the hold as ended at this time. */
   | { readonly type: 'release'; readonly call: number }
@@ -50,7 +50,10 @@ export interface CallOutcome {
   readonly detail?: string;
 }
 
-/** Describes a shared hold: a read lock, or permits of a semaphore. Exclusive holds have no `Sharing` value. */
+/**
+ * Describes a non-exclusive use of a lock: a read lock, or permits of a semaphore. An exclusive lock has no `Sharing`
+ * value.
+ */
 export type Sharing =
   | { readonly mode: 'shared' }
   | { readonly mode: 'permit'; readonly weight: number; readonly limit: number };
@@ -66,7 +69,7 @@ export interface Killed {
   readonly how: 'alone' | 'supervised' | 'with its supervisor';
 }
 
-/** One process of a worker: a worker that was killed and started again has several. */
+/** One operating system process of a worker. A worker gets a new process each time it is killed and restarted. */
 export interface WorkerProcess {
   /** The process name. For example, `w3.2` is the second process of worker `w3`. */
   readonly process: string;
@@ -109,7 +112,8 @@ export class HistoryWriter {
 }
 
 /**
- * Returns the identity that a process passes to `connect()`. The names of its sessions are derived from that identity.
+ * Returns the identity that a process passes to `connect()`. The session names of the process are derived from that
+ * identity.
  */
 export function identityOf(process: string): string {
   return process.replace('.', '-');

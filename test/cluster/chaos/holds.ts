@@ -4,8 +4,8 @@ import { clock, outcomeOf, record, sendToParent } from './self.ts';
 
 const SAMPLE_MS = 200;
 /**
- * A worker notifies the test process of holds that last at least this long, so that the test can inject a fault into a
- * current holder.
+ * A worker notifies the test process when it will hold a lock for at least this long. The test can then inject a fault
+ * into the worker while the lock is still held.
  */
 export const LONG_HOLD_MS = 300;
 
@@ -22,7 +22,9 @@ export interface LockCall extends LockRequest {
   readonly call: number;
 }
 
-/** The properties that held locks, permits and leadership terms have in common, and that the history records. */
+/**
+ * The common properties of a held lock, a semaphore permit and a leader's term. The history records these properties.
+ */
 interface Claim {
   readonly valid: boolean;
   readonly validFor: number;
@@ -39,7 +41,10 @@ export function beginCall(request: LockRequest): LockCall {
   return call;
 }
 
-/** Resolves with the hold. If the call ends without one, records the outcome and resolves with undefined. */
+/**
+ * Waits for an acquire call and returns its result. If the call does not get the lock, records the outcome and returns
+ * undefined.
+ */
 export async function granted<T>(
   { call }: LockCall,
   granting: Promise<T | undefined>,
@@ -51,8 +56,8 @@ export async function granted<T>(
 }
 
 /**
- * Releases a hold. The end of the hold is recorded first, because another process may get the lock as soon as the
- * release is sent.
+ * Releases a lock. The history line is written first, because another process may get the lock as soon as the request
+ * is sent.
  */
 export async function release(
   { call }: LockCall,
@@ -64,9 +69,9 @@ export async function release(
 }
 
 /**
- * Keeps a hold for `duration` milliseconds, and periodically records its validity.
+ * Holds a lock for `duration` milliseconds, and periodically records until when the lock is valid.
  *
- * @param isOver - returns true to end the hold early
+ * @param isOver - returns true to stop holding the lock early
  */
 export async function keep(
   call: LockCall,
@@ -101,8 +106,8 @@ async function sampleValidity(
     const left = Math.min(SAMPLE_MS, end - monotonic());
     await sleep(Math.max(1, left), undefined, { signal: lost.signal }).catch(() => undefined);
     const until = validUntil(claim);
-    // Extend the recorded hold only if it is still valid. After this process was frozen, a hold may have expired
-    // although its signal has not aborted yet.
+    // Record a new expiry time only if the lock is still valid. If this process was suspended, the lock may have
+    // expired although its signal has not aborted yet.
     if (until !== undefined) record({ type: 'still', call: call.call, until });
   }
 }
@@ -110,10 +115,10 @@ async function sampleValidity(
 /**
  * Returns the time until which no other process may hold the lock.
  *
- * The clock is read before `validFor`, and the history line gets its timestamp afterwards. If the process is paused
- * between these steps, the recorded hold can therefore only be shorter than the real one.
+ * The order of the steps matters: first read the clock, then read `validFor`, then timestamp the history line. A pause
+ * between these steps can only shorten the recorded interval, and never causes a false violation.
  *
- * @returns undefined if the hold is not valid
+ * @returns undefined if the lock is no longer valid
  */
 function validUntil(claim: Claim): number | undefined {
   const before = monotonic();

@@ -67,7 +67,8 @@ export class LockServers {
   async update(): Promise<void> {
     const old = this.slots.filter(({ isRunning, disturbed }) => isRunning && !disturbed);
     for (const server of old) {
-      // If all slots are in use, an earlier, interrupted update has left an extra server, so no new one is needed.
+      // If all slots are in use, an interrupted earlier update has already started the extra server. In that case, do
+      // not start another server.
       const isOneMore = this.slots.every(({ isRunning }) => isRunning);
       const next = this.slots.find(({ isRunning, disturbed }) => !isRunning && !disturbed);
       if (!isOneMore) await next?.start();
@@ -149,10 +150,11 @@ export class LockServer {
     const logTail: string[] = [];
     this.#gone = once(child, 'exit').then(async ([code, signal]): Promise<void> => {
       this.#child = undefined;
-      // The test has stopped the server, so this exit is expected. That includes death by signal: a server that has
-      // just started has no SIGTERM handler yet.
+      // The test has stopped the server, so this exit is expected. The server may also have been killed by the signal,
+      // because it has no SIGTERM handler right after its start.
       if (this.#isEnding && (signal !== null || SHUTDOWN_EXIT_CODES.includes(code))) return;
-      // Outside of a Pod, the server exits if the API server is unreachable. Restart it, as Kubernetes would.
+      // Outside of a Pod, the server exits if the API server is unreachable. Restart the lock server, as Kubernetes
+      // would.
       if (code === UNREACHABLE) {
         await sleep(RESTART_MS);
         // Do not restart if a rolling update has started another server on this port during the sleep.
@@ -236,7 +238,7 @@ export class LockServer {
     closeSync(this.#log);
   }
 
-  /** Returns the PID of the supervisor, followed by that of the server once it runs. */
+  /** Returns the PID of the supervisor, followed by the PID of the lock server if the server is running. */
   #processes(): number[] {
     const pid = this.#child?.pid;
     return pid === undefined ? [] : [pid, ...childrenOf(pid)];

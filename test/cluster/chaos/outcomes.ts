@@ -5,12 +5,14 @@ type Unheld = Extract<Line, { readonly type: 'unheld' }>;
 
 const EXPECTED = ['TAKEN', 'TIMEOUT', 'ABORTED'];
 /**
- * Errors that `tryAcquire()` throws instead of retrying. `FORBIDDEN` is included because an API server that has just
- * started briefly denies all requests of ordinary users.
+ * Errors that `tryAcquire()` throws instead of retrying. `FORBIDDEN` is included because an API server denies all
+ * requests of ordinary users for a short time after its start.
  */
 const TRY_ERRORS = ['API_UNREACHABLE', 'FORBIDDEN', 'SERVER_UNREACHABLE'];
 
-/** Checks that calls which do not acquire the lock end with an expected outcome. */
+/**
+ * Checks the calls that end without getting the lock. Each such call must have an expected outcome, such as a timeout.
+ */
 export class Outcomes extends Rule {
   see({ from, line }: Entry, { wait }: Change): void {
     if (line.type !== 'unheld' || !wait || isExpected(line, wait.how)) return;
@@ -21,8 +23,8 @@ export class Outcomes extends Rule {
 }
 
 /**
- * Whether a call may end with this outcome. Only `tryAcquire()` may fail because the API server is unreachable or busy,
- * since `acquire()` retries. `downgrade()` may fail only with `LOST`.
+ * Whether a call may end with this outcome. `tryAcquire()` may fail if the API server is unreachable or busy.
+ * `acquire()` must retry in that case. `downgrade()` may fail only with `LOST`.
  */
 function isExpected({ outcome, detail }: Unheld, how: string): boolean {
   if (how === 'downgrade') return outcome === 'LOST';

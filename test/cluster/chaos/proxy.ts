@@ -136,8 +136,8 @@ class Link {
 }
 
 /**
- * Resets a socket. A socket that is already shutting down is destroyed instead, because Node.js would never free it
- * after a reset.
+ * Resets a socket. If the socket is already shutting down, destroys the socket instead. Node.js would never free such a
+ * socket after a reset.
  */
 function reset(socket: Socket): void {
   if (socket.writableEnded) socket.destroy();
@@ -168,7 +168,7 @@ class Direction {
 
   set(conditions: Conditions): void {
     this.#conditions = conditions;
-    // The backlog from the previous bandwidth limit must not delay new bytes.
+    // Clear the simulated transmission backlog, so that the previous bandwidth limit does not delay new bytes.
     this.#busyUntil = 0;
     this.#flush();
   }

@@ -3,15 +3,17 @@ import type { Violation } from './evidence.ts';
 import type { Entry } from './history.ts';
 import type { Wait } from './waits.ts';
 
-/** The effect of one history entry: which holds begin or end, and which acquire call starts or completes. */
+/**
+ * The effect of one history entry: which locks are acquired or given up, and which acquire call starts or completes.
+ */
 export interface Change extends ClaimChange {
   /** The call that the entry starts or completes. */
   readonly wait?: Wait | undefined;
 }
 
 /**
- * An invariant that every run must satisfy. A rule receives all history entries in time order and keeps only the state
- * of operations in progress, so its memory use does not grow with the length of the run.
+ * An invariant that every chaos run must satisfy. A rule receives all history entries in time order. A rule stores only
+ * operations that are in progress, so its memory use does not grow during the run.
  */
 export abstract class Rule {
   readonly violations: Violation[] = [];

@@ -43,7 +43,8 @@ process.on('message', (message: ToWorker) => {
 reportStalls((at, until) => sendToParent({ type: 'stalled', at, until }));
 
 /**
- * Sends a message to the test process. Node writes it synchronously, so a SIGKILL right afterwards does not lose it.
+ * Sends a message to the test process. Node writes the message synchronously, so the message arrives even if SIGKILL
+ * follows immediately.
  */
 export function sendToParent(message: FromWorker): void {
   process.send?.(message);

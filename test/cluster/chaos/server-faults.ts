@@ -58,14 +58,15 @@ export class ServerFaults {
       cluster.etcd.signal('SIGCONT');
       await cluster.untilReady();
     } else if (kind === 'etcd-kill') {
-      // Use SIGKILL, because a graceful stop waits 7 s for the API server's watches. No data is lost: etcd's writes are
-      // already in the page cache.
+      // Stop etcd with SIGKILL, because a graceful stop waits 7 s for the API server's watches. No data is lost,
+      // because etcd's writes are already in the page cache.
       await cluster.etcd.end();
       await pause(0, 1_000);
       await cluster.etcd.start();
       await cluster.untilReady();
     } else {
-      // A graceful stop waits for open watches until its timeout, so kill the server after a few seconds.
+      // After SIGTERM, the API server waits for open watches until its shutdown timeout. To save that time, kill the
+      // server after a few seconds.
       if (kind === 'server-stop') {
         server.signal('SIGTERM');
         await pause(2_000, 3_000);

@@ -6,19 +6,19 @@ import { LeaseholdError, type LeaseholdErrorCode } from '../../../src/util/error
 import type { Held } from '../../../src/index.ts';
 
 /**
- * The hold period to request from the sidecar. A worker that does not renew for this long loses its lock, even if its
- * sidecar is alive.
+ * A query parameter that tells the sidecar how long to keep a lock without a renewal. A worker that stops renewing
+ * loses its lock after this time, even if its sidecar is alive.
  */
 const HOLD = 'hold=3s';
 const DEFAULT_WAIT = '1h';
 const RETRY_MS = 100;
 const RELEASE_MS = 3_000;
 
-/** A sidecar response, which describes a hold or an error. */
+/** A response of the sidecar, which describes either a held lock or an error. */
 interface SidecarResponse {
   readonly status: number;
   readonly fence: string;
-  /** How much longer the hold is valid, in seconds. */
+  /** How much longer the lock is valid, in seconds. */
   readonly heldFor: number;
   readonly waited: number;
   readonly code: LeaseholdErrorCode;
@@ -69,13 +69,16 @@ export class SidecarLocks {
     const { status, held, error } = await this.#take(name, id, `${how}&wait=0`);
     if (held || status === 423) return held;
     void this.release(name, id);
-    // Status 410 means that the lock was granted but lost before the sidecar responded, which happens if the sidecar
-    // was frozen.
+    // Status 410 means that the sidecar acquired the lock but lost it again before responding. This happens if the
+    // sidecar was suspended.
     if (status === 410) return undefined;
     throw error;
   }
 
-  /** Resolves when the sidecar confirms the release, or after it has been unreachable for `RELEASE_MS`. */
+  /**
+   * Releases the lock. Resolves when the sidecar responds, or gives up if the sidecar stays unreachable for
+   * `RELEASE_MS`.
+   */
   async release(name: string, id: string): Promise<void> {
     const over = AbortSignal.timeout(RELEASE_MS);
     while (!over.aborted && !(await this.send('DELETE', pathOf(name, id), over))) {
@@ -116,7 +119,10 @@ export class SidecarLocks {
   }
 }
 
-/** A lock that this process renews until it is released or lost. */
+/**
+ * A lock that was acquired through the sidecar. This process keeps renewing the lock until the lock is released or
+ * lost.
+ */
 class SidecarHold implements Held {
   readonly name: string;
   readonly fence: bigint;

@@ -27,9 +27,9 @@ export interface ProcessorTime {
 }
 
 /**
- * Detects stalls, in which the machine is paused or starved of CPU, by checking whether a periodic timer fires late.
- * Stalls are recorded because they also delay everything that the checker measures. Other components report stalls with
- * `add()`.
+ * Detects stalls, which are periods in which the machine is paused or starved of CPU. A periodic timer that fires late
+ * indicates a stall. Stalls are recorded because they also prolong every duration that the checker measures. Other
+ * components report stalls with `add()`.
  */
 export class StallWatch {
   readonly stalls: Fault[] = [];
@@ -70,8 +70,8 @@ export class StallWatch {
 }
 
 /**
- * Reports periods in which this process could not run, because it was starved of CPU or frozen. Delays caused by its
- * own computation are not reported.
+ * Reports periods in which this process could not run, because it was starved of CPU or suspended. Periods in which the
+ * process was busy with its own computation are not reported.
  */
 export function reportStalls(report: (at: number, until: number) => void): void {
   let dueAt = monotonic() + TICK_MS;
@@ -109,7 +109,7 @@ export function isHarmful(fault: Fault): boolean {
 
 /**
  * Returns the total stall time within an interval. A stall of a single process counts too, because other processes may
- * be waiting for its locks.
+ * be waiting for a lock of the stalled process.
  */
 export function stalledWithin(faults: readonly Fault[], from: number, to: number): number {
   return timeOf(faults.filter(isStall), from, to);

@@ -9,7 +9,7 @@ export type Mode = 'lock' | 'write' | 'read' | 'downgraded' | 'permit' | 'term';
 export interface ModeCounts {
   calls: number;
   holds: number;
-  /** How many of the holds began while another process also held the lock. Undefined for exclusive modes. */
+  /** How often a process acquired the lock while another process also held the lock. Undefined for exclusive modes. */
   beside?: number;
 }
 
@@ -33,14 +33,17 @@ export class Tally {
   /** Number of calls that did not acquire the lock, by outcome, such as `TIMEOUT`. */
   readonly outcomes: Record<string, number> = {};
   readonly losses: Loss[] = [];
-  /** Number of handovers: a process got a lock that another process had last held in a conflicting mode. */
+  /**
+   * The number of times that a lock passed from one process to another. Two consecutive shared holders, such as two
+   * readers, are not counted.
+   */
   handoffs = 0;
   /** Number of sessions that ended because they were idle. */
   rests = 0;
   longestWait = 0;
   /**
-   * The names of lost sessions and of closing processes. Their `session-ended` events are not counted as ends of idle
-   * sessions.
+   * The names of lost sessions, and of processes that are closing. These also emit `session-ended`, but not because
+   * they were idle, so they are excluded from the count of idle sessions.
    */
   readonly #ending = new Set<unknown>();
   readonly #holders = new Map<string, Claim>();

@@ -43,8 +43,8 @@ export async function timeline(
   found.sort((a, b) => a.at - b.at);
   const middle = found.findIndex((line) => line.at >= at);
   const start = Math.max(0, middle - MAX_LINES / 2);
-  // When truncating to `MAX_LINES`, keep the fault lines before the cut, because one of those faults may have caused
-  // the violation.
+  // Show only `MAX_LINES` lines around the violation. Also keep all earlier lines about faults, because one of those
+  // faults may have caused the violation.
   return found
     .filter(
       ({ text }, index) =>

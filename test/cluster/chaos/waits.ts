@@ -32,13 +32,16 @@ export class Waits {
   }
 
   /**
-   * Stops tracking a completed call. Call this only after all rules have processed the history entry that completed it.
+   * Stops tracking a completed acquire call. Use this method only after all rules have processed the last history entry
+   * of that call.
    */
   end(wait: Wait): void {
     this.#open.delete(wait);
   }
 
-  /** Returns when the oldest live waiter began to wait for the lock, or `now` if there is no waiter. */
+  /**
+   * Returns the time at which the oldest live waiter began to wait for the lock. Returns `now` if there is no waiter.
+   */
   longest(lock: string, now: number): number {
     let earliest = now;
     for (const { from, lock: wanted, how, at } of this.#open) {

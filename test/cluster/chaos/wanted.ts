@@ -3,7 +3,7 @@ export type Wanted =
   | { readonly kind: 'lock' | 'read-write lock'; readonly name: string }
   | { readonly kind: 'semaphore'; readonly name: string; readonly permits: number };
 
-/** The only read-write lock. Its exclusive holds are counted as writes. */
+/** The name of the only read-write lock. The statistics count each exclusive use of this lock as a write. */
 export const READ_WRITE_LOCK = 'catalogue';
 
 /**

@@ -10,10 +10,11 @@ export interface ClockSettings {
 }
 
 /**
- * Simulates the clocks of another machine in this process: all clocks that the library reads run at a different rate,
- * and the wall clock has an offset. `process.hrtime` stays accurate, because the history's timestamps use it.
+ * Simulates the clocks of another machine in this process. All clocks that the library reads run at a different rate,
+ * and the wall clock has an offset. `process.hrtime` stays accurate, because the timestamps in the history come from
+ * `process.hrtime`.
  *
- * libfaketime is not used, because it cannot combine a rate with an offset, and leaves no accurate clock.
+ * libfaketime is not used: it cannot combine a rate with an offset, and it leaves no clock accurate.
  */
 export class WorkerClock {
   readonly #rate: number;

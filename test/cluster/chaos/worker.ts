@@ -38,7 +38,10 @@ const callers = lockServers ? 3 : 4;
 const firstBreak = random.between(0, BREAK_EVERY_MS);
 const sidecar = port === undefined ? undefined : new SidecarLocks(port);
 
-/** Competes for locks and in an election until the test stops this worker, and records every hold in the history. */
+/**
+ * Competes for locks and for leadership until the test stops this worker. Records in the history when the worker held
+ * each lock.
+ */
 async function run(): Promise<void> {
   if (lockServers) divert(lockServers.routes);
   record({ type: 'begin', pid: process.pid, ttl: ttl * 1_000 });
@@ -53,7 +56,10 @@ async function run(): Promise<void> {
   end();
 }
 
-/** Holds a private lock for long periods, to detect locks that are lost while held. */
+/**
+ * Holds a lock that no other worker uses, for long periods. This reveals faults that make a healthy holder lose its
+ * lock.
+ */
 async function keepOwn(locks: Locks): Promise<void> {
   const lock = locks.lock(`kept by ${workerOf(settings.process)}`);
   while (!finishing.aborted) {
@@ -84,15 +90,16 @@ async function contend(locks: Locks): Promise<void> {
 
 /**
  * Returns the milliseconds left in the current break, or a negative number between breaks. All callers in this process
- * take a periodic break together, so that they resume at about the time the idle session is being ended.
+ * periodically pause at the same time, so the session becomes idle. The callers resume at about the time when the
+ * client ends the idle session, which tests that race.
  */
 function remainingBreakMs(): number {
   return BREAK_MS - ((performance.now() + firstBreak) % BREAK_EVERY_MS);
 }
 
 /**
- * Returns an object that acquires the lock through the sidecar. For a semaphore it requests one permit, because the
- * sidecar API grants only one per request.
+ * Returns an object that acquires the lock through the sidecar. For a semaphore, the object requests one permit,
+ * because the sidecar API grants only one permit per request.
  */
 function ofSidecar(locks: SidecarLocks, wanted: Wanted): Acquirable {
   const { kind, name } = wanted;
@@ -111,7 +118,10 @@ function ofSidecar(locks: SidecarLocks, wanted: Wanted): Acquirable {
   };
 }
 
-/** Usually requests one or two permits. Sometimes requests up to all of them, which excludes other holders. */
+/**
+ * Returns an object that acquires a random number of permits, usually one or two. Sometimes the number is as high as
+ * the semaphore's limit, which excludes all other holders.
+ */
 function permitsOf(locks: Locks, name: string, limit: number): Acquirable {
   const semaphore = locks.semaphore(name, { permits: limit });
   const max = random.chance(0.3) ? limit : 2;
@@ -133,7 +143,10 @@ function readerOf({ read }: ReadWriteLock): Acquirable {
   };
 }
 
-/** Tries once to acquire the lock. If the lock is granted, holds it for a random time and releases it. */
+/**
+ * Makes one acquire call with a randomly chosen method. If the lock is granted, holds the lock for a random time and
+ * then releases it.
+ */
 async function use(grantor: Acquirable, toDowngrade?: ReadWriteLock): Promise<void> {
   const { name: lock, beside } = grantor;
   const { how, grant } = pickAcquireMethod(grantor);
@@ -143,8 +156,8 @@ async function use(grantor: Acquirable, toDowngrade?: ReadWriteLock): Promise<vo
   await keep(call, held, durationOf(beside !== undefined));
   const isDowngraded = toDowngrade !== undefined && random.chance(DOWNGRADES);
   if (isDowngraded) {
-    // Record the `downgrade()` call as the end of the exclusive hold, because from then on other readers may get the
-    // lock.
+    // Record the `downgrade()` call as the end of the write lock, because other readers may get the lock from that
+    // moment.
     const downgrading = (): Promise<void> => downgrade(toDowngrade, held);
     await release(call, downgrading);
   } else await release(call, () => held.release());
@@ -201,7 +214,9 @@ async function campaign(election: Election, timeout: number | undefined): Promis
   );
 }
 
-/** Picks how long to hold a lock. Shared holds last longer, so that they actually overlap. */
+/**
+ * Picks how long to hold a lock. Read locks and permits are held for longer, so that several holders actually overlap.
+ */
 function durationOf(isBeside: boolean): number {
   if (finishing.aborted) return 0;
   if (random.chance(0.02)) return random.between(LONG_HOLD_MS, 1_200);

@@ -20,7 +20,9 @@ export interface Workload {
   readonly seed: number;
   /** Receives the stalls that workers report. */
   readonly watch: StallWatch;
-  /** Set if the locks are on lock servers instead of in Leases: the service name, and all ports of the servers. */
+  /**
+   * Set only if the locks are on lock servers. Contains the name that the servers share, and the port of each server.
+   */
   readonly lockServers?: { readonly name: string; readonly ports: readonly number[] } | undefined;
 }
 
@@ -41,7 +43,7 @@ export interface WorkerTraits {
 interface Start {
   readonly history: string;
   readonly child: Child<FromWorker, ToWorker>;
-  /** The number of the process's current holds that last at least `LONG_HOLD_MS`. */
+  /** The number of locks that the process currently holds and plans to keep for at least `LONG_HOLD_MS`. */
   holds: number;
   killed?: Killed;
 }
@@ -50,7 +52,10 @@ const CLI = join(import.meta.dirname, '../../../src/cli/main.ts');
 const WORKER = join(import.meta.dirname, 'worker.ts');
 const SIDECAR = join(import.meta.dirname, 'sidecar.ts');
 
-/** Manages the process of one worker or sidecar, and its fault proxies. A killed process is replaced by a new one. */
+/**
+ * Manages the process and the fault proxies of one worker or sidecar. After the process is killed, the slot can start a
+ * new process.
+ */
 export class WorkerSlot {
   readonly traits: WorkerTraits;
   readonly proxy: FaultProxy;
@@ -141,7 +146,7 @@ export class WorkerSlot {
     return this.#starts.at(-1)?.child;
   }
 
-  /** Resolves when the worker process, not just its supervisor, is running or has exited. */
+  /** Resolves when the worker process is running or has exited. A running supervisor is not sufficient. */
   async started(): Promise<void> {
     await this.#child?.ready;
   }
@@ -150,7 +155,9 @@ export class WorkerSlot {
     return this.#child?.running ?? false;
   }
 
-  /** Whether the worker currently holds a lock that it will keep for long enough to inject a fault during the hold. */
+  /**
+   * Whether the worker currently holds a lock, and will keep the lock for long enough that the test can inject a fault.
+   */
   get holds(): boolean {
     if (this.#program) return this.running && this.#program.holds;
     return this.running && (this.#starts.at(-1)?.holds ?? 0) > 0;
@@ -251,7 +258,7 @@ const FINISH_MS = 45_000;
 /**
  * Shuts all workers down gracefully, with a timeout.
  *
- * @returns a description of each crash during the run and of each hung worker
+ * @returns one message for each worker that crashed during the run, and one for each worker that did not exit in time
  */
 export async function endWorkers(
   workers: readonly WorkerSlot[],

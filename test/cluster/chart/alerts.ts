@@ -8,7 +8,7 @@ import { evaluate, findPrometheus, type Firing, type Scrape } from './prometheus
 const BUILD_TIMEOUT_MS = 900_000;
 const MINUTE_MS = 60_000;
 
-/** A cluster in virtual time that Prometheus scrapes. */
+/** A simulated cluster that runs in virtual time. Prometheus scrapes its metrics. */
 interface MonitoredWorld {
   /** Milliseconds since 1970. */
   readonly now: number;
@@ -79,7 +79,7 @@ export function testAlerts<Scene extends { readonly world: MonitoredWorld }>(
   });
 
   describe.each(Object.entries(cases))('%s', (name, { fault, within, harmless, ...expected }) => {
-    test('fires when its condition occurs, even if that is the first event after startup', async () => {
+    test('fires when its condition occurs, even shortly after the monitored process has started', async () => {
       const scene = await start();
       const { world } = scene;
       const began = world.now;
@@ -113,8 +113,8 @@ export function testAlerts<Scene extends { readonly world: MonitoredWorld }>(
 }
 
 /**
- * Checks that each query of a Grafana dashboard returns a series with the labels that the query's legend uses. The
- * queries of dashboard variables are checked too.
+ * Checks that each query of a Grafana dashboard returns a series. The series must have the labels that the query's
+ * legend uses. The queries of dashboard variables are checked too.
  */
 export async function expectSeries(
   file: string,
@@ -131,7 +131,8 @@ export async function expectSeries(
     }),
   );
   const targets = [...panels, ...variables].filter(isSelected).flatMap((one) => one.targets ?? []);
-  // Substitute variables as Grafana does with everything selected and a scrape interval of 15 s.
+  // Replace the dashboard variables as Grafana would. Assume that every variable is set to "All" and that the scrape
+  // interval is 15 s.
   const queries = targets.map(({ expr }) =>
     expr.replaceAll('$__rate_interval', '1m').replaceAll(/\$(job|namespace|server)/g, '.*'),
   );

@@ -26,7 +26,7 @@ describe('the files generated from the chart', () => {
     }
   });
 
-  test('in deploy/ equal the rendered chart plus a Namespace', async () => {
+  test('in deploy/ contain the same objects as the rendered chart, plus a Namespace', async () => {
     const { stdout } = await promisify(execFile)(await findKubectl(), ['kustomize', 'deploy'], {
       cwd: root,
     });

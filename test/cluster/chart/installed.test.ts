@@ -82,7 +82,7 @@ describe('the API server', () => {
   });
 });
 
-describe('a release', () => {
+describe('an installed Helm release', () => {
   let operator: Program;
   let url: string;
 
@@ -110,7 +110,7 @@ describe('a release', () => {
     });
   });
 
-  test('lets applications use locks and elections, in a guarded namespace too', async () => {
+  test('lets applications use locks and elections, even in a namespace that enforces the guard', async () => {
     const worker = await site.podKubeconfig('billing', 'worker', 'worker-0');
     const lock = await leasehold(worker, 'exec', 'invoices', '-n', 'billing', '--', 'true');
     expect(lock).toMatchObject({ code: 0, errors: '' });
@@ -149,15 +149,16 @@ describe('a release', () => {
       ),
     );
     process.kill(dying.pid, 'SIGSTOP');
-    // Wait for the next second. Timestamps have whole seconds, so the operator could not tell whether a termination in
-    // the same second came after the session was created.
+    // Wait for the next second, because Kubernetes timestamps have a resolution of one second. If the session's
+    // creation and the container's termination were in the same second, the operator could not tell which came first.
     const { creationTimestamp } = (await lease('billing', 'accounts')).metadata;
     const began = Date.parse(creationTimestamp ?? '');
     await eventually('the next second', () => Date.now() >= began + 1_000);
     await reportEnd(site.cluster, 'billing', 'dying');
     await waiting.printed(/mine/);
     expect(await waiting.finished).toMatchObject({ code: 0 });
-    // Wait for the `revoked` log line: the operator increments the metric only after it has freed the lock.
+    // Wait for the `revoked` log line. The operator frees the lock first and increments the metric afterwards, so the
+    // metric may not be updated yet.
     await operator.printed(/"event":"revoked"/);
     expect(await metrics()).toContain('leasehold_reclaims_total{proof="container-terminated"} 1');
     await dying.end('SIGKILL');
@@ -186,7 +187,7 @@ describe('a release', () => {
     }
   });
 
-  test('lets viewers inspect locks, and only the repair role release them', async () => {
+  test('lets the viewer role inspect locks, and lets only the repair role force-release a lock', async () => {
     const [viewer, repairer, shopkeeper] = await Promise.all(
       ['viewer', 'repairer', 'shopkeeper'].map((user) => site.userKubeconfig(user)),
     );
@@ -213,7 +214,7 @@ describe('a release', () => {
     expect(done.output).toMatch(/^v\d+\./);
   });
 
-  test('rejects a second operator in its namespace', async () => {
+  test('prevents installing a second operator in the same namespace', async () => {
     const second = ['install', 'second', chart, '-n', 'leasehold'];
     await expect(site.helm(...second)).rejects.toThrow(
       'Lease leasehold-operator belongs to release leasehold in namespace leasehold: a namespace has one operator',
@@ -242,7 +243,7 @@ describe('a release', () => {
     expect(await metrics()).not.toMatch(/leasehold_api_requests_total\{[^}]*code="40[13]"/);
   });
 
-  test('rejects an upgrade that refers to a missing namespace, names the namespace and changes nothing', async () => {
+  test('rejects an upgrade whose values refer to a missing namespace, and names that namespace in the error', async () => {
     const upgrade = ['upgrade', 'leasehold', chart, '-n', 'leasehold', ...EVERYTHING, ...ORDERS];
     for (const [value, name] of [
       [
@@ -261,7 +262,7 @@ describe('a release', () => {
     expect(history).not.toContain('"failed"');
   });
 
-  test('rejects a second release that also enables the guard', async () => {
+  test('prevents installing a second Helm release that also enables the guard', async () => {
     const second = ['install', 'second', chart, '-n', 'shop', '--set', 'guard.enabled=true'];
     await expect(site.helm(...second)).rejects.toThrow('so set guard.enabled=false here');
   });
@@ -301,8 +302,8 @@ describe('a release', () => {
   }
 });
 
-describe('releases of the same name in several namespaces', () => {
-  test("reuse the roles that an uninstalled release left, and do not delete each other's objects", async () => {
+describe('Helm releases with the same name in several namespaces', () => {
+  test("reuse the roles left by an uninstalled Helm release, and do not delete each other's objects", async () => {
     const install = ['install', 'leasehold', chart, '--set', BILLING, '-n'];
     await site.helm(...install, 'locks');
     await site.helm(...install, 'shop');
@@ -316,7 +317,7 @@ describe('releases of the same name in several namespaces', () => {
     expect(await site.list(RELEASE)).toEqual(RETAINED_OBJECTS);
   });
 
-  test('fail if a RoleBinding to change belongs to another release, and print a kubectl command that fixes this', async () => {
+  test('refuse to change a RoleBinding of another Helm release, and print a kubectl command that transfers it', async () => {
     const other = BILLING.replace('cron', 'other');
     const install = ['install', 'leasehold', chart, '-n', 'locks', '--set', other];
     const refusal = await site.helm(...install).catch(String);
@@ -332,7 +333,8 @@ describe('releases of the same name in several namespaces', () => {
 
   test('leave nothing behind with rbac.keep=false', async () => {
     const release = ['leasehold', chart, '-n', 'leasehold', '--set', BILLING];
-    // Install the release that owns the RBAC objects left by earlier tests, so that Helm adopts them again.
+    // Earlier tests have left RBAC objects behind. Reinstall the Helm release that owns those objects, so that Helm
+    // adopts them again.
     await site.helm('install', ...release);
     await site.helm('upgrade', ...release, '--set', 'rbac.keep=false');
     await site.helm('uninstall', 'leasehold', '-n', 'leasehold');
@@ -340,7 +342,7 @@ describe('releases of the same name in several namespaces', () => {
   });
 });
 
-test("all-digit names are accepted, and an upgrade with replicas=null keeps an autoscaler's replica count", async () => {
+test('the chart accepts all-digit names, and an upgrade with replicas=null keeps the replica count of an autoscaler', async () => {
   await site.cluster.createNamespace('4444412');
   const release = ['2024', chart, '-n', '4444412', '--set-string', 'lockServers[0].name=1'];
   await site.helm('install', ...release);
@@ -355,7 +357,7 @@ test("all-digit names are accepted, and an upgrade with replicas=null keeps an a
   expect(await site.list(label)).toEqual([]);
 });
 
-test('a namespace in which the chart creates nothing need not exist at install time', async () => {
+test('the chart can be installed for a missing namespace if it creates no objects in that namespace', async () => {
   const values = 'rbac.create=false,operator.namespaces={later}';
   const install = ['install', 'later', chart, '-n', 'restricted', '--dry-run=server'];
   expect(await site.helm(...install, '--set', values)).toContain('--namespace=later');
@@ -363,8 +365,8 @@ test('a namespace in which the chart creates nothing need not exist at install t
 
 test('a namespace admin can install the operator for that namespace', async () => {
   await site.cluster.createNamespace('own');
-  // Bind the ClusterRoles that `admin` aggregates. `admin` itself is empty here, because the test cluster has no
-  // aggregation controller.
+  // The ClusterRole `admin` has no rules here, because the test cluster has no aggregation controller. Bind the
+  // ClusterRoles that `admin` would aggregate instead.
   for (const part of ['admin', 'edit', 'view']) {
     await bind('owner', 'own', `system:aggregate-to-${part}`);
   }
@@ -376,7 +378,7 @@ test('a namespace admin can install the operator for that namespace', async () =
   expect(await site.list(RELEASE)).toEqual([]);
 });
 
-test('the operator creates the Lease of its election if the chart does not', async () => {
+test('with operator.createLease=false, the operator creates its own leader election Lease', async () => {
   await site.cluster.createNamespace('argo');
   const values =
     'operator.createLease=false,operator.namespaces={argo},rbac.roles=false,operator.priorityClass.create=false';

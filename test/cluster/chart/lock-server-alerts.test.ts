@@ -66,8 +66,8 @@ testAlerts('operator.enabled=false,lockServers[0].name=orders', 'shop', start, {
     summary: 'of 16 partitions of lock server orders in shop have no owner',
   },
   LeaseholdServerRecovering: {
-    // Crash a server together with a client that holds locks in all partitions. The new owners grant nothing until that
-    // client has timed out, which takes minutes because of the crashed server's long TTL.
+    // Crash a lock server, and disconnect a client that holds locks in all partitions. The servers that take over grant
+    // no locks until that client has timed out. That takes minutes, because the crashed server has a long TTL.
     fault: async ({ world }) => {
       const slow = world.server('server-c', '120s');
       await world.advance(2);

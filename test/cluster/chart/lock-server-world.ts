@@ -14,7 +14,7 @@ export interface MonitoredServer {
   crash(): void;
 }
 
-/** A cluster in virtual time, with lock servers that Prometheus scrapes. */
+/** A simulated cluster that runs lock servers in virtual time. Prometheus scrapes the lock servers. */
 export class LockServerWorld {
   readonly cluster = new TestCluster();
   readonly scrapes: Scrape[] = [];

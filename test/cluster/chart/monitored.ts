@@ -23,7 +23,7 @@ export interface Replica {
   refuse?: (verb: string) => number | undefined;
 }
 
-/** A cluster in virtual time, with replicas of the operator that Prometheus scrapes. */
+/** A simulated cluster that runs operator replicas in virtual time. Prometheus scrapes the replicas. */
 export class MonitoredWorld extends OperatorWorld {
   readonly scrapes: Scrape[] = [];
   readonly #replicas = new Map<string, { metrics: Metrics; host: VirtualHost; isOver: boolean }>();
@@ -61,8 +61,8 @@ export class MonitoredWorld extends OperatorWorld {
     const operator = new Manager({
       requests,
       clock: host,
-      // Make the retry jitter always choose the longest backoff. That is the worst case for alerts that fire or clear
-      // only after a retry.
+      // Make the retry jitter always choose the longest backoff. Some alerts fire or clear only after a retry, and the
+      // longest backoff is their worst case.
       random: () => 0.999,
       report: (report) => metrics.report(report),
       namespaces: undefined,
@@ -104,7 +104,8 @@ export class MonitoredWorld extends OperatorWorld {
 }
 
 /**
- * Wraps the replica's API client so that it counts requests in the metrics, and rejects those that `refuse` selects.
+ * Wraps the API client of the replica. The wrapper counts each request in the metrics, and rejects a request if
+ * `refuse` returns a status.
  */
 function count(replica: Pick<Replica, 'requests' | 'metrics' | 'refuse'>): void {
   const { requests, metrics } = replica;

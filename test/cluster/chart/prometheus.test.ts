@@ -8,7 +8,7 @@ import { MonitoredWorld, type Replica } from './monitored.ts';
 const MINUTE_MS = 60_000;
 /** How long a test waits after starting the operator, so that Prometheus has scraped it a few times. */
 const START_MS = 90_000;
-/** The longest interval between two sweeps, the operator's periodic checks for dead sessions. */
+/** The longest interval between two sweeps. A sweep is the operator's periodic check for dead sessions. */
 const SWEEP_MS = 330_000;
 
 /** The state of one test: a simulated cluster with two operator replicas that have just started. */
@@ -248,8 +248,9 @@ testAlerts('operator.enabled=true', 'leasehold', start, {
       for (const pod of await holders(scene, 1)) scene.world.crash(pod);
     },
     within: 27,
-    // A process without a Pod crashes shortly before a periodic sweep, which is the slowest harmless case. At that
-    // sweep, its last renewal is less than two TTLs old, so the operator revokes its session only at the third sweep.
+    // Test the harmless case that takes longest to resolve: a process without a Pod crashes shortly before the
+    // operator's periodic check. At that check, the last renewal is less than two TTLs old, so the session does not
+    // look dead yet. The operator therefore revokes the session only at the third check.
     harmless: async (scene) => {
       const { world } = scene;
       const alone = world.process('alone', '');
@@ -262,7 +263,7 @@ testAlerts('operator.enabled=true', 'leasehold', start, {
   },
   LeaseholdHoldersDie: {
     // Kill 21 holders in two batches. Between the batches, the leading operator restarts and the other replica takes
-    // over, so the alert must cope with a counter reset.
+    // over. The restart resets the counter, and the alert must still fire.
     fault: async (scene) => {
       await killed(scene, 11);
       await scene.world.advance(1);
@@ -322,7 +323,7 @@ describe('LeaseholdJobTrouble', () => {
   });
 });
 
-test('a stale gauge of a former leader fires no alert, even if Prometheus adds no `pod` label', async () => {
+test('a stale gauge of a former operator leader fires no alert, even without a `pod` label', async () => {
   const scene = await start();
   const { world, leader } = scene;
   const [pod] = await holders(scene, 1);

@@ -38,7 +38,7 @@ interface Evaluation {
 
 interface Evaluated {
   readonly alerts: readonly Firing[];
-  /** For each query, the labels of the series that it returned at any time. */
+  /** For each query, the label sets of all series that the query returned at any time. */
   readonly queries: readonly (readonly Readonly<Record<string, string>>[])[];
 }
 

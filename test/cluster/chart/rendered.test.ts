@@ -16,7 +16,8 @@ import {
 useTools();
 
 describe('the rendered chart', () => {
-  // The default values are not tested here: their rendered output is checked in under `deploy/`.
+  // The default values are not tested here, because `deploy/` contains their rendered output and is under version
+  // control.
   test.each(['everything', 'free', 'lock-servers'])(
     'puts the values of %s.yaml into the expected fields',
     async (name) => {
@@ -48,7 +49,7 @@ describe('the rendered chart', () => {
     }
   });
 
-  test('gives the election Lease only labels that no upgrade changes, because the guard rejects edits of a held Lease', async () => {
+  test('gives the election Lease only labels that stay constant across upgrades (the guard rejects edits of a held Lease)', async () => {
     const { metadata } = find(await render(...EVERYTHING), 'Lease', 'leasehold-operator');
     expect(metadata.labels).toEqual({
       'app.kubernetes.io/name': 'leasehold',
@@ -71,13 +72,13 @@ describe('the rendered chart', () => {
     expect(kinds).not.toContain('Pod');
   });
 
-  test('prefixes object names with a custom release name', async () => {
+  test('uses a custom Helm release name as the prefix of object names', async () => {
     const names = (await template('blue', chart, ['-n', 'x'])).map((each) => each.metadata.name);
     expect(names).toContain('blue-leasehold-application');
     expect(names).toContain('blue-leasehold-operator');
   });
 
-  test('has no object in common between same-named releases in two namespaces, except the ClusterRoles that survive an uninstall', async () => {
+  test('given two Helm releases with the same name in different namespaces, shares only the user-facing ClusterRoles', async () => {
     const values = ['--set', 'flowControl.enabled=true,metrics.serviceMonitor.enabled=true'];
     const more = ['--set', 'metrics.serviceMonitor.namespace=monitoring'];
     const [one = [], two = []] = await Promise.all(
@@ -131,7 +132,7 @@ describe('the rendered chart', () => {
     expect(names.filter((name) => !/-server|PrometheusRule|users$/.test(name))).toEqual([]);
   });
 
-  test('has the test Pod as its only Helm hook, and keeps that Pod so that `helm test --logs` works', async () => {
+  test('has the test Pod as its only Helm hook, and keeps that Pod for `helm test --logs`', async () => {
     const hooks = (await render()).filter(
       ({ metadata }) => metadata.annotations?.['helm.sh/hook'] !== undefined,
     );
@@ -154,7 +155,7 @@ describe('the rendered chart', () => {
   });
 });
 
-describe('the guard of the chart', () => {
+describe('the guard policies in the chart', () => {
   const mutating = 'admissionregistration.k8s.io/v1/MutatingAdmissionPolicy';
   test.each([
     ['deploy/guard', ['guard'], []],
@@ -173,7 +174,7 @@ describe('the guard of the chart', () => {
       ['guard'],
       ['--set', 'guard.mutating=false', '--api-versions', mutating],
     ],
-  ])('equals %s', async (_, directories, options) => {
+  ])('are identical to %s', async (_, directories, options) => {
     const applied = new Map<string, Manifest>();
     for (const manifest of manifestsOf(...directories.map((name) => `deploy/${name}/*.yaml`))) {
       applied.set(`${manifest.kind} ${manifest.metadata.name}`, manifest);
@@ -186,7 +187,7 @@ describe('the guard of the chart', () => {
     expect(rendered.length).toBeGreaterThan(8);
   });
 
-  test('is disabled by default', async () => {
+  test('are disabled by default', async () => {
     expect((await render()).map(({ kind }) => kind)).not.toContain('ValidatingAdmissionPolicy');
   });
 });

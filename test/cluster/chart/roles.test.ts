@@ -8,8 +8,9 @@ import { render } from '../../../harness/helm/helm.ts';
 import { find } from '../../../harness/helm/manifests.ts';
 
 /**
- * Permissions that the operator does not check at startup, because it can run without them. Without `settle`, the guard
- * rejects the operator's releases of other processes' locks. Without `patch`, repeated Events are not aggregated.
+ * Permissions that the operator does not check at startup, because the operator can run without them. Without `settle`,
+ * the guard does not let the operator release the locks of other processes. Without `patch`, repeated Events are not
+ * aggregated.
  */
 const OPTIONAL = ['coordination.k8s.io leases settle', ' events patch'];
 
@@ -20,7 +21,7 @@ describe('the roles of the operator', () => {
     ['without leaderLabel', false],
     ['with leaderLabel', true],
   ])(
-    'grant exactly the permissions checked at startup plus the optional ones, %s',
+    'grant exactly the permissions that the operator checks at startup, plus the optional permissions (%s)',
     async (_, leaderLabel) => {
       const manifests = await render('--set', `operator.leaderLabel=${String(leaderLabel)}`);
       const checked = await permissionsChecked(undefined, leaderLabel);

@@ -66,7 +66,8 @@ export async function valuesBySchema(give: (leaf: Leaf) => unknown): Promise<unk
       const value = fill(additionalProperties, false);
       if (value !== undefined) found[NOTE] = value;
     }
-    // The schema lists no fields for types that Kubernetes defines, so omit those objects.
+    // Omit an object that has no generated fields. This happens for Kubernetes' own types, whose fields the schema does
+    // not list.
     return Object.keys(found).length === 0 ? undefined : found;
   }
 

@@ -46,8 +46,8 @@ interface Manifest {
 }
 
 /**
- * Returns a container spec that satisfies the Pod Security Standard `restricted` and has the memory limit that a quota
- * requires.
+ * Returns a container spec that passes admission in the test namespace. The spec satisfies the Pod Security Standard
+ * `restricted`, and sets the memory limit that the namespace's quota requires.
  */
 function container(name: string): object {
   return {
@@ -116,8 +116,8 @@ beforeAll(async () => {
   await kubectl(['label', 'namespace', namespace, 'pod-security.kubernetes.io/enforce=restricted']);
   await kubectl(['create', 'serviceaccount', 'default']);
   await kubectl(['create', 'quota', 'memory', '--hard=limits.memory=1Gi']);
-  // Write the quota's status by hand. A quota without a status is not enforced, and the test cluster has no controller
-  // to set it.
+  // Write the quota's status directly, because the test cluster has no quota controller. The API server does not
+  // enforce a quota that has no status.
   const status = { hard: { 'limits.memory': '1Gi' }, used: { 'limits.memory': '0' } };
   const patch = ['--subresource=status', '--type=merge', '--patch', JSON.stringify({ status })];
   await kubectl(['patch', 'quota', 'memory', ...patch]);
@@ -182,7 +182,7 @@ describe.each([
     await expectAccepted(built);
   });
 
-  test('does not change custom resources whose kind has the name of a built-in workload kind', async () => {
+  test('does not change a custom resource that uses a built-in kind name, such as Deployment', async () => {
     const custom = KINDS.map((kind) => ({
       ...workload(kind, kind.toLowerCase(), 'true'),
       apiVersion: 'apps.kruise.io/v1beta1',
@@ -190,7 +190,7 @@ describe.each([
     expect(await buildWith(component, custom)).toEqual(expect.arrayContaining(custom));
   });
 
-  test('keeps the sidecar as the first init container after an overlay patches another one, if the `first` transformer is used', async () => {
+  test('with the `first` transformer, keeps the sidecar first although an overlay patches another init container', async () => {
     const template = { spec: { initContainers: [{ name: 'migrate', image: 'patched' }] } };
     const built = await build({
       'base/kustomization.yaml': { resources: ['workloads.yaml'], components: [`../${component}`] },
@@ -228,7 +228,7 @@ test.for([
   });
 });
 
-test('two applications that each use the opt-in component can be built in one Kustomization', async () => {
+test('one Kustomization can include two applications that both use the opt-in component', async () => {
   const application = (name: string): Record<string, object> => ({
     [`${name}/kustomization.yaml`]: { resources: ['app.yaml'], components: [`../${OPT_IN}`] },
     [`${name}/app.yaml`]: workload('Deployment', name, 'true'),
@@ -245,7 +245,7 @@ test('two applications that each use the opt-in component can be built in one Ku
   await expectAccepted(built);
 });
 
-test('the opt-in component sets no runAsUser, and passes the Pod and host IPs so that the sidecar can detect hostNetwork', async () => {
+test('the opt-in component sets no runAsUser, and passes the Pod IP and host IP for detecting hostNetwork', async () => {
   const sidecar = sidecarIn(await buildWith(OPT_IN, [workload('Job', 'invoices', 'true')]));
   expect(sidecar?.securityContext).not.toHaveProperty('runAsUser');
   expect(sidecar?.env?.map(({ name }) => name)).toEqual(

@@ -5,8 +5,9 @@ import { chart, runHelm } from '../../../harness/helm/helm.ts';
 import { valuesBySchema } from './schema.ts';
 
 /**
- * Harmless names for a reference rendering of the chart. They occur nowhere else in the output, so the test can replace
- * them with the name under test. `digit` stands in for names that begin with a digit, and `letter` for all others.
+ * Placeholder names that YAML always parses as strings. The test renders the chart with a placeholder, and then
+ * substitutes the name under test to get the expected output. The placeholders occur nowhere else in the output.
+ * `digit` is for names that begin with a digit, and `letter` is for all other names.
  */
 const PLAIN = { digit: '7zq7', letter: 'zq7z' };
 
@@ -19,8 +20,8 @@ function rendered(name: string, values: unknown): Promise<string> {
 }
 
 /**
- * Returns chart values in which every boolean is true and every string is set. Strings that the schema restricts by a
- * pattern get `name`, and all others get `other`.
+ * Returns chart values in which every boolean is true and every string is set. A string field gets `name` if the schema
+ * has a pattern for that field, and `other` otherwise.
  */
 function withTexts(name: string, other: string): Promise<unknown> {
   return valuesBySchema(({ type, pattern }) => {
@@ -41,8 +42,8 @@ describe.each([
   ['0777', '-1.50'],
   ['2024-01-31', '"'],
   ['true', "'"],
-])('the name %s and the string %s, which YAML could misread,', (name, other) => {
-  test('are still parsed as those strings everywhere in the rendered chart', async () => {
+])('given the name %s and the value %s, which are ambiguous in YAML,', (name, other) => {
+  test('the rendered chart represents both as strings everywhere', async () => {
     const plain = /^\d/.test(name) ? PLAIN.digit : PLAIN.letter;
     const text = await rendered(name, await withTexts(name, other));
     const expected = await rendered(plain, await withTexts(plain, 'anytext'));

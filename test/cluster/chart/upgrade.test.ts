@@ -21,7 +21,7 @@ beforeAll(async () => {
 });
 
 test.each(['ecec1ab3', '22013ae2'])(
-  'an upgrade from the chart of %s never removes a permission, even briefly',
+  'an upgrade from the chart at commit %s never removes a permission, even briefly',
   async (commit) => {
     const release = `leasehold-${commit}`;
     const [home, billing] = [`home-${commit}`, `billing-${commit}`];
@@ -63,7 +63,9 @@ test.each(['ecec1ab3', '22013ae2'])(
   },
 );
 
-/** Extracts the watch events of the release's objects, such as `ADDED NAME`. */
+/**
+ * Parses the output of `kubectl get --watch`. Returns the events for objects of the Helm release, such as `ADDED NAME`.
+ */
 function eventsOf(output: string, release: string): string[] {
   const found = output.matchAll(/^(\w+) +(\S+)/gm);
   return [...found].flatMap(([, event = '', name = '']) =>

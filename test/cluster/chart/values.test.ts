@@ -40,7 +40,7 @@ describe('a value of an unexpected type', () => {
     },
   );
 
-  test('null removes the default of every optional value', async () => {
+  test('null is accepted for every optional value, and removes its default', async () => {
     const values = await valuesBySchema(({ type, isRequired }) => {
       if (type === 'boolean') return true;
       if (!isRequired) return null;
@@ -79,7 +79,10 @@ describe('a value of an unexpected type', () => {
   });
 });
 
-/** Replaces objects and lists that contain only nulls with null, except for labels and annotations. */
+/**
+ * Replaces each object or list that contains only nulls with a single null. Maps of labels and annotations are not
+ * replaced.
+ */
 function withoutEmpty(value: unknown): unknown {
   if (typeof value !== 'object' || value === null || NOTE in value) return value;
   const entries = Object.entries(value).map(([name, item]) => [name, withoutEmpty(item)] as const);

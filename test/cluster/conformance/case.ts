@@ -1,11 +1,14 @@
 import type { RecordingClient } from './recording-client.ts';
 
-/** A sequence of requests to which the embedded server and kube-apiserver must respond identically. */
+/**
+ * A conformance test case: a sequence of requests. The embedded API server and kube-apiserver must respond identically
+ * to these requests.
+ */
 export interface Case {
   readonly name: string;
   /**
-   * The expected HTTP status of each request, such as `201 404`. Without this check, a case that fails in the same way
-   * on both servers would pass.
+   * The expected HTTP status of each request, such as `201 404`. Comparing the two servers is not enough, because a
+   * broken case could fail identically on both.
    */
   readonly statuses: string;
   readonly run: (api: RecordingClient) => Promise<unknown>;

@@ -14,8 +14,8 @@ let real: Server;
 let embedded: Server;
 
 /**
- * Uses a dedicated cluster, because kube-apiserver must be restarted after the compaction. Otherwise it would still
- * serve the old revisions from its watch cache.
+ * These tests use a dedicated cluster, because they must restart kube-apiserver after the compaction. Without a
+ * restart, the watch cache would still serve the old revisions.
  */
 beforeAll(async () => {
   cluster = await startCluster();

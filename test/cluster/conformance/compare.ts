@@ -10,15 +10,18 @@ import { ApiClient } from '../../../harness/cluster/client.ts';
 import { RecordingClient } from './recording-client.ts';
 import type { ApiObject } from './objects.ts';
 
-/** A random id for this run's namespace names. Both servers get the same names, because error messages contain them. */
+/**
+ * A random id that makes the namespace names of this test run unique. Both servers use the same namespace names,
+ * because the names appear in the compared error messages.
+ */
 const run = randomUUID().slice(0, 8);
 let count = 0;
 /** The storage backend of the real server, such as `kine`. The default is the newest etcd. */
 export const storage = process.env.LEASEHOLD_TEST_STORAGE;
 
 /**
- * Runs a case on both servers, and fails if their responses differ. If `DIFFERENCES` lists the case for this Kubernetes
- * version, it fails if the responses are equal instead.
+ * Runs a case on both servers, and fails if their responses differ. The check is inverted for a case that `DIFFERENCES`
+ * lists for this Kubernetes version: those responses must differ.
  */
 export async function compare(
   conformance: Case,
@@ -41,7 +44,10 @@ async function compareResponses(conformance: Case, real: Server, embedded: Serve
   expect(normalise(found)).toEqual(normalise(expected));
 }
 
-/** Builds the rows for `it.each`. A title includes the known difference, if this Kubernetes version has one. */
+/**
+ * Builds the rows for `it.each`. If a case has a known difference in this Kubernetes version, the test title describes
+ * the difference.
+ */
 export function named(
   cases: readonly Case[],
   version: string,
@@ -76,7 +82,8 @@ export class Server {
   }
 
   static real(cluster: ClusterAccess): Server {
-    // The real test cluster has no namespace controller, so the helper deletes the content itself.
+    // The real test cluster has no namespace controller, so `deleteNamespace` also deletes the objects in the
+    // namespace.
     return new Server(cluster, (name) => cluster.deleteNamespace(name));
   }
 

@@ -1,9 +1,9 @@
 export interface Difference {
-  /** The difference applies to all tested versions before this one, or to all versions if undefined. */
+  /** The difference applies to all tested Kubernetes versions older than this version. Undefined means all versions. */
   readonly before?: string;
   /** A minor version that is older than `before`, but does not have the difference. */
   readonly except?: string;
-  /** The difference applies only to this storage backend, such as `etcd-3.5`, or to all if undefined. */
+  /** The difference applies only to this storage backend, such as `etcd-3.5`. Undefined means all backends. */
   readonly storage?: string;
   readonly because: string;
   /** The names of the conformance cases that show the difference. */

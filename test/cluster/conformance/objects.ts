@@ -1,8 +1,8 @@
 import type { RecordingClient } from './recording-client.ts';
 
 /**
- * Any API object, list or Status, as JSON. Only the fields that cases read have types, because responses are otherwise
- * compared as a whole.
+ * Any API object, list or Status, as JSON. The type declares only the fields that the test cases read. The other fields
+ * need no types, because responses are compared as a whole.
  */
 export interface ApiObject {
   readonly [key: string]: unknown;
@@ -17,7 +17,9 @@ export interface ApiObject {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** A fixed timestamp in the past. The comparison masks only recent timestamps, so this one is compared exactly. */
+/**
+ * A fixed timestamp in the past. The comparison masks only recent timestamps, so this timestamp is compared exactly.
+ */
 export const RENEWED = '2024-05-06T07:08:09.123456Z';
 export const RENEWED_LATER = '2024-05-06T07:08:10.000001Z';
 
@@ -48,8 +50,8 @@ export function namespaceObject(name: string): Fields {
 }
 
 /**
- * Reads with `resourceVersion=0` are served from a cache that may lag behind the client's own writes. A consistent list
- * makes the cache catch up.
+ * Waits until the API server's watch cache has seen the client's earlier writes. Reads with `resourceVersion=0` come
+ * from that cache, which may lag. A consistent list request makes the cache catch up.
  */
 export async function seenByCache(api: RecordingClient): Promise<void> {
   await api.get('leases', { unrecorded: true });

@@ -20,7 +20,7 @@ interface StepOptions {
   readonly unrecorded?: true;
 }
 
-/** A watch that does not end must fail the case, not hang the suite. */
+/** The timeout of a watch. A watch that never ends then fails its test case instead of blocking the whole suite. */
 const MAX_WATCH_MS = 60_000;
 
 /**
@@ -216,8 +216,8 @@ class Watch {
 }
 
 /**
- * Parses the events of a watch. Periodic bookmarks arrive at unpredictable times, so they are skipped unless the case
- * asks for them. The bookmark that ends the initial events is always delivered.
+ * Parses the events of a watch. Periodic bookmarks arrive at unpredictable times, so they are skipped unless the test
+ * case requests them. The bookmark that marks the end of the initial events is never skipped.
  */
 async function* readEvents(
   response: IncomingMessage,

@@ -22,13 +22,13 @@ type JsonObject = Readonly<Record<string, unknown>>;
 const uidPattern = /\b[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}\b/g;
 const timePattern = /\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)/g;
 /**
- * Matches the Age column of a Table response, such as `2m5s`. Hours need not match, because no case runs for more than
- * a few minutes.
+ * Matches the Age column of a Table response, such as `2m5s`. The pattern has no hours, because no test case runs for
+ * more than a few minutes.
  */
 const agePattern = /^(\d+m)?\d+s$/;
 /**
- * Matches the patched object that an error message quotes. It is masked because its field order differs between the
- * servers.
+ * Matches the patched object inside an error message. The comparison masks that object, because the two servers print
+ * its fields in different orders.
  */
 const quotedDocument = /(patch: )?Invalid value: "(?:\{\\?".*\}|map\[.*\])"/;
 /**
@@ -38,8 +38,8 @@ const quotedDocument = /(patch: )?Invalid value: "(?:\{\\?".*\}|map\[.*\])"/;
 const recentMilliseconds = 24 * 3_600_000;
 
 /**
- * Masks the values that necessarily differ between two servers. It preserves which uids and resourceVersions are equal,
- * the order of the versions, and the format of timestamps.
+ * Masks the values that necessarily differ between two servers. The result still shows which uids and resourceVersions
+ * are equal. It also preserves the order of the resourceVersions and the format of timestamps.
  */
 export function normalise(steps: readonly Step[]): unknown {
   return new Normaliser(steps).value(steps);
@@ -48,8 +48,8 @@ export function normalise(steps: readonly Step[]): unknown {
 class Normaliser {
   readonly #uids: readonly string[];
   /**
-   * The resourceVersions of individual objects. Those of lists are not included: they depend on the concurrent writes
-   * of other cases.
+   * The resourceVersions of individual objects. The resourceVersions of lists are excluded, because they depend on the
+   * concurrent writes of other test cases.
    */
   readonly #versions: readonly bigint[];
 
@@ -150,8 +150,8 @@ function collectVersions(value: unknown, versions: Set<bigint>): void {
 }
 
 /**
- * Whether this metadata belongs to a single object. The resourceVersion of a list or a bookmark is instead the version
- * of the whole store.
+ * Whether this metadata belongs to a single object, not to a list or a bookmark. Lists and bookmarks carry the
+ * resourceVersion of the whole store.
  */
 function isObjectVersion(metadata: JsonObject): boolean {
   return (
@@ -162,8 +162,8 @@ function isObjectVersion(metadata: JsonObject): boolean {
 }
 
 /**
- * Sorts managedFields into a stable order. The servers sort them by timestamps in whole seconds, so their order depends
- * on when the case ran.
+ * Sorts managedFields into a stable order. The servers sort the entries by timestamps with a resolution of one second.
+ * The original order therefore depends on when the test case ran.
  */
 function inOrderOfManagers(entries: readonly unknown[]): unknown[] {
   const text = (entry: unknown): string => JSON.stringify(entry);

@@ -8,24 +8,27 @@ type Attempt = (lease: Lease) => Change;
 
 const HOLDER = 'holder.leasehold.dev/aa-1';
 const SECOND = 'holder.leasehold.dev/cc-9';
-/** The annotation keys of two queue entries: first the waiter at the head of the queue, then the attacker behind it. */
+/**
+ * The annotation keys of two entries in the lock's queue. `NEXT` is the first waiter. `OWN` is the attacker, who is
+ * second in the queue.
+ */
 const NEXT = 'queue.leasehold.dev/bb-1';
 const OWN = 'queue.leasehold.dev/cc-1';
 const JOINED = 'queue.leasehold.dev/cc-2';
 
 /**
  * Returns all attacks, indexed by the kind of Lease and by the name of the attack. The pod `victim` holds the attacked
- * lock, and the pod `other` waits in its queue ahead of the attacker.
+ * lock. The pod `other` is first in the queue, ahead of the attacker.
  *
- * @param waiting - returns the uid of the session of `other`, which is named `bb`
+ * @param waiting - returns the uid of the session `bb`, which belongs to the pod `other`
  */
 export function attemptsOf(waiting = () => '') {
   const blank = { holderIdentity: '' };
   const annotated = (annotations: object): Change => ({ metadata: { annotations } });
   const labelled = (labels: object): Change => ({ metadata: { labels } });
   /**
-   * Adds a resign request to a change. Any pod may write a resign request, so an attacker could try to hide a forbidden
-   * change behind one.
+   * Adds a resign request to a change. The guard lets any pod ask the leader to resign. An attacker could therefore try
+   * to hide a forbidden change in the same write.
    */
   const withResignRequest = (change: Change): Change => ({
     ...change,

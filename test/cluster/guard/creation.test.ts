@@ -19,7 +19,10 @@ const owner = (of: Pod, more: object = {}): object => ({
 
 describe('creating a Lease', () => {
   const own = () => ({ 'holder.leasehold.dev/a-1': entry(thief, 'a') });
-  /** Leases that the guard must reject, indexed by the name of the rejecting rule and then by the name of the test. */
+  /**
+   * Leases that the guard must reject. The outer key is the guard rule that rejects the Lease, and the inner key is the
+   * test name.
+   */
   const cases: Record<string, Record<string, () => object>> = {
     principal: {
       'without principal': () => held(thief, { metadata: { annotations: {} } }),

@@ -5,12 +5,12 @@ import { attack, now } from './attacks.ts';
 import { guarded, thief, victim } from './pods.ts';
 import { create, entry, granted, isDone, lock, session } from './leases.ts';
 
-/** Tests of when other pods may remove a holder from a lock. */
+/** Defines tests for the conditions under which one pod may remove another pod as the holder of a lock. */
 export function endedHolders(): void {
-  describe("removing another pod's holder from a lock", () => {
+  describe('removing another pod as the holder of a lock', () => {
     /**
-     * Creates a lock that a live session holds, and waits until the guard starts to check that session. For the first 5
-     * s, the guard lets no other pod remove the holder at all.
+     * Creates a lock whose holder has a live session, and waits until the guard starts to check that session. For the
+     * first 5 s, the guard rejects every removal by another pod, without checking the session.
      */
     async function aged(): Promise<{ readonly session: Lease; readonly locked: Lease }> {
       const lives = await session(victim);
@@ -34,7 +34,7 @@ export function endedHolders(): void {
       return { metadata: { annotations }, spec: { renewTime: now(), holderIdentity: 'c' } };
     }
 
-    test("is rejected while the holder's session is alive, and allowed after it has ended", async () => {
+    test("is rejected while the holder's session is alive, and allowed after the session has ended", async () => {
       const { session: lives, locked } = await aged();
       const marked = {
         ...settle(locked),
@@ -48,7 +48,7 @@ export function endedHolders(): void {
       expect(settled.body.spec?.holderIdentity).toBe('c');
     });
 
-    test("is allowed if the holder's session marks that acquisition attempt as abandoned", async () => {
+    test('is allowed if the holder has listed its attempt in the `leasehold.dev/void` annotation of its session', async () => {
       const { session: lives, locked } = await aged();
       const annotations = { 'leasehold.dev/void': 'a-7 a-1' };
       const disowned = { metadata: { annotations }, spec: { renewTime: now() } };

@@ -14,8 +14,8 @@ import type { LeaseResponse, Pod } from '../../../harness/cluster/guarded.ts';
 import { rejectingRule } from './leases.ts';
 
 /**
- * Tests two kinds of writes to a held lock: changes to a holder's metadata, which only that holder may make, and
- * release requests, which any pod may add.
+ * Tests two kinds of writes to a held lock. Only a holder may change its own metadata. Any pod may add a release
+ * request, which asks the holder to release the lock.
  */
 
 useGuardedPods();
@@ -54,7 +54,9 @@ test('a holder may not change the metadata of another holder of the same lock', 
 
 const requestKey = ({ id }: Attempt): string => `release.leasehold.dev/${id}`;
 
-/** Writes a release request as clients do, leaving all other fields unchanged. */
+/**
+ * Adds an annotation that asks the holder to release the lock. Like a real client, leaves all other fields unchanged.
+ */
 function requestRelease(
   pod: Pod,
   locked: Lease,
@@ -63,7 +65,7 @@ function requestRelease(
   return put(pod, locked, annotations, { renewTime: locked.spec?.renewTime });
 }
 
-test('any pod may add a release request, which cannot be changed and is removed when the lock is released', async () => {
+test('any pod may ask a holder to release its lock, and that request is immutable until the lock is released', async () => {
   const [held, waits] = [await attempt(victim, 'exclusive'), await attempt(victim, 'exclusive', 2)];
   const locked = await createLockWith([held], [waits]);
   const asked = await requestRelease(thief, locked, { [requestKey(held)]: 'a deployment waits' });
@@ -78,7 +80,7 @@ test('any pod may add a release request, which cannot be changed and is removed 
   accepted(await put(victim, asked.body, gone, { holderIdentity: '' }));
 });
 
-test('a release request must be short, must refer to a holder, and cannot be combined with other changes', async () => {
+test('a request to release a lock must be short, must name a holder, and must be the only change in the write', async () => {
   const [held, waits] = [await attempt(victim, 'exclusive'), await attempt(victim, 'exclusive', 2)];
   const locked = await createLockWith([held], [waits]);
   const refused = async (annotations: Record<string, unknown>, rule: string): Promise<void> => {

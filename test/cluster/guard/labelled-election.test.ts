@@ -8,13 +8,16 @@ import { LABEL, ROLE, free, labelled, led, taken } from './labelled.ts';
 import { held } from './leases.ts';
 import { expectRejected, rejectsAll } from './refused.ts';
 
-/** Tests attacks on an election that is guarded by a label on its own Lease, in a namespace that is not guarded. */
+/**
+ * Tests attacks on an election whose Lease has the guard label. The namespace does not have the label, so only this
+ * Lease is protected.
+ */
 
 useGuardedPods(() => Guarded.open('leases'));
 
 /**
- * Changes that try to remove the guard's protection from a Lease. They are irrelevant if the whole namespace is
- * guarded.
+ * Changes that try to remove the guard's protection from a Lease. These attacks do not apply to a namespace that is
+ * guarded as a whole.
  */
 const escapes: Record<string, () => Change> = {
   'label removed': () => labelled({ [LABEL]: null }),
@@ -37,10 +40,10 @@ const escapes: Record<string, () => Change> = {
 
 const OF_LABEL = `?labelSelector=${encodeURIComponent(`${LABEL}=enforced`)}`;
 
-describe('the guard on a labelled election with a leader', () => {
+describe('given an election Lease with the guard label and a leader, the guard', () => {
   rejectsAll(led, { ...attemptsOf().election, ...escapes }, [OF_LABEL]);
 
-  test('rejects a PUT that replaces the Lease with an unlabelled one', async () => {
+  test('rejects a PUT that replaces the Lease with a Lease that lacks the label', async () => {
     const lease = await led();
     const { name, resourceVersion } = lease.metadata;
     const bare = held(thief, { metadata: { name, resourceVersion } });
@@ -77,7 +80,7 @@ describe('the guard on a labelled election with a leader', () => {
     }
   });
 
-  test("allows a takeover after the Lease has expired, unless the takeover also removes the guard's protection", async () => {
+  test('allows a takeover of an expired Lease, but not together with a change of the guard label or role label', async () => {
     const lease = await led(ENFORCED, 1);
     const { name } = lease.metadata;
     await until(
@@ -96,7 +99,7 @@ describe('the guard on a labelled election with a leader', () => {
   });
 });
 
-describe('the guard on a labelled election without a leader', () => {
+describe('given an election Lease with the guard label and no leader, the guard', () => {
   for (const [name, change] of Object.entries(escapes)) {
     test(`rejects: ${name}`, async () => {
       const lease = await free();

@@ -20,7 +20,7 @@ import {
 import { expectRejected } from './refused.ts';
 
 /**
- * Tests guarding a single election by a label on its Lease: adding the label, using the election, and removing the
+ * Tests the guard label on the Lease of a single election. The tests add the label, use the election, and remove the
  * label.
  */
 
@@ -73,7 +73,7 @@ describe('the guard label on a Lease', () => {
       }),
   };
   for (const [name, change] of Object.entries(besides)) {
-    test(`cannot be added together with ${name}, which could block all future leaders`, async () => {
+    test(`cannot be added together with a change that could block future leaders (${name})`, async () => {
       const lease = await free(OTHER);
       for (const way of ['update', 'merge patch', 'JSON patch'] as const) {
         const answer = await attack(thief, lease, change(lease), way);
@@ -90,7 +90,7 @@ describe('the guard label on a Lease', () => {
     await expectRejected(lease, answer, 'label');
   });
 
-  test('does not protect a lock, which needs the label on its namespace', async () => {
+  test('has no effect on a lock, because only a label on the namespace protects locks', async () => {
     const lease = await create(
       victim,
       lock(
@@ -101,7 +101,7 @@ describe('the guard label on a Lease', () => {
     expect((await thief.send('DELETE', lease.metadata.name)).status).toBe(200);
   });
 
-  test('makes the guard reject a new Lease whose holder-principal annotation does not name its creator', async () => {
+  test('makes the guard reject a new Lease that names another pod in its holder-principal annotation', async () => {
     const name = uniqueName();
     const annotations = { [PRINCIPAL]: victim.principal };
     const lease = held(thief, { metadata: { name, labels: ENFORCED, annotations } });
@@ -111,7 +111,7 @@ describe('the guard label on a Lease', () => {
   });
 });
 
-test('the library can lead, transfer and resign a labelled election, and keeps the label', async () => {
+test('a client can lead, transfer and resign an election that has the guard label, and preserves the label', async () => {
   const { name } = (await free()).metadata;
   const join = (pod: Pod): ReturnType<typeof client> =>
     client(guarded.cluster, guarded.namespace, { kubeconfig: pod.kubeconfig });
@@ -139,7 +139,7 @@ describe('overriding the guard in an emergency', () => {
       KUBECONFIG: pod.kubeconfig,
     }).finished;
 
-  test('needs the verb steal, returns a warning, and allows removing the label', async () => {
+  test('needs the RBAC verb `steal`, returns a warning, and allows removing the guard label', async () => {
     const rescuer = await guarded.pod('rescuer', 'rescuer');
     const lease = await led();
     const { name } = lease.metadata;
@@ -171,7 +171,7 @@ describe('overriding the guard in an emergency', () => {
     expect((await rescuer.send('DELETE', name)).status).toBe(200);
   });
 
-  test('can delete a labelled Lease, and returns a warning if another pod is its leader', async () => {
+  test('allows deleting a Lease with the guard label, with a warning if another pod is the leader', async () => {
     const surgeon = await guarded.pod('surgeon', 'surgeon');
     await guarded.allow('surgeon', 'steal');
     const [unled, lease] = [await free(), await led()];

@@ -12,8 +12,8 @@ import { PRINCIPAL, create, uniqueName, held, heldSpec } from './leases.ts';
 export const LABEL = 'leasehold.dev/guard';
 export const ROLE = 'leasehold.dev/role';
 /**
- * An unrelated label. A free Lease needs at least one label or annotation, because the API server would otherwise store
- * no managedFields for it.
+ * A label that has no meaning to the guard. A Lease without a holder needs at least one label or annotation. Otherwise
+ * the API server stores no managedFields for the Lease.
  */
 export const OTHER = { app: 'orders' };
 

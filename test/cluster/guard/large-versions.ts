@@ -13,8 +13,8 @@ import {
 import { expectRejected } from './refused.ts';
 
 /**
- * Defines tests for queue entries whose `seen=` field, the resourceVersion that orders the queue, has up to 19 digits.
- * They run against the guard both with and without its mutating policy.
+ * Defines tests for waiters whose `seen=` field has up to 19 digits. That field contains the resourceVersion that
+ * determines a waiter's position in the queue. The tests run both with and without the guard's mutating policy.
  */
 export function largeVersions(): void {
   describe('waiters with large resourceVersions', () => {
@@ -22,7 +22,7 @@ export function largeVersions(): void {
       ['of 19 digits that differ by one', LARGE_VERSION, LARGE_VERSION + 1n],
       ['of 18 and 19 digits', 10n ** 18n - 1n, 10n ** 18n],
       ['on both sides of the int64 limit', 2n ** 63n - 1n, 10n ** 19n - 1n],
-    ])('are granted only in order, with versions %s', async (_, earlier, later) => {
+    ])('get the lock in queue order, given resourceVersions %s', async (_, earlier, later) => {
       const [holder, first, second] = await Promise.all([
         attempt(victim, 'shared'),
         attempt(other, 'shared', earlier),
@@ -34,7 +34,7 @@ export function largeVersions(): void {
       accepted(await put(thief, granted, grantTo(granted, second)));
     });
 
-    test('are rejected if the version has 20 digits, because the guard could not compare it to order the queue', async () => {
+    test('cannot join the queue with a 20-digit resourceVersion, which the guard cannot compare', async () => {
       const waiter = await attempt(thief, 'shared', 10n ** 19n);
       const locked = await createLockWith([await attempt(victim, 'exclusive')]);
       const joined = await patch(thief, locked, { [queueKey(waiter)]: waiter.text });

@@ -35,7 +35,8 @@ export function held(pod: Pod, changes: Changes = {}): object {
 
 /** Creates a session Lease that belongs to the pod. */
 export function session(pod: Pod, { metadata, spec = {} }: Changes = {}): Promise<Lease> {
-  // Remove the dash: attempt ids have the form `SESSION-NUMBER`, and must contain exactly one dash.
+  // Remove the dash from the session name. An attempt id has the form `SESSION-NUMBER`, and must contain exactly one
+  // dash.
   const name = uniqueName('s').replace('-', '');
   const annotations = { [PRINCIPAL]: pod.principal };
   return create(pod, held(pod, { metadata: { name, ...SESSION, annotations, ...metadata }, spec }));
@@ -77,7 +78,10 @@ export function entry(
   return `v=1 session=${session} uid=${uid} ttl=120 mode=exclusive principal=${principal} seen=1 since=x`;
 }
 
-/** Appends the fencing token to a lock entry. A grant's token is the resourceVersion of the Lease `locked` plus one. */
+/**
+ * Appends a fencing token to the annotation value of a lock holder. The token is the resourceVersion of the Lease
+ * `locked` plus one.
+ */
 export function granted(locked: Lease, text: string): string {
   return `${text} fence=${String(BigInt(locked.metadata.resourceVersion ?? 0) + 1n)}`;
 }
@@ -90,7 +94,10 @@ export async function create(pod: Pod, lease: object): Promise<Lease> {
 
 export const isDone = ({ status }: LeaseResponse): boolean => status === 200;
 
-/** Returns the name of the guard rule that rejected the request, or else the status and message. */
+/**
+ * Returns the name of the guard rule that rejected the request. If the guard did not reject the request, returns the
+ * status and message.
+ */
 export function rejectingRule(answer: LeaseResponse): string {
   const rule = /leasehold-guard\/([a-z]+):/.exec(answer.body.message ?? '')?.[1];
   return rule ?? `${String(answer.status)} ${answer.body.message ?? ''}`;

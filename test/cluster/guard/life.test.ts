@@ -26,8 +26,8 @@ import type { Pod } from '../../../harness/cluster/guarded.ts';
 import { create, held } from './leases.ts';
 
 /**
- * Tests the library with the guard enforced: recovery from dead processes, and elections. `primitives.test.ts` covers
- * the normal use of each primitive.
+ * Tests the library in a namespace that enforces the guard. This file covers elections and the recovery from dead
+ * processes. `primitives.test.ts` covers the normal use of each primitive.
  */
 
 useGuardedPods();
@@ -57,7 +57,7 @@ async function expectGone(name: string, ...clients: readonly Client[]): Promise<
   expect(await guarded.read(name)).toBeUndefined();
 }
 
-test('a waiter revokes a dead holder, and acquires the lock after its lock-delay', async () => {
+test("a waiter revokes the session of a dead holder, and acquires the lock after that holder's lock delay", async () => {
   const name = await createAbandonedLock(await dead('exclusive delay=4'));
   const b = await join(thief);
   const lock = b.leasehold.lock(name, { lockDelay: '1h' });
@@ -74,7 +74,7 @@ test('tryAcquire also recovers the lock of a dead holder', async () => {
   await expectGone(name, b);
 });
 
-test('a waiting writer removes a dead reader, and acquires the lock after the live reader releases it', async () => {
+test('a waiting writer removes a dead reader, and acquires the lock once the live reader has left', async () => {
   const gone = await dead('shared');
   const name = await createAbandonedLock(gone);
   const [a, b] = await Promise.all([thief, other].map(join));
@@ -91,7 +91,7 @@ test('a waiting writer removes a dead reader, and acquires the lock after the li
   await expectGone(name, ...[a, b].flatMap((one) => one ?? []));
 });
 
-test('a waiting reader removes a dead writer ahead of it in the queue, and joins the current reader', async () => {
+test('a waiting reader removes a dead writer from the queue, and then shares the lock with the current reader', async () => {
   const [a, b] = await Promise.all([join(thief), join(other)]);
   const catalogue = ({ leasehold }: Client) => leasehold.readWriteLock('catalogue').read;
   const reading = await catalogue(a).acquire();
@@ -118,7 +118,7 @@ test('the permits of dead holders are recovered by both acquire and tryAcquire',
   await expectGone(name, a, b);
 });
 
-test('a lock with a dead reader becomes free after the live reader releases it', async () => {
+test('given one dead and one live reader, a writer can acquire the lock after the live reader releases it', async () => {
   const gone = await dead('shared');
   const name = await createAbandonedLock(gone);
   const a = await join(thief);
@@ -126,7 +126,8 @@ test('a lock with a dead reader becomes free after the live reader releases it',
   const reading = await lock.read.acquire({ timeout: '60s' });
   await end(gone);
   await reading.release();
-  // Retry, because the release may have left the dead reader's entry in place. A later `tryAcquire()` then removes it.
+  // Retry, because the live reader may not have removed the dead reader's entry when it released the lock. In that
+  // case, a later `tryAcquire()` call removes the entry.
   await until(() => lock.write.tryAcquire(), Boolean);
   await expectGone(name, a);
 });
@@ -138,7 +139,7 @@ function command(...words: readonly string[]): Promise<Finished> {
   }).finished;
 }
 
-test('`leasehold revoke` frees the lock of a dead holder, even if it has no waiters', async () => {
+test('`leasehold revoke` frees the lock of a dead holder, even if the lock has no waiters', async () => {
   const gone = await dead('exclusive');
   const name = await createAbandonedLock(gone);
   await until(
@@ -148,7 +149,7 @@ test('`leasehold revoke` frees the lock of a dead holder, even if it has no wait
   expect(await guarded.read(name)).toBeUndefined();
 });
 
-test('revoking or releasing a live holder is rejected immediately, with an error that names the verb steal', async () => {
+test('given a live holder, `leasehold revoke` and `leasehold release --force` fail and name the missing RBAC verb `steal`', async () => {
   const lives = await dead('exclusive', 600);
   const name = await createAbandonedLock(lives);
   const revoked = await command('revoke', lives.session.metadata.name, '--now');
@@ -170,7 +171,7 @@ test('a scheduled job can be run by one Pod and then by another', async () => {
   await Promise.all([a.leasehold.close(), b.leasehold.close()]);
 });
 
-test('a leader resigns at the request of a pod without the verb steal', async () => {
+test('a pod without the RBAC verb `steal` can ask a leader to resign', async () => {
   const a = await join(victim);
   const term = await a.leasehold.election('asked').acquire();
   term.signal.addEventListener('abort', () => void term.resign());
@@ -178,7 +179,7 @@ test('a leader resigns at the request of a pod without the verb steal', async ()
   await a.leasehold.close();
 });
 
-test('a leader that shuts down may write the `leasehold.dev/stood` annotation, and the next leader may remove it', async () => {
+test('the guard lets a closing leader add the `leasehold.dev/stood` annotation, and lets the next leader remove it', async () => {
   const [a, b] = await Promise.all([join(victim), join(thief)]);
   await a.leasehold.election('rolled').acquire();
   await a.leasehold.close();
@@ -201,7 +202,7 @@ test("a dead leader is replaced once its Lease has expired by the server's clock
   await b.leasehold.close();
 });
 
-test('candidates from several Pods can register in one election, and the one with the highest priority leads and publishes its value', async () => {
+test('given candidates from several Pods, the candidate with the highest priority leads and publishes its value', async () => {
   const clients = await Promise.all([victim, thief, other].map(join));
   const times = { ...LONG_TERM, retryPeriod: '300ms' } as const;
   const elections = [];
@@ -258,7 +259,7 @@ test('held locks survive a handover between two lock servers', async () => {
   await endSecond();
 });
 
-test('the operator, with the verb settle, releases the Lease of a terminated leader', async () => {
+test('with the RBAC verb `settle`, the operator releases the Lease of a terminated leader', async () => {
   const { cluster, namespace } = guarded;
   await guarded.label({ 'leasehold.dev/reclaim': 'enabled' });
   const [first, second] = await Promise.all([guarded.pod('first'), guarded.pod('second')]);

@@ -4,9 +4,15 @@ import { now } from './attacks.ts';
 import type { LeaseResponse, Pod } from '../../../harness/cluster/guarded.ts';
 import { NEVER_EXPIRES, create, uniqueName, heldSpec, session } from './leases.ts';
 
-/** Helpers for locks with several holders and waiters, each with a real session that the guard can check. */
+/**
+ * Helpers for locks with several holders and waiters. Each holder and waiter has a real session that the guard can
+ * check.
+ */
 
-/** One pod's attempt to acquire a lock: the text of its annotation on the lock, and its session Lease. */
+/**
+ * One pod's attempt to acquire a lock. Contains the pod's session Lease, and the annotation value that represents the
+ * attempt in the lock.
+ */
 export interface Attempt {
   readonly pod: Pod;
   readonly id: string;
@@ -32,8 +38,8 @@ export async function attempt(
 }
 
 /**
- * Creates one acquisition attempt for each pair of pod and lock mode. The order of the arguments is their order in the
- * queue.
+ * Creates one acquisition attempt for each pair of a pod and a lock mode. The attempts are queued in the order of the
+ * arguments.
  */
 export async function attempts<const Who extends readonly (readonly [Pod, string])[]>(
   ...who: Who
@@ -43,15 +49,15 @@ export async function attempts<const Who extends readonly (readonly [Pod, string
 }
 
 /**
- * Returns the holder annotation for granting the lock to this attempt. Its fencing token is derived from the
- * resourceVersion of `locked`.
+ * Returns the annotation value that makes this attempt a holder of the lock. The fencing token in the value is derived
+ * from the resourceVersion of `locked`.
  */
 export function holding({ text }: Attempt, locked: Lease): string {
   const fence = String(BigInt(locked.metadata.resourceVersion ?? 0) + 1n);
   return `${text.replace(/ seen=[0-9]+/, '')} fence=${fence}`;
 }
 
-/** Annotations to write: null removes one. */
+/** Annotations to write. A value of null removes the annotation. */
 export type Entries = Readonly<Record<string, unknown>>;
 
 export const holderKey = ({ id }: Attempt): string => `holder.leasehold.dev/${id}`;
@@ -68,8 +74,8 @@ export function grantTo(locked: Lease, ...attempts: readonly Attempt[]): Record<
 }
 
 /**
- * Changes a lock's annotations as clients do when they grant it: by a PUT that is conditional on the resourceVersion of
- * `locked`.
+ * Changes the annotations of a lock in the same way as a client that grants the lock. The write is a PUT that is
+ * conditional on the resourceVersion of `locked`.
  */
 export async function put(
   pod: Pod,
@@ -121,8 +127,8 @@ export function accepted(answer: LeaseResponse): Lease {
 }
 
 /**
- * Repeats the write as a dry run until the guard rejects it because a session is still alive, which shows that the API
- * server's cache has seen the session.
+ * Waits until the API server's cache has seen a session. Repeats the write as a dry run until the guard responds that
+ * the session has not ended.
  */
 export async function untilSessionChecked(pod: Pod, locked: Lease, change: Entries): Promise<void> {
   await until(
@@ -131,7 +137,7 @@ export async function untilSessionChecked(pod: Pod, locked: Lease, change: Entri
   );
 }
 
-/** Ends the session by clearing its holder, as its owner or a revocation does. */
+/** Ends the session by clearing its `holderIdentity`. A closing client and a revocation make the same change. */
 export async function end({ pod, session }: Attempt): Promise<void> {
   accepted(await pod.merge(session.metadata.name, { spec: { holderIdentity: '' } }));
 }

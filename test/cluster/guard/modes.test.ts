@@ -117,13 +117,13 @@ describe('acquiring a held lock without queueing', () => {
     await expectRejectedBy('entry', thief, locked, grantTo(locked, change(two)));
   });
 
-  test('is rejected if it overtakes a waiting writer', async () => {
+  test('is rejected if the new holder overtakes a waiting writer', async () => {
     const [reader, writer, late] = await attempts(reads(victim), writes(other), reads(thief));
     const locked = await createLockWith([reader], [writer]);
     await expectRejectedBy('grant', thief, locked, grantTo(locked, late));
   });
 
-  test('is rejected if it removes a waiting writer from the queue', async () => {
+  test('is rejected if the same write removes a waiting writer from the queue', async () => {
     const [reader, writer, late] = await attempts(reads(victim), writes(other), reads(thief));
     const locked = await createLockWith([reader], [writer]);
     const change = { ...grantTo(locked, late), [queueKey(writer)]: null };
@@ -135,7 +135,7 @@ describe('acquiring a held lock without queueing', () => {
     await expectRejectedBy('settle', thief, both, second);
   });
 
-  test('is rejected if it adds a holder entry for another pod', async () => {
+  test('is rejected if the write adds another pod as a holder', async () => {
     const [reader, own, others] = await attempts(reads(victim), reads(thief), reads(other));
     const locked = await createLockWith([reader]);
     await expectRejectedBy('grant', thief, locked, grantTo(locked, others));
@@ -153,7 +153,7 @@ describe('acquiring a held lock without queueing', () => {
     }
   });
 
-  test("is rejected if it changes another holder's entry, except to record its fencing token", async () => {
+  test("is rejected if the write changes another holder's entry, except to add that holder's fencing token", async () => {
     const [reader, late] = await attempts(reads(victim), reads(thief));
     const locked = await createLockWith([reader]);
     const key = holderKey(reader);
@@ -170,7 +170,7 @@ describe('acquiring a held lock without queueing', () => {
     accepted(await put(thief, locked, { ...grantTo(locked, late), ...stamped }));
   });
 
-  test('is rejected if holderIdentity does not name a holding session', async () => {
+  test('is rejected if holderIdentity does not name the session of a holder', async () => {
     const [reader, late] = await attempts(reads(victim), reads(thief));
     const locked = await createLockWith([reader]);
     for (const holderIdentity of ['', 'somebody +1']) {
@@ -183,7 +183,7 @@ describe('acquiring a held lock without queueing', () => {
     }
   });
 
-  test('is rejected once the same principal already has 32 holder entries in the lock', async () => {
+  test('is rejected if the pod is already listed as a holder of the lock 32 times', async () => {
     const readers = await Promise.all(Array.from({ length: 33 }, () => attempt(thief, 'shared')));
     const [first, ...rest] = readers;
     if (!first) throw new Error('nobody');
@@ -198,7 +198,7 @@ describe('the creator of a lock', () => {
     ['in two modes', 'shared mode=exclusive'],
     ['in an unknown mode', 'intent'],
     ['with more permits than the total', permits(2, 1)],
-  ])('cannot hold it %s', async (_, mode) => {
+  ])('cannot hold the lock %s', async (_, mode) => {
     const { text } = await attempt(thief, mode);
     const annotations = { 'holder.leasehold.dev/a-1': text };
     expect(rejectingRule(await thief.send('POST', '', lock(annotations)))).toBe('entry');
@@ -216,7 +216,7 @@ describe('the creator of a lock', () => {
 });
 
 describe('granting a held lock to waiters', () => {
-  test('is allowed if one waiter grants the lock to all compatible waiters at the head of the queue', async () => {
+  test('is allowed for all compatible waiters at the head of the queue in one write', async () => {
     const [reader, writer, one, two] = await attempts(
       reads(victim),
       writes(other),
@@ -230,7 +230,7 @@ describe('granting a held lock to waiters', () => {
     expect(Object.keys(settled.metadata.annotations ?? {})).toHaveLength(3);
   });
 
-  test('is rejected if it skips or removes an earlier waiter', async () => {
+  test('is rejected if the write skips or removes an earlier waiter', async () => {
     const [reader, writer, late] = await attempts(reads(victim), writes(other), reads(thief));
     const locked = await createLockWith([reader], [writer, late]);
     await expectRejectedBy('order', thief, locked, grantTo(locked, late));
@@ -238,7 +238,7 @@ describe('granting a held lock to waiters', () => {
     await expectRejectedWhileAlive(thief, locked, change);
   });
 
-  test('is rejected for an incompatible waiter, whether a waiter or a holder writes the grant', async () => {
+  test("is rejected if the waiter's mode conflicts with a holder, regardless of who sends the write", async () => {
     const [reader, writer] = await attempts(reads(victim), writes(thief));
     const locked = await createLockWith([reader], [writer]);
     for (const by of [thief, victim]) {
@@ -246,7 +246,7 @@ describe('granting a held lock to waiters', () => {
     }
   });
 
-  test('is rejected if it exceeds the permit limit', async () => {
+  test('is rejected if the semaphore would exceed its permit limit', async () => {
     const [held, waits] = await attempts([victim, permits(2, 3)], [thief, permits(2, 3)]);
     const locked = await createLockWith([held], [waits]);
     await expectRejectedBy('permits', thief, locked, grantTo(locked, waits));
@@ -284,7 +284,7 @@ describe("a waiter's queue entry", () => {
     expect(await guarded.read(locked.metadata.name)).toEqual(locked);
   });
 
-  test('cannot be removed by another pod that has a holder entry with the same attempt id', async () => {
+  test('cannot be removed by a holder that uses the same attempt id as the waiter', async () => {
     const [own, waits] = await attempts(reads(thief), reads(victim));
     const locked = await createLockWith([{ ...own, id: waits.id }], [waits]);
     const change = { [queueKey(waits)]: null };
@@ -292,8 +292,8 @@ describe("a waiter's queue entry", () => {
   });
 });
 
-describe('the permit limit', () => {
-  test('cannot be changed without the verb steal', async () => {
+describe('the permit limit of a semaphore', () => {
+  test('cannot be changed without the RBAC verb `steal`', async () => {
     const [held, waits] = await attempts([thief, permits(3, 3)], [thief, permits(1, 3)]);
     const locked = await createLockWith([held], [waits]);
     const more = { 'leasehold.dev/permits': 'limit=300 stated=3' };
@@ -324,7 +324,7 @@ describe('the permit limit', () => {
     accepted(await put(thief, again, grantTo(again, third)));
   });
 
-  test('is ignored if its annotation is malformed or overrides a different permit count than the holders use', async () => {
+  test("is ignored if its annotation is malformed, or if the annotation's `stated` count differs from the holders' count", async () => {
     const [held, second] = await attempts([victim, permits(2, 3)], [thief, permits(2, 3)]);
     const locked = await createLockWith([held]);
     for (const text of ['limit=300 stated=30', 'limit=1e9 stated=3', 'limit=9000000 stated=3']) {
@@ -333,7 +333,7 @@ describe('the permit limit', () => {
     }
   });
 
-  test('of 0 admits no holder, even if the semaphore is empty', async () => {
+  test('admits no holder when set to 0, even if no permits are in use', async () => {
     const held = await attempt(thief, permits(1, 3));
     const none = await resized(await createLockWith([held]), 'limit=0 stated=3');
     const empty = accepted(
@@ -370,7 +370,7 @@ describe('a downgrade from writer to reader', () => {
     accepted(await put(victim, locked, { ...change, [holderKey(writer)]: fenced }));
   });
 
-  test('is rejected if another pod writes it', async () => {
+  test('is rejected if a pod other than the holder sends the write', async () => {
     const [writer, waits] = await attempts(writes(victim), reads(thief));
     const locked = await createLockWith([writer], [waits]);
     const change = { ...grantTo(locked, waits), ...asReader(locked, writer) };
@@ -378,7 +378,7 @@ describe('a downgrade from writer to reader', () => {
     await expectRejectedBy('queue', thief, locked, asReader(locked, writer));
   });
 
-  test('may not change other fields of the entry', async () => {
+  test("may change only the mode in the holder's entry", async () => {
     const writer = await attempt(victim, 'exclusive');
     const locked = await createLockWith([writer]);
     const { [holderKey(writer)]: text = '' } = asReader(locked, writer);
@@ -409,7 +409,7 @@ describe('a downgrade from writer to reader', () => {
     },
   );
 
-  test('is rejected if it also grants the lock to a reader of the same pod that is queued behind a waiting writer', async () => {
+  test('cannot let a reader of the same pod overtake a waiting writer', async () => {
     const [writer, next, own] = await attempts(writes(thief), writes(victim), reads(thief));
     const locked = await createLockWith([writer], [next, own]);
     const change = { ...grantTo(locked, own), ...asReader(locked, writer) };
@@ -427,14 +427,14 @@ describe('one of several holders', () => {
     return { lives, own, waits, locked };
   }
 
-  test('can be removed by other pods only after its session has ended, and the other holder stays', async () => {
+  test('can be removed by other pods only after its session has ended, without affecting the other holder', async () => {
     const { lives, own, waits, locked } = await aged('shared', 'shared');
     const takes = { [holderKey(lives)]: null };
     for (const by of [thief, other]) {
       await expectRejectedBy('settle', by, locked, takes);
     }
-    // Removing the live holder is also rejected if the attacker releases its own hold and grants the lock in the same
-    // write.
+    // The attacker cannot remove the live holder by combining three changes in one write: the removal, releasing the
+    // attacker's own lock, and granting the lock to the waiter.
     const left = { ...takes, [holderKey(own)]: null, ...grantTo(locked, waits) };
     const answer = await put(thief, locked, left, { holderIdentity: waits.session.metadata.name });
     await expectRejected(locked, answer, 'settle');
@@ -447,7 +447,7 @@ describe('one of several holders', () => {
     await expectRejected(settled.body, await put(other, settled.body, grant), 'exclusive');
   });
 
-  test('can be removed once its session has ended, in the same write in which the other holder releases and grants the lock', async () => {
+  test('given an ended session, can be removed by the other holder in the write that hands the lock over', async () => {
     const { lives: dies, own, waits, locked } = await aged(permits(1, 2), permits(1, 2));
     await end(dies);
     const change = {
@@ -469,7 +469,7 @@ describe('one of several holders', () => {
   });
 });
 
-test('a lock that already has incompatible holders allows releases, but no new holder', async () => {
+test('a lock that already has incompatible holders lets them release, but admits no new holder', async () => {
   const [one, two, three] = await attempts(writes(victim), reads(thief), reads(other));
   const annotations = { [holderKey(one)]: one.text, [holderKey(two)]: two.text };
   const spec = heldSpec(one.session.metadata.name, NEVER_EXPIRES);
@@ -478,7 +478,7 @@ test('a lock that already has incompatible holders allows releases, but no new h
   accepted(await put(thief, wrong, { [holderKey(two)]: null }));
 });
 
-test("a grant in a lock with 60 holders and 60 waiters stays within the guard's CEL cost budget", async () => {
+test("granting a lock that has 60 holders and 60 waiters stays within the guard's CEL cost budget", async () => {
   const reader = await attempt(victim, 'shared');
   const readers = Array.from({ length: 60 }, (_, index) => ({
     ...reader,

@@ -16,8 +16,8 @@ export async function expectRejected(
 }
 
 /**
- * Defines tests in which the guard must reject each of the given changes, by every write method, and every kind of
- * deletion.
+ * Defines tests in which the guard must reject each of the given changes. Each change is sent with every write method.
+ * Further tests check that the guard rejects every kind of deletion.
  */
 export function rejectsAll(
   target: () => Promise<Lease>,

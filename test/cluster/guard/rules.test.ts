@@ -38,14 +38,14 @@ describe('a holder', () => {
       { metadata: { annotations: { [PRINCIPAL]: null } }, spec: { renewTime: daysFromNow(0) } },
     ],
     ['stamp', { metadata: { managedFields: [{}] } }],
-  ])('is rejected by rule %s when it writes %j', async (rule, change) => {
+  ])('violates the guard rule %s by writing %j', async (rule, change) => {
     const lease = await create(victim, held(victim));
     const answer = await attack(victim, lease, change);
     expect(rejectingRule(answer)).toBe(rule);
     expect(await guarded.read(lease.metadata.name)).toEqual(lease);
   });
 
-  test('can renew and release its Lease, which any pod may then delete', async () => {
+  test('can renew and release its Lease, and any pod may delete the released Lease', async () => {
     const lease = await create(victim, held(victim));
     const renewed = await attack(victim, lease, { spec: { renewTime: now() } });
     expect(renewed.status).toBe(200);
@@ -55,7 +55,7 @@ describe('a holder', () => {
     expect((await thief.send('DELETE', lease.metadata.name)).status).toBe(200);
   });
 
-  test('can end its session, which no pod can revive', async () => {
+  test('can end its session, and no pod can reactivate the ended session', async () => {
     const lease = await session(victim);
     const ended = await attack(victim, lease, { spec: { holderIdentity: '' } }, 'merge patch');
     expect(ended.status).toBe(200);
@@ -69,7 +69,7 @@ describe('a holder', () => {
   });
 });
 
-test("a full queue rejects new waiters, and a release still fits the guard's CEL cost budget", async () => {
+test('given a full queue, the guard rejects new waiters but checks a handover within its CEL cost budget', async () => {
   const waiting = (size: number): object =>
     Object.fromEntries(
       Array.from({ length: size }, (_, index) => [
@@ -95,7 +95,7 @@ test("a full queue rejects new waiters, and a release still fits the guard's CEL
   expect((await attack(victim, full, grant)).status).toBe(200);
 });
 
-describe('the clock of the server', () => {
+describe("the API server's clock, as the guard uses it,", () => {
   const duration = 2;
   const take = (lease: Lease): object => ({
     ...lease,
@@ -131,7 +131,7 @@ describe('the clock of the server', () => {
     expect(revoked.body.spec?.holderIdentity).toBe('');
   });
 
-  test('cannot be manipulated through repeated resign requests: the guard allows only one until the holder renews', async () => {
+  test('cannot be manipulated by repeated requests to resign, because only one request is allowed per renewal', async () => {
     const lease = await create(victim, held(victim));
     const ask = { metadata: { annotations: { 'leasehold.dev/resign': 'victim/0' } } };
     const path = `${lease.metadata.name}?fieldManager=ask`;
@@ -143,7 +143,7 @@ describe('the clock of the server', () => {
   });
 });
 
-test('exempting an election from the guard, as client-go needs, requires the verb steal', async () => {
+test('exempting an election from the guard, for example for client-go, requires the RBAC verb `steal`', async () => {
   const off = { 'leasehold.dev/guard': 'off' };
   const bare = (): { metadata: object; spec: object } => ({
     metadata: { name: uniqueName(), labels: off },
@@ -157,7 +157,7 @@ test('exempting an election from the guard, as client-go needs, requires the ver
   expect(rejectingRule(await attack(thief, renewed.body, guard))).toBe('label');
 });
 
-test('a client outside a Pod acquires a lock after learning its own user name (principal) from a rejection by the guard', async () => {
+test("a client outside a Pod learns its user name from the guard's error message, and then acquires the lock", async () => {
   const { cluster, namespace } = guarded;
   await cluster.grant(namespace, { kind: 'User', name: 'alice smith' }, applicationRules());
   const kubeconfig = await guarded.kubeconfigOf('alice smith');
@@ -171,7 +171,7 @@ test('a client outside a Pod acquires a lock after learning its own user name (p
   expect(await guarded.read('by-hand')).toBeUndefined();
 });
 
-test('the role label of a counter or of a free election cannot be changed', async () => {
+test('the role label cannot be changed on a counter, or on an election without a leader', async () => {
   const { leasehold } = await client(guarded.cluster, guarded.namespace, {
     kubeconfig: victim.kubeconfig,
   });
@@ -191,7 +191,7 @@ test('the role label of a counter or of a free election cannot be changed', asyn
   await leasehold.close();
 });
 
-test('in warn mode, only requests that would be rejected get a warning', async () => {
+test('in warn mode, the guard warns only about requests that it would reject in enforcing mode', async () => {
   const { cluster } = guarded;
   const namespace = await cluster.createNamespace();
   await guarded.label({ 'leasehold.dev/guard': 'warn' }, namespace);

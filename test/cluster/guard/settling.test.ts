@@ -4,13 +4,13 @@ import { guarded, thief, useGuardedPods, victim } from './pods.ts';
 import { endedHolders } from './ended-holders.ts';
 import { PRINCIPAL, create, entry, granted, held, lock, rejectingRule, session } from './leases.ts';
 
-/** Tests who may remove another pod's hold, and when. */
+/** Tests who may remove another pod as the holder of a lock or Lease, and when. */
 
 useGuardedPods();
 
 endedHolders();
 
-test('overriding the guard needs the verb steal, and returns a warning that names the holder', async () => {
+test('overriding the guard needs the RBAC verb `steal`, and returns a warning that names the holder', async () => {
   const rescuer = await guarded.pod('rescuer', 'rescuer');
   const lease = await create(victim, held(victim));
   const change = { spec: { holderIdentity: '', renewTime: now() } };
@@ -22,7 +22,7 @@ test('overriding the guard needs the verb steal, and returns a warning that name
   expect(stolen.headers.warning).toContain(victim.name);
 });
 
-test("the verb settle allows revoking sessions and releasing other pods' Leases, but no takeover", async () => {
+test("the RBAC verb `settle` allows revoking sessions and releasing other pods' Leases, but not taking those Leases over", async () => {
   const operator = await guarded.pod('operator', 'operator');
   await guarded.allow('operator', 'settle');
   const lease = await create(victim, held(victim));

@@ -29,8 +29,8 @@ test('a cluster stops and is cleaned up when its parent process is killed with S
 });
 
 /**
- * Returns the PIDs of all processes whose command line contains the directory, including the cluster's watchdog
- * processes.
+ * Returns the PIDs of all processes whose command line contains the directory. The result includes the watchdog
+ * processes of the cluster.
  */
 function processesOf(directory: string): string[] {
   return readdirSync('/proc')

@@ -91,7 +91,7 @@ test('npm run kind creates a single-node cluster, reuses it, and deletes it', as
   expect(await readFile(join(home, 'config'), 'utf8')).toBe(USER_KUBECONFIG);
 });
 
-test("no executed or printed command uses the current context of the user's kubeconfig", async () => {
+test("npm run kind never runs or suggests a command that uses the current context of the user's kubeconfig", async () => {
   const { output, errors } = await run(KIND_SCRIPT);
   expect(await calls('helm')).toEqual([expect.stringContaining(`helm ${kubeconfig} [] `)]);
   const executed = await calls('kubectl');

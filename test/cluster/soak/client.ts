@@ -21,19 +21,19 @@ import {
 import { takeSample } from './sample.ts';
 
 /**
- * How long the client idles before it samples its resource usage. This exceeds the 5 s for which a lock's watch stays
- * open after its last use.
+ * How long the client stays idle before it measures its resource usage. A lock's watch stays open for 5 s after its
+ * last use, so the idle time must be longer than 5 s.
  */
 const IDLE_MS = 6_000;
 /**
- * How long the client works between two samples of its resource usage. Short runs use less, so that they still get
- * `MIN_SAMPLES` samples.
+ * How long the client works between two measurements of its resource usage. A short run uses a shorter interval, so
+ * that the run still has `MIN_SAMPLES` measurements.
  */
 const SAMPLE_INTERVAL_MS = 24_000;
 const MIN_SAMPLES = 10;
 /**
- * Maximum wait for resources to be freed after `close()`. It is this long because an idle connection is dropped only
- * after 55 s.
+ * The maximum time to wait for resources to be freed after `close()`. The value is high because an idle connection is
+ * closed only after 55 s.
  */
 const CLEANUP_TIMEOUT_MS = 90_000;
 /** The errors that an application may get while the API server is unreliable. */
@@ -52,8 +52,8 @@ const unwritten: string[] = [];
 const shared = new AbortController().signal;
 const deadHolderCallbacks = new Map<string, () => void>();
 process.on('message', ({ buried }: DeadHolderCreated) => deadHolderCallbacks.get(buried)?.());
-// Touch stdout and stderr and wait one tick before recording the active resources. Stdio counts as active only after
-// its first use, and the IPC channel only from the next tick.
+// Use stdout and stderr once, and wait one tick, before recording the active resources as a baseline. Node lists stdio
+// as active only after its first use. Node lists the IPC channel only from the next tick.
 await sleep(process.stdout.writableLength + process.stderr.writableLength);
 const before = process.getActiveResourcesInfo();
 
@@ -149,8 +149,8 @@ async function observe(): Promise<void> {
 }
 
 /**
- * Waits for 40 held locks at once. That is more than the client has watch connections, so some waits must share a
- * watch.
+ * Waits for 40 held locks at once. The client has fewer than 40 connections for watches, so some of the locks must
+ * share one watch.
  */
 async function waitForManyLocks(): Promise<void> {
   const controller = new AbortController();
@@ -233,7 +233,8 @@ function sendToParent(message: FromClient): void {
 }
 
 /**
- * Repeats the work at a fixed interval until the given time, so that the load does not depend on the machine's speed.
+ * Repeats the work until the given time. The interval is fixed, so that the load does not depend on the speed of the
+ * machine.
  */
 async function repeat(every: number, work: () => Promise<void>, until: number): Promise<void> {
   while (elapsed() < until) {

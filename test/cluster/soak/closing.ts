@@ -3,8 +3,9 @@ import { connect } from '../../../src/index.ts';
 import { ELECTION, ELECTION_TIMES } from './protocol.ts';
 
 /**
- * A test program that relies on `close()` for all cleanup. It prints its active resources as JSON: before it connects,
- * while it works, and after `close()`. It must then exit by itself, without `process.exit()`.
+ * A test program that relies on `close()` for all cleanup. The program prints the resources that were active at three
+ * times: before connecting, while working, and after `close()`. The program must then exit by itself, without
+ * `process.exit()`.
  */
 const kubeconfig = process.env.KUBECONFIG ?? '';
 const taken = process.env.TAKEN ?? '';
@@ -19,8 +20,8 @@ function active(): string[] {
 
 const before = active();
 const leasehold = await connect({ kubeconfig, identity: 'closing', releaseOnSigterm: true });
-// Start one operation of each kind: hold a lock, wait for locks held by this and by another process, lead an election,
-// campaign in another, observe one, and call `tryAcquire()`.
+// Start one operation of each kind, so that `close()` has to clean up all of them. The operations include held locks,
+// waiting calls, a leader, a candidate, an observer, and `tryAcquire()`.
 await leasehold.lock('held').acquire();
 const refused = [leasehold.lock('held').acquire(), leasehold.lock(taken).acquire()];
 const row = Array.from({ length: 20 }, (_, index) =>

@@ -71,7 +71,7 @@ export class Faults {
     return Promise.resolve();
   };
 
-  /** Revokes the client's sessions, as another client would after they expire. */
+  /** Revokes the sessions of the client under test. Another client would do the same if those sessions had expired. */
   readonly #revoke = (): Promise<void> => {
     this.#count('session revoked');
     const { items } = this.#request(

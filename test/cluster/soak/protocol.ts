@@ -23,7 +23,7 @@ export type FromClient =
       readonly unwritten: readonly string[];
     };
 
-/** Message from the test runner to the client process: the runner has created the requested lock with a dead holder. */
+/** The test runner's reply to the client process. Confirms that the requested lock now exists and has a dead holder. */
 export interface DeadHolderCreated {
   readonly buried: string;
 }

@@ -4,8 +4,8 @@ import { connectToServer, type ApiServer } from '../../../src/testing/index.ts';
 import { BLOCKED, BLOCKED_ROW, ELECTION, ELECTION_TIMES, SHARED } from './protocol.ts';
 
 /**
- * A second client that competes with the client under test. It also holds some locks permanently, so that the client
- * under test has to wait for them.
+ * A second client that competes with the client under test. The second client also holds some locks permanently, so
+ * that the client under test has to wait for those locks.
  */
 export class Rival {
   readonly #leasehold: Leasehold;

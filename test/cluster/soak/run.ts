@@ -37,8 +37,8 @@ if (values.help) {
   if (values.report !== undefined) writeFileSync(values.report, text);
   for (const complaint of result.complaints) process.stderr.write(`soak: ${complaint}\n`);
   process.exitCode = result.complaints.length === 0 ? 0 : 1;
-  // The test runner must also exit by itself. If it is still running after the timeout, print the resources that keep
-  // it alive, and fail.
+  // The test runner must exit by itself too. If the runner is still alive after the timeout, print its active resources
+  // and fail.
   setTimeout(() => {
     process.stderr.write(`soak: does not end: ${process.getActiveResourcesInfo().join(', ')}\n`);
     process.exit(1);

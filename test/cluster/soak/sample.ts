@@ -33,7 +33,7 @@ export async function takeSample(
   rate: number,
   shared: AbortSignal,
 ): Promise<Sample> {
-  // Collect several times: a later collection frees objects that finalizers have released.
+  // Run the garbage collector several times. Finalizers release some objects only after the first collection.
   for (let round = 0; round < 3; round += 1) {
     globalThis.gc?.();
     await new Promise((resolve) => setImmediate(resolve));

@@ -24,8 +24,8 @@ export interface SoakResult {
   readonly verdicts: readonly Verdict[];
   readonly load: LoadVerdict;
   /**
-   * Number of sessions that remain because their clients were closed while the API server was unresponsive. Only
-   * sessions that a client reported as not deleted are counted.
+   * The number of sessions that `close()` could not delete because the API server was unresponsive. A session is
+   * counted only if its client reported the failed deletion.
    */
   readonly lapsed: number;
   readonly faults: Readonly<Record<string, number>>;
@@ -36,9 +36,9 @@ export interface SoakResult {
 }
 
 /**
- * V8 flags that keep the engine's own memory constant, so that it is not mistaken for a leak. Without them, compiled
- * code and type feedback change the heap size by several MiB over tens of thousands of operations. The young generation
- * would also grow by up to 120 MiB under load, and never shrink.
+ * V8 flags that keep the memory use of V8 itself constant, so that the test does not report a false leak. Without the
+ * flags, compiled code and type feedback change the heap size by several MiB over tens of thousands of operations. The
+ * young generation would also grow by up to 120 MiB under load, and never shrink.
  */
 const STABLE_V8_FLAGS = [
   '--no-opt',
@@ -48,14 +48,17 @@ const STABLE_V8_FLAGS = [
   '--invocation-count-for-feedback-allocation=1000000000',
   '--max-semi-space-size=2',
 ];
-/** A client that has not exited this long after its final message is killed. */
+/** The runner kills the client process if the process is still alive this long after its final message. */
 const EXIT_TIMEOUT_MS = 30_000;
 /**
  * The client process must exit within this time after its final message. The value is generous to allow for a busy
  * machine.
  */
 const PROMPT_EXIT_MS = 5_000;
-/** Time after the end of the run for pending operations to finish and idle connections to be dropped. */
+/**
+ * Extra time after the end of the run. Within this time, the client must finish its pending operations and close its
+ * idle connections.
+ */
 const FINISH_TIMEOUT_MS = 180_000;
 /** Faults stop this long before the end, so that the client's last requests can complete. */
 const CALM_MS = 10_000;
@@ -122,7 +125,8 @@ export async function soak(
     complaints.push('the client did not exit at once after close()');
   for (const warning of end?.warnings ?? []) complaints.push(`warning: ${warning}`);
   const stored = server.handler.store.list('leases').map((one) => asLease(one));
-  // A client cannot delete its session while the API server is unresponsive. The session then expires as after a crash.
+  // A client cannot delete its session while the API server is unresponsive. The session then expires, as it would
+  // after a crash.
   const unwritten = end?.unwritten ?? [];
   const lapsed = stored.filter((lease) => {
     return !isSessionRevoked(lease) && unwritten.includes(lease.metadata.name);
@@ -136,10 +140,10 @@ export async function soak(
 }
 
 /**
- * Returns the leaked Leases: live sessions, locks that refer to a live session, and an election that still has a
- * holder. A lock that is granted to a revoked session is not a leak, because the next caller cleans it up.
+ * Returns the leaked Leases. These are live sessions, locks that refer to a live session, and an election that still
+ * has a holder. A lock whose holder has a revoked session is not a leak, because the next caller cleans up that lock.
  *
- * @param unwritten - sessions that a client reported as not deleted; they are ignored because they expire by their TTL
+ * @param unwritten - sessions that a client failed to delete. They are ignored, because they expire after their TTL.
  */
 function leakedLeases(leases: readonly Lease[], unwritten: readonly string[]): string[] {
   const sessions = leases.filter((lease) => {

@@ -14,15 +14,15 @@ export interface Verdict {
 const MIB = 1024 * 1024;
 
 /**
- * The initial fraction of the run whose samples are ignored, because code is still being compiled and caches and pools
- * are filling.
+ * The fraction of the run that counts as warm-up. Samples from the warm-up are ignored, because code is still being
+ * compiled, and caches and pools are still filling.
  */
 const WARM_UP = 0.25;
 
 /**
- * For each metric, the growth that is tolerated as noise: the fraction `part` of its initial value, or the absolute
- * amount `least` if that is larger. With the heap limit, a leak of 100 bytes per operation is detected after 20,000
- * operations.
+ * The growth that is tolerated as noise, for each metric. `part` is a fraction of the metric's initial value, and
+ * `least` is an absolute amount. The larger of the two applies. For example, the heap limit detects a leak of 100 bytes
+ * per operation after 20,000 operations.
  */
 const LIMITS: Record<Figure, { readonly part: number; readonly least: number }> = {
   heap: { part: 0.05, least: MIB },
@@ -36,8 +36,8 @@ const LIMITS: Record<Figure, { readonly part: number; readonly least: number }> 
 };
 
 /**
- * Whether the operation rate was constant during the run. If it was not, constant resource usage does not prove that
- * nothing leaks.
+ * Whether the operation rate was constant during the run. A falling rate could hide a leak, so the other results are
+ * valid only at a constant rate.
  */
 export interface LoadVerdict {
   /** Operations per second in the first, middle and last third of the run, excluding the warm-up. */
@@ -68,8 +68,8 @@ export function judge(samples: readonly Sample[], duration: number): Verdict[] {
     const growth = slope(points) * span;
     const { part, least } = LIMITS[figure];
     const limit = Math.max(thirds[0] * part, least);
-    // Report a leak only if the fitted line rises and the mean of the last third exceeds that of the first. A single
-    // outlier at either end can tilt the line, but barely changes the means.
+    // Report a leak only if both the fitted line and the mean show growth. The means are those of the first and the
+    // last third of the run. A single outlier at either end can tilt the line, but barely changes the means.
     const flat = points.length >= 3 && (growth <= limit || thirds[2] - thirds[0] <= limit / 2);
     return { figure, thirds, growth, limit, flat };
   });

@@ -9,8 +9,8 @@ export interface GoModule {
 }
 
 /**
- * Writes a wrapper Go module into `directory`, in which `program` can be built with the dependency versions of its
- * release. Go verifies the downloads against its checksum database.
+ * Writes a wrapper Go module into `directory`. The wrapper builds `program` with the dependency versions that `module`
+ * pins. Go verifies the downloads against its checksum database.
  */
 export async function writeModule(
   directory: string,
@@ -29,8 +29,9 @@ export async function writeModule(
 }
 
 /**
- * Matches modules that the Go module proxy does not serve at v0.31.14. An earlier patch release is used instead. That
- * is safe because Go only needs their go.mod: kube-apiserver links none of them (see `go version -m kube-apiserver`).
+ * Matches modules that the Go module proxy does not serve at v0.31.14. The build uses an earlier patch version of these
+ * modules. That is safe, because Go needs only their go.mod files. kube-apiserver does not link these modules (see
+ * `go version -m kube-apiserver`).
  */
 const NOT_SERVED =
   /(k8s\.io\/(?:endpointslice|kube-controller-manager|kube-proxy|kube-scheduler)) v0\.31\.14/g;

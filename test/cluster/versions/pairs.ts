@@ -1,9 +1,7 @@
 import { join } from 'node:path';
 import { pinnedVersion } from '../../../harness/cluster/binaries.ts';
 
-/**
- * The older Kubernetes releases to test. The newest release, which all other tests use, is in harness/cluster/go.mod.
- */
+/** The older Kubernetes versions to test. harness/cluster/go.mod pins the newest version, which all other tests use. */
 const OLDER_KUBERNETES = [
   '1.30.14',
   '1.31.14',
@@ -14,11 +12,11 @@ const OLDER_KUBERNETES = [
   '1.36.8',
 ];
 /**
- * An older etcd, and the Kubernetes versions to test with it. Many clusters still run etcd 3.5, and some API server
- * versions read from it differently.
+ * An older etcd version, and the Kubernetes versions to test with that etcd. Many clusters still run etcd 3.5, and some
+ * API server versions use different read paths with etcd 3.5.
  */
 const OLDER_ETCD = { version: '3.5.12', under: ['1.34', '1.36'] };
-/** The version of kine, the storage backend of k3s, and the Kubernetes versions to test with it. */
+/** The version of kine, and the Kubernetes versions to test with kine. kine is the storage backend of k3s. */
 const KINE = { version: '0.17.6', under: ['1.36'] };
 
 type StorageKind = 'etcd' | 'kine';
@@ -57,8 +55,8 @@ function minorOf(version: string): string {
 }
 
 /**
- * Selects combinations of API server and storage by name, in the given order, or all of them if no name is given. A
- * version such as `1.36` selects every combination with that API server.
+ * Selects combinations of API server and storage backend by name, in the given order. An empty list of names selects
+ * all combinations. A version such as `1.36` selects every combination with that API server.
  *
  * @throws TypeError if a name matches nothing
  */

@@ -84,7 +84,10 @@ async function findKine(version: string): Promise<string> {
   );
 }
 
-/** Builds a program from a module version that the project does not pin, unless the program is already cached. */
+/**
+ * Builds a program from the given version of a Go module, or returns the cached binary. Used for versions that this
+ * repository's go.mod files do not pin.
+ */
 async function buildOf(module: GoModule, build: Omit<GoBuild, 'module'>): Promise<string> {
   if (await isExecutable(build.output)) return build.output;
   const directory = `${build.output}.module`;

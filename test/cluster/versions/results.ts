@@ -31,7 +31,7 @@ export function testedCommit(): string {
   return hasChangedSince('HEAD') ? `${stdout.trim()}-dirty` : stdout.trim();
 }
 
-/** Whether the suite has passed, and nothing that it tests has changed since. */
+/** Whether the suite has passed, and the tested files have not changed since that run. */
 export function isCurrent(result: Result | undefined): boolean {
   return result?.failed.length === 0 && !hasChangedSince(result.commit);
 }

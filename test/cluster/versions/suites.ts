@@ -20,7 +20,7 @@ export type Suite = (typeof SUITES)[number];
 
 const root = join(import.meta.dirname, '../../..');
 
-/** The part of vitest's JSON report that is read. */
+/** The fields of vitest's JSON report that this file uses. */
 export interface Report {
   readonly testResults: readonly {
     readonly name: string;
@@ -74,7 +74,8 @@ export async function runSuite(
 export function outcomeOf({ testResults }: Report): Omit<Result, 'commit'> {
   const tests = testResults.flatMap(({ assertionResults }) => assertionResults);
   const failed = tests.filter(({ status }) => status === 'failed');
-  // A file can fail without a failed test, if it cannot be loaded or its setup fails.
+  // A test file can fail although none of its tests failed. That happens if the file cannot be loaded, or if its setup
+  // fails.
   const files = testResults.filter(
     (file) =>
       file.status === 'failed' && !file.assertionResults.some(({ status }) => status === 'failed'),

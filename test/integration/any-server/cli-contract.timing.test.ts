@@ -15,7 +15,10 @@ const LOCK = 'invoices';
 const EXIT_LOST = 79;
 const fixture = useFixture();
 
-/** A shell script that holds a file lock while any of its processes runs, and exits when it reads a line. */
+/**
+ * Returns a shell script that exits when it reads a line. The script and its children hold a `flock` on a file, so that
+ * a second script can detect an overlap.
+ */
 function script(file: string, ignoresAbort: boolean): string {
   return `
     exec 9>'${file}.lock'

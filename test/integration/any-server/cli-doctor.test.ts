@@ -9,8 +9,8 @@ import { leaseNames, leasePath } from '../../../harness/cluster/helpers.ts';
 
 const fixture = useFixture();
 /**
- * The doctor command with the longest allowed TTL. Its latency check is relative to the TTL, so it then passes even on
- * a busy machine.
+ * The doctor command with the longest allowed TTL. doctor compares the API latency with the TTL, so a long TTL makes
+ * that check pass even on a busy machine.
  */
 const DOCTOR = ['doctor', '--ttl', '3600s'];
 
@@ -44,7 +44,8 @@ test('doctor reports no errors on a healthy cluster, and leaves no Leases behind
   expect(finished.output).toMatch(/^good +leasehold \d/);
   expect(finished.output).toMatch(/\n0 bad, /);
   expect(finished.output).not.toMatch(/^(bad|warning) .*permitted/m);
-  // Suggested commands are not wrapped, so that they can be pasted. Exclude them from the check of the line length.
+  // doctor does not wrap the commands that it suggests, so that users can paste them. Exclude those lines from the line
+  // length check.
   const prose = finished.output
     .split('\n')
     .filter((line) => !/^ +\w+ .* --(kube-)?context \S+$/.test(line));
@@ -81,7 +82,7 @@ test('doctor reports broken Leases and suggests commands that repair them', asyn
   expect(remedies).toContainEqual(expect.stringContaining(release));
   const bad = all.filter(({ level }) => level === 'bad');
   expect(bad.map(({ check }) => check)).toEqual(['unreadable']);
-  // Errors are printed before warnings. They are also reported with `-A` (all namespaces).
+  // doctor prints errors before warnings. doctor also reports the errors when run with `-A` (all namespaces).
   const { output } = await fixture().run(...DOCTOR);
   expect(output).toMatch(/^bad +lock blocked is blocked[^]*^warning /m);
   expect(output).not.toMatch(/no job is stuck/);
@@ -121,8 +122,8 @@ onlyIf(!isEmbedded).test(
       },
     ]);
     const candidate = await findings(0, '--kubeconfig', kubeconfig);
-    // Without cluster-wide read access, doctor reports the operator and the guard as unknown rather than as not
-    // installed.
+    // This user has no cluster-wide read access. doctor must report the operator and the guard as "unknown", not as
+    // "not installed".
     for (const optional of ['operator', 'guard']) {
       const unknown = { level: 'info', data: { installed: null } };
       expect(found(optional, candidate)).toMatchObject(unknown);
@@ -138,8 +139,8 @@ onlyIf(!isEmbedded).test(
 test('doctor finds an operator in another namespace', async () => {
   const { cluster } = fixture();
   const namespace = await cluster.createNamespace();
-  // Use an old `renewTime` to show that doctor ignores it. That field comes from the leader's clock, so doctor uses the
-  // API server's time of the write instead.
+  // Use an old `renewTime` to show that doctor ignores this field. `renewTime` comes from the leader's clock. doctor
+  // instead uses the time at which the API server stored the write.
   const renewTime = '2020-01-01T00:00:00.000000Z';
   const spec = { holderIdentity: 'operator-1', leaseDurationSeconds: 3_600, renewTime };
   const metadata = { name: 'leasehold-operator' };
@@ -168,7 +169,7 @@ onlyIf(!isEmbedded).test(
   },
 );
 
-test('doctor stops at a missing kubeconfig or namespace, an unreachable server, or invalid credentials', async () => {
+test('doctor fails for a missing kubeconfig, a missing namespace, an unreachable server, or invalid credentials', async () => {
   const { cluster } = fixture();
   const missing = await findings(1, '--kubeconfig', '/nonexistent');
   expect(missing.at(-1)).toMatchObject({ check: 'configuration', level: 'bad' });

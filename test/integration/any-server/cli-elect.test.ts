@@ -8,7 +8,7 @@ import { childrenOf, eventually, isAlive } from '../../../harness/process/progra
 const fixture = useFixture();
 const SHOW = 'echo "pid $$ $LEASEHOLD_ELECTION $LEASEHOLD_IDENTITY $LEASEHOLD_FENCE"';
 
-test('elect runs the command while leading, then resigns and exits with its exit code', async () => {
+test("elect runs the command as the leader, then resigns and returns the command's exit code", async () => {
   const script = `${SHOW}; read line; exit 6`;
   const words = ['elect', 'simple', '--identity', 'me', '--', 'sh', '-c', script];
   const program = fixture().start(...words);
@@ -32,7 +32,7 @@ test('a second candidate takes over when the leader receives SIGTERM', async () 
   expect(await other.end()).toMatchObject({ code: 143 });
 });
 
-test('elect kills the command when the term is lost, and restarts it in the next term', async () => {
+test('elect kills the command when it loses the leadership, and restarts the command when it leads again', async () => {
   const words = ['elect', 'lost', '--', 'sh', '-c', `${SHOW}; exec sleep 1000`];
   const program = fixture().start(...words);
   const [, first, fence] = await program.printed(/pid (\d+) \S+ \S+ (\d+)\n/);
@@ -50,7 +50,8 @@ test('a signal stops a candidate that is still waiting to become leader', async 
   const leader = fixture().start('elect', 'taken', '--', 'sh', '-c', `${SHOW}; read line`);
   await leader.printed(/pid/);
   const candidate = fixture().start('elect', 'taken', '--', 'echo', 'no');
-  // `elect` spawns its watchdog child process when it starts to campaign, so a child shows that the campaign has begun.
+  // `elect` spawns a child process, the watchdog, when it starts to campaign. The campaign has therefore begun once
+  // that child exists.
   await eventually('the campaign', () => childrenOf(candidate.pid).length === 1);
   expect(await candidate.end('SIGINT')).toMatchObject({ code: 130, output: '' });
   expect(await leader.goOn()).toMatchObject({ code: 0 });
@@ -91,9 +92,10 @@ test('elect --http without a command serves the name of the leader, and resigns 
   expect((await fixture().lease('asked'))?.spec?.holderIdentity).toBe('');
 });
 
-test('elect --http also serves while running a command', async () => {
+test('elect --http also serves HTTP requests while it runs a command', async () => {
   const words = ['elect', 'beside', '--identity', 'me', '--http', '127.0.0.1:0'];
-  // The leader resigns only after its last HTTP response has expired. With these durations, that takes only 1 s.
+  // Other programs rely on the leader's last HTTP response for a while, and the leader resigns only after that time.
+  // With these durations, the delay is only 1 s.
   const times = ['--lease-duration', '61s', '--renew-deadline', '60s'];
   const program = fixture().start(
     ...words,
@@ -106,8 +108,8 @@ test('elect --http also serves while running a command', async () => {
   await program.printed(/pid/);
   const [, port = ''] = await program.printedToStderr(/at port (\d+)\n/);
   expect(await send(port, '/leader')).toEqual({ status: 200, body: 'leads\n' });
-  // With `--http`, other containers act on this leadership, so the container annotation is `*` (any container). The
-  // next leader must not inherit that value.
+  // With `--http`, programs in other containers rely on this leadership. The container annotation is therefore `*`,
+  // which means any container. The next leader must not inherit that value.
   const container = async () =>
     (await fixture().mustLease('beside')).metadata.annotations?.['leasehold.dev/container'];
   expect(await container()).toBe('*');

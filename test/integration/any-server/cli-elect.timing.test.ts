@@ -17,7 +17,7 @@ test('the command of a killed leader is terminated before another candidate can 
   expect(await next.finished).toMatchObject({ code: 0, output: 'mine\n' });
 });
 
-test('a leader that received SIGTERM does not campaign again if it then loses the term', async () => {
+test('after SIGTERM, a leader that loses its leadership does not campaign again', async () => {
   const script = `trap "echo told" TERM; ${SHOW}; while :; do sleep 0.05; done`;
   const leader = fixture().start('elect', 'told', ...TIMES, '--', 'sh', '-c', script);
   await leader.printed(/pid/);
@@ -29,7 +29,7 @@ test('a leader that received SIGTERM does not campaign again if it then loses th
 });
 
 // A candidate with a higher priority waits for one lease duration before it asks the leader to resign.
-test('the leader hands over to a candidate with a higher priority, and `leasehold describe` lists both', async () => {
+test('the leader hands over to a higher-priority candidate, and `leasehold describe` lists both candidates', async () => {
   const startCandidate = (identity: string, priority: string) => {
     const own = ['--identity', identity, '--priority', priority, '--value', `at ${identity}`];
     const command = ['--', 'sh', '-c', `${SHOW}; exec sleep 1000`];

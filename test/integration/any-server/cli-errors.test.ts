@@ -83,12 +83,12 @@ describe('the CLI prints a one-line error', () => {
 
   const repairs = COMMANDS.filter(([, name, last]) => name === 'x' && last !== '--');
   test.each(repairs)('%s: if no Lease has that name', async (...words) => {
-    // Use a name that no other test uses. Otherwise the error would also suggest the other tests' namespaces that have
-    // this name.
+    // Use a Lease name that no other test uses. If another test's namespace had a Lease with the same name, the error
+    // would have an extra line that suggests that namespace.
     expectError(await fixture().run(...words.with(1, 'unused')), 66, /\bunused\b/);
   });
 
-  test('revoke: prints no error for a session without a spec, which counts as already revoked', async () => {
+  test('except for revoke of a session without a spec, which counts as already revoked', async () => {
     const labels = { 'leasehold.dev/role': 'session' };
     await fixture().create({ metadata: { name: 'half-session', labels } });
     const { code, errors } = await fixture().run('revoke', 'half-session', '--yes');

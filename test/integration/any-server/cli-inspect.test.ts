@@ -53,7 +53,7 @@ describe('leasehold ls', () => {
     expect(output).not.toMatch(/heartbeat|half-written|\u001b/);
   });
 
-  test('filters by --kind and by label selector, and includes foreign Leases with --kind all', async () => {
+  test('filters by --kind and by label selector, and includes the Leases of other programs with --kind all', async () => {
     const kinds = async (...words: string[]): Promise<string[]> =>
       (await json<{ items: View[] }>('ls', ...words)).items.map(
         ({ kind, lease }) => `${kind} ${lease}`,
@@ -85,7 +85,7 @@ describe('leasehold ls', () => {
 });
 
 describe('leasehold describe', () => {
-  test('shows the holder, session and queue of a lock, given its name or the name of its Lease', async () => {
+  test('shows the holder, session and queue of a lock, given either the lock name or the Lease name', async () => {
     const { output } = await fixture().run('describe', LOCK);
     expect(output).toMatch(/^Lock +nightly report \/ EU$/m);
     expect(output).toMatch(/^Holder +holding-[0-9a-f]{8}$/m);
@@ -125,8 +125,8 @@ describe('leasehold describe', () => {
   });
 
   test('suggests similar names if the name is not found', async () => {
-    // Avoid the word "nightly" in the missing name: other tests use it, so their namespaces would appear in the
-    // suggestions.
+    // Do not use the word "nightly" in the missing name. Other tests create Leases with that word, so the error would
+    // also suggest the namespaces of those tests.
     expect(await fixture().run('describe', 'report / EU')).toEqual({
       code: 66,
       signal: null,

@@ -5,7 +5,7 @@ import type { Lease } from '../../../src/protocol/lease.ts';
 
 const fixture = useSharedFixture();
 const PAGE = 'docs/cli-json.md';
-/** The fields that every list item has, and the fields that every command result has. */
+/** `ITEM` lists the fields that every list item has. `RESULT` lists the fields that every command result has. */
 const ITEM = ['kind', 'namespace', 'name', 'lease'];
 const RESULT = ['apiVersion', 'kind', 'namespace'];
 

@@ -17,10 +17,10 @@ let held: Held;
 let areReachable = true;
 
 /**
- * Starts a lock server and waits until it serves. Returns a function that stops it.
+ * Starts a lock server and waits until the server is ready. Returns a function that stops the server.
  *
- * @param pod - the Pod in which it runs, if any
- * @param turnAway - handles incoming connections while the server is unreachable
+ * @param pod - the Pod in which the server runs, if any
+ * @param turnAway - handles incoming connections while the test simulates an unreachable server
  */
 async function startServer(
   name: string,
@@ -108,7 +108,7 @@ describe('when the Pods of lock servers are not directly reachable', () => {
     await eventually('the end of all connections', () => outside.forwarding.open === 0);
   });
 
-  test('a watch continues after its connections were cut', async () => {
+  test('`leasehold watch` continues after its connections were closed', async () => {
     const watching = await start(['watch', 'order-17', '--server', 'orders']);
     await watching.printedToStderr(/watching lock/);
     outside.forwarding.cut();
@@ -140,7 +140,7 @@ describe('when the Pods of lock servers are not directly reachable', () => {
     );
   });
 
-  test('no port is forwarded if the server is not in a Pod, or if the command runs in a Pod', async () => {
+  test('commands do not try port forwarding from inside a Pod, or to a server that has no Pod', async () => {
     const before = outside.forwarding.requests.length;
     const [toOther, inPod] = await Promise.all([
       run(['ls', '--server', 'elsewhere']),

@@ -73,7 +73,7 @@ describe('the locks of a lock server', () => {
     expect(list.items[0]).toMatchObject({ name: 'order/17', lease: null, holding: 1, waiting: 1 });
   });
 
-  test('can be listed with the Role of an application, which may not list Leases', async () => {
+  test('can be listed by an application that has no permission to list Leases', async () => {
     const { cluster, namespace } = fixture();
     const application = ['--kubeconfig', await applicationKubeconfig(cluster, namespace)];
     const { output } = await served(() => true, 'ls', '--server', 'orders', ...application);
@@ -97,7 +97,7 @@ describe('the locks of a lock server', () => {
     });
   });
 
-  test('are suggested when a Lease lock is not found, and Lease locks are suggested when a server lock is not found', async () => {
+  test('appear in the hint for a lock that is not found in Leases, and vice versa', async () => {
     const { namespace } = fixture();
     const hints = async (...words: string[]): Promise<string[]> => {
       const { code, errors } = await served(() => true, ...words);
@@ -135,7 +135,7 @@ describe('the locks of a lock server', () => {
     },
   );
 
-  test('that the servers use internally are shown by `watch` only with --kind all', async () => {
+  test('for internal coordination appear in `watch` only with --kind all', async () => {
     const watch = async (...words: string[]): Promise<Program> => {
       const program = fixture().start('watch', ...words);
       await program.printedToStderr(/watching namespace/);
@@ -153,7 +153,7 @@ describe('the locks of a lock server', () => {
     expect(output.replace(/^.* session-(began|ended) .*\n/gm, '')).toBe('');
   });
 
-  test('support release --ask and release --force, and watch shows the new grant', async () => {
+  test('support `release --ask` and `release --force`, and `watch` shows the next holder', async () => {
     const words = ['order/17', '--server', 'orders'];
     const watching = fixture().start('watch', ...words);
     await watching.printedToStderr(/watching lock/);
@@ -207,7 +207,8 @@ describe('the Leases of a lock server', () => {
     );
     expect(await fixture().run('release', part, '--force', '--yes')).toMatchObject(refused);
     expect(await fixture().run('resize', part, '--permits', '2', '--yes')).toMatchObject(refused);
-    // The same name pattern is an ordinary lock name if no lock server `x` exists.
+    // A name of the form `x.server.shard-7` is reserved only if a lock server named `x` exists. Otherwise it is an
+    // ordinary lock name.
     expect(await fixture().run('exec', 'x.server.shard-7', '--', 'true')).toMatchObject({
       code: 0,
     });
@@ -224,12 +225,13 @@ describe('the Leases of a lock server', () => {
   });
 });
 
-test('doctor warns if only one lock server runs, and fails if none runs', async () => {
+test('doctor warns about a single lock server replica, and fails if no replica is running', async () => {
   const [first, second] = servers;
   await first?.end();
   const one = await served((text) => /single server/.test(text), 'doctor');
   expect(one.output).toMatch(/^warning +a single server of orders runs/m);
-  // doctor must not suggest starting a lock server locally, because applications in the cluster could not reach it.
+  // doctor must not suggest starting a lock server locally, because applications in the cluster could not reach a local
+  // server.
   expect(one.output).not.toContain('leasehold server');
   expect(one.output).toMatch(/kubectl get deployments,pods/);
   await second?.end();

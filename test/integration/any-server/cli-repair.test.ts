@@ -18,8 +18,8 @@ async function sessionOf(lock: string): Promise<string> {
   return (await fixture().mustLease(lock)).spec?.holderIdentity ?? '';
 }
 
-describe('release', () => {
-  test('--force evicts the holder, which kills its command, and grants the lock to the next waiter', async () => {
+describe('leasehold release', () => {
+  test('--force grants the lock to the next waiter, and the evicted holder kills its command', async () => {
     const first = await holder('taken');
     const next = fixture().start('exec', 'taken', '--', 'sh', '-c', `${SHOW}; read line`);
     await eventually('a waiter', () => fixture().waiters('taken'));
@@ -57,7 +57,7 @@ describe('release', () => {
     expect(free.code).toBe(66);
   });
 
-  test('suggests similar names of the same kind, and other namespaces that have the name', async () => {
+  test('given an unknown name, suggests similar names and other namespaces in which the name exists', async () => {
     const { cluster, namespace } = fixture();
     const { leasehold } = await client(cluster, namespace);
     const held = await leasehold.lock('only-here').acquire();
@@ -82,7 +82,7 @@ describe('release', () => {
     await cluster.deleteNamespace(elsewhere);
   });
 
-  test('suggests `describe` instead of deleting the Lease if the name belongs to a scheduled job', async () => {
+  test('given the name of a scheduled job, suggests `describe` and does not suggest deleting the Lease', async () => {
     const { cluster, namespace } = fixture();
     const { leasehold } = await client(cluster, namespace);
     const job = leasehold.once('nightly', { cron: '0 0 1 1 *', atMost: '1m' });
@@ -119,7 +119,7 @@ describe('release', () => {
     expect(await program.goOn()).toMatchObject({ code: 0 });
   });
 
-  test('removes an unreadable holder that is selected with --attempt', async () => {
+  test('--attempt selects and removes a holder whose annotation cannot be parsed', async () => {
     const annotations = { 'holder.leasehold.dev/0a-1': 'v=1 x' };
     await fixture().create({ metadata: { name: 'garbled', annotations } });
     const asked = await fixture().run('release', 'garbled', '--ask', '--yes');
@@ -132,8 +132,8 @@ describe('release', () => {
   });
 });
 
-describe('revoke', () => {
-  test('frees all locks of a session without waiting for its TTL', async () => {
+describe('leasehold revoke', () => {
+  test("frees all locks of a session without waiting for the session's TTL", async () => {
     const { cluster, namespace } = fixture();
     const dead = await client(cluster, namespace, { ttl: '3600s' });
     await dead.leasehold.lock('one').acquire();
@@ -166,7 +166,7 @@ describe('revoke', () => {
   });
 });
 
-describe('resize', () => {
+describe('leasehold resize', () => {
   test('previews the change, and admits waiters when the limit is raised', async () => {
     const { cluster, namespace } = fixture();
     const { leasehold } = await client(cluster, namespace);
@@ -180,7 +180,8 @@ describe('resize', () => {
     expect(dry.output).toMatch(/held +2 by 1 holder\n +queue +1 waiting, the first for 1 permit\n/);
     expect(dry.output).toContain(`leasehold resize gpu --permits 2 -n ${namespace} --kubeconfig `);
     expect(dry.output).toMatch(/^No waiter is admitted until the limit is raised\./m);
-    // Suggested commands are not wrapped, so that they can be pasted. Exclude them from the check of the line length.
+    // The CLI does not wrap the commands that it suggests, so that users can paste them. Exclude those lines from the
+    // line length check.
     const prose = dry.output.split('\n').filter((line) => !line.includes('leasehold resize gpu'));
     expect(prose.filter((line) => line.length > 80)).toEqual([]);
     const unasked = await fixture().run('resize', 'gpu', '--permits', '3');
@@ -198,7 +199,7 @@ describe('resize', () => {
     expect(metadata.annotations).toEqual({ 'leasehold.dev/permits': 'limit=3 stated=2' });
   });
 
-  test('creates the Lease of an unused semaphore, and deletes it when the resize is undone', async () => {
+  test('creates a Lease for an unused semaphore, and deletes the Lease when the original size is restored', async () => {
     const words = ['resize', 'Gpu / EU', '--yes', '--permits'];
     const unstated = await fixture().run(...words, '5');
     expect(unstated).toMatchObject({ code: 66, output: '' });

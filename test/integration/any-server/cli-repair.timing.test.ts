@@ -1,4 +1,7 @@
-/** Tests of the repair commands that take real time, because they observe another process or wait for its renewals. */
+/**
+ * Tests of repair commands that must run in real time. These commands observe another process, or wait until that
+ * process renews its Lease.
+ */
 import { expect, test } from 'vitest';
 import { useFixture } from '../../support/fixture.ts';
 import { childrenOf, eventually } from '../../../harness/process/program.ts';
@@ -19,7 +22,7 @@ test('release --ask reports that the holder has released the lock', async () => 
   await leasehold.close();
 });
 
-test("revoke warns if the session's process is still renewing it", async () => {
+test('revoke warns if the session is still being renewed', async () => {
   const program = fixture().start(
     'exec',
     'living',
@@ -49,7 +52,8 @@ test('resign ends a term gracefully: the command exits first, and then the next 
   const first = fixture().start(...words('one', script));
   await first.printed(/pid/);
   const second = fixture().start(...words('two', `${SHOW}; read line`));
-  // `elect` spawns its watchdog child process when it starts to campaign, so a child shows that the campaign has begun.
+  // `elect` spawns a child process, the watchdog, when it starts to campaign. The campaign has therefore begun once
+  // that child exists.
   await eventually('the campaign', () => childrenOf(second.pid).length === 1);
   const timeout = ['--timeout', '60s'];
   const resigned = await fixture().run('resign', 'orderly', '--to', 'two', '--yes', ...timeout);
@@ -69,7 +73,7 @@ test('resign ends a term gracefully: the command exits first, and then the next 
   expect(await second.goOn()).toMatchObject({ code: 0 });
 });
 
-test('after resign, the leader keeps renewing until its command has exited', async () => {
+test('a leader that is asked to resign keeps renewing its Lease until its command has exited', async () => {
   const script = `trap 'echo asked; read line; echo "finished $line"; exit' TERM; ${SHOW}; while :; do sleep 0.05; done`;
   const leader = fixture().start('elect', 'busy', ...TIMES, '--', 'sh', '-c', script);
   await leader.printed(/pid/);
@@ -87,7 +91,7 @@ test('after resign, the leader keeps renewing until its command has exited', asy
   expect(await leader.finished).toMatchObject({ signal: null });
 });
 
-// `elect` kills child processes that ignore SIGTERM after about one lease duration.
+// If a child process ignores SIGTERM, `elect` waits for about one lease duration and then kills the child.
 test('resign succeeds even if a child process of the command ignores SIGTERM', async () => {
   const stubborn = `trap '' TERM; while :; do sleep 0.05; done`;
   const script = `(${stubborn}) & ${SHOW}; wait`;

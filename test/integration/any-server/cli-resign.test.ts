@@ -7,7 +7,7 @@ import { until } from '../../../harness/cluster/helpers.ts';
 const fixture = useFixture();
 const SHOW = 'echo "pid $$ $LEASEHOLD_FENCE"';
 
-test('resign times out if the leader does not react, and --force then releases the Lease', async () => {
+test('given an unresponsive leader, `resign` times out and `resign --force` releases the Lease', async () => {
   const now = '2026-01-01T00:00:00.000000Z';
   await fixture().create({
     metadata: { name: 'silent' },

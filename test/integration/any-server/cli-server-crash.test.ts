@@ -14,7 +14,10 @@ afterEach(async () => {
   started = [];
 });
 
-/** Starts a server whose TTL is longer than any test, so that no test can pass by waiting for it to expire. */
+/**
+ * Starts a lock server whose TTL is longer than any test. A test therefore cannot pass merely because the server's
+ * session has expired.
+ */
 async function startServer(): Promise<{ program: Program; server: number }> {
   const program = fixture().serve('orders', '--ttl', '600s');
   started.push(program);
@@ -29,7 +32,7 @@ function allServedBy(count: number): Promise<unknown> {
   });
 }
 
-test('the supervisor revokes the session of a killed lock server and restarts it', async () => {
+test("given a killed lock server, the supervisor revokes the server's session and restarts the server", async () => {
   const { program, server } = await startServer();
   await startServer();
   await allServedBy(2);
@@ -56,7 +59,7 @@ test('a lock server whose port is in use exits, and is not restarted', async () 
   });
 });
 
-test('a lock server shuts down gracefully even if both it and its supervisor receive SIGTERM', async () => {
+test('a lock server shuts down gracefully if SIGTERM reaches both the server and its supervisor', async () => {
   const { program, server } = await startServer();
   process.kill(server, 'SIGTERM');
   const { code, errors } = await program.end();
@@ -93,8 +96,8 @@ test('a lock server accepts only as many connections as its memory limit allows'
   );
   let received = '';
   const sockets: TLSSocket[] = [];
-  // Connect until the server refuses. On a slow machine that may take more than 186 connections, because the server
-  // closes connections that send nothing for a few seconds.
+  // Open connections until the server refuses one. On a slow machine, the loop may need more than 186 connections. The
+  // reason is that the server closes a connection after a few seconds without data.
   while (!received.includes('refused') && sockets.length < 2_000) {
     // The server under test has a self-signed certificate.
     const socket = connect({ host: '127.0.0.1', port: Number(port), rejectUnauthorized: false });

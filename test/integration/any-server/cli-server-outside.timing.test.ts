@@ -6,11 +6,11 @@ import { eventually } from '../../../harness/process/program.ts';
 
 const fixture = useFixture();
 
-test('a lock server outside the cluster exits without taking partitions if it cannot reach the servers in Pods', async () => {
+test('a lock server outside the cluster that cannot reach its peers in Pods exits without taking partitions', async () => {
   const { kubeconfig } = await fixture().pod('orders-1', 'orders', applicationRules());
   const address = ['--advertise', `127.0.0.1:${String(await freePort())}`];
-  // Use a short TTL for the server in the Pod, because the server outside the cluster tries to reach it for that long
-  // before it gives up.
+  // Give the server in the Pod a short TTL, to keep the test fast. The server outside the cluster keeps trying to
+  // connect for the length of that TTL before it gives up.
   const inPod = fixture().serve('orders', '--ttl', '5s', ...address, '--kubeconfig', kubeconfig);
   await eventually('the server', async () => {
     const { output } = await fixture().run('ls');

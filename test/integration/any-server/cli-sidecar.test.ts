@@ -48,7 +48,7 @@ async function send(what: string, { headers = {}, body = '', to = sidecar }: Opt
   return { status: response.statusCode, headers: response.headers, text: responseText, json };
 }
 
-test('the sidecar annotates its Leases with container `*`, so that the operator does not free its locks when only the sidecar exits', async () => {
+test('the sidecar sets the container annotation to `*`, so its own exit does not make the operator free its locks', async () => {
   await send('POST /locks/relied?id=relied');
   await eventually('a term', async () => (await send('GET /leader/led')).status === 200);
   const session = (await fixture().mustLease('relied')).spec?.holderIdentity ?? '';
@@ -112,7 +112,7 @@ test('GET /leader makes the sidecar a candidate and returns the leader', async (
   expect((await fixture().mustLease('reports')).spec?.holderIdentity).toBeTruthy();
 });
 
-test('a Node client skips a tick that an HTTP client has already run', async () => {
+test('a Node client skips a scheduled run of a job that an HTTP client has already performed', async () => {
   const started = await send('POST /jobs/yearly?id=run&cron=0+0+1+1+*&atMost=10m&hold=4m');
   expect(started).toMatchObject({
     status: 200,
@@ -123,7 +123,7 @@ test('a Node client skips a tick that an HTTP client has already run', async () 
   expect(await job.tryRun(() => 'ran')).toBeUndefined();
 });
 
-test('a lock acquired with atLeast stays taken after its release', async () => {
+test('a lock acquired with atLeast stays unavailable after its holder has released it', async () => {
   const take = 'POST /locks/once?wait=0&atLeast=1h';
   const { json } = await send(take);
   expect(await send(`DELETE /locks/once/${String(json.id)}`)).toMatchObject({ status: 200 });
@@ -138,7 +138,7 @@ describe('Pods that share localhost', () => {
     ['sidecar', '--port', '0'],
     ['elect', 'probed', '--http', '127.0.0.1:0'],
   ])(
-    'the health probe passes only if the `leasehold %s` process on the port belongs to the same Pod',
+    'the health probe of `leasehold %s` passes only for a process in the same Pod',
     async (...words) => {
       const { namespace, environment } = fixture();
       const program = Program.start([...words, '-n', namespace], {
@@ -164,7 +164,7 @@ describe('Pods that share localhost', () => {
     expect(await probe('own', String(port))).toMatchObject({ code: 1 });
   });
 
-  test('a sidecar requires a Pod UID in requests once a sidecar of another namespace has tried to bind its port', async () => {
+  test('after a port conflict with a sidecar of another namespace, the sidecar rejects requests without a Pod UID', async () => {
     const to = await start();
     const words = ['sidecar', '--port', to.port, '-n', 'default'];
     expect(await Program.start(words, fixture().environment).finished).toMatchObject({ code: 71 });
@@ -195,7 +195,7 @@ describe('the sidecar rejects', () => {
     expect(refused.json.message).toMatch(/\w+ \w+/);
   });
 
-  test('a request with an error in plain text, if the client accepts text/plain', async () => {
+  test('a bad request with a plain-text error if the client accepts text/plain', async () => {
     const headers = { accept: 'text/plain' };
     expect((await send('PUT /locks/x/unknown', { headers })).text).toMatch(/^LOST: .*\n$/);
   });

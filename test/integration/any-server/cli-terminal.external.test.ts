@@ -37,7 +37,7 @@ needs(TERMINAL).describe('leasehold exec in a terminal', () => {
     await next.printed(/next/);
   });
 
-  test('runs the command in its own foreground process group, where it can read input', async () => {
+  test('runs the command in a separate foreground process group, so that the command can read input', async () => {
     const script =
       'set -- $(cat /proc/$$/stat); echo "leader $(($1 == $5)) foreground $(($5 == $8))"; read line; echo "got $line"';
     const program = start('reads', script);
@@ -98,7 +98,7 @@ needs(TERMINAL).describe('leasehold exec in a terminal', () => {
 });
 
 needs(TERMINAL).describe('in a terminal, leasehold', () => {
-  test('release --force asks for confirmation, and accepts only yes', async () => {
+  test('`release --force` asks for confirmation, and accepts only yes', async () => {
     const { namespace, environment } = fixture();
     const program = fixture().start('exec', 'asked', '--', 'sh', '-c', ECHO);
     await program.printed(/up/);
@@ -121,7 +121,7 @@ needs(TERMINAL).describe('in a terminal, leasehold', () => {
     expect(await program.finished).toMatchObject({ code: 79 });
   });
 
-  test('ls prints colours unless NO_COLOR is set', async () => {
+  test('`ls` prints colours unless NO_COLOR is set', async () => {
     const { namespace, environment } = fixture();
     const labels = { 'leasehold.dev/role': 'lock' };
     const annotations = { 'holder.leasehold.dev/x-1': 'garbled' };
@@ -137,7 +137,7 @@ needs(TERMINAL).describe('in a terminal, leasehold', () => {
     expect(plain).not.toContain('\u001b');
   });
 
-  test('run gives the terminal to its command, which receives Ctrl-C once', async () => {
+  test('`run` gives the terminal to its command, and the command receives Ctrl-C only once', async () => {
     const script =
       'trap "echo interrupted" INT; echo up; while ! read -r line; do :; done; echo "$line"; exit 5';
     const program = Program.startInTerminal(['run', '--', 'sh', '-c', script], {});

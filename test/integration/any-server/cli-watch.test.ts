@@ -10,7 +10,8 @@ import { client } from '../../../harness/cluster/helpers.ts';
 const fixture = useFixture();
 
 /**
- * Starts `leasehold watch` and waits until it has listed the existing Leases, so that it reports every later change.
+ * Starts `leasehold watch`, and waits until the command has listed the existing Leases. From then on, the command
+ * reports every change.
  */
 async function watching(...words: string[]): Promise<Program> {
   const program = fixture().start('watch', ...words);

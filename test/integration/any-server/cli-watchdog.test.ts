@@ -7,8 +7,8 @@ import { STUBBORN } from './stubborn.ts';
 const fixture = useFixture();
 
 /**
- * Whether the process is stopped (state `T` in /proc). State `D` counts too: if a shell is stopped while it spawns a
- * child, it stays in state `D` until the stopped child continues.
+ * Whether the process is stopped, which is state `T` in /proc. State `D` counts as stopped too. A shell that is stopped
+ * while spawning a child stays in state `D` until the child continues.
  */
 function isStopped(id: number): boolean {
   const stat = readFileSync(`/proc/${String(id)}/stat`, 'latin1');
@@ -17,7 +17,7 @@ function isStopped(id: number): boolean {
 
 test('the command receives SIGTERM immediately when exec is killed', async () => {
   const script = 'trap "echo cleaning; exit" TERM; echo up; while :; do sleep 0.05; done';
-  // The TTL is far longer than the test, so its expiry cannot be what stops the command.
+  // The TTL is far longer than the test. The command therefore cannot be stopped by the expiry of the session.
   const program = fixture().start('exec', 'heeds', '--ttl', '3600s', '--', 'sh', '-c', script);
   await program.printed(/up/);
   expect((await program.end('SIGKILL')).output).toBe('up\ncleaning\n');
@@ -36,8 +36,8 @@ test('deleting the Lease sends SIGTERM to the command, and exec exits with code 
   );
 });
 
-test('exec kills the command and releases the lock when the watchdog is killed', async () => {
-  // The command ignores SIGTERM, so `exec` kills it after a tenth of the TTL, here 3 s.
+test('if its watchdog process is killed, exec kills the command and releases the lock', async () => {
+  // The command ignores SIGTERM. `exec` therefore sends SIGKILL after a tenth of the TTL, which is 3 s here.
   const program = fixture().start('exec', 'unwatched', '--ttl', '30s', '--', 'sh', '-c', STUBBORN);
   const [, ...ids] = await program.printed(/pid (\d+) (\d+)\n/);
   const watchdog = childOf(program.pid);

@@ -15,10 +15,16 @@ import { STUBBORN } from './stubborn.ts';
 
 const fixture = useFixture();
 const TTL_MS = 15_000;
-/** For tests that wait for the TTL to expire. It is long enough for a holder to survive a two-second stall. */
+/**
+ * The TTL for tests that wait until a session expires. The TTL is still long enough for a holder to survive a
+ * two-second stall.
+ */
 const SHORT_TTL_MS = 6_000;
 
-/** Runs a command that ignores SIGTERM under the lock. Resolves with the PIDs of the command and its child. */
+/**
+ * Acquires the lock with `leasehold exec`, and runs a command that ignores SIGTERM. Resolves with the PIDs of the
+ * command and its child.
+ */
 async function startStubborn(
   lock: string,
   ttlMs = TTL_MS,
@@ -37,7 +43,7 @@ async function lastRenewal(lock: string): Promise<number> {
 
 const allGone = (ids: readonly number[]) => (): boolean => !ids.some(isAlive);
 
-test('the command and its children are killed within the TTL after exec is killed', async () => {
+test('given a killed exec process, the command and its children are killed within the TTL', async () => {
   const { program, ids } = await startStubborn('killed');
   const watch = new StallWatch();
   onTestFinished(() => watch.stop());
@@ -53,7 +59,7 @@ test('the command and its children are killed within the TTL after exec is kille
   expect((await program.finished).errors).toMatch(/^leasehold: leasehold itself is gone: .*\n$/);
 });
 
-test('if exec is stopped by SIGSTOP, its command is killed before another process gets the lock', async () => {
+test('given an exec process suspended by SIGSTOP, the command is killed before another process gets the lock', async () => {
   const { program, ids } = await startStubborn('stopped', SHORT_TTL_MS);
   const probe = `${ids.map(printIfAliveCommand).join('; ')}; echo mine`;
   const next = fixture().start('exec', 'stopped', '--', 'sh', '-c', probe);
@@ -80,8 +86,8 @@ test.each([false, true])(
 );
 
 /**
- * Starts two nested `leasehold exec` calls around a command that ignores SIGTERM. Also starts a waiter for the outer
- * lock, which prints whether that command is still running when it gets the lock.
+ * Starts two nested `leasehold exec` calls, whose innermost command ignores SIGTERM. Also starts a waiter for the outer
+ * lock. When the waiter gets the lock, it prints whether the innermost command is still running.
  */
 async function startNested(
   lock: string,
@@ -102,7 +108,7 @@ test('a command under nested locks is killed before another process gets the out
   expect(await next.finished).toMatchObject({ code: 0, output: 'mine\n' });
 });
 
-test('the outer lock is not released while the command of a killed inner exec still runs', async () => {
+test('given nested exec calls and a killed inner exec, the outer lock stays held until the command has exited', async () => {
   const { inner, next } = await startNested('outlived');
   const watchdog = childOf(inner);
   process.kill(watchdog, 'SIGSTOP');

@@ -37,7 +37,7 @@ describe('leasehold exec', () => {
     expect(BigInt(one ?? 0)).toBeGreaterThan(0n);
   });
 
-  test('records the program name in the metadata, without its arguments', async () => {
+  test("records the command's name in the lock metadata, but not the command's arguments", async () => {
     const program = fixture().start('exec', 'told', '--', '/bin/sh', '-c', SLEEP, 'secret');
     await program.printed(/pid /);
     const { annotations } = (await fixture().mustLease('told')).metadata;
@@ -68,7 +68,7 @@ describe('leasehold exec', () => {
     }
   });
 
-  test('stops waiting on --try, --timeout or a signal, and a later waiter still gets the lock', async () => {
+  test('stops waiting for a held lock because of --try, --timeout or a signal, without blocking later waiters', async () => {
     const holder = fixture().start('exec', 'held', '--', 'sh', '-c', 'echo up; read line');
     await holder.printed(/up/);
     expect(await fixture().run('exec', 'held', '--try', '--', 'echo', 'no')).toEqual({

@@ -8,8 +8,8 @@ import type {
 import type { Client } from '../../../harness/cluster/helpers.ts';
 
 /**
- * Starts a candidate that campaigns until its client is closed. Whenever it wins, it stays the leader until its signal
- * aborts.
+ * Starts a candidate that campaigns until its client is closed. After each win, the candidate stays the leader until
+ * the abort signal of that term fires.
  */
 export function runCandidate(
   { leasehold }: Client,
@@ -29,7 +29,10 @@ export function runCandidate(
   return election;
 }
 
-/** Waits for the first leader, current or future, that satisfies the predicate. */
+/**
+ * Observes the election until a leader satisfies the predicate, and returns that leader. The current leader is checked
+ * first.
+ */
 export async function waitForLeader(
   election: Election,
   satisfies: (leader: Leader) => boolean,

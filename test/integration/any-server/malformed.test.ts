@@ -43,7 +43,7 @@ it.each([
     { annotations: { 'example.com/large': 'x'.repeat(255_000) } },
     undefined,
   ],
-])('a lock Lease %s and no holder can be acquired', async (what, metadata, spec) => {
+])('a lock without a holder can be acquired from a Lease %s', async (what, metadata, spec) => {
   const name = what.replaceAll(' ', '-');
   await make(name, { labels, ...metadata }, spec);
   const { leasehold } = await user();
@@ -53,7 +53,7 @@ it.each([
   await leasehold.close();
 });
 
-it('acquire fails with API_ERROR, and the holder keeps the lock, if unrelated annotations use up the size limit of the Lease', async () => {
+it('given a Lease at its annotation size limit, acquire fails with API_ERROR and the holder keeps the lock', async () => {
   const [holder, other] = [await user(), await user()];
   const held = await holder.leasehold.lock('full').acquire();
   const own = (await fixture().mustLease('full')).metadata.annotations ?? {};
@@ -71,7 +71,7 @@ it('acquire fails with API_ERROR, and the holder keeps the lock, if unrelated an
   await Promise.all([holder, other].map(({ leasehold }) => leasehold.close()));
 });
 
-it('a candidate waits one lease duration by its own clock if renewTime is in the far future', async () => {
+it('given a renewTime in the far future, a candidate takes over after one lease duration on its own clock', async () => {
   const spec = { holderIdentity: 'gone', leaseDurationSeconds: 1 };
   await make('odd-election', {}, { ...spec, acquireTime: future, renewTime: future });
   const { leasehold } = await user();

@@ -8,7 +8,10 @@ import { leaseNames } from '../../../harness/cluster/helpers.ts';
 const APPLICATION = fileURLToPath(new URL('on-sigterm.ts', import.meta.url));
 const fixture = useFixture();
 
-/** Starts the application in a new namespace, waits until it holds its lock, and sends it SIGTERM. */
+/**
+ * Starts the test application in a new namespace, and waits until the application holds its lock. Then sends SIGTERM to
+ * the application.
+ */
 async function startAndSignal(
   ...more: string[]
 ): Promise<{ program: Program; leases: () => Promise<string[]> }> {
@@ -23,7 +26,7 @@ async function startAndSignal(
   return { program, leases: () => leaseNames(cluster, namespace) };
 }
 
-test('SIGTERM lets the work finish, releases everything, and then terminates the process', async () => {
+test('on SIGTERM, the client waits for running callbacks, releases all locks, and then terminates the process', async () => {
   const { program, leases } = await startAndSignal();
   expect(await leases()).toContain('work');
   program.child.stdin?.end();
@@ -42,7 +45,7 @@ test('an application with its own SIGTERM handler receives the signal once, and 
 });
 
 test.each([['signal-exit 3'], ['signal-exit 4'], ['signal-exit 3', 'signal-exit 4']])(
-  'SIGTERM still releases everything if %s is loaded, and its exit handler runs',
+  'with %s loaded, SIGTERM still releases all locks and also runs the other exit handler',
   async (...packages) => {
     const { program, leases } = await startAndSignal('stays', ...packages);
     expect(await leases()).toContain('work');
@@ -57,7 +60,7 @@ test.each([[], ['signal-exit 3', 'signal-exit 4']])(
   'a second SIGTERM terminates the process immediately, without releasing its lock',
   async (...packages) => {
     const { program, leases } = await startAndSignal(...packages);
-    // Repeat the signal, because one that arrives within a second counts as a duplicate of the first.
+    // Send the signal repeatedly. The client ignores a second SIGTERM that arrives within one second of the first.
     const resendTimer = setInterval(() => program.child.kill('SIGTERM'), 100);
     expect(await program.finished).toMatchObject({ code: null, signal: 'SIGTERM' });
     clearInterval(resendTimer);

@@ -1,6 +1,6 @@
 /**
- * A test application that uses `releaseOnSigterm`. It holds a lock. After the lock's signal aborts, it keeps working
- * until its stdin is closed.
+ * A test application that uses `releaseOnSigterm` and holds a lock. After the lock's signal aborts, the application
+ * keeps working until stdin is closed.
  */
 import { once } from 'node:events';
 import { connect } from '../../../src/index.ts';

@@ -17,7 +17,10 @@ const NEEDED = [
   { apiGroups: ['discovery.k8s.io'], resources: ['endpointslices'], verbs: ['list'] },
 ];
 
-/** Starts an operator that has only these RBAC rules. The embedded server does not enforce them. */
+/**
+ * Starts an operator that has only these RBAC rules. The embedded API server does not enforce RBAC, so the rules matter
+ * only on a real server.
+ */
 async function startOperator(name: string, rules: typeof NEEDED): Promise<Program> {
   const { namespace } = fixture();
   const { kubeconfig } = await fixture().pod(name, name, rules);
@@ -40,7 +43,7 @@ async function labelled(): Promise<string[]> {
   return items.map(({ metadata }) => metadata.name).sort();
 }
 
-/** Writes an EndpointSlice in place of the EndpointSlice controller, which does not run in tests. */
+/** Creates or updates an EndpointSlice directly, because the test cluster has no EndpointSlice controller. */
 async function writeEndpoints(method: 'POST' | 'PUT', uids: readonly string[]): Promise<void> {
   const { cluster, namespace } = fixture();
   const path = `/apis/discovery.k8s.io/v1/namespaces/${namespace}/endpointslices`;
@@ -59,7 +62,7 @@ async function writeEndpoints(method: 'POST' | 'PUT', uids: readonly string[]): 
 }
 
 describe('leasehold operator --leader-label', () => {
-  test('labels the Pod of the leader, and keeps the previous Pod labelled until the Service has switched', async () => {
+  test("labels the leader's Pod, and unlabels the previous leader only after the Service routes to the new leader", async () => {
     const { cluster, namespace } = fixture();
     const [first, second] = [await candidate('web-0'), await candidate('web-1')];
     // The embedded server does not support EndpointSlices.
@@ -102,7 +105,7 @@ describe('leasehold operator --leader-label', () => {
     );
   });
 
-  test('is enabled for an election by leasehold elect --leader-label', async () => {
+  test('labels the leader of an election that runs with `leasehold elect --leader-label`', async () => {
     const words = ['elect', 'flagged', '--leader-label', '--', 'true'];
     expect(await fixture().start(...words).finished).toMatchObject({ code: 0 });
     expect((await fixture().lease('flagged'))?.metadata.labels).toEqual({
@@ -110,7 +113,7 @@ describe('leasehold operator --leader-label', () => {
     });
   });
 
-  test('rejects a --holder-pattern without a group named pod', async () => {
+  test('rejects a --holder-pattern without a capture group named `pod`', async () => {
     const words = ['operator', '--holder-pattern', '^(.+)$', '--port', '0'];
     const refused = await Program.start(words, fixture().environment).finished;
     expect(refused.code).toBe(64);

@@ -38,7 +38,8 @@ async function pod(name: string): Promise<TestPod> {
 /** Reports the Pod's container as terminated, like the kubelet. */
 async function end(pod: TestPod): Promise<string> {
   const { cluster, namespace } = fixture();
-  // Timestamps have whole seconds, so a termination in the second in which the session began would be ambiguous.
+  // Kubernetes timestamps have a resolution of one second. If the session's creation and the container's termination
+  // were in the same second, the operator could not tell which came first.
   const began = Date.parse((await sessionOf(pod))?.metadata.creationTimestamp ?? '');
   await eventually('the next second', () => Date.now() >= began + 1_000);
   return reportEnd(cluster, namespace, pod.name);
@@ -58,7 +59,7 @@ async function sessionOf({ uid }: TestPod): Promise<Lease | undefined> {
 }
 
 describe('leasehold operator', () => {
-  test('grants the lock of a terminated container to the next waiter, and reports it in logs, Events and metrics', async () => {
+  test('grants the lock of a terminated container to the next waiter, and reports the handover in logs, Events and metrics', async () => {
     const { program, url } = await startOperator();
     const [holder, waiter] = [await pod('holder'), await pod('waiter')];
     await holder.leasehold.lock('reclaimed').acquire();

@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest';
 import type { Program } from '../../../harness/process/program.ts';
 
-/** Shared tests that `leasehold exec` and `leasehold run` forward stdio, signals and exit codes transparently. */
+/**
+ * Defines the tests that `leasehold exec` and `leasehold run` share. Both commands must forward stdio, signals and exit
+ * codes unchanged.
+ */
 export function testForwarding(start: (...command: readonly string[]) => Program): void {
   test('forwards the exit code, stdin, stdout and stderr', async () => {
     const program = start('sh', '-c', 'cat; echo bad >&2; exit 7');
@@ -21,7 +24,7 @@ export function testForwarding(start: (...command: readonly string[]) => Program
     ['SIGQUIT', 131],
     ['SIGUSR1', 138],
     ['SIGUSR2', 140],
-  ] as const)('forwards %s, and exits with %i if that kills the command', async (signal, code) => {
+  ] as const)('forwards %s, and exits with %i if the signal kills the command', async (signal, code) => {
     const program = start('sh', '-c', 'ulimit -c 0; echo up; exec sleep 1000');
     await program.printed(/up/);
     expect(await program.end(signal)).toMatchObject({ code, signal: null, errors: '' });

@@ -20,8 +20,8 @@ interface TestNamespace {
 }
 
 /**
- * The Leases that are expected to remain after all clients have closed: those of the counter, the latch, the barrier
- * and the released election.
+ * The Leases that must remain after all clients have closed. They belong to the counter, the latch, the barrier and the
+ * released election.
  */
 const PERSISTENT_LEASES = new Set(['imported', 'orders', 'phase', 'published']);
 
@@ -40,7 +40,10 @@ export function primitives(
   let a: Leasehold;
   let b: Leasehold;
   let c: Leasehold;
-  /** A client that never holds a lock when it joins a queue. Tests use it for the waiter that must be last. */
+  /**
+   * A client that never holds a lock when it joins a queue. Tests use this client for a waiter that must be last in the
+   * queue.
+   */
   let late: Leasehold;
 
   beforeAll(async () => {
@@ -89,7 +92,7 @@ export function primitives(
       await second.release();
     });
 
-    it('delivers a release request to the current holder, but not to the next one', async () => {
+    it('delivers a request to release the lock to the current holder, but not to the next holder', async () => {
       const held = await a.lock('asked').acquire();
       const waiting = b.lock('asked').acquire();
       await queued('asked', 1);
@@ -114,7 +117,7 @@ export function primitives(
       await held.release();
     });
 
-    it('fails with DEADLOCK for one of two processes that wait for each other', async () => {
+    it("fails with DEADLOCK in one of two processes that wait for each other's lock", async () => {
       let meeting = 0;
       const nested = async (first: string, second: string): Promise<string> => {
         const leasehold = await join(first, '9s');
@@ -177,8 +180,8 @@ export function primitives(
     expect(await gpus(c).tryAcquire()).toBeUndefined();
     const many = gpus(c).acquire({ permits: 3 });
     await queued('gpus', 1);
-    // Use a client that holds no permit. A holder relies on its watch, which may lag, so it could overtake a waiter
-    // that it has not seen yet.
+    // Use a client that holds no permit. A client that already holds a permit reads the queue from its watch, which may
+    // lag. Such a client could miss an earlier waiter and overtake it.
     const few = gpus(late).acquire();
     await queued('gpus', 2);
     await two.release();
@@ -194,7 +197,7 @@ export function primitives(
     const sums = await Promise.all(
       [a, b, c].flatMap((leasehold) =>
         Array.from({ length: 20 }, async (_, turn) => {
-          // Stagger half of the calls, so that some are concurrent and some are sequential.
+          // Delay half of the calls, so that some calls are concurrent and others are sequential.
           if (turn % 2 === 1) await leasehold.counter('orders').get();
           return leasehold.counter('orders').add(1);
         }),
@@ -204,7 +207,7 @@ export function primitives(
     expect(await annotations('orders', 'applied.')).toHaveLength(3);
   });
 
-  it('a latch releases all waiters when it reaches zero, and can be reset', async () => {
+  it('a latch unblocks all waiters when its count reaches zero, and can be reset', async () => {
     const imported = (leasehold: Leasehold) => leasehold.latch('imported', { count: 3 });
     const waiting = Promise.all([a, b].map((one) => imported(one).wait({ timeout: '1m' })));
     const left = await Promise.all([a, b, c].map((one) => imported(one).countDown()));
@@ -229,7 +232,7 @@ export function primitives(
   });
 
   describe('a group', () => {
-    it('reports joining and leaving members to observers', async () => {
+    it('notifies observers when members join or leave', async () => {
       const seen: string[][] = [];
       void (async () => {
         for await (const { members } of c.group('workers').observe()) {
@@ -250,7 +253,8 @@ export function primitives(
     it('supports 100 members with metadata of the maximum size', async () => {
       const metadata = { text: 'x'.repeat(240) };
       const first = await a.group('crowd').join({ metadata });
-      // Add 98 fake members that have no process. Their TTL of one hour keeps them from being removed as dead.
+      // Add 98 fake members that have no process. Their TTL is one hour, so they are not removed as dead during the
+      // test.
       const others = Array.from({ length: 98 }, (_, index) => {
         const hex = index.toString(16).padStart(8, '0');
         const entry = formatEntry({
@@ -305,7 +309,7 @@ export function primitives(
     expect(overlaps).toEqual([]);
   });
 
-  it('an election delivers the value that the leader publishes, and each update, to observers', async () => {
+  it("observers of an election receive the leader's published value and every update of that value", async () => {
     const election = a.election('published', LONG_TERM);
     const term = await election.acquire({ value: 'http://10.0.0.1:80' });
     const values: (string | undefined)[] = [];

@@ -3,8 +3,8 @@ import type { ApiResponse, RecordingClient } from '../recording-client.ts';
 import { HELD, lease, RENEWED_LATER } from '../objects.ts';
 
 /**
- * Sends a server-side apply request. The field manager then owns the fields that it sent, and its earlier fields that
- * it omitted are removed.
+ * Sends a server-side apply request. The field manager becomes the owner of the fields in the request. If the request
+ * omits a field that the manager owned before, the server removes that field.
  */
 async function apply(
   api: RecordingClient,
@@ -69,8 +69,8 @@ export const applyCases: readonly Case[] = about('apply', [
     await apply(api, 'one', lease('a', { leaseDurationSeconds: 0 }));
     await apply(api, 'one', lease('a', { renewTime: '2024-05-06T07:08:09.123Z' }));
   }),
-  // Like PUT, apply creates a missing Lease even if the request has a resourceVersion. It therefore is a
-  // compare-and-swap only while the Lease exists.
+  // Like PUT, server-side apply creates a missing Lease even if the request has a resourceVersion. Apply therefore
+  // works as a compare-and-swap only while the Lease exists.
   conform('with a resourceVersion', '201 200 409 200', async (api) => {
     await apply(api, 'one', lease('a', HELD, { resourceVersion: '1' }));
     const { body } = await apply(api, 'one', lease('a', HELD));

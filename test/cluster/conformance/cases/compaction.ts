@@ -52,7 +52,7 @@ export const compactionCases: readonly Case[] = about('compaction', [
       const token = withCompactedRevision(body.metadata.continue ?? '');
       await api.post('leases', lease('bb'));
       const refused = await api.get(`leases?limit=1&continue=${token}`);
-      // The error response contains a new continue token, with which the list continues at the current revision.
+      // The error response contains a new continue token. That token continues the list at the current revision.
       await api.get(`leases?limit=5&continue=${refused.body.metadata.continue ?? ''}`);
     },
   ),

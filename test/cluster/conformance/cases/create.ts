@@ -19,7 +19,7 @@ export const createCases: readonly Case[] = about('create', [
     const spec = { holderIdentity: null, renewTime: null, leaseTransitions: null };
     await api.post('leases', lease('a', spec, { labels: null, annotations: { a: null } }));
   }),
-  // Of several processes that create the same lock, exactly one succeeds.
+  // If several processes create the same Lease, exactly one of them succeeds.
   conform('a name that exists', '201 409 200', async (api) => {
     await api.post('leases', lease('a'));
     await api.post('leases', lease('a', HELD));
@@ -81,8 +81,8 @@ export const createCases: readonly Case[] = about('create', [
   ...conformEach<object>(
     {
       '500': {
-        // A POST with a resourceVersion fails, so a client cannot recreate a deleted object from the copy it has read.
-        // The status is 500, although it is certain that nothing was written.
+        // A POST with a resourceVersion fails, so a client cannot recreate a deleted object from a cached copy. Status
+        // 500 normally leaves the outcome unknown, but here nothing is written.
         'with a resourceVersion': { name: 'a', resourceVersion: '1' },
       },
       '422': {
@@ -154,7 +154,8 @@ export const createCases: readonly Case[] = about('create', [
     },
     async (api, metadata) => api.post('leases', { ...lease('a'), metadata }),
   ),
-  // The API server does not check that an owner exists. The garbage collector acts on it later.
+  // The API server does not check that the owner exists. The garbage collector deletes an object with a missing owner
+  // later.
   conform('an owner that does not exist', '201', async (api) => {
     const owner = { apiVersion: 'v1', kind: 'Pod', name: 'p', uid: UNKNOWN_UID };
     await api.post(

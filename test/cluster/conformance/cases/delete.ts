@@ -20,7 +20,7 @@ export const deleteCases: readonly Case[] = about('delete', [
     await api.delete('leases/a');
     await held(api);
   }),
-  // leasehold releases a lock without waiters by such a conditional DELETE.
+  // leasehold uses such a conditional DELETE to release a lock that has no waiters.
   conform('with the right uid and resourceVersion', '201 200 404', async (api) => {
     const { uid, resourceVersion } = (await held(api)).metadata;
     await api.delete('leases/a', { preconditions: { uid, resourceVersion } });
@@ -77,7 +77,7 @@ export const deleteCases: readonly Case[] = about('delete', [
         'an invalid dryRun value': { dryRun: ['Some'] },
       },
       '201 409 200': {
-        // An empty precondition does not match every object, so a DELETE with one deletes nothing.
+        // An empty string in a precondition is not a wildcard. The precondition fails, and nothing is deleted.
         'an empty resourceVersion': { preconditions: { resourceVersion: '' } },
         'an empty uid': { preconditions: { uid: '' } },
         'with another uid and a stale resourceVersion': {
@@ -95,8 +95,8 @@ export const deleteCases: readonly Case[] = about('delete', [
       await api.get('leases/a');
     },
   ),
-  // These cases do not read the Lease after the DELETE. The result would depend on whether a garbage collector has
-  // already removed it.
+  // These cases do not read the Lease after the DELETE. The result of a read would depend on whether the garbage
+  // collector has already removed the Lease.
   ...conformEach<unknown>(
     {
       '201 200': {
@@ -119,7 +119,8 @@ export const deleteCases: readonly Case[] = about('delete', [
     await held(api);
     await api.delete('leases/a?propagationPolicy=Foreground&gracePeriodSeconds=0');
   }),
-  // A finalizer keeps a deleted Lease in existence: it can still be read and renewed, and its name cannot be reused.
+  // A deleted Lease with a finalizer continues to exist. Clients can still read and renew the Lease, and cannot reuse
+  // its name.
   conform(
     'a finalizer keeps the Lease until it is removed',
     '201 200 200 200 409 200 200 404',

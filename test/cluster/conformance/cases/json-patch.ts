@@ -14,8 +14,8 @@ export const jsonPatchCases: readonly Case[] = about('JSON patch', [
     ]);
     await api.get('leases/a');
   }),
-  // A failed `test` operation gets 422, and so does a malformed patch. A client that uses `test` for compare-and-swap
-  // therefore cannot tell a conflict from its own bug.
+  // A failed `test` operation and a malformed patch both get status 422. A client that uses `test` for compare-and-swap
+  // therefore cannot distinguish a conflict from a bug in the client.
   conform('a failing test operation', '201 422 200', async (api) => {
     await createLock(api);
     await api.jsonPatch('leases/a', [
@@ -58,8 +58,8 @@ export const jsonPatchCases: readonly Case[] = about('JSON patch', [
     ]);
     await api.jsonPatch('leases/a', [{ op: 'add', path: '/metadata/finalizers/7', value: 'x' }]);
   }),
-  // The slash in the annotation key must be escaped in the path, as for leasehold's own keys. The `test` operation acts
-  // as a precondition.
+  // The annotation key contains a slash, as leasehold's own keys do. The path must escape that slash as `~1`. The
+  // `test` operation acts as a precondition.
   conform('removes an annotation conditionally', '201 200 422', async (api) => {
     await createLock(api);
     const path = '/metadata/annotations/queue~11';

@@ -109,7 +109,8 @@ export const listCases: readonly Case[] = about('list', [
     await page(api, 5);
     await page(api, 0);
   }),
-  // All pages are read at the revision of the first one, so objects created in between are not included.
+  // The server reads all pages at the revision of the first page. Objects that are created between two pages are
+  // therefore not included.
   conform(
     'all pages are read at the same version',
     '201 201 201 201 200 201 201 200 200',
@@ -167,8 +168,8 @@ export const listCases: readonly Case[] = about('list', [
     await api.get(`leases?resourceVersion=${resourceVersion}&limit=5`);
     await api.get('leases');
   }),
-  // After etcd is restored from a backup, a client may send a resourceVersion that is ahead of the server. It must get
-  // an error, not an empty list.
+  // After etcd is restored from a backup, a client may send a resourceVersion that is ahead of the server. The client
+  // must then get an error, not an empty list.
   conform('at a future version', '201 504 504', async (api) => {
     await api.post('leases', lease('a'));
     await api.get(`leases?resourceVersion=${FUTURE_VERSION}&resourceVersionMatch=Exact`);

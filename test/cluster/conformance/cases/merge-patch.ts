@@ -11,8 +11,8 @@ function atVersion(resourceVersion: string | null): object {
 
 export const mergePatchCases: readonly Case[] = [
   ...about('merge patch', [
-    // A waiter joins a lock's queue with such a patch: it cannot conflict with other writes, and it keeps the other
-    // waiters' annotations.
+    // A waiter uses such a patch to join a lock's queue. The patch cannot conflict with other writes, and preserves the
+    // annotations of other waiters.
     conform('adds, changes and removes annotations', '201 200 200 200 200', async (api) => {
       await createLock(api);
       await api.mergePatch('leases/a', annotations({ 'queue/2': 'two' }));
@@ -80,8 +80,8 @@ export const mergePatchCases: readonly Case[] = [
           'with a resourceVersion that is not a number': atVersion('x'),
         },
         '201 409 200': {
-          // The resourceVersion is checked before the uid, so a Lease that was deleted and recreated gets the same 409
-          // as one that was only modified.
+          // The server checks the resourceVersion before the uid. The response is therefore the same 409, whether the
+          // Lease was recreated or only modified.
           'with another uid and a stale resourceVersion': {
             metadata: { uid: UNKNOWN_UID, resourceVersion: '1' },
           },
@@ -97,13 +97,13 @@ export const mergePatchCases: readonly Case[] = [
           'that is empty': '',
         },
         '201 422 200': {
-          // A resourceVersion of `0`, empty or null is rejected. It does not mean "any version", so a client bug cannot
-          // make the write unconditional.
+          // The server rejects a resourceVersion that is `0`, empty or null. These values do not mean "any version", so
+          // a client bug cannot make the write unconditional.
           'with a resourceVersion of 0': atVersion('0'),
           'with an empty resourceVersion': atVersion(''),
           'with no resourceVersion': atVersion(null),
-          // A uid mismatch gets 422 in a patch, not 409 as in a PUT. A client must inspect `details.causes` to tell it
-          // from a malformed patch.
+          // A uid mismatch gets 422 in a patch, but 409 in a PUT. A malformed patch gets 422 too, so a client must
+          // inspect `details.causes` to distinguish the two errors.
           'with another uid': { metadata: { uid: UNKNOWN_UID, annotations: { b: 'c' } } },
           'another kind': { kind: 'Pod' },
           'another apiVersion': { apiVersion: 'v1' },

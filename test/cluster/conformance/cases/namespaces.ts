@@ -5,9 +5,9 @@ import { configMap, HELD, lease, namespaceObject, type ApiObject } from '../obje
 const NAMESPACES = '/api/v1/namespaces';
 
 /**
- * Puts the test namespace into the Terminating phase. A Lease with a finalizer keeps the namespace in that phase,
- * because the embedded server would otherwise delete it immediately. The real test cluster never does, since it has no
- * namespace controller.
+ * Puts the test namespace into the Terminating phase. The embedded server would remove the namespace immediately, so a
+ * Lease with a finalizer blocks the removal. The real test cluster has no namespace controller, and never removes the
+ * namespace.
  */
 async function terminate(api: RecordingClient): Promise<void> {
   await api.post('leases', lease('kept', HELD, { finalizers: ['example.com/keep'] }));
@@ -15,8 +15,8 @@ async function terminate(api: RecordingClient): Promise<void> {
 }
 
 /**
- * Removes a Namespace's conditions before the comparison. The namespace controller writes them, and only the embedded
- * server has one.
+ * Removes the conditions of a Namespace before the comparison. The namespace controller writes the conditions, and the
+ * real test cluster does not run that controller.
  */
 function withoutConditions(body: ApiObject): unknown {
   const { phase } = (body.status ?? {}) as { phase?: unknown };

@@ -167,8 +167,8 @@ export const otherCases: readonly Case[] = [
       await api.put('services/a', service('a'), ADDRESSES);
       await api.get('services/a', ADDRESSES);
     }),
-    // Compare only kind and name. A Service that is created by a PUT to `/status` has no IP family and no managedFields
-    // on kube-apiserver, and the embedded server does not emulate that quirk.
+    // Compare only kind and name. When a PUT to `/status` creates a Service, kube-apiserver sets no IP family and no
+    // managedFields. The embedded server does not emulate that detail.
     conform('PUT of the status also creates', '201 200', async (api) => {
       const compare = ({ kind, metadata: { name } }: ApiObject): object => ({ kind, name });
       await api.put('services/a/status', service('a'), { compare });

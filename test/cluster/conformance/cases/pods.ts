@@ -3,8 +3,8 @@ import type { RecordingClient } from '../recording-client.ts';
 import { HELD, lease, type ApiObject } from '../objects.ts';
 
 /**
- * Creates the default ServiceAccount. Pods are rejected without it, and the real test cluster has no controller to
- * create it.
+ * Creates the default ServiceAccount, which the API server requires for Pods. The real test cluster has no controller
+ * that would create the ServiceAccount.
  */
 async function prepare(api: RecordingClient): Promise<void> {
   const account = { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'default' } };
@@ -21,8 +21,8 @@ function pod(name: string, spec: object = {}, metadata: object = {}): object {
 }
 
 /**
- * Selects the fields of a Pod that the embedded server emulates. It omits the conditions, managedFields, and the spec
- * fields that defaulting and admission add, such as token volumes and tolerations.
+ * Selects the fields of a Pod that the embedded server emulates. The result omits the conditions and managedFields. It
+ * also omits spec fields that come from defaulting and admission, such as token volumes and tolerations.
  */
 function essentials(body: ApiObject): unknown {
   if (body.kind === 'Status') return body;
@@ -82,7 +82,7 @@ export const podCases: readonly Case[] = about('pod', [
     await api.post('pods', pod('a', ON_NODE), COMPARE);
     await api.mergePatch('pods/a/status', { status: { phase: 'Running' } }, COMPARE);
     await api.get('pods/a/status', COMPARE);
-    // A write to the main resource does not change the status, which only the status subresource can write.
+    // A write to the Pod itself does not change its status. Only a write to the status subresource does.
     await api.mergePatch('pods/a', { status: { phase: 'Failed' } }, COMPARE);
     await api.mergePatch('pods/a/status', { metadata: { labels: { a: 'b' } } }, COMPARE);
     await api.mergePatch('pods/b/status', { status: { phase: 'Running' } }, COMPARE);
@@ -150,7 +150,7 @@ export const podCases: readonly Case[] = about('pod', [
     await api.mergePatch('pods/a/status', { status: { phase: 'Failed' } }, COMPARE);
     await watch.take(2);
   }),
-  // Garbage collection is asynchronous: the DELETE request itself does not remove the Lease.
+  // Garbage collection is asynchronous. Deleting the owning Pod does not remove the Lease in the same request.
   conform('owns a Lease', '201 201 200 200', async (api) => {
     await prepare(api);
     const { body } = await api.post('pods', pod('a', ON_NODE), COMPARE);

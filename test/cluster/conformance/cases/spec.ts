@@ -19,8 +19,8 @@ export const specCases: readonly Case[] = about('spec', [
         'time of the year 9999': { renewTime: '9999-12-31T23:59:59.999999Z' },
         'time before 1970': { renewTime: '1969-12-31T23:59:59.999999Z' },
         'time that is null': { renewTime: null },
-        // These fields are behind a disabled feature gate. The server drops their values but still lists them in
-        // managedFields, so an entry in managedFields does not prove that the field is set.
+        // These fields are behind a disabled feature gate. The server drops their values, but still lists the fields in
+        // managedFields. An entry in managedFields therefore does not prove that a field is set.
         strategy: { strategy: 'OldestEmulationVersion' },
         'preferred holder': { preferredHolder: 'other' },
         'strategy and preferred holder': { strategy: 'a.b/c', preferredHolder: 'other' },
@@ -32,16 +32,16 @@ export const specCases: readonly Case[] = about('spec', [
         'two invalid fields': { leaseTransitions: -1, leaseDurationSeconds: 0 },
       },
       '400 201 400 422 422': {
-        // The value does not fit into an int32. Only a strategic patch lets it overflow, and the other methods fail to
-        // parse it.
+        // The value does not fit into an int32. With a strategic patch, the value overflows. With the other write
+        // methods, the server fails to parse the value.
         'duration 2147483648': { leaseDurationSeconds: 2_147_483_648 },
         'duration with a fraction': { leaseDurationSeconds: 1.5 },
         'duration as text': { leaseDurationSeconds: '15' },
         'transitions as text': { leaseTransitions: 'many' },
         'holder that is a number': { holderIdentity: 7 },
         'holder that is an object': { holderIdentity: {} },
-        // Lease times need exactly six fraction digits. `Date.toISOString()` writes three, so a renewal that used it
-        // would be rejected.
+        // Times in a Lease need exactly six fractional digits. `Date.toISOString()` writes only three, so the server
+        // would reject a renewal with such a time.
         'time without a fraction': { renewTime: '2024-05-06T07:08:09Z' },
         'time of 3 digits': { renewTime: '2024-05-06T07:08:09.123Z' },
         'time of 7 digits': { renewTime: '2024-05-06T07:08:09.1234567Z' },

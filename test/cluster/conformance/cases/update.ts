@@ -31,7 +31,7 @@ export const updateCases: readonly Case[] = [
       await api.put('leases/a', lease('a', HELD, { uid, resourceVersion }));
       await api.get('leases/a');
     }),
-    // Leases do not allow unconditional updates, which could overwrite a new holder.
+    // The server rejects a Lease update without a resourceVersion. Such an update could overwrite a new holder.
     conform('without a resourceVersion', '201 422 422', async (api) => {
       const { uid } = (await held(api)).metadata;
       await api.put('leases/a', lease('a', renewed));
@@ -63,8 +63,8 @@ export const updateCases: readonly Case[] = [
       await api.put('leases/a', lease('a', { leaseDurationSeconds: 0 }));
       await api.put('leases/A_b', lease('A_b', HELD));
     }),
-    // With the uid, a PUT to a deleted Lease fails. Without it, the PUT recreates the Lease, which would give the lock
-    // back to a holder that had lost it.
+    // A PUT to a deleted Lease fails if the request includes the uid. Without the uid, the PUT recreates the Lease. A
+    // holder that had lost the lock would then get the lock back.
     conform('of a deleted Lease by its last version', '201 200 409 201', async (api) => {
       const { uid, resourceVersion } = (await held(api)).metadata;
       await api.delete('leases/a');
@@ -110,7 +110,8 @@ export const updateCases: readonly Case[] = [
         await api.get('leases/a');
       },
     ),
-    // The guard reads from managedFields when the holder's fields were last written, and by which manager.
+    // The guard depends on managedFields. They record when the holder's fields were last written, and by which field
+    // manager.
     conform('by several field managers in turn', '201 200 200 200 200 200 200', async (api) => {
       await held(api);
       const by = (manager: string): string => `leases/a?fieldManager=${manager}`;

@@ -13,8 +13,8 @@ function isBookmark(event: WatchEvent): boolean {
 }
 
 /**
- * Whether the event is for the Lease `sentinel`, which a case writes last. Watch events are ordered, so this event
- * proves that all earlier ones have arrived.
+ * Whether the event is about the Lease `sentinel`. A case writes that Lease last. Watch events arrive in order, so this
+ * event proves that all earlier events have arrived.
  */
 function isSentinel(event: WatchEvent): boolean {
   return event.object.metadata.name === 'sentinel';
@@ -107,7 +107,8 @@ export const watchCases: readonly Case[] = about('watch', [
     await api.delete('leases/a');
     await watch.take(1);
   }),
-  // When an object stops matching the selector, the watch gets a DELETED event with its last matching state.
+  // When an object stops matching the selector, the watch gets a DELETED event. The event contains the last state of
+  // the object that still matched.
   conform(
     'an object that starts and stops to match a label',
     '201 200 200 200 200 200 201',
@@ -148,7 +149,7 @@ export const watchCases: readonly Case[] = about('watch', [
     await create(api, 'sentinel');
     await watch.until(isSentinel);
   }),
-  // A DELETED event has the resourceVersion of the deletion, so a watch can resume after it.
+  // A DELETED event has the resourceVersion of the deletion, so a new watch can resume from that resourceVersion.
   conform('continues from a DELETED event', '201 200 200 201 200', async (api) => {
     const version = await create(api, 'a');
     const watch = await api.watch(`leases?resourceVersion=${version}`);
@@ -209,8 +210,8 @@ export const watchCases: readonly Case[] = about('watch', [
     const watch = await api.watch(`leases?${INITIAL}`, { headers: { accept } });
     await watch.take(2);
   }),
-  // After etcd is restored from a backup, a client's resourceVersion may be ahead of the server. Such a watch returns
-  // 200 but no events, so the client can detect the problem only by polling.
+  // After etcd is restored from a backup, a client's resourceVersion may be ahead of the server. A watch from that
+  // version returns 200 but delivers no events. The client can detect the problem only by polling.
   conform('from a future version delivers no events', '201 200 201', async (api) => {
     await create(api, 'a');
     const watch = await api.watch(`leases?resourceVersion=${FUTURE_VERSION}&timeoutSeconds=1`);
@@ -292,7 +293,8 @@ export const watchCases: readonly Case[] = about('watch', [
     await create(api, 'c');
     await watch.take(1);
   }),
-  // Both servers send a bookmark event before they end a watch, so that the client can resume from its resourceVersion.
+  // Both servers send a bookmark event before they end a watch. The client can resume from the resourceVersion of that
+  // bookmark.
   conform('a bookmark before the end', '201 200', async (api) => {
     const version = await create(api, 'a');
     const path = `leases?resourceVersion=${version}&allowWatchBookmarks=true&timeoutSeconds=5`;
@@ -313,8 +315,8 @@ export const watchCases: readonly Case[] = about('watch', [
       await watch.until(isBookmark);
     },
   ),
-  // The bookmark that ends the initial events arrives even if the Lease does not exist. A waiter learns from this that
-  // the lock is free.
+  // The server marks the end of the initial events with a bookmark, even if the Lease does not exist. A bookmark
+  // without a preceding event tells a waiter that the lock is free.
   conform('initial events of a Lease that is missing', '201 200 201', async (api) => {
     await create(api, 'other');
     const watch = await api.watch(`leases?fieldSelector=metadata.name%3Da&${INITIAL}`);
