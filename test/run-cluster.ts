@@ -22,7 +22,10 @@ process.exitCode = (await buildPrograms())
   ? await runProjects(['external', 'compatibility-*', 'cluster*', 'chaos'])
   : 1;
 
-/** Builds before the first test and one at a time, because each build uses all cores. Reports what is missing. */
+/**
+ * Builds the programs that the tests need, and reports missing prerequisites. The builds run sequentially before the
+ * first test, because each build uses all CPU cores.
+ */
 async function buildPrograms(): Promise<boolean> {
   const builds = [findBinaries, findElector, findKubectl, findHelm, findPrometheus, findReleased];
   try {

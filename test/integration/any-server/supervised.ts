@@ -1,6 +1,6 @@
 /**
- * An application for tests of `leasehold run`. The first argument selects how it exits; by default it waits to be
- * killed. It acquires the locks named in the other arguments, and prints its state.
+ * An application for tests of `leasehold run`. The first argument selects how the application exits; by default it
+ * waits to be killed. The other arguments name the locks to acquire. The application prints its state.
  */
 import { connect } from '../../../src/index.ts';
 

@@ -11,8 +11,8 @@ import { client, leaseNames, readLease, type Client } from '../../../harness/clu
 
 const APPLICATION = fileURLToPath(new URL('supervised.ts', import.meta.url));
 /**
- * Shorter than the application's TTL of 600 s. A lock that is acquired within this timeout was therefore released, and
- * did not expire.
+ * The timeout for acquiring a lock. It is shorter than the application's TTL of 600 s. A successful acquisition
+ * therefore proves that the lock was released and did not just expire.
  */
 const timeout = '50s';
 
@@ -61,7 +61,10 @@ async function holding(program: Program): Promise<{ pid: number; fence: bigint }
   return { pid: Number(pid), fence: BigInt(fence ?? 0) };
 }
 
-/** Checks that the waiting client did not revoke the dead application's session. That is the job of `leasehold run`. */
+/**
+ * Checks that the waiting client did not revoke the dead application's session. `leasehold run` must be the process
+ * that revokes the session.
+ */
 function expectNobodyRevoked(): void {
   expect(next.events.filter(({ type }) => type === 'session-revoked')).toEqual([]);
 }
@@ -94,7 +97,8 @@ describe('when the application dies, leasehold run', () => {
     const lease = await readLease(cluster, namespace, 'led-election');
     process.kill(pid, 'SIGKILL');
     const term = await campaign;
-    // This message shows that `leasehold run` released the leadership, and that it did not just expire.
+    // This message proves that `leasehold run` released the leadership. Otherwise the leadership could have just
+    // expired.
     expect((await program.finished).errors).toMatch(/gave up 1 leadership\(s\)/);
     const after = await readLease(cluster, namespace, 'led-election');
     expect(lease?.spec?.leaseTransitions).toBe(0);
@@ -154,7 +158,7 @@ describe('when the application dies, leasehold run', () => {
     expect(await readLease(cluster, namespace, 'own-kubeconfig')).toBeUndefined();
   });
 
-  test('keeps the lock after the application calls execve, and frees it when the new program exits', async () => {
+  test('keeps the lock after the application replaces itself with execve, and frees the lock when the new program exits', async () => {
     const program = run(application('exec', 'replaced'));
     const { pid } = await holding(program);
     await program.printed(/replaced/);
@@ -172,7 +176,7 @@ describe('leasehold run revokes nothing', () => {
     expect(await sessions()).toEqual([]);
   });
 
-  test('if the session belongs to a child of the command, and warns about that immediately', async () => {
+  test('if the session belongs to a child process of the command, and prints a warning immediately', async () => {
     const program = run(['sh', '-c', `"$0" "$@"; exit 9`, ...application('live', 'wrapped')]);
     const { pid } = await holding(program);
     await eventually('the remedy', () => /exec node app\.js/.test(program.errors));
@@ -194,7 +198,7 @@ describe('leasehold run revokes nothing', () => {
     expect(isAlive(pid)).toBe(true);
     process.kill(pid, 'SIGKILL');
     expect(await readLease(cluster, namespace, 'orphaned')).toBeDefined();
-    // Remove the temporary directory of `leasehold run`, which was killed before it could do so.
+    // Remove the temporary directory of `leasehold run`. That process was killed, and so could not clean up.
     const left = /LEASEHOLD_SUPERVISOR=\d+:([^\0]+)/.exec(environment)?.[1];
     if (left !== undefined) await rm(left, { recursive: true });
   });
@@ -235,7 +239,7 @@ describe('when the API server is unreachable, leasehold run', () => {
 });
 
 describe('leasehold run', () => {
-  test('kills the command on the second SIGTERM, and frees its locks', async () => {
+  test("kills the command on the second SIGTERM, and frees the command's locks", async () => {
     const program = run(application('drain', 'drained'));
     await holding(program);
     program.child.kill('SIGTERM');

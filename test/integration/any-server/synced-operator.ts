@@ -1,6 +1,9 @@
 import { Program, eventually } from '../../../harness/process/program.ts';
 
-/** The RBAC rules from docs/operator.md as a namespaced Role, including those for the operator's own election. */
+/**
+ * The RBAC rules from docs/operator.md, for a namespaced Role. They include the rules for the operator's own leader
+ * election.
+ */
 export const OPERATOR_RULES = [
   { apiGroups: [''], resources: ['pods'], verbs: ['list', 'watch'] },
   { apiGroups: [''], resources: ['events'], verbs: ['create'] },
@@ -13,8 +16,8 @@ export const OPERATOR_RULES = [
 ];
 
 /**
- * Starts an operator replica for one namespace, and waits until its informers have synced. Tests must wait for that:
- * the operator frees a terminated container's locks immediately only if it sees the termination in its watch.
+ * Starts an operator replica for one namespace, and waits until its informers have synced. Tests depend on the sync:
+ * the operator frees a container's locks immediately only if a watch event reports the termination.
  *
  * @returns the process, and the base URL of its probes and metrics
  */

@@ -15,8 +15,8 @@ export function isOpen(port: number): Promise<boolean> {
 }
 
 /**
- * Waits until the demo's processes and files are gone, and then checks that the port of its API server is closed. The
- * cleanup takes a moment if the demo was killed.
+ * Waits until the demo's processes and files are gone, and then checks that the port of the demo's API server is
+ * closed. The wait is necessary because a killed demo is cleaned up with a short delay.
  */
 export async function expectNoLeftovers(
   directory: string,

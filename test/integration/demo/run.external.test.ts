@@ -31,8 +31,8 @@ needs(TERMINAL).describe('npm run demo in a terminal', () => {
     await demo.printed(/HOLDS THE LOCK/);
     const port = await portInFiles();
     expect(await isOpen(port)).toBe(true);
-    // `demo.pid` is the wrapper that provides the pseudo-terminal. The demo is its child, and the workers are its
-    // grandchildren.
+    // `demo.pid` is the wrapper process that provides the pseudo-terminal. The demo is the wrapper's child, and the
+    // workers are the demo's children.
     const pids = childrenOf(demo.pid).flatMap((pid) => [pid, ...childrenOf(pid)]);
     expect(pids.length).toBeGreaterThanOrEqual(6);
     demo.write('\u0003');

@@ -78,8 +78,8 @@ describe('npm run demo', () => {
       const port = await portOf(demo);
       await demo.printed(moment);
       const pids = childrenOf(demo.pid);
-      // The children are the workers and a cleanup process. Only require a minimum, because a worker may just have been
-      // killed.
+      // The child processes are the workers and a cleanup process. Check only a minimum count, because the demo may
+      // have just killed a worker.
       expect(pids.length).toBeGreaterThanOrEqual(5);
       for (let time = 0; time < times; time += 1) demo.child.kill(signal);
       const { code, errors } = await demo.finished;
@@ -98,11 +98,12 @@ describe('npm run demo', () => {
     expect(await readdir(directory)).toEqual([]);
   });
 
-  it('replaces workers that are stopped externally, and cleans up when it is killed itself', async () => {
+  it('replaces workers that another process has stopped, and cleans up after the demo itself is killed', async () => {
     const demo = start(...LONG_RUN_ARGS);
     const [, kubeconfig = ''] = await demo.printed(/--kubeconfig (\S+) get leases/);
     const port = await portOf(demo);
-    // Stop the leader's Pod. The first two faults that the demo injects never hit the leader, so they cannot interfere.
+    // Stop the leader's Pod. The demo's own faults cannot interfere, because its first two faults never affect the
+    // leader.
     const [, leader = ''] = await demo.printed(/(worker-\d+) leads/);
     const { transport, namespace } = await openCluster({ kubeconfig });
     await transport.request({

@@ -18,8 +18,8 @@ beforeAll(async () => {
 });
 
 /**
- * Intercepts the next `REQUEST_COUNT` HTTP requests. Resolves with the AsyncLocalStorage store that was active when
- * each was written to its socket.
+ * Intercepts the next `REQUEST_COUNT` HTTP requests. For each request, returns the AsyncLocalStorage store that was
+ * active when the request was written to the socket.
  */
 function nextRequests(): Promise<readonly unknown[]> {
   const stores: unknown[] = [];
@@ -40,8 +40,8 @@ function nextRequests(): Promise<readonly unknown[]> {
 
 const once = { cron: '* * * * * *', atMost: '10s' } as const;
 
-// A web service makes these calls while it handles an HTTP request. The client outlives that request, and must not keep
-// its context in memory.
+// A web service makes these calls while it handles an HTTP request. The leasehold client lives longer than the request,
+// so the client must not keep the request's async context in memory.
 it.for<[string, (client: Leasehold) => Promise<unknown>]>([
   ['a lock', (client) => client.lock('a').acquire()],
   ['lock.run', (client) => client.lock('a').run(() => undefined)],
@@ -77,8 +77,8 @@ it.for<[string, (client: Leasehold) => Promise<unknown>]>([
       },
     });
     onTestFinished(() => client.close());
-    // Counters and jobs need no session. Also acquire a lock, so that a session keeps sending renewals in the
-    // background.
+    // The test needs background requests, but counters and jobs start no session. So also acquire a lock: its session
+    // sends renewals in the background.
     const store = new WeakRef({});
     const use = async (): Promise<unknown> => {
       const result = await call(client);
@@ -90,7 +90,7 @@ it.for<[string, (client: Leasehold) => Promise<unknown>]>([
     expect(await nextRequests()).toEqual(Array.from({ length: REQUEST_COUNT }, () => undefined));
     expect(leakedEvents).toEqual([]);
     expect(await isCollected(store)).toBe(true);
-    // Use the result here, so that it is still alive during the garbage collection check above.
+    // Use `result` here, so that it is not garbage-collected before the check above.
     expect([result]).toHaveLength(1);
   },
 );

@@ -11,7 +11,8 @@ const PRELUDE = `set -euf -o pipefail; IFS=$'\\n\\t'; source '${CLIENT}'`;
 /** A shell command that prints its pid, ignores SIGTERM and runs until SIGKILL. */
 const STUBBORN = `sh -c 'trap "" TERM; echo "pid $$"; while :; do sleep 1; done'`;
 /**
- * A shell command that prints the name of a signal that it receives. It then waits for a line on stdin before it exits.
+ * A shell command that prints the name of the signal that it receives. After the signal, the command waits for a line
+ * on stdin and then exits.
  */
 const GRACEFUL = `sh -c '
   for name in HUP INT TERM; do trap "echo got $name; read _; exit 7" $name; done
@@ -74,7 +75,7 @@ needs(installed('bash'), installed('curl')).describe('leasehold_run in bash', ()
     expect(isAlive(pid)).toBe(false);
   });
 
-  it('leaves other processes of the script and daemons running', async () => {
+  it('does not kill daemons or the other background processes of the script', async () => {
     const daemon = `setsid sh -c 'echo "pid $$"; exec sleep 600 >&- 2>&-' &`;
     const script = start(`sleep 600 &
       ${asFunction(daemon)}; leasehold_run daemon work || true; kill $!`);
@@ -110,7 +111,7 @@ needs(installed('bash'), installed('curl')).describe('leasehold_run in bash', ()
     expect((await script.goOn()).output).toBe('started\ngot TERM\ntrapped\ncode 7\n');
   });
 
-  it('forwards a signal when it runs in the background, without running the trap of the parent script', async () => {
+  it('forwards a signal while running in the background, and does not run the trap of the parent script', async () => {
     const script = start(`trap 'echo trapped' TERM
       leasehold_run background ${GRACEFUL} <&0 &
       echo "pid $!"; wait $! || echo "code $?"`);
@@ -120,7 +121,7 @@ needs(installed('bash'), installed('curl')).describe('leasehold_run in bash', ()
     expect((await script.goOn()).output).toMatch(/got TERM\ncode 143\n$/);
   });
 
-  it.for(['SIGINT', 'SIGTERM'] as const)('leaves the queue on %s', async (signal) => {
+  it.for(['SIGINT', 'SIGTERM'] as const)("leaves the lock's queue on %s", async (signal) => {
     const lock = node.lock(`waiting-${signal}`);
     const held = await lock.acquire();
     const script = start(`leasehold_run --wait 1h ${lock.name} echo ran`);
@@ -130,7 +131,7 @@ needs(installed('bash'), installed('curl')).describe('leasehold_run in bash', ()
     await held.release();
   });
 
-  it('keeps the traps, options, descriptors and $! of the script', async () => {
+  it("does not change the script's traps, shell options, file descriptors or $!", async () => {
     const script = start(`trap 'echo "it'\\''s"' INT; trap '' HUP; true &
       state() { trap -p; set +o; shopt -p; echo "$- $!"; ls "/proc/$$/fd"; echo ---; }
       state; leasehold_run state true; state`);
@@ -139,12 +140,12 @@ needs(installed('bash'), installed('curl')).describe('leasehold_run in bash', ()
     expect({ after, errors }).toEqual({ after: before, errors: '' });
   });
 
-  it('runs a function with the errexit option of the script', async () => {
+  it("applies the script's errexit option to the shell function that it runs", async () => {
     const script = start('work() { false; echo continued; }; leasehold_run errexit work');
     expect(await script.finished).toMatchObject({ code: 1, output: '' });
   });
 
-  needs(TERMINAL).test('forwards Ctrl-C in an interactive shell, which survives', async () => {
+  needs(TERMINAL).test('forwards Ctrl-C to the command, and does not terminate the interactive shell', async () => {
     const terminal = Program.spawn('script', ['-qefc', 'exec bash --norc -i', '/dev/null'], {
       LEASEHOLD_URL: url,
       HISTFILE: '/dev/null',

@@ -38,8 +38,8 @@ it('resign --force takes the Lease from a client-go leader that ignores resign r
     await candidate.printed(/pid/);
     await elector.waitFor('stopped-leading');
   } else {
-    // A tolerated race: the old leader took the freed Lease back before the new candidate's watch reported that it was
-    // free.
+    // The test tolerates this race: the old leader acquired the freed Lease again before the new candidate saw the free
+    // Lease.
     expect(forced).toMatchObject({ code: 76 });
     expect(forced.errors).toMatch(/go took election foreign-leader right back/);
   }

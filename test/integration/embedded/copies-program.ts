@@ -1,6 +1,6 @@
 /**
- * An application that loads several copies of leasehold and holds one lock through each. It keeps running like a web
- * service.
+ * An application that loads several copies of leasehold, and holds one lock with each copy. The application keeps
+ * running, like a web service.
  *
  * Arguments: the value of `releaseOnSignals`, then the path of each copy's main file.
  */
@@ -18,7 +18,8 @@ const release: leasehold.ConnectOptions =
 
 for (const [index, path] of copies.entries()) {
   const { connect } = (index % 2 === 0 ? await import(path) : require(path)) as typeof leasehold;
-  // Also connect a client that holds nothing. Closing it must not disable the signal handling of the other clients.
+  // Also connect a client that holds no lock. Closing this client must not disable the signal handling of the other
+  // clients.
   const early = await connect(release);
   const client = await connect({ ...release, ttl: LONG_TTL });
   await client.lock(`lock-${String(index)}`).acquire();

@@ -40,7 +40,7 @@ it.each([
   ['releaseOnSigterm', 'SIGTERM'],
   ['true', 'SIGUSR2'],
 ] as const)(
-  'three copies of leasehold in one process, with the signal option %s, release all locks on %s',
+  'given the signal option %s, three copies of leasehold in one process release all locks on %s',
   async (option, signal) => {
     const program = Program.spawn(process.execPath, [PROGRAM, option, ...copies], {
       KUBECONFIG: directory('kubeconfig'),

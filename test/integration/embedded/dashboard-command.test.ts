@@ -11,7 +11,7 @@ import { LONG_TERM } from '../../../harness/util/durations.ts';
 const folder = useDirectory();
 
 onlyIf(process.platform === 'linux').test(
-  'leasehold dashboard reports a browser that fails to open, and a namespace that does not exist',
+  'leasehold dashboard reports a failure to open the browser, and reports a missing namespace',
   async () => {
     await using server = await ApiServer.start();
     await writeFile(folder('kubeconfig'), server.kubeconfig());
@@ -26,7 +26,7 @@ onlyIf(process.platform === 'linux').test(
   },
 );
 
-it("the dashboard of leasehold dev uses its own cluster, and not that of the user's kubeconfig", async () => {
+it("the dashboard of leasehold dev uses the dev cluster, and ignores the user's kubeconfig", async () => {
   const kubeconfig = folder('dev.kubeconfig');
   const dev = Program.start(['dev', '--kubeconfig', kubeconfig], { KUBECONFIG: folder('missing') });
   const [, address = ''] = await dev.printed(/^# In the browser: (\S+)$/m);

@@ -61,7 +61,9 @@ async function send(method: 'POST' | 'DELETE', path: string, body?: object): Pro
   return sent.body.metadata.uid ?? '';
 }
 
-/** Creates the Lease that a crashed Terraform run leaves on its state. Returns Terraform's lock id. */
+/**
+ * Creates the Lease of a Terraform state that is still locked after Terraform has crashed. Returns Terraform's lock id.
+ */
 async function lockState(): Promise<string> {
   const id = '1f9a3c21-7c0e-4a55-9d53-2b1c8f7e6a10';
   const info = JSON.stringify({ ID: id, Who: 'anna@ci-7', Created: '2026-01-01T03:00:00Z' });
@@ -78,8 +80,8 @@ function minutesAgo(minutes: number): string {
 }
 
 /**
- * Creates a Pod and a live session Lease for it, without a real process. Returns a function that builds the annotation
- * value by which this Pod has held or awaited a lock for `minutes`.
+ * Creates a Pod and a live session Lease for the Pod, without a real process. Returns a function that builds a holder
+ * or waiter annotation for this Pod. The annotation is `minutes` old.
  */
 async function hangingPod(
   name: string,
@@ -125,7 +127,7 @@ async function writeLock(name: string, annotations: Readonly<Record<string, stri
   });
 }
 
-/** Creates locks that each have one holder and one waiter. Both have been there for `minutes`. */
+/** Creates locks that each have one holder and one waiter. Each holder and waiter was added `minutes` ago. */
 async function contend(minutes: number, locks: Record<string, [string, string]>): Promise<void> {
   const entries = new Map<string, string>();
   for (const name of new Set(Object.values(locks).flat())) {
@@ -194,7 +196,7 @@ needs(BROWSER).describe('the dashboard', () => {
     await command.waitFor({ state: 'attached' });
   });
 
-  it('works through a tunnel with another local port', async () => {
+  it('works through port forwarding that uses a different local port', async () => {
     const address = new URL(dashboard.address);
     const target = Number(address.port);
     const tunnel = createServer((socket) => {
@@ -211,7 +213,7 @@ needs(BROWSER).describe('the dashboard', () => {
     await page.getByRole('dialog').getByText('The holder decides whether to release.').waitFor();
   });
 
-  it('opens a link from another site, but only in a browser that already has the cookie', async () => {
+  it('can be opened by a link on another site only if the browser already has the cookie', async () => {
     await (await client('first')).lock('invoices').acquire();
     const link = `${new URL(dashboard.address).origin}/#/lock/default/invoices`;
     const body = `<a href="${link}">look</a>`;
@@ -230,7 +232,7 @@ needs(BROWSER).describe('the dashboard', () => {
     await page.getByText('Open the whole address that the dashboard printed').waitFor();
   });
 
-  it("serves more windows than the browser's connection limit, also after the first window closes", async () => {
+  it('works in more browser windows than the per-host connection limit, even after the first window closes', async () => {
     await (await client('first')).lock('before').acquire();
     let last = page;
     for (let windows = 1; windows < 7; windows += 1) {
@@ -328,7 +330,7 @@ needs(BROWSER).describe('the dashboard', () => {
     await page.locator('.spans li').getByText('its Pod was deleted from this dashboard').waitFor();
   });
 
-  it('warns before removing a malformed holder annotation only while the process that it seems to name may be alive', async () => {
+  it('warns before removing a malformed holder annotation only if the probable holder may be alive', async () => {
     await writeLock('rebuild', { 'holder.billing': 'sesion=billing' });
     await open('rebuild');
     const dialog = page.getByRole('dialog');
@@ -402,7 +404,7 @@ needs(BROWSER).describe('the dashboard', () => {
     await page.getByText(`terraform force-unlock ${id}`).waitFor();
   });
 
-  it('mentions a lock that has had a waiter for some seconds, without reporting it as stuck', async () => {
+  it('mentions a lock with a wait of a few seconds, but does not report the lock as stuck', async () => {
     await contend(0.4, { invoices: ['first', 'second'] });
     await page.getByText(/^Nothing is stuck\. invoices: 1 waiting for [2-5]\ds\./).waitFor();
   });
@@ -438,7 +440,7 @@ needs(BROWSER).describe('the dashboard', () => {
   });
 
   it.for([3, 40])(
-    'keeps the hovered row in place when a problem appears above a list of %i rows',
+    'does not move the row under the mouse pointer when a problem appears above a list of %i rows',
     async (count) => {
       const first = await client('first');
       const names = Array.from({ length: count }, (_, number) => `order-${String(number + 10)}`);
@@ -454,7 +456,7 @@ needs(BROWSER).describe('the dashboard', () => {
     },
   );
 
-  it('shows new locks again after a search has removed the row under the pointer', async () => {
+  it('resumes showing new locks after a search has hidden the row under the mouse pointer', async () => {
     const first = await client('first');
     await Promise.all(['invoices', 'orders'].map((name) => first.lock(name).acquire()));
     await page.getByRole('link', { name: 'orders', exact: true }).hover();
@@ -554,7 +556,7 @@ needs(BROWSER).test(
     });
     await page.goto(await started.promise);
 
-    // Click any button first: that stops the demo from injecting faults by itself.
+    // Click a button first. After any click, the demo stops injecting faults automatically.
     await page
       .getByRole('button', { name: /^Kill lock-server/ })
       .first()

@@ -73,7 +73,7 @@ describe('leasehold dev', () => {
     expect(servedFences[1]).toBeGreaterThan(servedFences[0] ?? 0n);
   });
 
-  it('raises the resource version of a saved state to --initial-resource-version, and continues from there after a restart', async () => {
+  it('raises the resourceVersion of a saved state to --initial-resource-version, and keeps the raised version after a restart', async () => {
     const fences: bigint[] = [];
     for (const flags of [[], ['--initial-resource-version', String(LARGE_VERSION)], []]) {
       const program = dev('--no-dashboard', '--state', directory('large.json'), ...flags);
@@ -89,7 +89,7 @@ describe('leasehold dev', () => {
     expect(restarted).toBeLessThan(large + 10_000n);
   });
 
-  it('rejects an invalid --initial-resource-version as wrong usage', async () => {
+  it('rejects an invalid --initial-resource-version with a usage error', async () => {
     const { code, errors } = await dev('--initial-resource-version', '1e18').finished;
     expect(code).toBe(64);
     expect(errors).toContain('--initial-resource-version must be an integer from 1 to');
@@ -105,7 +105,7 @@ describe('leasehold dev', () => {
     expect(errors).toMatch(/^leasehold: port \d+ is taken .*\n$/);
   });
 
-  it('refuses to overwrite a kubeconfig or load a state file that it did not create', async () => {
+  it('refuses to overwrite a kubeconfig or load a state file that another program created', async () => {
     const file = directory('own.yaml');
     await writeFile(file, 'apiVersion: v1\nkind: Config\n');
     expect((await dev('--kubeconfig', file).finished).code).toBe(74);

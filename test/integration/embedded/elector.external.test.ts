@@ -6,7 +6,7 @@ import { startElector } from '../../../harness/cluster/elector.ts';
 
 const directory = useDirectory();
 
-it('client-go candidates elect a leader on the embedded API server, and take over after a release', async () => {
+it('client-go candidates elect a leader on the embedded API server, and take over after the leader releases the Lease', async () => {
   await using server = await ApiServer.start();
   const kubeconfigPath = directory('kubeconfig');
   await writeFile(kubeconfigPath, server.kubeconfig());

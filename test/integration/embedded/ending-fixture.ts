@@ -17,13 +17,15 @@ interface Application {
 
 interface Fixture {
   readonly server: () => ApiServer;
-  /** Starts the test application `ending.ts`, and resolves once it holds one lock and waits for another. */
+  /**
+   * Starts the test application `ending.ts`. Resolves when the application holds one lock and waits for a second lock.
+   */
   readonly working: (option: string, start?: (args: string[]) => Program) => Promise<Application>;
 }
 
 /**
- * Starts an API server for all tests of a file. Another client holds the lock `busy` and leads `busy-election` there,
- * so that the test application has to wait.
+ * Starts an API server for all tests of a file. Another client holds the lock `busy` and leads the election
+ * `busy-election`, so that the test application has to wait for both.
  */
 export function useShutdownFixture(): Fixture {
   const directory = useDirectory();

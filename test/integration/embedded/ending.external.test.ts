@@ -19,7 +19,7 @@ needs(TERMINAL).describe('an application with releaseOnSignals in a terminal', (
   it('exits immediately on a second Ctrl-C', async () => {
     const forAnHour = (words: string[]): Program => inTerminal([...words, '3600000']);
     const { program, left } = await working('releaseOnSignals', forAnHour);
-    // Press Ctrl-C repeatedly, because the library ignores a second Ctrl-C that comes right after the first.
+    // Press Ctrl-C repeatedly, because the library ignores a Ctrl-C that arrives immediately after the first Ctrl-C.
     const typing = setInterval(() => program.write('\u0003'), 110);
     expect(await program.finished).toMatchObject({ code: 130 });
     clearInterval(typing);
@@ -27,7 +27,7 @@ needs(TERMINAL).describe('an application with releaseOnSignals in a terminal', (
     expect(left()).not.toEqual([]);
   });
 
-  it('releases all locks when the terminal closes, even though the application still writes to that terminal', async () => {
+  it('releases all locks when the terminal closes, even if the application keeps writing output', async () => {
     const { program, left } = await working('releaseOnSignals', inTerminal);
     program.child.kill('SIGKILL');
     await eventually('the release of everything', () => left().length === 0);

@@ -29,7 +29,7 @@ describe('an application without error handling', () => {
     ['SIGINT', 'releaseOnSignals'],
     ['SIGHUP', 'releaseOnSignals'],
   ] as const)(
-    'leaves no Leases behind when it is terminated by %s, with %s',
+    'leaves no Leases behind after termination by %s, with %s',
     async (signal, option) => {
       const { program, left } = await working(option);
       expect(await program.end(signal)).toMatchObject({ code: null, signal, errors: '' });

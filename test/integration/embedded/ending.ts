@@ -1,7 +1,7 @@
 /**
- * A test application that is terminated by a signal, and catches none of the resulting errors. One of its two clients
- * works under a lock and is slow to stop. The other waits for a lock, a latch and an election that never become
- * available.
+ * A test application that is terminated by a signal, and catches none of the resulting errors. It has two clients. The
+ * first client holds a lock and stops its work slowly. The second client waits for a lock, a latch and an election,
+ * which never become available.
  */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -31,7 +31,7 @@ it.for([
   ['a read lock', () => leasehold.readWriteLock('b').read.acquire()],
   ['a permit', () => leasehold.semaphore('c', { permits: 1 }).acquire()],
 ] as const)(
-  'emits the events for %s in the async context of the caller that waited for it',
+  'emits the events for %s in the async context of the waiting caller',
   async ([, acquire]) => {
     events.length = 0;
     const callers = ['first', 'second', 'third'];

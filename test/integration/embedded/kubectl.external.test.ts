@@ -37,7 +37,10 @@ async function field(name: string, path: string): Promise<string> {
   return kubectl.expect(`get lease ${name} -o jsonpath={${path}}`);
 }
 
-/** Installs the CLI, run from source, as the plugin `kubectl-leasehold`. Returns a PATH in which kubectl finds it. */
+/**
+ * Installs the CLI as the plugin `kubectl-leasehold`, which runs the TypeScript sources. Returns a PATH that contains
+ * the plugin.
+ */
 async function pathWithPlugin(): Promise<string> {
   const link = directory('kubectl-leasehold.ts');
   await symlink(MAIN, link);
@@ -88,7 +91,7 @@ describe('kubectl against the embedded API server', () => {
     await watching.end();
   });
 
-  it('creates a namespace with objects in it, and deletes it', async () => {
+  it('creates a namespace that contains objects, and deletes the namespace', async () => {
     await kubectl.expect('create namespace shop');
     await kubectl.expect('create configmap settings -n shop --from-literal=a=b');
     await kubectl.expect('create serviceaccount clerk -n shop');
@@ -107,7 +110,7 @@ describe('kubectl against the embedded API server', () => {
     expect((await kubectl.run(['get', 'namespace', 'shop'])).errors).toContain('NotFound');
   });
 
-  it('runs leasehold as its plugin', async () => {
+  it('runs leasehold as a kubectl plugin', async () => {
     const PATH = await pathWithPlugin();
     const plugin = (...words: string[]) =>
       kubectl.run(['leasehold', ...words], undefined, { PATH });
@@ -154,7 +157,7 @@ describe('kubectl and leasehold interpret a kubeconfig the same way', () => {
     }).toEqual(expected);
   });
 
-  it('an exec plugin gets the same KUBERNETES_EXEC_INFO from both', async () => {
+  it('an exec plugin gets the same KUBERNETES_EXEC_INFO from kubectl and from leasehold', async () => {
     const path = directory('plugin');
     const [info, credential] = [directory('info'), directory('credential')];
     const config = JSON.parse(server.kubeconfig()) as {

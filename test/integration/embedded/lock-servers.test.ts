@@ -8,8 +8,8 @@ import { LONG_TTL } from '../../../harness/util/durations.ts';
 let server: ApiServer;
 let leasehold: Leasehold;
 
-// Start a new API server for each test, because its embedded lock servers run until it stops. If they accumulated, they
-// would compete for CPU on a busy machine.
+// Start a new API server for each test. Embedded lock servers run until their API server stops, so with a shared API
+// server they would accumulate and compete for CPU.
 beforeEach(async () => {
   server = await ApiServer.start({ lockServers: true });
   leasehold = await connectToServer(server, { identity: 'application', ttl: LONG_TTL });
@@ -19,10 +19,7 @@ beforeEach(async () => {
   };
 });
 
-/**
- * Resolves when the lock service `service` has at least one server, and all its servers have names that start with
- * `prefix`.
- */
+/** Waits until the lock service `service` has at least one server, and every server's name starts with `prefix`. */
 async function servedOnlyBy(service: string, prefix: string): Promise<void> {
   for await (const { members } of leasehold.group(membersOf(service)).observe()) {
     if (members.length > 0 && members.every(({ session }) => session.startsWith(prefix))) return;
@@ -31,7 +28,7 @@ async function servedOnlyBy(service: string, prefix: string): Promise<void> {
 
 describe('an embedded API server with lock servers', () => {
   it.each(['orders', 'Any näme: / even this', 'n'.repeat(300)])(
-    'starts a lock server for each name that clients use: %s',
+    'starts a lock server for each service name that clients use: %s',
     async (name) => {
       const lock = leasehold.server(name).lock('order-17');
       const first = await lock.run(({ fence }) => fence);
@@ -47,7 +44,7 @@ describe('an embedded API server with lock servers', () => {
     ]);
   });
 
-  it('hands its locks over to an external lock server, and takes them back when that one stops', async () => {
+  it('hands its locks over to an external lock server, and takes the locks back when the external server stops', async () => {
     const held = await leasehold.server('own').lock('order-17').acquire();
     const own = await connectToServer(server, { identity: 'own-server', ttl: '30s' });
     const network = tlsNetwork({ port: 0, host: '127.0.0.1' });

@@ -18,13 +18,13 @@ import {
 } from '../../../harness/cluster/population.ts';
 
 /**
- * The memory limit for the operator in this test, which runs the TypeScript sources. Node's TypeScript support needs up
- * to 40 MiB. The compiled operator must stay below 150 MiB, which `npm run bench -- operator` checks.
+ * The memory limit for the operator in this test. The test runs the TypeScript sources, for which Node needs up to 40
+ * MiB more. `npm run bench -- operator` checks that the compiled operator stays below 150 MiB.
  */
 const MAX_MEBIBYTES = 170;
 /**
- * The heap limits that the operator has in the chart's Deployment. There, Node derives the old-space size from the
- * Pod's memory limit.
+ * The same heap limits as in the operator's Deployment in the Helm chart. In that Deployment, Node derives the
+ * old-space size from the Pod's memory limit.
  */
 const NODE_OPTIONS = '--max-semi-space-size=4 --max-old-space-size=256';
 
@@ -91,8 +91,8 @@ describe('leasehold operator', () => {
         ];
         const total = (rows: typeof counts): number => sum(rows.map(([, , some]) => Number(some)));
         const answered = total(counts.filter(([, code]) => code !== 'none'));
-        // The server's count may be lower than the operator's total, because a request without a response may never
-        // have reached the server.
+        // The server may count fewer requests than the operator. A request that got no response may never have reached
+        // the server.
         const { length } = served.filter(isOver);
         return answered <= length && length <= total(counts);
       });

@@ -75,7 +75,7 @@ describe('ApiServer.interrupt', () => {
     other.closeConnections();
   });
 
-  it('opens no watch for a client that disconnected while its response was stalled', async () => {
+  it('opens no watch if the client disconnected while the response was delayed', async () => {
     const gone = Promise.withResolvers<undefined>();
     await using own = await ApiServer.start({ onServed: () => gone.resolve(undefined) });
     const answer = own.handler.handle.bind(own.handler);

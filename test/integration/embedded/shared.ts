@@ -6,9 +6,9 @@ import { connectionTo, embeddedConnectionPath } from './connection.ts';
 import type { Started } from './server-thread.ts';
 
 /**
- * For vitest's `globalSetup`: starts one embedded API server per test run, to stand in for the real one. All clients
- * use the admin token, and there are no client certificates. The server runs in its own thread, because vitest keeps
- * the main thread busy.
+ * For vitest's `globalSetup`: starts one embedded API server per test run, as a substitute for a real API server. All
+ * clients use the admin token, and there are no client certificates. The server runs in its own thread, because vitest
+ * keeps the main thread busy.
  */
 export default async function setup(): Promise<() => Promise<void>> {
   const thread = new Worker(new URL('server-thread.ts', import.meta.url));

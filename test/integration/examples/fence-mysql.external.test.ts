@@ -129,7 +129,7 @@ function defineTests(installation: Installation): void {
     sql('update prices set price = 5; delete from account;');
   });
 
-  it('a new connection does not inherit the fencing token of an old one with the same id after a server restart', async () => {
+  it('after a server restart, a connection that reuses an old connection id does not inherit the old fencing token', async () => {
     install(await script('mysql', '--table', 'prices'));
     const id = Number(sql("call leasehold_fence('prices', 7); select connection_id()"));
     await restart();
@@ -149,7 +149,7 @@ function defineTests(installation: Installation): void {
       sql(`set global sql_mode = '${mode}'`);
     });
 
-    it('compares tokens beyond 64 bits exactly, and rejects what is not an integer', async () => {
+    it('compares tokens larger than 64 bits exactly, and rejects non-integer tokens', async () => {
       install(await script('mysql', '--table', 'prices'));
       writePrice(LARGE_TOKENS.stale);
       writePrice(`'${LARGE_TOKENS.current}'`);
@@ -169,7 +169,7 @@ function defineTests(installation: Installation): void {
       expect(() => writePrice(LARGE_TOKENS.current)).toThrow(/Out of range|does not fit/);
     });
 
-    it('uses hex for a binary primary key in the lock name, even if the bytes are valid text', async () => {
+    it('encodes a binary primary key as hex in the lock name, even if the bytes are valid text', async () => {
       sql('alter table account modify id binary(16)');
       install(await script('mysql', '--table', 'account', '--lock', 'account-{id}'));
       const keys = ['ff'.repeat(16), 'fe'.repeat(16), '41'.repeat(16), '41'.padEnd(32, '0')];
@@ -184,7 +184,7 @@ function defineTests(installation: Installation): void {
       }
     });
 
-    it("upgrades a database that has the last release's SQL script, and keeps its tokens, triggers and grants", async () => {
+    it("upgrades a database from the previous version's SQL script, and keeps the tokens, triggers and privileges", async () => {
       install(releasedScript('mysql'));
       sql(`drop user if exists app; create user app; grant select, update on shop.* to app;
         grant execute on procedure leasehold_fence to app; insert into account values (1, 1)`);
@@ -212,7 +212,7 @@ function defineTests(installation: Installation): void {
     });
   });
 
-  it("reports and replaces fencing tokens that the last release's SQL script has clamped to 64 bits", async () => {
+  it("reports and replaces fencing tokens that the previous version's SQL script clamped to 64 bits", async () => {
     sql(`set global sql_mode = '${NOT_STRICT}'`);
     install(releasedScript('mysql'));
     writePrice(LARGE_TOKENS.current);
@@ -224,7 +224,7 @@ function defineTests(installation: Installation): void {
     expect(install(text)).toBe('');
   });
 
-  it('an upgrade does not change the lock names of rows whose binary key column contains text', async () => {
+  it('given a binary key column that contains text, an upgrade does not change the lock names of the rows', async () => {
     sql("alter table account modify id varbinary(16); insert into account values ('josé', 1)");
     const update = 'update account set balance = balance + 1; select balance from account';
     const transaction = `begin; call leasehold_fence('account-josé', 7); ${update}; commit`;
@@ -242,7 +242,7 @@ function defineTests(installation: Installation): void {
     writePrice(LARGE_TOKENS.current, 'migrator');
   });
 
-  it('the token column and UPDATE statement in the docs reject a large token that is too low by one', () => {
+  it('the SQL example in the docs rejects a large token that is 1 lower than the stored token', () => {
     const { definition, update } = columnRecipe('MySQL');
     const write = (token: string): string =>
       sql(`set @token = '${token}'; prepare recipe from '${update}';

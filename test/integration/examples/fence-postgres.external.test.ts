@@ -79,7 +79,8 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
         expect(await shown).toBeUndefined();
       }
 
-      // The old holder's transaction starts before the new holder's write, and presents its token after that write.
+      // The old holder starts a transaction, and then the new holder writes. The old holder sends its fencing token
+      // only after that write.
       await before.query(begin);
       const { rows } = await before.query<{ price: number }>('select price from prices');
       await after.query('update prices set price = price * 10');
@@ -122,8 +123,8 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
     await client.query("select leasehold.fence('o''clock', 7)");
     await expect(client.query(writes.join(';'))).rejects.toThrow(NO_TOKEN);
 
-    // Install the script a second time, through the driver instead of psql. Then write as a role that has privileges
-    // only on the table.
+    // Install the script a second time, now with the database driver instead of psql. Then write as a database role
+    // whose only privileges are on the table.
     await client.query(text);
     await client.query(
       `create role app; grant usage on schema s to app; grant all on s.${table} to app`,
@@ -138,7 +139,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
     await client.query(writes.join(';'));
   });
 
-  it('requires the token of the matching lock for each row', async () => {
+  it("with one lock per row, requires the token of the row's own lock", async () => {
     const client = await connect();
     await client.query('create table account (id serial, balance int)');
     psql(await script('postgres', '--table', 'account', '--lock', 'account-{id}'));
@@ -159,7 +160,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
     await expect(client.query('insert into account values (1, 9)')).rejects.toThrow(NO_TOKEN);
   });
 
-  it('compares tokens beyond 64 bits exactly, however they are passed', async () => {
+  it('compares tokens larger than 64 bits exactly, regardless of how they are passed', async () => {
     const client = await connect();
     psql(await script('postgres'));
     await client.query("select leasehold.fence('prices', $1)", [BigInt(LARGE_TOKENS.current)]);
@@ -174,7 +175,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
     }
   });
 
-  it('rejects tokens that are not integers, such as Infinity, which no later token could exceed', async () => {
+  it('rejects non-integer tokens such as Infinity, which would block all later tokens', async () => {
     const client = await connect();
     psql(await script('postgres'));
     for (const token of ['NaN', 'Infinity', '1.5', null]) {
@@ -184,7 +185,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
     }
   });
 
-  it('the token column and UPDATE statement in the docs reject a large token that is too low by one', async () => {
+  it('the SQL example in the docs rejects a large token that is 1 lower than the stored token', async () => {
     const client = await connect();
     const { definition, update } = columnRecipe('PostgreSQL');
     await client.query(`create table account (id int, balance int, ${definition});
@@ -233,7 +234,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
       await client.query(`${writesTo('leaf').join(';')}; truncate prices`);
     });
 
-    it('protects the rows of a new table partition immediately, and protects it from TRUNCATE once the script is run again', async () => {
+    it('protects a new table partition from row writes immediately, and from TRUNCATE after the script runs again', async () => {
       const client = await connect();
       await client.query('create table prices (id int, price int) partition by range (id)');
       const text = await script('postgres', '--table', 'prices', '--lock', lock);
@@ -248,7 +249,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
     });
   });
 
-  describe("when upgrading a database that has the last release's SQL script", () => {
+  describe("when upgrading a database from the previous version's SQL script", () => {
     beforeEach(() => {
       psql(`create table prices (id int, price int) partition by range (id);
         create table prices_1 partition of prices default; insert into prices values (1, 1);
@@ -285,7 +286,7 @@ needs(POSTGRES).describe('leasehold fence postgres', () => {
       await expect(show(LARGE_TOKENS.stale)).rejects.toThrow(/^stale/);
     });
 
-    it('protects all partitions of a table, including one that already had its own triggers', async () => {
+    it('protects all partitions of a table, including a partition that already had its own triggers', async () => {
       const client = await connect();
       psql(`create table prices_2 partition of prices for values from (10) to (20);
         insert into prices_2 values (10, 1);

@@ -56,7 +56,8 @@ needs(REDIS).describe('leasehold fence redis', () => {
       redis.fcall('leasehold_fence', 2, 'fence:prices', 'prices', token, ...command);
 
     expect(await write('9007199254740992', 'SET', 'prices', '17')).toBe('OK');
-    // 2^53 and 2^53 + 1 are equal as doubles, so they show whether tokens are compared exactly.
+    // 2^53 and 2^53 + 1 are equal as doubles. The script can distinguish these two tokens only if it compares them
+    // exactly.
     expect(await write('9007199254740993', 'SET', 'prices', '18')).toBe('OK');
     await expect(write('9007199254740992', 'SET', 'prices', '19')).rejects.toThrow(
       'STALE fencing token 9007199254740992: 9007199254740993 has been used since (fence:prices)',

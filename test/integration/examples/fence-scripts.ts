@@ -4,8 +4,8 @@ import { expect } from 'vitest';
 import { Program } from '../../../harness/process/program.ts';
 
 /**
- * Two consecutive fencing tokens from a cluster with 19-digit resourceVersions, such as GKE. They are equal when
- * converted to a double.
+ * Two consecutive fencing tokens from a cluster with 19-digit resourceVersions, such as GKE. The two tokens are equal
+ * when converted to doubles.
  */
 export const LARGE_TOKENS = {
   stale: '115579056352643713662976',
@@ -26,8 +26,9 @@ export async function script(...args: readonly string[]): Promise<string> {
 }
 
 /**
- * Returns the SQL that `leasehold fence` printed in the released commit b5bcb804: the output for `--table prices`,
- * followed by that for `--table account --lock 'account-{id}'`. Never edit the files in `released/`.
+ * Returns the SQL that `leasehold fence` printed in the released commit b5bcb804. The first part is the output for
+ * `--table prices`. The second part is the output for `--table account --lock 'account-{id}'`. Never edit the files in
+ * `released/`.
  */
 export function releasedScript(database: 'postgres' | 'mysql'): string {
   return readFileSync(new URL(`released/fence-${database}.sql`, import.meta.url), 'utf8');
@@ -40,7 +41,10 @@ export function uninstallStatements(...texts: readonly string[]): string {
   return [...new Set(found.map(([, statements = '']) => statements))].toReversed().join('\n');
 }
 
-/** Runs a command with this input and returns its output. Throws its stderr if it fails. */
+/**
+ * Runs a command with this input, and returns its output. If the command fails, throws an error that contains its
+ * stderr.
+ */
 export function pipe(command: string, args: readonly string[], input: string): string {
   const { status, stdout, stderr, error } = spawnSync(command, args, { input, encoding: 'utf8' });
   if (status !== 0) throw error ?? new Error(stderr);

@@ -9,7 +9,7 @@ import { freePort } from '../../../harness/process/ports.ts';
 export interface Installation {
   readonly server: string;
   readonly client: string;
-  /** The command that creates a data directory in which `root` has no password. */
+  /** The command that creates a data directory. The MySQL user `root` then has no password. */
   readonly initialize: { readonly command: string; readonly options: readonly string[] };
   /** Server options that are specific to this product, MySQL or MariaDB. */
   readonly options: readonly string[];

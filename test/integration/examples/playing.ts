@@ -21,8 +21,8 @@ export async function runExample(example: string, onTestFinished: OnTestFinished
 }
 
 /**
- * Starts an example in a temporary directory that is removed after the test. If the test run has no real cluster, the
- * example starts its own API server, as in the README. Otherwise it runs in a namespace of the test cluster.
+ * Starts an example in a temporary directory, which is removed after the test. If the tests have a real cluster, the
+ * example runs in a namespace of that cluster. Otherwise the example starts its own API server, as in the README.
  */
 export async function started(
   example: string,
@@ -33,8 +33,8 @@ export async function started(
   // PostgreSQL runs as a separate user and needs access to its files in this directory.
   await chmod(directory, 0o755);
   const KUBECONFIG = isEmbedded ? '' : await kubeconfigFile(directory, onTestFinished);
-  // Give the example a longer TTL. Parallel tests can stall a process for seconds, and it must not lose its lock before
-  // the example injects its fault.
+  // Give the example a longer TTL, because parallel tests can stall a process for seconds. A process must not lose its
+  // lock before the example injects its fault.
   const environment = { TMPDIR: directory, KUBECONFIG, SHORT_TTL: '10s' };
   const program = Program.spawn(process.execPath, [RUN, example], environment);
   onTestFinished(() => void program.child.kill('SIGKILL'));

@@ -18,7 +18,7 @@ function testExample(
   });
 }
 
-// A flash sale does not oversell if it uses a lock and a fencing token.
+// With a lock and a fencing token, a sale never gives out more coupons than it has.
 testExample('coupons', POSTGRES, (output) => {
   expect(output).toMatch(/^naive\.ts +sold \d+: OVERSOLD by /m);
   expect(output).toMatch(/^locked\.ts +sold 40: not oversold$/m);
@@ -32,7 +32,7 @@ testExample('coupons', POSTGRES, (output) => {
 testExample('cache', REDIS, (output) => {
   const made = [...output.matchAll(/^(\w+\.ts, [\w ]+?) {2,}.* reports made: (\d+)$/gm)];
   expect(made.map(([, what, times]) => [what, Number(times)])).toEqual([
-    // Without a lock, every request recomputes the entry, except those that arrive after it is cached.
+    // Without a lock, every request that arrives before the entry is cached recomputes the entry.
     ['naive.ts, nothing cached', expect.toSatisfy((times: number) => times > 1)],
     ['naive.ts, expired', expect.toSatisfy((times: number) => times > 1)],
     ['main.ts, nothing cached', 1],
@@ -45,7 +45,7 @@ testExample('cache', REDIS, (output) => {
   );
 });
 
-// One replica runs the database migrations, and another one continues them when the first dies.
+// One replica runs the database migrations. If that replica dies, a second replica continues the migrations.
 testExample('migration', POSTGRES, (output) => {
   expect(output).toMatch(/^replica-1 {2}IS KILLED in the middle$/m);
   const migrating = [...output.matchAll(/^(replica-\d) {2}version (\d): /gm)];
@@ -112,7 +112,7 @@ testExample('sharded-consumer', POSTGRES, (output) => {
   expect(output).toMatch(/^(\d+) orders, \1 parcels, 0 out of order$/m);
 });
 
-// A repeating job is skipped while another worker still runs it, and a stopping worker finishes its job.
+// A repeating job is skipped while another worker is still running it. A worker that shuts down finishes its job first.
 testExample('bullmq', REDIS, (output) => {
   expect(output).toMatch(/^worker-\d {2}skips a job: another one still runs$/m);
   const [, told = ''] = /^(worker-\d) receives SIGTERM$/m.exec(output) ?? [];
@@ -121,14 +121,14 @@ testExample('bullmq', REDIS, (output) => {
   expect(makers.some(([, name]) => name !== told)).toBe(true);
 });
 
-// One replica runs the Prisma migrations, and all replicas serve afterwards.
+// One replica runs the Prisma migrations, and afterwards all replicas serve requests.
 testExample('prisma', POSTGRES, (output) => {
   expect(output.match(/runs prisma migrate deploy$/gm)).toHaveLength(1);
   expect(output.match(/^replica-\d {2}serves$/gm)).toHaveLength(3);
   expect(output).toMatch(/^2 migrations were applied$/m);
 });
 
-// A Python program uses the sidecar to work in one Pod at a time. The work fails over to a second Pod.
+// A Python program uses the sidecar, so that only one Pod works at a time. The work fails over to a second Pod.
 testExample('sidecar', installed('python3'), (output) => {
   const reports = [...output.matchAll(/^(reports-\d) program: sends the report of ([\d.]+)$/gm)];
   const times = (name: string): number[] =>
@@ -136,7 +136,7 @@ testExample('sidecar', installed('python3'), (output) => {
   const [first, second] = [times('reports-1'), times('reports-2')];
   expect(first.length).toBeGreaterThan(0);
   expect(second.length).toBeGreaterThan(0);
-  // The second Pod must start about 5 s after the first Pod's last report. The first Pod may consider its last sidecar
-  // response valid for that long.
+  // The second Pod must not start until about 5 s after the first Pod's last output. The first Pod may trust the last
+  // response of its sidecar for those 5 s.
   expect(Math.min(...second)).toBeGreaterThan(Math.max(...first) + 4.9);
 });

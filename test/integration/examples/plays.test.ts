@@ -16,8 +16,8 @@ test.concurrent(
         'sends an invoice',
         'has sent the invoice',
         'ends',
-        // The example starts the server a second time, with work that would take a minute. The shutdown aborts that
-        // work.
+        // The example starts the server a second time, with work that would take a minute. The server aborts that work
+        // when it shuts down.
         expect.stringMatching(/^serves /),
         'sends an invoice',
         'accepts no more requests',

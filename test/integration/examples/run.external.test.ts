@@ -3,10 +3,10 @@ import { startDatabase } from '../../../examples/stage/database.ts';
 import { Stage } from '../../../examples/stage/stage.ts';
 import { needs, POSTGRES } from '../../support/conditions.ts';
 
-// On SIGTERM, the calls that wait for the lock are rejected. Those errors must not end the process while another call
+// On SIGTERM, the calls that are waiting for the lock fail. Their errors must not end the process, because another call
 // still holds the lock.
 needs(POSTGRES).test(
-  'on SIGTERM, the coupons example still gives a coupon to every buyer it has charged',
+  'on SIGTERM, the coupons example still gives a coupon to every buyer who has paid',
   async () => {
     await using stage = await Stage.start();
     const database = await startDatabase(stage);

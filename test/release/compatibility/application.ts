@@ -1,6 +1,6 @@
 /**
- * A test application that uses only the API of released versions. It loads the given version of the library, and runs
- * the commands that a test sends with `Application.call()`.
+ * A test application that uses only the API of released versions. It loads the given version of the library. Tests send
+ * commands to the application with `Application.call()`.
  */
 import { once } from 'node:events';
 import type * as Library from '../../../src/index.ts';
@@ -18,11 +18,11 @@ export interface ApplicationSettings {
   /** The service name of the lock servers to use. By default, locks are stored in Leases. */
   readonly lockServers?: string;
   /**
-   * Whether elections use a very long lease duration, so that a stall cannot end a leadership. For tests in which no
-   * leader dies.
+   * Whether elections use a very long lease duration, so that a stalled leader keeps its leadership. Set this only in
+   * tests in which no leader dies.
    */
   readonly hasLongTerms?: boolean;
-  /** How long an idle session lives before it is deleted. The first two releases do not have this option. */
+  /** How long an idle session lives before it is deleted. The first two released versions do not have this option. */
   readonly restAfter?: string;
   /** The schedule of the daily jobs. */
   readonly cron: string;
@@ -45,7 +45,7 @@ const waited = new Set<string>();
 let endedSessions = 0;
 const listeners = new Set<() => void>();
 
-/** Resolves when `isMet` returns true. It is called now, and again on each call of `changed()`. */
+/** Resolves when `isMet` returns true. Calls `isMet` immediately, and again on each call of `changed()`. */
 function until(isMet: () => boolean): Promise<void> {
   return new Promise((resolve) => {
     const check = (): void => {
@@ -101,7 +101,7 @@ const work = {
   },
   /** Resolves when `count` sessions of this process have ended. */
   rests: (count: number): Promise<void> => until(() => endedSessions >= count),
-  /** Waits until another process asks this one to release the lock, and returns the reason of that request. */
+  /** Waits until another process asks this process to release the lock. Returns the reason given in the request. */
   releaseRequested: async (name: string): Promise<string> => {
     const signal = held.get(name)?.releaseRequested;
     if (signal && !signal.aborted) await once(signal, 'abort');
@@ -175,7 +175,10 @@ const work = {
   runDaily: async (name: string): Promise<boolean> => {
     return (await client.once(name, DAILY).tryRun(() => identity)) !== undefined;
   },
-  /** Tries to run today's job with work that fails, and returns whether the work ran. Version 0.1.0 has no retries. */
+  /**
+   * Tries to run today's job with a callback that fails, and returns whether the callback ran. Version 0.1.0 does not
+   * retry failed jobs.
+   */
   failDaily: async (name: string): Promise<boolean> => {
     let hasTried = false;
     const job = client.once(name, { ...DAILY, retries: 1 });
@@ -190,7 +193,10 @@ const work = {
   manage: async (name: string, what: 'pause' | 'resume' | 'trigger'): Promise<void> => {
     await client.once(name, DAILY)[what]();
   },
-  /** Schedules a daily job that fails on its first try and succeeds on the retry. It stays scheduled until `close`. */
+  /**
+   * Schedules a daily job that fails on the first attempt and succeeds on the retry. The job stays scheduled until
+   * `close` is called.
+   */
   runFailing: (name: string): Promise<void> => {
     const { signal } = ending;
     const job = client.once(name, { ...DAILY, retries: 1, backoff: 0 });
@@ -204,7 +210,7 @@ const work = {
     );
     return Promise.resolve();
   },
-  /** Waits until this process has tried the failing job `count` times, and returns the `tryNumber` of each try. */
+  /** Waits until this process has run the failing job `count` times, and returns the `tryNumber` of each attempt. */
   tries: async (count: number): Promise<number[]> => {
     await until(() => tries.length >= count);
     return tries;
@@ -224,7 +230,9 @@ const work = {
   arrive: async (name: string, parties: number): Promise<void> => {
     await client.barrier(name, { parties }).arrive({ timeout: '10m' });
   },
-  /** Starts to compete for shards, and keeps those that it gets until it loses them or `close` is called. */
+  /**
+   * Starts to compete for shards. The process keeps each acquired shard until the shard is lost or `close` is called.
+   */
   runShards: (name: string, count: number): Promise<void> => {
     const { signal } = ending;
     void client.shards(name, { count }).run(

@@ -11,10 +11,15 @@ const run = promisify(execFile);
 
 const ROOT = join(import.meta.dirname, '../../..');
 
-/** The released commit to test against. Each released commit has its own vitest project, which sets the variable. */
+/**
+ * The released commit to test against. Each released commit has its own vitest project, which sets `LEASEHOLD_RELEASE`.
+ */
 export const RELEASE = (process.env.LEASEHOLD_RELEASE ?? COMMITS[0]) as Release;
 
-/** Two versions of the package, each in a directory as `npm install` would leave it. */
+/**
+ * The directories of the released and the current version of the package. Each has the layout of an installed npm
+ * package.
+ */
 export const PACKAGES = {
   released: directoryOf(RELEASE),
   current: join(ROOT, 'node_modules/.cache/leasehold-current'),
@@ -23,19 +28,22 @@ export const PACKAGES = {
 export type Version = keyof typeof PACKAGES;
 
 export const VERSIONS = ['released', 'current'] as const satisfies readonly Version[];
-/** Both orders of the released and the current version, for tests in which two processes have different roles. */
+/**
+ * The pairs (released, current) and (current, released). Tests with two different roles use them to run each version in
+ * each role.
+ */
 export const BOTH_WAYS = [
   ['released', 'current'],
   ['current', 'released'],
 ] as const;
 
-/** A released version cannot be built. The message explains what is missing and how to fix it. */
+/** Thrown if a released version cannot be built. The message explains what is missing and how to fix the problem. */
 export class ReleasedUnavailableError extends Error {}
 
 /** For vitest's `globalSetup`: builds the current checkout, and each released commit that is not cached yet. */
 export default async function setup(): Promise<void> {
-  // Build only once. The flag is an environment variable, because each vitest project loads its own copy of this module
-  // in the same process.
+  // Build only once. Each vitest project loads its own copy of this module in the same process. The flag is therefore
+  // an environment variable, which all copies share.
   if (process.env.LEASEHOLD_BUILT !== undefined) return;
   process.env.LEASEHOLD_BUILT = PACKAGES.current;
   await Promise.all([buildCurrent(), findReleased()]);
@@ -66,7 +74,8 @@ export async function findReleased(): Promise<void> {
 }
 
 /**
- * Builds in a temporary directory and renames it, so that an interrupted build is never mistaken for a complete one.
+ * Builds in a temporary directory, and then renames the directory. An interrupted build is therefore never mistaken for
+ * a complete build.
  */
 async function buildReleased(commit: Release): Promise<void> {
   process.stderr.write(`building the released version ${commit} once, about half a minute\n`);

@@ -10,9 +10,14 @@ import { PACKAGES } from './builds.ts';
 
 const MIN_KEYWORDS = ['minimum', 'minLength', 'minItems'];
 const MAX_KEYWORDS = ['maximum', 'maxLength', 'maxItems'];
-/** Schema keywords that a later version must keep unchanged or drop. */
+/**
+ * JSON Schema keywords whose values must not change in a later version of the chart. Removing the keyword is allowed.
+ */
 const FIXED_KEYWORDS = ['pattern', 'uniqueItems'];
-/** Maps a regular expression in the released schema to a newer one that accepts at least the same strings. */
+/**
+ * Maps a pattern in the released schema to its replacement in the current schema. The replacement accepts every string
+ * that the old pattern accepts.
+ */
 const WIDENED_PATTERNS: Readonly<Record<string, string>> = {
   '^[0-9]+(ms|s|m|h)$': '^([0-9]+h)?([0-9]+m)?([0-9]+s)?([0-9]+ms)?$',
 };
@@ -25,7 +30,7 @@ function schemaOf(project: string): Schema {
   ) as Schema;
 }
 
-/** Returns the schema with its `$ref`, `allOf` and `else` subschemas merged into it. */
+/** Merges the `$ref`, `allOf` and `else` subschemas into the schema, and returns the result. */
 function resolveRefs(part: unknown, definitions: Readonly<Record<string, Schema>>): unknown {
   if (typeof part !== 'object' || part === null || Array.isArray(part)) return part;
   const { $ref, allOf = [], else: otherwise, ...own } = part as Schema;
@@ -59,7 +64,8 @@ function incompatibilities(
     if (isTighter) found.push(`${at} has the ${name} ${String(now[name])}`);
   }
   const needed = (now.required ?? []).filter((name) => !before.required?.includes(name));
-  // A newly required field breaks old values only inside a list item. Elsewhere it gets its default from values.yaml.
+  // A new required field makes old values invalid only if the field is inside a list item. Any other field gets a
+  // default from values.yaml.
   if (needed.length > 0 && at.includes('[]')) found.push(`${at} needs ${needed.join()}`);
   for (const [name, value] of Object.entries(before.properties ?? {})) {
     if (value === false) continue;
@@ -70,17 +76,17 @@ function incompatibilities(
   return found;
 }
 
-describe('the chart, compared with the released one,', () => {
+describe('the chart, compared with the released chart,', () => {
   const root = join(import.meta.dirname, '../../..');
-  /** The values files with which the released version tested its own chart. */
+  /** The Helm values files from the chart tests of the released version. */
   const files = globSync(join(PACKAGES.released, 'test/chart/*.yaml'));
   const values: [string, string[]][] = [
     ['no values', []],
     ...files.map((file): [string, string[]] => [basename(file), ['-f', file]]),
   ];
   /**
-   * A chart with the current templates and the released values.yaml. It emulates `helm upgrade --reuse-values`, which
-   * ignores the defaults of new values.
+   * A chart with the current templates and the released values.yaml. This chart emulates `helm upgrade --reuse-values`,
+   * which ignores the defaults of newly added values.
    */
   const reused = useDirectory();
 
@@ -92,8 +98,8 @@ describe('the chart, compared with the released one,', () => {
   }, 900_000);
 
   async function rendered(path: string, options: readonly string[]): Promise<Manifest[]> {
-    // Render in the namespace `leasehold`. In any other, the namespace is appended to the names of cluster-scoped
-    // objects, which test/cluster/chart/upgrade.test.ts covers.
+    // Render in the namespace `leasehold`. In any other namespace, the chart appends the namespace to the names of
+    // cluster-scoped objects. test/cluster/chart/upgrade.test.ts covers that case.
     return byName(await template('leasehold', path, ['-n', 'leasehold', ...options]));
   }
 

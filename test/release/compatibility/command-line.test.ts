@@ -15,8 +15,8 @@ async function helpOf(version: Version, ...command: readonly string[]): Promise<
 }
 
 /**
- * Extracts the options and exit codes from a help text. An option is listed as `-o, --output <format>`, and once more
- * for each value that it allows.
+ * Extracts the options and exit codes from a help text. The result has one item per option, such as
+ * `-o, --output <format>`. It also has one item for each allowed value of an option.
  */
 function manualOf(help: string): Manual {
   const options = [
@@ -41,7 +41,7 @@ async function manualsOf(version: Version): Promise<Record<string, Manual>> {
   return manuals;
 }
 
-it('the CLI has every command, option, choice and exit code of the released one', async () => {
+it('the CLI has every command, option, option value and exit code of the released CLI', async () => {
   const [released, current] = await Promise.all(VERSIONS.map(manualsOf));
   expect(Object.keys(released ?? {}).length).toBeGreaterThan(10);
   const missing = Object.entries(released ?? {}).flatMap(([command, { options, exitCodes }]) => {

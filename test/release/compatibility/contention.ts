@@ -20,8 +20,8 @@ interface ContentionDeps {
 }
 
 /**
- * The workload with which processes of both versions compete. It concurrently uses each kind of lock, an election and a
- * counter, `ROUNDS` times each.
+ * The workload that processes of the released and the current version run against each other. It uses each kind of
+ * lock, an election and a counter concurrently, `ROUNDS` times each.
  */
 export class Contention {
   readonly #client: Leasehold;
@@ -62,7 +62,7 @@ export class Contention {
     await this.#visit('printers', held, { mode: 'permit', weight: permits, limit: PRINTERS });
   }
 
-  /** Acquires `stock` and `ledger` together. That competes with the calls that acquire only `stock`. */
+  /** Acquires the locks `stock` and `ledger` together. This call competes with the calls that acquire only `stock`. */
   async #transfer(): Promise<void> {
     await this.#client.lockAll(['stock', 'ledger']).run(async (held) => {
       const { valid, validFor, fences } = held;
@@ -99,8 +99,8 @@ export class Contention {
 }
 
 /**
- * Calls `use` `ROUNDS` times. A call is repeated if the process loses its lock, which a stall on a busy machine can
- * cause.
+ * Calls `use` `ROUNDS` times, and repeats a call if the process loses its lock. On a busy machine, a process can stall
+ * long enough to lose a lock.
  */
 async function rounds(use: (round: number) => Promise<unknown>): Promise<void> {
   for (let round = 0; round < ROUNDS; round += 1) {

@@ -4,8 +4,8 @@ import ts from 'typescript';
 import { PACKAGES, RELEASE, type Version } from './builds.ts';
 
 /**
- * The directory for generated TypeScript files. It is inside the checkout, so that their imports resolve to its
- * `node_modules`.
+ * The directory for generated TypeScript files. It is inside the checkout, so that the files can import from the
+ * checkout's `node_modules`.
  */
 const DIRECTORY = join(PACKAGES.current, 'written', RELEASE);
 
@@ -66,9 +66,9 @@ function shortened(text: string): string {
 }
 
 /**
- * Copies the `.d.ts` files of a version, changed so that the compiler can compare two versions structurally. Private
- * and internal members are removed, because they would make all classes incompatible. Methods become function
- * properties, because the compiler checks only the parameters of those strictly.
+ * Copies the `.d.ts` files of a version, and changes them so that the compiler can compare two versions structurally.
+ * Private and internal members are removed, because they would make all classes incompatible. Methods become function
+ * properties, because the compiler checks parameter types strictly only for function properties.
  */
 export function copyComparableDeclarations(version: Version, directory: string): void {
   const from = join(PACKAGES[version], 'dist');

@@ -3,7 +3,7 @@ import { childrenOf } from '../../../harness/process/program.ts';
 import { BOTH_WAYS, VERSIONS, type Version } from './builds.ts';
 import { MixedCluster } from './mixed-cluster.ts';
 
-/** Longer than any test, so that nothing here can succeed by waiting for an expiry. */
+/** A TTL that is longer than any test, so that no test can pass just because a session expired. */
 const TTL_SECONDS = 600;
 
 describe.for(BOTH_WAYS)(
@@ -22,7 +22,7 @@ describe.for(BOTH_WAYS)(
       return JSON.parse(output) as T;
     }
 
-    it('the record of the previous leader survives a takeover, and both CLI versions show it', async () => {
+    it('the record of the previous leader is kept after a takeover, and both CLI versions show the record', async () => {
       const [first, second] = await Promise.all([
         cluster.join(from, 'first', TTL_SECONDS),
         cluster.join(to, 'second', TTL_SECONDS),
@@ -38,7 +38,7 @@ describe.for(BOTH_WAYS)(
       }
     });
 
-    it('a new lock server waits for the clients that its crashed predecessor listed in the Lease', async () => {
+    it('after a lock server crashes, its successor waits for the clients that are listed in the Lease', async () => {
       const ttl = ['--ttl', `${String(TTL_SECONDS)}s`];
       const crashing = await cluster.serveLocks(from, ...ttl);
       const [holder, waiter] = await Promise.all([
@@ -52,7 +52,7 @@ describe.for(BOTH_WAYS)(
         'orders.server.members',
       );
 
-      // Pause the holder, so that it cannot reconnect. The next server can then learn about it only from the client
+      // Pause the holder, so that it cannot reconnect. The next server then knows about the holder only from the client
       // list in the Lease.
       holder.signal('SIGSTOP');
       for (const pid of [crashing.pid, ...childrenOf(crashing.pid)]) process.kill(pid, 'SIGKILL');

@@ -40,7 +40,9 @@ export class Application {
   }
 }
 
-/** Makes all these processes compete for the same locks (see `Contention`), and resolves when each has finished. */
+/**
+ * Makes all these processes compete for the same locks (see `Contention`). Resolves when all processes have finished.
+ */
 export async function contend(...applications: readonly Application[]): Promise<void> {
   await Promise.all(applications.map((one) => one.call('contend')));
 }
@@ -51,7 +53,7 @@ export async function contend(...applications: readonly Application[]): Promise<
  */
 const LONG_TTL_SECONDS = 300;
 /**
- * The session TTL for a process that a test kills. It is still long enough for the process to survive a stall of ten
+ * The session TTL for a process that a test kills. The TTL is short, but still lets the process survive a stall of ten
  * seconds.
  */
 export const SHORT_TTL_SECONDS = 30;
@@ -93,7 +95,7 @@ export class MixedCluster implements AsyncDisposable {
     ttlSeconds = LONG_TTL_SECONDS,
     how: Pick<ApplicationSettings, 'lockServers' | 'restAfter'> = {},
   ): Promise<Application> {
-    // Add a number, because an earlier process may have had the same identity.
+    // Add a number to make the name unique, because an earlier process may have had the same identity.
     const process = `${identity}.${String(this.#histories.length)}`;
     const history = join(this.directory, `${process}.jsonl`);
     this.#histories.push({ process, history });
@@ -152,8 +154,8 @@ export class MixedCluster implements AsyncDisposable {
       if (line.type === 'run') runs.push([line.tick, BigInt(line.fence)]);
     }
     expect(new Set(sums).size).toBe(sums.length);
-    // The counter may exceed the highest confirmed value, because a killed process may have incremented it without
-    // receiving the response.
+    // The counter may exceed the highest confirmed value. A process may have incremented the counter, and then been
+    // killed before the response arrived.
     expect(counter).toBeGreaterThanOrEqual(Math.max(...sums));
     expect(counter).toBeLessThanOrEqual(begun);
     expect(runs.length).toBeGreaterThan(0);

@@ -25,8 +25,8 @@ beforeAll(async () => {
 });
 
 /**
- * Imports a module of the given leasehold version. The version is first copied into the checkout, so that its imports
- * of NestJS resolve.
+ * Imports a module of the given leasehold version. That version is first copied into the checkout, so that the module
+ * can import NestJS from the checkout's `node_modules`.
  */
 async function load(version: Version, name: string): Promise<unknown> {
   const directory = emptyDirectory(`${version}-${name.replace('/', '-')}`);
@@ -48,7 +48,7 @@ class CriticalSection {
   }
 }
 
-it('redlock adapters of both versions exclude each other', async () => {
+it('the redlock adapters of the released and the current version never hold a lock at the same time', async () => {
   const { kubeconfig } = cluster;
   const redlocks = await Promise.all(
     VERSIONS.map(async (version) => {

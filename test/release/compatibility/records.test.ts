@@ -24,7 +24,8 @@ beforeAll(async () => {
   }
   for (const [one, other] of [all, all.toReversed()]) {
     if (!one || !other) continue;
-    // Each process waits for the other's lock. These calls never succeed, so they are not awaited.
+    // Each process waits for the lock that the other process holds. These calls never succeed, so the test does not
+    // await them.
     one.call('lock', `lock-${other.name}`).catch(() => undefined);
     await one.call('waits', `lock-${other.name}`);
   }
@@ -38,7 +39,7 @@ async function json(version: Version, ...words: readonly string[]): Promise<Docu
   return JSON.parse(output, withoutTimes) as Document;
 }
 
-describe('the current CLI reports everything that the released CLI reports for', () => {
+describe('the current CLI prints all fields that the released CLI prints, for the command', () => {
   it.for([
     ['ls --kind all'],
     ['ls --kind lock -A'],
@@ -59,8 +60,8 @@ describe('the current CLI reports everything that the released CLI reports for',
       VERSIONS.map(async (version) => (await json(version, 'doctor')).findings as Document[]),
     );
     for (const finding of released ?? []) {
-      // The two test processes wait for each other's lock. The released version may report that as a stuck queue, and
-      // the current one as a deadlock.
+      // Each of the two test processes waits for the other process's lock. The released version may report a stuck
+      // queue where the current version reports a deadlock.
       if (finding.check === 'stuck' && current?.some(({ check }) => check === 'deadlock')) continue;
       expect(current).toContainEqual(expect.objectContaining({ check: finding.check }));
     }
@@ -84,13 +85,13 @@ describe('the current CLI reports everything that the released CLI reports for',
   });
 });
 
-it('`release`, `resize` and `resign` have the results and JSON fields of the released version', async () => {
+it('the commands `release`, `resize` and `resign` have the same results and JSON fields as in the released version', async () => {
   for (const command of [
     (version: Version) => `release --ask lock-${version}`,
     (version: Version) => `resize desks --permits ${version === 'released' ? '4' : '5'}`,
     (version: Version) => `resign election-${version} --timeout 10m`,
   ]) {
-    // Run the two versions one after the other, because each changes Leases that the other one reads.
+    // Run the two versions sequentially, because each version changes Leases that the other version reads.
     const released = await json('released', ...command('released').split(' '), '--yes');
     const current = await json('current', ...command('current').split(' '), '--yes');
     expect(Object.keys(current)).toEqual(expect.arrayContaining(Object.keys(released)));
@@ -98,7 +99,7 @@ it('`release`, `resize` and `resign` have the results and JSON fields of the rel
   }
 });
 
-it('the operator has all metrics and labels of the released one', async () => {
+it('the operator exports all metrics and labels of the released operator', async () => {
   const [released, current] = [await metricsOf('released'), await metricsOf('current')];
   expect(released.length).toBeGreaterThan(20);
   expect(released.filter((metric) => !current.includes(metric))).toEqual([]);

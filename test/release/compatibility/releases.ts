@@ -1,22 +1,25 @@
 interface Released {
-  /** The arguments for `node` that build the release after `npm ci`. */
+  /** The arguments for `node` that build this version after `npm ci`. */
   readonly build: readonly string[];
-  /** The test files to skip for this release. */
+  /** The test files to skip for this version. */
   readonly without: readonly string[];
 }
 
-/** The released versions, by commit. Every program written for one of them must work with this checkout. */
+/**
+ * The released versions, by commit. A program that was written for any released version must also work with the current
+ * code.
+ */
 export const RELEASES = {
   ecec1ab33d83: {
     build: ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json'],
-    // This release lacks the features that most of these files test. `command-line` is skipped because the latest
-    // release has all commands of this one.
+    // Most of these files test features that this version lacks. `command-line` is redundant here, because the latest
+    // released version has all commands of this version.
     without: ['served', 'jobs', 'modules', 'command-line', 'sidecar', 'handover'],
   },
   '22013ae2d0fb': {
     build: ['scripts/build.ts'],
-    // This release has no sidecar. It also does not store what `handover` tests: the previous leader of an election,
-    // and the clients of a lock server.
+    // This version has no sidecar. It also stores neither the previous leader of an election nor the clients of a lock
+    // server, and `handover` tests those two records.
     without: ['sidecar', 'handover'],
   },
   b5bcb80423be: {

@@ -20,14 +20,14 @@ it.concurrent.for(VERSIONS)(
     ]);
     await contend(a, b, c);
 
-    // A holder crashes while the others are waiting for its lock.
+    // A holder crashes while the other processes are waiting for its lock.
     await a.call('lock', 'stock');
     const others = contend(b, c);
     await a.kill();
     a = await start('current', 'a');
     await Promise.all([others, contend(a)]);
 
-    // A waiter crashes in the queue of a lock that a process of the other version holds.
+    // A waiter crashes while it is in the queue. The holder of that lock runs the other version.
     await a.call('lock', 'till');
     const waiting = b.call('lock', 'till').catch(() => undefined);
     await b.call('waits', 'till');
@@ -40,7 +40,7 @@ it.concurrent.for(VERSIONS)(
     await c.call('release', 'till');
     b = await start('current', 'b');
 
-    // The last old process shuts down gracefully.
+    // The last process of the released version shuts down gracefully.
     await Promise.all([contend(a, b), c.call('close')]);
     c = await start('current', 'c');
     await contend(a, b, c);

@@ -29,7 +29,7 @@ describe.for(VERSIONS)('on a %s lock server', (server) => {
   });
 
   describe.for(BOTH_WAYS)(
-    'a process of the %s version and one of the %s version',
+    'a process of the %s version and a process of the %s version',
     ([first, second]) => {
       const named = (name: string): string => `${name} of ${first}`;
       let a: Application;
@@ -44,7 +44,7 @@ describe.for(VERSIONS)('on a %s lock server', (server) => {
   );
 
   it.for([['ls'], ['describe shown'], ['describe shared'], ['release shown --ask --yes']])(
-    'both CLI versions report the same for: %s',
+    'both CLI versions print the same output for: %s',
     async ([command = '']) => {
       await clients.released.call('lock', 'shown');
       await clients.current.call('permits', 'shared', 2, 3);
@@ -110,8 +110,8 @@ it('a rolling update and a rollback of lock servers and their clients are safe',
   b = await cluster.joinServed('current', 'b-current', SHORT_TTL_SECONDS);
   await Promise.all([next, contend(a, b)]);
 
-  // Finish the update, roll one server back, and crash the other. The remaining server learns from the clients which
-  // locks they hold.
+  // Finish the update. Then roll back the first server, and crash the second server. The clients tell the remaining
+  // server which locks they hold.
   const newY = await replace(y, 'current');
   await replace(newX, 'released');
   const c = await cluster.joinServed('released', 'c-released', SHORT_TTL_SECONDS);

@@ -2,13 +2,14 @@ import { expect, it } from 'vitest';
 import type { Application } from './mixed-cluster.ts';
 
 /**
- * Defines tests in which two processes share locks. They apply both to locks in Leases and to locks on lock servers.
+ * Defines tests in which two processes use the same locks. The tests apply both to locks in Leases and to locks on lock
+ * servers.
  */
 export function itSharesLocks(
   both: () => readonly [Application, Application],
   named: (name: string) => string,
 ): void {
-  it('hand a lock over, and deliver a release request', async () => {
+  it('hand over a lock, and deliver a request to release the lock', async () => {
     const [a, b] = both();
     const lock = named('order 17');
     const fence = await a.call('lock', lock);
@@ -22,7 +23,7 @@ export function itSharesLocks(
     expect(await next).toBeGreaterThan(fence);
   });
 
-  it('share a read lock, exclude each other as writers, and downgrade', async () => {
+  it('share a read lock, exclude each other as writers, and downgrade a write lock to a read lock', async () => {
     const [a, b] = both();
     const [book, page] = [named('book'), named('page')];
     await Promise.all([a.call('read', book), b.call('read', book)]);

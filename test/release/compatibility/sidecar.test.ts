@@ -5,7 +5,7 @@ import { eventually, Program } from '../../../harness/process/program.ts';
 import { BOTH_WAYS, PACKAGES, VERSIONS, type Version } from './builds.ts';
 import { MixedCluster } from './mixed-cluster.ts';
 
-/** Fields whose values differ between runs or are human-readable text. Only their types are compared. */
+/** Fields that differ between runs or contain human-readable text. The test compares only the types of these fields. */
 const VARYING_FIELDS =
   /^(fence|heldFor|waited|message|process|session|since|serverTime|.*Seconds|leasehold-(fence|held-for|waited))$/;
 
@@ -68,7 +68,7 @@ async function exchange(version: Version, request: string, init?: RequestInit): 
  */
 function script(locks: string): readonly (readonly [number, string, RequestInit?])[] {
   const lock = `${locks}/a%2Fb`;
-  // Use different ids for each path prefix, because a sidecar rejects an id whose lock was already released.
+  // Use different ids for each path prefix. The sidecar does not allow an id to be reused after its lock was released.
   const id = (name: string): string => name + locks.replaceAll('/', '-');
   const [one, two, reader, clerk] = [id('one'), id('two'), id('reader'), id('clerk')];
   const text = { headers: { Accept: 'text/plain' } };
@@ -100,7 +100,7 @@ function script(locks: string): readonly (readonly [number, string, RequestInit?
 }
 
 it.for(['/locks', '/servers/orders/locks'])(
-  'the sidecar responds like the released one at %s',
+  'the sidecar gives the same responses as the released sidecar under the path %s',
   async (locks) => {
     const exchanges: Record<Version, Exchange[]> = { released: [], current: [] };
     for (const version of VERSIONS) {
@@ -115,7 +115,7 @@ it.for(['/locks', '/servers/orders/locks'])(
   },
 );
 
-it("the sidecar's OpenAPI document has every route and method of the release", async () => {
+it("the sidecar's OpenAPI document has every route and method of the released version", async () => {
   const [released = [], current] = await Promise.all(
     VERSIONS.map(async (version) => {
       const { paths } = (await (await send(version, 'GET /openapi.json')).json()) as OpenApi;
@@ -128,14 +128,14 @@ it("the sidecar's OpenAPI document has every route and method of the release", a
   expect(current).toEqual(expect.arrayContaining(released));
 });
 
-it('the sidecar reports a leader and a follower with the fields of the release', async () => {
+it("the sidecar's responses for a leader and a follower have all fields of the released version", async () => {
   const roles: Exchange[][] = [];
   for (const [leader, follower] of BOTH_WAYS) {
     const request = `GET /leader/led-by-${leader}`;
     const untilStatus = (version: Version, status: number): Promise<Exchange> =>
       eventually(`${String(status)} from the ${version} sidecar`, async () => {
         const one = await exchange(version, request);
-        // Retry until the response names a leader. A sidecar names none until it has read the Lease.
+        // Retry until the response names a leader. The sidecar does not know the leader until it has read the Lease.
         const isKnown = JSON.stringify(one.body).includes(hostname());
         return one.status === status && isKnown ? one : undefined;
       });
@@ -148,7 +148,7 @@ it('the sidecar reports a leader and a follower with the fields of the release',
 });
 
 it.for(BOTH_WAYS)(
-  'the %s bash client holds a lock through the %s sidecar, and excludes the other sidecar',
+  "the %s bash client holds a lock through the %s sidecar, and the other version's sidecar cannot acquire that lock",
   async ([client, sidecar]) => {
     const root = client === 'released' ? PACKAGES.released : join(import.meta.dirname, '../../..');
     const run = `source "$0"; leasehold_run shared sh -c 'echo "$LEASEHOLD_FENCE"; read _'`;

@@ -11,7 +11,7 @@ beforeAll(async () => {
   return () => cluster[Symbol.asyncDispose]();
 });
 
-it('a current process that deletes its idle sessions can take turns on locks with a process of the released version', async () => {
+it('processes of the current and the released version alternate as lock holders while the current version deletes its idle sessions', async () => {
   const [resting, old] = await Promise.all([
     cluster.join('current', 'resting', SHORT_TTL_SECONDS, { restAfter: '1s' }),
     cluster.join('released', 'awake'),
@@ -31,7 +31,7 @@ it('a current process that deletes its idle sessions can take turns on locks wit
 });
 
 describe.for(BOTH_WAYS)(
-  'a process of the %s version and one of the %s version',
+  'a process of the %s version and a process of the %s version',
   ([first, second]) => {
     let a: Application;
     let b: Application;
@@ -47,7 +47,7 @@ describe.for(BOTH_WAYS)(
 
     itSharesLocks(() => [a, b], named);
 
-    it('share the permits of a semaphore when it is resized', async () => {
+    it('share the permits of a semaphore that is resized', async () => {
       const desks = named('more desks');
       await a.call('permits', desks, 2, 3);
       const two = b.call('permits', desks, 2, 3);
@@ -85,7 +85,7 @@ describe.for(BOTH_WAYS)(
       expect(await b.call('runDaily', job)).toBe(false);
     });
 
-    it('retry a failed job only if the version that started the run supports retries', async () => {
+    it('retry a failed job only if the failed run came from a version that supports retries', async () => {
       const job = named('failing');
       expect(await a.call('failDaily', job)).toBe(true);
       expect(await b.call('failDaily', job)).toBe(bothRetry);
@@ -93,14 +93,14 @@ describe.for(BOTH_WAYS)(
       expect(await a.call('failDaily', job)).toBe(false);
     });
 
-    it('add to a counter', async () => {
+    it('add to the same counter', async () => {
       const counter = named('counter');
       expect(await a.call('add', counter, 40)).toBe(40);
       expect(await b.call('add', counter, 2)).toBe(42);
       expect(await a.call('count', counter)).toBe(42);
     });
 
-    it('open a latch together', async () => {
+    it('count down the same latch until it opens', async () => {
       const latch = named('latch');
       const open = Promise.all([a.call('opened', latch, 2), b.call('opened', latch, 2)]);
       expect(await a.call('countDown', latch, 2)).toBe(1);

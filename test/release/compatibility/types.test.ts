@@ -11,10 +11,10 @@ import {
 
 const { released, current } = PACKAGES;
 
-/** Union types that may gain members in a new version, but must keep the existing ones. */
+/** Union types that may gain members in a new version, but must keep their existing members. */
 const EXTENSIBLE_UNIONS = ['LeaseholdEvent', 'LeaseholdErrorCode'] as const;
 
-it('the type declarations are compatible with the released ones and have all their exports', () => {
+it('the type declarations are compatible with the released declarations, and keep all exports', () => {
   const directory = emptyDirectory('declarations');
   for (const version of VERSIONS) copyComparableDeclarations(version, directory);
   const old = join(directory, 'released');
@@ -35,8 +35,8 @@ it('the type declarations are compatible with the released ones and have all the
     writeFileSync(file, lines.join('\n'));
     return file;
   };
-  // Make the released `redlock` and `nestjs` types refer to the current client, which applications pass to them. The
-  // client's own compatibility is checked below.
+  // Make the released `redlock` and `nestjs` types refer to the current client type, because applications pass the
+  // current client to these modules. The compatibility of the client type is checked below.
   for (const name of ['redlock', 'nestjs']) {
     const path = join(old, name, 'index.d.ts');
     if (!existsSync(path)) continue;
@@ -76,7 +76,7 @@ it('the type declarations are compatible with the released ones and have all the
   expect(compileErrorsOf([...files, growing])).toEqual([]);
 });
 
-it('the programs in the docs and the examples of the released version compile', () => {
+it("the released version's code samples and examples compile against the current version", () => {
   const directory = emptyDirectory('programs');
   cpSync(join(released, 'examples'), join(directory, 'examples'), { recursive: true });
   const surroundings = readFileSync(join(released, 'scripts/examples.d.ts'), 'utf8');
@@ -89,7 +89,7 @@ it('the programs in the docs and the examples of the released version compile', 
     const text = readFileSync(join(released, page), 'utf8');
     return [...text.matchAll(/^```ts\n([\s\S]*?)^```$/gm)].map(([, block = ''], at) => {
       const file = join(directory, `${page.replace(/\W+/g, '-')}-${String(at)}.ts`);
-      // The export turns the file into a module, so that its names do not clash with those of other code blocks.
+      // The `export` turns the file into a module. Its names then do not clash with the names in other code blocks.
       writeFileSync(file, `${block}\nexport {};\n`);
       return file;
     });

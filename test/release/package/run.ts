@@ -1,6 +1,6 @@
 /**
- * `npm run package-check`: packs and installs the package as users do, and runs programs with it. Most other tests run
- * only the sources.
+ * `npm run package-check`: packs the package, installs it as users do, and runs programs that import it. Most other
+ * tests run the sources instead of the package.
  */
 import { spawnSync } from 'node:child_process';
 import {
@@ -42,8 +42,8 @@ const bytes = globSync('node_modules/**', { cwd: project, withFileTypes: true })
   .filter((one) => one.isFile())
   .reduce((sum, { parentPath, name }) => sum + statSync(join(parentPath, name)).size, 0);
 if (bytes > MAX_BYTES) throw new Error(`${String(bytes)} bytes installed`);
-// Check that the license list and the SBOM include indirect dependencies. jsep is an example: one of leasehold's
-// bundled dependencies bundles it.
+// Check that the license list and the SBOM include indirect dependencies. For example, leasehold bundles a dependency
+// that in turn bundles jsep.
 for (const file of ['LICENSES.txt', 'sbom.cyclonedx.json']) {
   const text = readFileSync(join(project, 'node_modules/leasehold/dist', file), 'utf8');
   if (!text.includes('@jsep-plugin/regex')) throw new Error(`${file} lacks the plugins of jsep`);
@@ -146,7 +146,9 @@ async function startOperator(): Promise<void> {
   await operator.end();
 }
 
-/** Runs two NestJS processes that share a job and a lock, and release both on shutdown. */
+/**
+ * Runs two NestJS processes that share a job and a lock. Each process releases the job and the lock when it shuts down.
+ */
 async function runNest(name: string, major: string, ...options: string[]): Promise<void> {
   const cwd = folder(name);
   const nest = ['common', 'core', 'platform-express'].map((one) => `@nestjs/${one}@${major}`);

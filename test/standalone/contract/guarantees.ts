@@ -1,10 +1,10 @@
 /**
- * Tests for the guarantees in docs/locks.md. Each combination of a backend and a locking API runs them by providing an
- * {@link Environment}.
+ * Tests for the guarantees in docs/locks.md. The tests run once for each combination of a backend and a locking API.
+ * Each combination provides an {@link Environment}.
  */
 import { expect, it } from 'vitest';
 
-/** Faults after which the holder has lost its lock, although its process is alive. */
+/** Faults that make the holder lose its lock while its process stays alive. */
 const LOSSES = [
   /** The holder's process is paused until just after its lock has expired. */
   'a stall',
@@ -22,13 +22,16 @@ export interface ProgramOptions {
   /** Whether the test waits for this program's session to expire. If so, the environment should give it a short TTL. */
   readonly expires?: boolean;
   /**
-   * Whether the work continues forever after its abort signal. Otherwise it stops shortly before another process may
-   * take the lock.
+   * Whether the work ignores its abort signal and continues forever. By default, aborted work stops shortly before
+   * another process may take the lock.
    */
   readonly ignoresAbort?: boolean;
 }
 
-/** A test process that waits for the lock, and then works until the test calls `finish()` or the work is aborted. */
+/**
+ * A test process that waits for the lock and then works. The work ends when the test calls `finish()` or when the work
+ * is aborted.
+ */
 export interface Program {
   /**
    * Resolves when the program starts to work under the lock. `overlaps` is true if another program was still working.
@@ -49,8 +52,8 @@ export interface Environment {
 }
 
 /**
- * Expects the later fencing token to be greater. Checks nothing if `earlier` is undefined: there was no earlier holder,
- * or the API under test has no tokens.
+ * Expects `later` to be greater than `earlier`. Skips the check if `earlier` is undefined, which means that there was
+ * no earlier holder or that the API has no fencing tokens.
  */
 function expectGrowth(earlier: bigint | undefined, later: bigint | undefined): void {
   if (earlier !== undefined) expect(later).toBeGreaterThan(earlier);
@@ -72,7 +75,10 @@ export function testGuarantees(create: () => Promise<Environment>): void {
     }
   });
 
-  /** Injects the fault into a holder, and expects that the waiter takes over without an overlap. */
+  /**
+   * Injects the fault into a holder. Expects that the waiter gets the lock, and that the two programs never work at the
+   * same time.
+   */
   async function takeOver(fault: Fault, options: ProgramOptions) {
     const environment = await create();
     const holder = await environment.start(options);
@@ -102,7 +108,7 @@ export function testGuarantees(create: () => Promise<Environment>): void {
   });
 
   it.each(['a network outage', 'a forced Pod deletion'] as const)(
-    'after %s, the next waiter gets the lock even if the old work ignores its abort signal',
+    'after %s, the next waiter gets the lock even if the previous holder ignores its abort signal',
     async (fault) => {
       await takeOver(fault, { expires: true, ignoresAbort: true });
     },

@@ -8,7 +8,7 @@ import type { Environment, Fault, Program, ProgramOptions } from './guarantees.t
 
 export const LOCK = 'invoices';
 export const SERVICE = 'orders';
-/** How long aborted work takes to stop. With the default TTL, it has 3 s until another process may take the lock. */
+/** How long aborted work takes to stop. With the default TTL, another process may take the lock 3 s after the abort. */
 const STOP_MS = 2_800;
 /** How long the holder stays paused after its lock has expired. */
 const OVERSHOOT_MS = 50;
@@ -26,12 +26,15 @@ export type Work = (protection: Protection) => Promise<void>;
 export type EntryPoint = (
   leasehold: Leasehold,
   /**
-   * A clock that keeps running while the client's process is paused. It is for code that would run in a separate
-   * process.
+   * A clock that keeps running while the client's process is paused. Use it for code that would run in a separate
+   * process in production.
    */
   outside: Leasehold['clock'],
 ) => Promise<{
-  /** Rejects with `LOST`, or with an error that has it as its cause, if the lock was lost. */
+  /**
+   * Runs the work under the lock. If the lock is lost, rejects with a `LOST` error, or with an error whose `cause` is a
+   * `LOST` error.
+   */
   readonly run: (work: Work) => Promise<unknown>;
   /** The SIGTERM handler. By default it calls `close()` on the client. */
   readonly shutDown?: () => Promise<void>;

@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, expect } from 'vitest';
 
 /**
- * Returns the number of runs and the seed. The seed is fixed by default. `FUZZ` multiplies the number of runs and makes
- * the seed random, unless `FUZZ_SEED` sets it.
+ * Returns the number of runs and the seed. By default the seed is fixed. The variable `FUZZ` multiplies the number of
+ * runs and selects a random seed. `FUZZ_SEED` sets the seed explicitly.
  */
 function cases(count: number): { numRuns: number; seed?: number } {
   const { FUZZ, FUZZ_SEED } = process.env;
@@ -26,7 +26,10 @@ export async function forAll<Given extends [unknown, ...unknown[]]>(
   await fc.assert(property, cases(count));
 }
 
-/** Fails a test that causes an unhandled rejection or an uncaught exception, which would crash an application. */
+/**
+ * Fails the test if it causes an unhandled rejection or an uncaught exception. Either error would crash a real
+ * application.
+ */
 export function expectNoCrash(): void {
   const crashes: unknown[] = [];
   const note = (error: unknown): void => void crashes.push(error);

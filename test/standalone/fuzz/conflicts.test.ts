@@ -40,7 +40,7 @@ const scenarios: [string, Scenario][] = [
 ];
 
 it.each(scenarios)(
-  'backs off when writes conflict and reads fail, while a process %s',
+  'given write conflicts and failing reads, a process backs off while it %s',
   async (_, prepare) => {
     const { world, time, a, b } = new World();
     const go = await time.settled(prepare(a, b));

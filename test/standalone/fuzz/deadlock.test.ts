@@ -15,8 +15,8 @@ const ATTEMPTS = 8;
 const SESSIONS = 3;
 
 /**
- * Returns the id of a lock attempt, which starts with its session's number. The generated locks may list one id any
- * number of times.
+ * Returns the id of a lock attempt. The id starts with the number of the attempt's session. The same id may appear
+ * several times in the generated locks.
  */
 const idOf = (attempt: number): string => `0${String(attempt % SESSIONS)}-${String(attempt + 1)}`;
 
@@ -83,7 +83,7 @@ function expectCycle(cycle: Cycle): void {
   }
 }
 
-it('for arbitrary records, every reported deadlock is a cycle, and no two cycles share a wait', async () => {
+it('for arbitrary locks, every reported deadlock is a cycle, and no waiter is part of two reported cycles', async () => {
   let found = 0;
   await forAll(3_000, [locks, fc.array(wait, { maxLength: 8 })], (all, waits) => {
     const graph = new WaitGraph(all, waits);

@@ -31,7 +31,7 @@ describe('the identity and priority of a candidate in a lock entry', () => {
       });
     }));
 
-  it('are ignored or have an integer priority after arbitrary corruption', () =>
+  it('are either ignored or valid after arbitrary corruption', () =>
     forAll(2_000, [text, priority, mangling], (identity, wanted, how) => {
       const entry = entryWith(mangled(candidateFields({ identity, priority: wanted }), how));
       const candidate = entry && candidateOf(entry);
@@ -68,7 +68,7 @@ describe('the user metadata in a lock entry', () => {
     }));
 });
 
-it('a permit count is unchanged after formatting and parsing, and a corrupted one is ignored or valid', async () => {
+it('a permit count is unchanged after formatting and parsing, and a corrupted count is either ignored or valid', async () => {
   const number = fc.integer({ min: -1, max: 1_000_001 });
   await forAll(2_000, [number, number, mangling], (limit, stated, how) => {
     const written = formatResizing({ limit, stated });
@@ -93,7 +93,7 @@ describe('the session annotation that lists awaited locks', () => {
   const read = (annotation: string): readonly Wait[] =>
     waitsOf({ metadata: { name: 's', annotations: { [WAITS_ANNOTATION]: annotation } } });
 
-  it('is unchanged after formatting and parsing, as is the part that still parses after corruption', () =>
+  it('is unchanged after formatting and parsing, even if it was parsed from corrupted text', () =>
     forAll(2_000, [fc.array(wait, { maxLength: 20 }), mangling], (all, how) => {
       expect(read(formatWaits(all))).toEqual(all);
       const left = read(mangled(formatWaits(all), how));

@@ -13,8 +13,8 @@ import { GarbledRequests, corruptions, type Corruption } from './garbled-request
 
 const PHASE_MS = 30_000;
 /**
- * The maximum time that the operator needs to detect a watch that delivers no events. A watch behaves like that if it
- * resumes from a corrupted resourceVersion that is in the future.
+ * The maximum time that the operator needs to detect a watch that delivers no events. A corrupted resourceVersion can
+ * be in the future, and a watch that resumes from that version receives no events.
  */
 const STALE_WATCH_MS = 100_000;
 const MAX_REQUESTS_PER_SECOND = 60;

@@ -20,8 +20,8 @@ export const corruptions: fc.Arbitrary<Corruption[]> = fc.array(
 );
 
 /**
- * Executes requests and corrupts their responses. If the corrupted response is still a valid Lease, the original is
- * delivered instead, because no client could detect such a corruption.
+ * Executes requests and corrupts their responses. If the corrupted response is still a valid Lease, the original
+ * response is delivered instead. No client could detect such a corruption.
  */
 export class GarbledRequests implements Requests {
   readonly #requests: Requests;
@@ -44,8 +44,8 @@ export class GarbledRequests implements Requests {
     const { status, bytes } = written(outcome);
     const garbled = mangle(bytes, choice.mangling);
     if (outcome.kind === 'done' && choice.status === 0 && isCredible(garbled)) return outcome;
-    // Never give a successful response a 4xx status. A client must be able to trust that a rejected request was not
-    // applied.
+    // Never give a successful response a 4xx status. Clients rely on the rule that a request with a 4xx response was
+    // not applied.
     const kept = outcome.kind === 'refused' || choice.status === 0;
     return parseResponse<T>(kept ? status : choice.status, {}, garbled);
   }

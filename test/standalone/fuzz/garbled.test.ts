@@ -100,7 +100,7 @@ class FuzzedProcess {
 describe('corrupted API responses', () => {
   expectNoCrash();
 
-  it('cause no double holder, busy loop or crash, and the client recovers afterwards', () =>
+  it('never cause two holders, a busy loop or a crash, and the client recovers afterwards', () =>
     forAll(25, [corruptions], async (choices) => {
       const { time, handler } = new TestApiServer();
       const healthy = new FuzzedProcess({ time, handler }, 'sound', []);

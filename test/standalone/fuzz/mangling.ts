@@ -9,7 +9,7 @@ export type Mangling =
 
 const at = fc.double({ min: 0, max: 1, noNaN: true });
 
-/** Replacement values for corrupting a Lease. Each one is invalid in at least some of its fields. */
+/** Replacement values for corrupting a Lease. Each value is invalid for at least one field of a Lease. */
 const invalidValues = fc.constantFrom<unknown>(
   null,
   true,

@@ -24,13 +24,13 @@ describe('generated names', () => {
       for (const lease of leases) {
         expect(lease).toMatch(SUBDOMAIN);
         expect(lease.length).toBeLessThanOrEqual(253);
-        // A valid Lease name, used as a lock name, must map to the same Lease. Users copy Lease names from the cluster
-        // into commands.
+        // Users copy Lease names from the cluster into commands, as lock names. A lock name that is a valid Lease name
+        // must therefore map to that same Lease.
         expect(leaseName(lease).lease).toBe(lease);
       }
     }));
 
-  it('session names fit into 253 characters with their suffix, and leader labels are valid label values', () =>
+  it('session names, including the suffix, have at most 253 characters, and leader labels are valid label values', () =>
     forAll(2_000, [name], (original) => {
       const session = `${sessionPrefix(original)}-1f9a3c21`;
       expect(session).toMatch(SUBDOMAIN);

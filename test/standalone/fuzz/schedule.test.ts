@@ -66,7 +66,7 @@ const stored = (lease: Lease): ScheduleRecord =>
 const made = (its: Plan): ScheduleRecord => stored(newSchedule(leaseName('Job'), 'ns', its, 0));
 
 describe('the Lease of a scheduled job', () => {
-  it('keeps its plan and runs through serializing and parsing', () =>
+  it('keeps the schedule and the recorded runs after serializing and parsing', () =>
     forAll(300, [plan, run, run, last], (its, first, second, end) => {
       const begun = stored(withRun(made(its), its, first, 0));
       expect(begun).toMatchObject({ plan: its, run: first, last: undefined, isNewer: false });
@@ -99,7 +99,7 @@ describe('the Lease of a scheduled job', () => {
           return;
         }
         if (!record.isNewer) expect(lastTick(record)).toBeTypeOf('number');
-        // If the corrupted Lease parses, writing and parsing it again must give the same runs.
+        // If the corrupted Lease can be parsed, its recorded runs must stay the same after another write and parse.
         const { run: read, last: over } = record;
         if (read) expect(stored(withRun(record, its, read, 0)).run).toEqual(read);
         if (over) expect(stored(withEnd(record, over, 0)).last).toEqual(over);

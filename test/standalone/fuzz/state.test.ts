@@ -22,8 +22,8 @@ import { forAll } from './budget.ts';
 import { mangle, mangling } from './mangling.ts';
 
 /**
- * The test input for a counter, latch or barrier. `kinds` has one definition per process, and their sizes may differ.
- * `operation` generates random operations.
+ * The test input for a counter, latch or barrier. `kinds` has one definition per process, because processes may
+ * configure different counts. `operation` generates random operations.
  */
 interface Case<State, Operation, Result> {
   readonly kinds: readonly StateKind<State, Operation, Result>[];
@@ -92,7 +92,7 @@ describe.each([
   const made = (): ParsedState<unknown> => stored(newStateLease(first, leaseName('It'), 'ns', 0));
   const stored = (lease: Lease): ParsedState<unknown> => parseStateLease(first, lease);
 
-  it('stores each state, and lets each writer determine the result of its last write', () =>
+  it('stores each state, and lets each writer find out the result of its own last write', () =>
     forAll(100, [steps], (all) => {
       let reading = made();
       for (const [index, { by, operation: operated, writer }] of all.entries()) {
@@ -110,8 +110,8 @@ describe.each([
         expect(reading.state).toEqual(state);
         const { applied, writes, forgotten } = reading.record;
         expect(applied.get(name)).toEqual({ ...write, at: writes });
-        // The Lease lists the last write of at most 64 writers. Each listed write is newer than `forgotten`, the last
-        // write that was dropped from the list.
+        // The Lease records the last write of each writer, for at most 64 writers. `forgotten` is the newest write that
+        // was dropped from this list, so every listed write must be newer.
         expect(applied.size).toBeLessThanOrEqual(64);
         for (const { at } of applied.values()) expect(at).toBeGreaterThan(forgotten);
       }

@@ -4,7 +4,7 @@ import { ticksOf, type Ticks } from '../../../src/protocol/ticks.ts';
 import { forAll } from './budget.ts';
 
 const HOUR_MS = 3_600_000;
-/** The smallest step between two timestamps, in ms. It is the precision of a double for dates until 2039. */
+/** The smallest step between two timestamps, in ms. A double has this precision for dates until 2039. */
 const INSTANT_MS = 2 ** -12;
 
 /** Asserts that `next` and `latest` give the same ticks, regardless of the time at which they are called. */
@@ -22,8 +22,8 @@ function expectAgreement(ticks: Ticks, at: number): void {
   expect(ticks.next(before)).toBe(next);
 }
 
-describe('ticks', () => {
-  it('of any interval do not depend on when they are computed', async () => {
+describe('the scheduled times (ticks)', () => {
+  it('of a fixed interval do not depend on the current time', async () => {
     const every = fc.integer({ min: 1_000, max: 2_147_483_647 });
     const instants = fc.integer({ min: -3, max: 3 }).map((count) => count * INSTANT_MS);
     await forAll(
@@ -37,7 +37,7 @@ describe('ticks', () => {
     );
   });
 
-  it('of any cron expression do not depend on when they are computed, even around DST changes', async () => {
+  it('of a cron expression do not depend on the current time, even around DST changes', async () => {
     const changes = Intl.supportedValuesOf('timeZone').flatMap(changesOf);
     expect(changes.length).toBeGreaterThan(100);
     const near = fc.integer({ min: -30 * HOUR_MS, max: 30 * HOUR_MS });
@@ -79,7 +79,7 @@ interface Change {
   readonly at: number;
 }
 
-/** Returns the times in 2026 at which a zone's UTC offset changes, to the hour. */
+/** Returns the times in 2026 at which a time zone's UTC offset changes. The precision is one hour. */
 function changesOf(timeZone: string): Change[] {
   const format = new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' });
   const offset = (at: number): string | undefined =>

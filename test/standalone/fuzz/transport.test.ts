@@ -52,7 +52,7 @@ const withLength = (length: number | string): string =>
 
 const UNENDED = Buffer.concat([Buffer.from(CHUNKED), chunk(GOOD)]);
 
-/** Responses that proxies have been seen to send, or might send. */
+/** Unusual responses that a proxy may send. */
 const SCRIPTS: readonly Script[] = [
   script('no response', ''),
   script('close without a response', '', 'end'),
@@ -163,7 +163,7 @@ describe('a malformed HTTP response', () => {
         if (outcome.kind === 'done') expect(outcome.body.metadata.name).toBe('lock');
         else expect(errorOf(outcome, 'try').message).toMatch(/^cannot try: .{5,5000}$/su);
       }
-      // The transport must recover, whatever state its connections were left in.
+      // The transport must recover, regardless of the state of its connections.
       server.respond = (socket) => socket.write(httpResponse(200, GOOD));
       let after = await api.get('lock');
       for (let tries = 0; tries < 20 && after.kind !== 'done'; tries += 1) {

@@ -34,7 +34,7 @@ function endOfInitialState(version: number): Buffer {
   return event('BOOKMARK', { metadata: { resourceVersion: String(version), annotations } });
 }
 
-/** Splits the bytes into chunks, cycling through these sizes. */
+/** Splits the bytes into chunks of these sizes. After the last size, starts again with the first size. */
 function* pieces(bytes: Buffer, sizes: readonly number[]): Generator<Buffer> {
   let from = 0;
   for (let turn = 0; from < bytes.length; turn += 1) {
@@ -45,8 +45,8 @@ function* pieces(bytes: Buffer, sizes: readonly number[]): Generator<Buffer> {
 }
 
 /**
- * Starts watching a Lease on a fake server. Each script writes the response to one watch request, in order; the last
- * script is repeated.
+ * Starts watching a Lease on a fake server. The first script responds to the first watch request, the second script to
+ * the second request, and so on. The last script responds to all remaining requests.
  */
 function watched(
   server: Awaited<ReturnType<typeof hostileServer>>,
@@ -225,7 +225,7 @@ describe('a watch', () => {
     stop();
   });
 
-  it('rejects an endless line before it uses much memory', async () => {
+  it('rejects a line that never ends, without using much memory', async () => {
     const server = await hostileServer();
     let sent = (): number => 0;
     const endless = (socket: Socket): void => {

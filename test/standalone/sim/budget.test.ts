@@ -16,15 +16,15 @@ function sent(world: World, from: number, process: VirtualProcess): Record<strin
 }
 
 /**
- * This test covers only long holds and waits. `test/cluster/api/requests.test.ts` counts the requests of single
- * operations.
+ * This test covers only locks that are held or awaited for a long time. `test/cluster/api/requests.test.ts` counts the
+ * requests of single operations.
  */
 it('long-running holders and waiters send only renewals and occasional polls', async () => {
   const world = new World();
   const [a, b] = [world.process('a'), world.process('b')];
   await world.time.settled(a.acquire('x'));
   void b.acquire('x');
-  // After two TTLs, the waiter asks the holder to confirm that it still holds the lock. Start counting after that
+  // After two TTLs, the waiter asks the holder to confirm that the lock is still held. Start counting after that
   // request.
   await world.time.advance(5 * TTL_MS);
   const from = world.requests.length;
@@ -32,8 +32,8 @@ it('long-running holders and waiters send only renewals and occasional polls', a
   const renewals = 20 * RENEWALS_PER_TTL;
   const { replace = 0, ...others } = sent(world, from, a);
   expect(replace).toBeGreaterThanOrEqual(renewals - 2);
-  // Allow extra renewals. The waiter sometimes annotates the holder's session, so a renewal gets a conflict and is
-  // retried.
+  // Allow extra renewals. The waiter sometimes writes an annotation to the holder's session Lease. The holder's next
+  // renewal then gets a conflict and is retried.
   expect(replace).toBeLessThanOrEqual(renewals + 10);
   expect(Object.values(others).reduce((sum, count) => sum + count, 0)).toBeLessThanOrEqual(20);
   const waiter = sent(world, from, b);

@@ -5,7 +5,10 @@ import { simulate, traceTimers, type Failure, type Run } from './simulate.ts';
 export interface CampaignOptions {
   readonly first: number;
   readonly seeds: number;
-  /** No new seed starts once the finished seeds have simulated this many operations in total. */
+  /**
+   * The limit on the total number of simulated operations. When the finished seeds have reached this limit, no new seed
+   * starts.
+   */
   readonly operations: number;
   readonly minutes: number;
   readonly scenario: string | undefined;
@@ -45,7 +48,8 @@ export async function campaign(options: CampaignOptions): Promise<Outcome> {
   };
   const { stackTraceLimit } = Error;
   if (seeds === 1) traceTimers();
-  // Each simulated timeout creates an Error, and capturing millions of stack traces is slow.
+  // Disable stack traces for speed. Each simulated timeout creates an Error, and capturing millions of stack traces is
+  // slow.
   else Error.stackTraceLimit = 0;
   if (workers === 1) {
     for (let job = nextJob(); job; job = nextJob())

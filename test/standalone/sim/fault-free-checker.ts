@@ -8,8 +8,8 @@ export class FaultFreeChecker {
   since: number | undefined;
 
   /**
-   * @param check - checks the invariants. `since` is the start of the fault-free period, or the arrival of the last
-   *   delayed request if that is later
+   * @param check - checks the invariants. `since` is the later of two times: the start of the fault-free period, and
+   *   the arrival of the last delayed request
    */
   constructor(world: World, check: (now: number, since: number) => void) {
     const again = (): void => {

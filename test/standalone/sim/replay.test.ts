@@ -7,7 +7,9 @@ import { timelineOf } from './timeline.ts';
 
 /** Few seeds are enough here: CI also runs a million operations of these scenarios with `npm run sim`. */
 const SEEDS = 2;
-/** The number of seeds for each scenario that `npm run sim` runs only with `--scenario`. */
+/**
+ * The number of seeds for each opt-in scenario. `npm run sim` runs an opt-in scenario only if `--scenario` names it.
+ */
 const OPT_IN_SEEDS = {
   operator: 4,
   jobs: 4,
@@ -21,7 +23,7 @@ const OPT_IN_SEEDS = {
 it.each([
   ...DEFAULT_SCENARIOS.map(({ name }): [string, number] => [name, SEEDS]),
   ...Object.entries(OPT_IN_SEEDS),
-])('%s: keeps all invariants, and a seed replays identically', async (scenario, seeds) => {
+])('%s: violates no invariant, and the same seed produces the same run twice', async (scenario, seeds) => {
   const first = await run(1, scenario);
   expect(await run(1, scenario)).toBe(first);
   for (let seed = 2; seed <= seeds; seed += 1) {
@@ -33,7 +35,7 @@ it.each([
 async function run(seed: number, scenario: string): Promise<string> {
   const hash = createHash('sha256');
   const { failure } = await simulate(seed, scenario, (world) => {
-    // Strip the suffix of candidate identities, which is random and not seeded.
+    // Remove the random suffix from candidate identities, because the suffix does not depend on the seed.
     for (const line of timelineOf(world)) hash.update(line.replaceAll(/_[0-9a-f]{8}\b/g, ''));
   });
   expect(failure && renderFailure(failure, 200)).toBeUndefined();

@@ -35,7 +35,7 @@ export function render(tally: Tally, seconds: number): string {
   return lines.map(([label = '', value = '']) => `${label.padEnd(32)} ${value}`).join('\n');
 }
 
-/** Formats a failure: the timeline that led to it, the violation, and the command to replay it. */
+/** Formats a failed run: its timeline, the violated invariant, and the command that replays the run. */
 export function renderFailure(failure: Failure, maxLines: number): string {
   const { seed, scenario, invariant, message, timeline } = failure;
   const left = timeline.length - maxLines;

@@ -19,23 +19,28 @@ export interface ScenarioConfig extends Omit<FaultOptions, 'crashed'>, Omit<Spaw
   readonly reads?: number;
   /** How many permits there are, if the locks are semaphores. */
   readonly permits?: number;
-  /** The probability that a lock is acquired with the `atMost` option, which limits how long it is held. */
+  /** The probability that a lock is acquired with the `atMost` option, which limits how long the lock is held. */
   readonly limits?: number;
-  /** The rounds of the scenario. Each injects faults for `trouble` ms, and then runs without faults for `calm` ms. */
+  /**
+   * The rounds of the scenario. Each round injects faults for `trouble` ms, and then runs without faults for `calm` ms.
+   */
   readonly rounds: readonly { readonly trouble: number; readonly calm: number }[];
-  /** How long a lock with a waiter may have no holder while no faults are injected, in ms. */
+  /**
+   * The maximum time for which a lock may have a waiter but no holder, in ms. Applies only while no faults are
+   * injected.
+   */
   readonly maxIdleMs: number;
 }
 
 /** The session TTLs in seconds; each run mixes all of them. */
 const TTLS = [3, 5, 8];
-/** After the faults stop, all waiters must be served within this time. */
+/** After the faults stop, all waiters must get their locks within this time. */
 const DRAIN_TIMEOUT_MS = 240_000;
-/** Time for requests that were in flight at shutdown to finish or time out. */
+/** How long to wait after the shutdown, so that requests in flight can finish or time out. */
 const IN_FLIGHT_TIMEOUT_MS = 60_000;
 /**
- * The time in which a holder must notice that an administrator took its lock away, while no faults are injected. It is
- * three times the longest TTL of 8 s, plus 3 s for clock drift.
+ * A holder must notice within this time that an administrator took its lock away. The limit applies only while no
+ * faults are injected. It is three times the longest TTL (8 s), plus 3 s for clock drift.
  */
 const MAX_UNAWARE_MS = 3 * 8_000 + 3_000;
 
@@ -117,10 +122,11 @@ export class ScenarioRunner {
     const { store, registry } = this.#world;
     for (const lease of store.names().filter((left) => left.startsWith(`${name}-`))) {
       const { metadata, spec } = store.peek(lease) ?? {};
-      // A revoked session may remain. It marks as dead any lock entry that a delayed request still adds for it.
+      // A revoked session may remain. If a delayed request adds a lock entry for this session, the revoked Lease shows
+      // other processes that the entry is dead.
       if (spec?.holderIdentity === '') continue;
-      // A session may remain if the request that created it timed out, because its process does not know that it
-      // exists.
+      // A session may remain if its create request timed out. The process then does not know that the Lease exists, and
+      // cannot delete it.
       const began = registry.beganAt(metadata?.uid ?? '');
       if (began === undefined) continue;
       // A session may remain if an etcd restore could have undone its deletion.
@@ -130,8 +136,8 @@ export class ScenarioRunner {
   }
 
   /**
-   * Checks that a new process can acquire the locks that crashed processes left, and that each lock's Lease is deleted
-   * after the release.
+   * Checks that a new process can acquire the locks of crashed processes. Also checks that each lock's Lease is deleted
+   * when the new process releases the lock.
    */
   async #checkLocksRecoverable(): Promise<void> {
     const world = this.#world;

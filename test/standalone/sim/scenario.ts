@@ -9,7 +9,7 @@ export interface Tally {
   readonly simulated: number;
   /** Number of injected faults by kind. */
   readonly faults: Readonly<Record<string, number>>;
-  /** Writes to protected resources. A write is rejected if it arrives after one from a later holder. */
+  /** The number of writes to protected resources. A write is rejected if a later holder has already written. */
   readonly writes: { readonly accepted: number; readonly refused: number };
 }
 

@@ -12,7 +12,7 @@ const SCENARIOS = [
 ];
 
 // Runs one seed of each scenario. `replay.test.ts` and `npm run sim` run more seeds.
-it.each(SCENARIOS)('%s: keeps all invariants under faults', async (scenario) => {
+it.each(SCENARIOS)('%s: violates no invariant under injected faults', async (scenario) => {
   const { failure } = await simulate(1, scenario);
   expect(failure && renderFailure(failure, 200)).toBeUndefined();
 });

@@ -25,9 +25,9 @@ export interface Run {
 }
 
 /**
- * Runs one seed. On the same commit, the same seed replays exactly.
+ * Runs one seed. With the same code, the same seed always produces the same run.
  *
- * @param inspect - called with the world after the run
+ * @param inspect - called with the simulated cluster after the run
  */
 export async function simulate(
   seed: number,
@@ -78,7 +78,10 @@ function serversOf(seed: number): WorldOptions {
   };
 }
 
-/** Makes each timer record where it was set. This is slow, so it is only used when a single seed is replayed. */
+/**
+ * Makes each timer record the code location that created it. Recording is slow, so it is enabled only to replay a
+ * single seed.
+ */
 export function traceTimers(): void {
   VirtualHost.tracing = true;
 }

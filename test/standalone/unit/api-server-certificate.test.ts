@@ -23,7 +23,7 @@ describe('the serving certificate', () => {
     expect(new Date(new X509Certificate(ca).validTo).getUTCFullYear()).toBe(2061);
   });
 
-  it("is reused from a server's saved state unless it has expired", async () => {
+  it("is reused from a server's saved state unless the certificate has expired", async () => {
     await using first = await ApiServer.start();
     const state = first.state();
     await using second = await ApiServer.start({ state });

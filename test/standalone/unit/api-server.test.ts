@@ -9,7 +9,7 @@ beforeEach(() => {
   server = new TestApiServer();
 });
 
-it('a watch sends a bookmark every minute if the resourceVersion has advanced, and a final bookmark before its timeout', async () => {
+it('a watch sends a bookmark every minute while the resourceVersion advances, and a final bookmark before the watch times out', async () => {
   const from = server.create('before').metadata.resourceVersion;
   const query = `resourceVersion=${from}&allowWatchBookmarks=true&timeoutSeconds=150`;
   const watch = server.watch(query);
@@ -98,7 +98,7 @@ it('a token is rejected if it was modified or its Pod was deleted', () => {
   expect(server.send('GET', LEASES).status).toBe(401);
 });
 
-it('an API server restored from a saved state has its objects and resourceVersions, but no watch history', () => {
+it('an API server that starts from a saved state has the saved objects and resourceVersions, but no watch history', () => {
   const before = server.create('a').metadata;
   const state = JSON.parse(JSON.stringify(server.handler.store.state())) as NonNullable<
     ApiHandlerOptions['state']

@@ -6,8 +6,8 @@ import { HOLDER_PREFIX, QUEUE_PREFIX } from '../../../src/protocol/record.ts';
 const SESSIONS = ['0a', '0b', '0c', '0d', '0e'];
 
 /**
- * Generates the id and the annotation value of one holder or waiter. The ids come from a small set, so that they often
- * collide.
+ * Generates the id and the annotation value of one holder or waiter. The ids come from a small set, so that duplicate
+ * ids are frequent.
  */
 const line = fc
   .record({

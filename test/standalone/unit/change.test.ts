@@ -15,7 +15,7 @@ function fakeLeaseSource(
   return { name: 'x', version: 1n, changes: 1, state: () => ({ lease: known }), read };
 }
 
-it('change() sends the write synchronously after its callback has decided on it', async () => {
+it('change() sends the write synchronously when its callback returns one, before any other microtask runs', async () => {
   const happened: string[] = [];
   const view = fakeLeaseSource(lease, () => Promise.reject(new Error('not read')));
   await change<undefined>({ view, clock, backoff }, () => {

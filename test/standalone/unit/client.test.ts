@@ -12,7 +12,7 @@ function bearer(claims: object): string {
   return `Bearer ${part({ alg: 'RS256' })}.${part(claims)}.signature`;
 }
 
-describe('identity', () => {
+describe('the identity of a client', () => {
   const elsewhere = { access: { server: 'https://elsewhere:6443' }, namespace: 'billing' };
 
   it.each([
@@ -20,7 +20,7 @@ describe('identity', () => {
     ['https://kubernetes.default.svc', 'is the owner', true],
     ['https://10.0.0.1', 'is not the owner, because it is in another cluster', false],
   ])(
-    'comes from the POD_* variables, and with the API server at %s the Pod %s',
+    'comes from the POD_* variables; given the API server %s, the Pod %s',
     (server, _, isOwner) => {
       const pod = { POD_NAME: 'p', POD_UID: 'u', POD_NAMESPACE: 'billing' };
       const env = { ...pod, KUBERNETES_SERVICE_HOST: 'fd00::1', KUBERNETES_SERVICE_PORT: '443' };
@@ -40,14 +40,14 @@ describe('identity', () => {
   });
 
   it.each([undefined, 'Bearer opaque', 'Basic eA==', 'Bearer a.b.c', bearer({ sub: 'me' })])(
-    'finds no Pod in the token of the authorization header %s',
+    'has no Pod claims given the authorization header %s',
     (authorization) => {
       expect(podClaims(authorization)).toBeUndefined();
     },
   );
 });
 
-it('systemClock never fires a timer early, because a caller that then checks the time could wait forever', async () => {
+it('systemClock never fires a timer early, so a caller that checks the time in the callback cannot hang', async () => {
   const clock = systemClock();
   for (let round = 0; round < 50; round += 1) {
     const from = clock.now();

@@ -13,7 +13,10 @@ const drain = async (observed: AsyncIterable<unknown>): Promise<void> => {
   for await (const _ of observed);
 };
 
-/** The calls that can block. Most of them wait for a lock or election named `busy…`, which another process holds. */
+/**
+ * The calls that can block. Most of them wait for a lock or election whose name starts with `busy`. Another process
+ * holds these locks and leads the election.
+ */
 const WAITS: Record<string, Wait> = {
   'a lock': (client) => client.lock('busy').acquire(),
   'a lock with run()': (client) => client.lock('busy').run(() => undefined),
@@ -50,8 +53,8 @@ const CALLS: Record<string, Wait> = {
 };
 
 /**
- * Starts two processes. The first holds the locks and the election named `busy…`. The second, which is returned, holds
- * the lock `own` and will be closed by the test.
+ * Starts two processes, and returns the second process. The first process holds the locks and leads the election whose
+ * names start with `busy`. The second process holds the lock `own`, and the test closes it.
  */
 async function startTwoProcesses(cluster: TestCluster): Promise<TestProcess> {
   const { leasehold } = cluster.process('other');
@@ -73,7 +76,7 @@ function unreleased(cluster: TestCluster, { name, events }: TestProcess): string
   return [...named, ...(hasSession ? ['its session'] : [])];
 }
 
-describe('a pending call resolves or rejects only after the client has cleaned up, so that the program can then exit', () => {
+describe("a pending call settles only after the client's cleanup, so that the program can safely exit", () => {
   it.each(Object.entries({ ...WAITS, ...LOOPS }))(
     'when the client is closed while waiting for %s',
     async (_, wait) => {
@@ -152,7 +155,7 @@ it.each([
   ['inside the work', '1s'],
   ['outside the work', '6s'],
 ])(
-  'close() does not deadlock if work under a lock awaits a second lock that was requested %s',
+  "close() does not deadlock if a lock's callback awaits a second lock, requested %s",
   async (where, within) => {
     await using cluster = new TestCluster();
     const { leasehold } = await startTwoProcesses(cluster);
@@ -169,7 +172,7 @@ it.each([
   },
 );
 
-it('close() eventually rejects a pending wait even if the API server is unreachable', async () => {
+it('close() eventually rejects a waiting call even if the API server is unreachable', async () => {
   await using cluster = new TestCluster();
   const ending = await startTwoProcesses(cluster);
   let refusal: unknown;

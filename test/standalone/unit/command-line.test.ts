@@ -48,7 +48,7 @@ async function open(flags: ClusterFlags): Promise<void> {
 }
 
 describe('a suggested command', () => {
-  it('carries every connection flag, quoted for a shell, and no credentials', async () => {
+  it('includes every connection flag with shell quoting, but no credentials', async () => {
     const given = [
       ...['--kubeconfig', kubeconfig(), '--context', "it's $prod", '--cluster', 'main'],
       ...['--user', 'admin', '--request-timeout', '5s', '--as', 'josé `id`'],
@@ -72,7 +72,7 @@ describe('a suggested command', () => {
     expect(shellWords(cmd`kubectl get pods`)).toEqual(['kubectl', 'get', 'pods', ...given]);
   });
 
-  it('includes the current context and the KUBECONFIG file even if no flag set them', async () => {
+  it('includes the current context and the KUBECONFIG file even if the user passed no flags', async () => {
     const file = kubeconfig();
     onTestFinished(() => void vi.unstubAllEnvs());
     vi.stubEnv('KUBERNETES_SERVICE_HOST', undefined);
@@ -84,7 +84,7 @@ describe('a suggested command', () => {
     expect(cmd`leasehold ls`).toBe('leasehold ls --context staging');
   });
 
-  it('has its connection flags before `--`, and never a second --as', () => {
+  it('has the connection flags before `--`, and never has --as twice', () => {
     setInvocation({ program: 'kubectl leasehold', connection: { context: 'prod', as: 'anna' } });
     expect(cmd`kubectl exec ${'web -- 1'} -- leasehold ${['ls', '-A']}`).toBe(
       "kubectl exec 'web -- 1' --context prod --as anna -- leasehold ls -A",
@@ -97,14 +97,14 @@ describe('a suggested command', () => {
     );
   });
 
-  it("uses Helm's own flags, and is left out if Helm cannot select the same cluster", () => {
+  it("uses Helm's flag names for Helm, and is omitted if Helm cannot select the same cluster", () => {
     setInvocation({ connection: { context: 'prod', as: 'anna', requestTimeout: '5s' } });
     expect(helmCmd`helm list`).toBe('helm list --kube-context prod --kube-as-user anna');
     setInvocation({ connection: { context: 'prod', cluster: 'other' } });
     expect(helmCmd`helm list`).toBeUndefined();
   });
 
-  it('in a library error gets the connection flags exactly once', () => {
+  it('gets the connection flags exactly once when it is part of a library error message', () => {
     setInvocation({ connection: { context: 'prod' } });
     const message = withConnectionFlags(foreignLease(lease('mailer'), 'lock').message);
     expect(message).toMatch(/: leasehold describe mailer -n ns --context prod$/);
@@ -123,7 +123,7 @@ describe('a suggested command', () => {
   });
 });
 
-describe('the sources', () => {
+describe('the source files', () => {
   const PROGRAMS = 'src/{admin,cli,cli-runtime,dashboard,sidecar,supervisor}/**';
   const program = new Command();
   for (const add of COMMANDS) add(program);
@@ -133,8 +133,8 @@ describe('the sources', () => {
     .join('|');
   const COMMAND = new RegExp(String.raw`\b(?:leasehold (?:${names}|\$)|(?:kubectl|helm) [a-z$])`);
   /**
-   * Matches text that only names a command and does not suggest running it, such as "by leasehold revoke" or "see
-   * leasehold release".
+   * Matches text that mentions a command without suggesting that the user run it. Examples are "by leasehold revoke"
+   * and "see leasehold release".
    */
   const MENTION =
     /(?:\bby|\bsee) '?leasehold [a-z]+(?: --force| --help)?(?:$|[',:;])|\bby leasehold \$/g;
@@ -184,7 +184,7 @@ describe('the sources', () => {
     expect(offending).toEqual([]);
   });
 
-  it('of the library suggest commands only in a form to which withConnectionFlags() can add the flags', () => {
+  it('of the library format suggested commands so that withConnectionFlags() can add the flags', () => {
     setInvocation({ connection: { context: 'prod' } });
     const suggestions = textsIn('src/**/*.ts', [PROGRAMS]).filter((text) =>
       /: (?:leasehold|kubectl|helm) [a-z]+ [^;]*\$/.test(text),

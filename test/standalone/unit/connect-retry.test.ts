@@ -24,7 +24,10 @@ const httpError = (status: number): Failed => ({
   error: new Error(`HTTP ${String(status)}`),
 });
 
-/** Returns for how many seconds a failure is retried, and the events that are emitted. */
+/**
+ * Simulates a request that keeps failing. Returns the number of seconds for which the client retries, and the emitted
+ * events.
+ */
 async function measureRetries(outcome: Failed, limit?: number) {
   const time = new VirtualTime();
   const events: LeaseholdEvent[] = [];
@@ -62,7 +65,7 @@ describe('the first request of a client', () => {
     expect(await measureRetries(outcome, 30_000)).toEqual({ seconds: 0, told: [] });
   });
 
-  it('is retried forever without a timeout, and not at all with a timeout of 0', async () => {
+  it('is retried forever if there is no timeout, and is never retried if the timeout is 0', async () => {
     expect((await measureRetries(networkError('ECONNREFUSED'))).seconds).toBeGreaterThanOrEqual(
       3_600,
     );

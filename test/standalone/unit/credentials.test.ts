@@ -13,7 +13,10 @@ function given(authorization: string, expiresAt?: number): ObtainedCredentials {
   return { authorization, certificate: {}, expiresAt };
 }
 
-/** Creates credentials whose source returns `first` immediately. Later calls block until the test resolves them. */
+/**
+ * Creates credentials with a fake source. The first call of the source returns `first` immediately. Later calls block
+ * until the test resolves them.
+ */
 async function blockingCredentials(first: ObtainedCredentials, interactive = false) {
   const resolvers: ((answer: ObtainedCredentials) => void)[] = [];
   let isFirst = true;
@@ -28,7 +31,7 @@ async function blockingCredentials(first: ObtainedCredentials, interactive = fal
 }
 
 describe('credentials from a plugin', () => {
-  it('a hanging plugin is left running, and is started again at growing intervals', async () => {
+  it('a hanging plugin is not killed, and additional plugin processes start at growing intervals', async () => {
     const { credentials, answers: resolvers } = await blockingCredentials(given('one'));
     const refusedAfter = async (seconds: number): Promise<string | undefined> => {
       now += seconds * 1_000;
@@ -40,7 +43,7 @@ describe('credentials from a plugin', () => {
     expect(resolvers).toHaveLength(2);
     resolvers[0]?.(given('late'));
     expect(await first).toBe('late');
-    // The plugin's second run is still pending, so this rejection must not start a third.
+    // The plugin's second run is still pending, so this rejected request must not start a third run.
     void refusedAfter(0);
     expect(resolvers).toHaveLength(2);
     for (let count = 0; count < 10; count += 1) void refusedAfter(31);
@@ -63,7 +66,10 @@ describe('credentials from a plugin', () => {
 });
 
 describe('the backoff of a credential plugin', () => {
-  /** Sets up a credential plugin whose first credentials are rejected, and a client that retries every 250 ms. */
+  /**
+   * Sets up a credential plugin and a client. The API server rejects the plugin's first credentials, and the client
+   * retries every 250 ms.
+   */
   async function rejected(result: () => Promise<ObtainedCredentials>) {
     const runs: number[] = [];
     const obtain = (refused: boolean): Promise<ObtainedCredentials> => {
@@ -105,14 +111,14 @@ describe('the backoff of a credential plugin', () => {
     expect(await credentials.authorization(true)).toBe('new');
   });
 
-  it('starts at one second again after the API server has accepted a request', async () => {
+  it('resets to one second after the API server has accepted a request', async () => {
     const { credentials, retryFor } = await rejected(fail);
     await retryFor(600);
     credentials.onAccepted?.();
     expect(await retryFor(5)).toEqual([0, 1, 3]);
   });
 
-  it('also applies to a plugin that waits minutes for a browser before it fails', async () => {
+  it('also applies to a plugin that fails after waiting minutes for a browser login', async () => {
     const waiting: { until: number; reject: (error: Error) => void }[] = [];
     const { retryFor } = await rejected(
       () => new Promise((_, reject) => waiting.push({ until: now + 180_000, reject })),

@@ -28,7 +28,7 @@ it.each([
   ['Mon,Thu 08:30', "cron: '30 8 * * MON,THU'"],
   ['*-*-01 04:00:30', "cron: '30 0 4 1 * *'"],
 ])(
-  'the schedule %s, in the syntax of another scheduler, is rejected with the suggestion %s',
+  "the schedule %s uses another scheduler's syntax, and is rejected with the suggestion %s",
   (cron, options) => {
     const job = (): unknown => planOf('report', { cron, atMost: '1m' }, 0);
     expect(job).toThrow(failure('INVALID_ARGUMENT', options));
@@ -44,7 +44,7 @@ describe('a cron expression', () => {
   const times = fc.tuple(number(59), number(23), number(12));
   const days = fc.uniqueArray(fc.integer({ min: 0, max: 6 }), { minLength: 1 });
 
-  it('in AWS syntax is translated to one with the same ticks', () => {
+  it('in AWS syntax is translated to an expression with the same scheduled times', () => {
     fc.assert(
       fc.property(times, days, ([minute, hour, month], weekdays) => {
         const names = weekdays.map((day) => DAYS[day]).join(',');
@@ -58,7 +58,7 @@ describe('a cron expression', () => {
     );
   });
 
-  it("in leasehold's syntax is not mistaken for another scheduler's, with or without seconds and `?`", () => {
+  it("in leasehold's syntax is never detected as another scheduler's syntax, even with seconds or `?`", () => {
     const day = fc.constantFrom('*', '?', 'L', 'LW', '15W', '1,15', '*/2');
     const weekday = fc.constantFrom('*', '?', 'MON-FRI', '5L', '5#2', '0', '7');
     fc.assert(

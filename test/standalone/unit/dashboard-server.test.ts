@@ -20,7 +20,9 @@ const LOCK = {
 };
 const FORBIDDEN = { kind: 'Status', reason: 'Forbidden', message: 'it is forbidden', code: 403 };
 
-/** Responds like an API server on which the user has only read access, and only in the namespace `default`. */
+/**
+ * Simulates the API server's response. The user has read-only access to the namespace `default`, and no other access.
+ */
 async function respond(asked: IncomingMessage): Promise<[status: number, body: object]> {
   const { pathname } = new URL(asked.url ?? '', 'http://localhost');
   if (pathname === `${LEASES}/namespaces/default/leases`) {
@@ -77,7 +79,7 @@ async function firstMessage({ body }: Response): Promise<Message> {
   return JSON.parse(line.replace('data: ', '')) as Message;
 }
 
-it('the dashboard shows only the namespace that the user may read, and names the role that a forbidden action needs', async () => {
+it('the dashboard shows only the namespace that the user may read, and names the required RBAC role for a forbidden action', async () => {
   const dashboard = await serveDashboard(await clusterWith(() => false));
   onTestFinished(() => dashboard[Symbol.asyncDispose]());
   const { port, host } = new URL(dashboard.address);
@@ -95,7 +97,7 @@ it('the dashboard shows only the namespace that the user may read, and names the
   ]);
 });
 
-it('the dashboard sends no API request until a page connects, and then retries until it succeeds', async () => {
+it('the dashboard sends no API request before a browser connects, and then retries failed requests', async () => {
   let refusals = 3;
   const asked = vi.fn(() => (refusals -= 1) >= 0);
   const press = vi.fn(() => ({}));

@@ -14,7 +14,7 @@ import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 import { AT, entry, lease, lock, snapshotOf, session as sessionLease } from './leases.ts';
 
-/** The Leases of a lock server with one process that owns all partitions. */
+/** Builds the Leases of a lock service that has a single server process. That process owns all partitions. */
 function serving(name: string): Lease[] {
   const session = `${name}-0-0a`;
   const { service, shards } = serviceNames(name);
@@ -94,7 +94,7 @@ describe('a lock on a lock server', () => {
     waiting: 250,
   };
 
-  /** Sets up two lock servers in virtual time, of which only `orders` responds. */
+  /** Sets up two lock servers in virtual time. Only the server `orders` responds. */
   function setUp() {
     const queries: AdminQuery[] = [];
     const time = new VirtualTime();
@@ -129,7 +129,7 @@ describe('a lock on a lock server', () => {
     expect(problems).toEqual(['users is away']);
   });
 
-  it('has a page with its holder', async () => {
+  it('has a page that shows the holder', async () => {
     const { servers } = setUp();
     const page = (name: string, server = 'orders') =>
       servers.page(servedSubject('ns', server, name));
@@ -143,7 +143,7 @@ describe('a lock on a lock server', () => {
     });
   });
 
-  it('is queried at most once a second however many browser tabs show it, over a connection that closes when idle', async () => {
+  it('is queried at most once per second for all browser tabs, and the idle connection is closed', async () => {
     const { servers, asked: queries, state, time } = setUp();
     const look = () => servers.page(servedSubject('ns', 'orders', 'order-17'));
     await Promise.all([look(), look()]);

@@ -88,7 +88,7 @@ describe("the dashboard's problem list", () => {
       lock('invoices', ['a', minutes * MINUTE], ['b', minutes * MINUTE], ['c', 10]),
     );
 
-  it('warns about a live holder that blocks others for a minute, and escalates after five minutes', () => {
+  it('warns when a live holder has blocked waiters for a minute, and raises the severity after five minutes', () => {
     expect(held(0.9)).toEqual([]);
     expect(held(2)).toMatchObject([{ tone: 'warn', state: 'held long' }]);
     expect(held(12)).toMatchObject([
@@ -125,7 +125,7 @@ describe("the dashboard's problem list", () => {
     ]);
   });
 
-  it('reports a deadlock and offers its Pods for deletion, the most recent waiter first', () => {
+  it('reports a deadlock, and offers to delete its Pods, starting with the most recent waiter', () => {
     const found = troubles(
       session('orders'),
       session('stock'),
@@ -157,7 +157,7 @@ describe("the dashboard's problem list", () => {
     expect(JSON.stringify(found)).not.toMatch(/restart/i);
   });
 
-  it('reports a leader that stopped renewing and was replaced, for ten minutes after the takeover', () => {
+  it('shows a replaced leader that had stopped renewing, for ten minutes after the takeover', () => {
     const election = (seconds: number): Lease => {
       const last = { v: 1, term: 3, leader: 'ingest-0', ended: ago(seconds), reason: 'silent' };
       const annotations = { 'leasehold.dev/last-term': JSON.stringify(last) };
@@ -219,7 +219,7 @@ it('a released lock stays in the list for a minute, and remains searchable after
   expect(again).not.toHaveProperty('isPast');
 });
 
-it("a lock's row is cached until its Lease or the state of its sessions changes", () => {
+it("a lock's row is cached until the lock's Lease changes or one of the lock's sessions changes state", () => {
   const known = new WeakMap<Facts, Row>();
   const held = factsOf(lock('x', ['a', 10], ['b', 5]));
   const [a, b] = [factsOf(session('a')), factsOf(session('b'))];
@@ -245,7 +245,7 @@ describe('the dialog for removing a malformed holder annotation', () => {
     return previewAction(action, snapshotOf([edited, ...sessions]), transport);
   };
 
-  it('warns that two processes may work at once if the process that the annotation seems to name may be alive', async () => {
+  it('warns of two concurrent holders if the probable holder may be alive', async () => {
     const alive = {
       risk: { tone: 'bad' },
       first: { repair: 'delete-pod', target: 'a' },
@@ -258,7 +258,7 @@ describe('the dialog for removing a malformed holder annotation', () => {
     expect(await preview(403, session('a'))).toMatchObject(alive);
   });
 
-  it('shows no warning if the process that the annotation seems to name has exited or stopped renewing', async () => {
+  it('shows no warning if the probable holder has exited or stopped renewing', async () => {
     const calm = (text: string) => ({ risk: { tone: 'quiet', text }, first: undefined });
     expect(await preview(404, session('a'))).toMatchObject(calm('Pod a is gone.'));
     const silent =
@@ -269,7 +269,7 @@ describe('the dialog for removing a malformed holder annotation', () => {
 });
 
 describe('the timeline', () => {
-  it('attributes a release to a Pod deletion made from the dashboard', () => {
+  it('shows a Pod deletion from the dashboard as the reason why a lock was released', () => {
     const history = new History();
     const release = { kind: 'Change', type: 'released', namespace: 'ns', lease: 'x' };
     const change = { ...release, session: 'a-0a', time: ago(0), reason: null } as Change;
@@ -346,7 +346,7 @@ describe('the list', () => {
     expect(finds('nothing')).toEqual([]);
   });
 
-  it('finds the locks with slow waiters, longest wait first', () => {
+  it('finds the locks with long-waiting callers, sorted by descending wait time', () => {
     const leases = [
       session('a'),
       session('b'),
@@ -360,7 +360,7 @@ describe('the list', () => {
     expect(slowest(all, NOW).map(({ name }) => name)).toEqual(['longer', 'long']);
   });
 
-  it('applies updates without moving the rows while the mouse pointer is over them', () => {
+  it('applies updates without moving rows while the mouse pointer is over the list', () => {
     const before = mapOf(row('a'), row('b'), row('c'));
     const news: LeaseUpdate = {
       at: NOW,
@@ -381,7 +381,7 @@ describe('the list', () => {
     expect(applyUpdate(after, { ...news, rows: [], gone: [] })).toBe(after);
   });
 
-  it('keeps existing problems in place, and appends new ones', () => {
+  it('keeps existing problems in place, and appends new problems', () => {
     const line = (id: string, text = '') => ({ id, text });
     const latest = [line('new'), line('b', 'changed')];
     expect(mergeInPlace([line('a'), line('b')], latest)).toEqual([
@@ -412,7 +412,7 @@ describe('the list', () => {
     expect(routeOf('')).toBeUndefined();
   });
 
-  it('rejects a dashboard URL whose namespace or name is not safe to use in an API request path', () => {
+  it('rejects a dashboard URL with a namespace or name that is unsafe in an API request path', () => {
     expect(() => parseSubject(['lock', 'ns', '../pods'])).toThrow('has to name');
     expect(() => parseSubject(['served', 'ns', 'orders'])).toThrow('has to name');
     expect(() => parseSubject(['lock', 'a/b', 'x'])).toThrow('namespace');
@@ -423,7 +423,10 @@ describe('the list', () => {
 const ID = '1f9a3c21-7c0e-4a55-9d53-2b1c8f7e6a10';
 const LEASE = 'lock-tfstate-staging-network';
 
-/** Builds a Lease as Terraform's `kubernetes` backend writes it. Without a holder, the state is not locked. */
+/**
+ * Builds a Lease in the format of Terraform's `kubernetes` backend. If `holder` is undefined, the Terraform state is
+ * unlocked.
+ */
 function state(holder: string | undefined, minutes = 0, manager = 'HashiCorp'): Lease {
   const info = {
     ID: holder,
@@ -470,7 +473,7 @@ describe('Terraform states in the dashboard', () => {
     expect(refresh(new ViewModel(), NOW, state(undefined)).rows).toEqual([]);
   });
 
-  it('reports a state that has been locked for hours as a problem, until it is unlocked', () => {
+  it('reports a state as a problem after it has been locked for hours, and clears the problem on unlock', () => {
     const model = new ViewModel();
     expect(refresh(model, NOW, state(ID, 180, 'OpenTofu')).troubles).toMatchObject([
       {

@@ -14,7 +14,7 @@ interface LockMode {
   readonly of?: number;
 }
 
-/** Builds the entry by which task number `task` holds or awaits a lock. */
+/** Builds a holder or waiter entry of a lock for the task with the number `task`. */
 function entry(task: number, lock: string, ask: LockMode): Entry {
   const id = `${lock}-${String(task)}`;
   const words = { uid: `uid-${String(task)}`, since: ago(8), ...ask };
@@ -28,8 +28,8 @@ function lock(name: string, holders: readonly Entry[], queue: readonly Entry[]):
 }
 
 /**
- * Builds the record that a session publishes when its task waits for the lock `name` while it holds the locks in
- * `keeps`.
+ * Builds the wait record that a session publishes for deadlock detection. The record says that the task waits for the
+ * lock `name` and holds the locks in `keeps`.
  */
 function waits(task: number, name: string, keeps: readonly string[]): SessionWait {
   const tag = `-${String(task)}`;
@@ -45,7 +45,7 @@ function waits(task: number, name: string, keeps: readonly string[]): SessionWai
 }
 
 describe('deadlock detection', () => {
-  it('finds no cycle within one process if it is unknown which of its tasks holds which lock', () => {
+  it('finds no cycle within one process if the locks cannot be attributed to individual tasks', () => {
     const locks = [
       lock('x', [entry(1, 'x', { mode: 'shared' })], [entry(1, 'x', EXCLUSIVE)]),
       lock('y', [entry(2, 'y', EXCLUSIVE)], [entry(1, 'y', EXCLUSIVE)]),
@@ -57,7 +57,7 @@ describe('deadlock detection', () => {
     expect([...new WaitGraph(locks, all).cycles()]).toEqual([]);
   });
 
-  it('finds no cycle through a holder that was written in an unknown, newer format', () => {
+  it('ignores a cycle that includes a holder entry in an unknown, newer format', () => {
     const newer = { ...entry(1, 'x', EXCLUSIVE), version: 2 };
     const all = [waits(1, 'y', ['x']), waits(2, 'x', ['y'])];
     for (const holder of [newer, entry(1, 'x', EXCLUSIVE)]) {
@@ -91,7 +91,7 @@ describe('deadlock detection', () => {
 
 interface Task {
   readonly number: number;
-  /** For each lock, the mode in which the task holds it, or undefined. */
+  /** The mode in which the task holds each lock. An element is undefined if the task does not hold that lock. */
   readonly holds: readonly (LockMode | undefined)[];
   readonly waits: { readonly lock: number; readonly ask: LockMode } | undefined;
 }
@@ -120,8 +120,8 @@ function arbitraryTasks(): fc.Arbitrary<readonly Task[]> {
 }
 
 /**
- * Builds the locks that these tasks hold and wait for. A task does not get a lock if that would conflict with an
- * earlier task.
+ * Builds the locks that these tasks hold and wait for. If two tasks want to hold a lock in conflicting modes, only the
+ * earlier task holds it.
  */
 function stateOf(tasks: readonly Task[]) {
   const locks = LOCKS.map((name, index) => {
@@ -152,8 +152,8 @@ function stateOf(tasks: readonly Task[]) {
 }
 
 /**
- * The reference model: lets every task that can proceed finish and release its locks, and returns the sessions that are
- * still waiting.
+ * The reference model for deadlock detection. Every task that can proceed finishes and releases its locks. Returns the
+ * sessions that are still waiting afterwards.
  */
 function stuckSessions(
   tasks: readonly Task[],
@@ -185,7 +185,7 @@ describe('the session annotation that lists awaited locks', () => {
   const read = (text: string): readonly Wait[] =>
     waitsOf({ metadata: { name: 's', annotations: { [WAITS_ANNOTATION]: text } } });
 
-  it('skips malformed items when read, and is truncated to its size limit when written', () => {
+  it('is parsed without its malformed items, and is truncated to the size limit when written', () => {
     const known = '1:inside:ns/x:0a-1:0a-2';
     expect(read(`2:guessed:ns/x:0a-1:0a-2 ${known} x 3:inside:ns/x:0a-1:`)).toHaveLength(1);
     expect(read(`${known},,0a-3`)).toEqual([]);

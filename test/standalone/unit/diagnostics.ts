@@ -1,7 +1,10 @@
 import { expect, onTestFinished, vi } from 'vitest';
 import { isLeaseholdError, type LeaseholdErrorCode } from '../../../src/util/errors.ts';
 
-/** Matches a LeaseholdError with this code, whose message contains this text or matches this pattern. */
+/**
+ * Matches a LeaseholdError with this code. The error message must contain `text`, or match it if `text` is a regular
+ * expression.
+ */
 export function failure(code: LeaseholdErrorCode, text: string | RegExp = ''): Error {
   const fits = (error: unknown): boolean =>
     isLeaseholdError(error, code) &&

@@ -39,7 +39,7 @@ it.each([true, false])(
 );
 
 it.each(['no-watch-list', 'no-watch-progress'] as const)(
-  'doctor does not say that fencing tokens fit into an int64 if it cannot read the resourceVersion: %s',
+  'given an unreadable resourceVersion, doctor does not claim that fencing tokens fit into an int64: %s',
   async (dialect) => {
     const { server, cluster, denyLists } = await largeCluster();
     denyLists();

@@ -120,7 +120,7 @@ describe('the permission check', () => {
     expect(findings[1]?.level).toBe('bad');
   });
 
-  it('accepts a read-only human user, and an application that may not list', () => {
+  it('accepts a human user with read-only access, and an application without the `list` permission', () => {
     const looks = (_: unknown, verb: string): boolean => ['get', 'list', 'watch'].includes(verb);
     const ofPerson = judgePermissions(looks, 'billing', false);
     expect(ofPerson.map(({ level }) => level)).not.toContain('bad');
@@ -142,7 +142,7 @@ describe('the permission check', () => {
 describe('the Lease check', () => {
   const unreadable = lock('x', { 'holder/0a-1': 'garbage' });
 
-  it('reports overdue sessions, and suggests revoking one that holds a lock', () => {
+  it('reports sessions with overdue renewals, and suggests revoking such a session if it holds a lock', () => {
     const [silent] = check(
       session('a-1', 16),
       session('b-1', 15),
@@ -157,7 +157,7 @@ describe('the Lease check', () => {
     expect(check(session('a-1', 16))[0]?.message).toContain('none of which holds a lock');
   });
 
-  it('reports a session that was never renewed once it is older than its TTL', () => {
+  it('reports a session that is older than its TTL and was never renewed', () => {
     const written = (name: string, seconds: number): Lease =>
       session(name, 0, { creationTimestamp: ago(seconds) }, { renewTime: null });
     expect(check(written('old-1', 16), written('new-1', 15))[0]).toMatchObject({
@@ -207,7 +207,7 @@ describe('the Lease check', () => {
     ]);
   });
 
-  it('suggests stopping the process that a malformed holder annotation seems to name before removing the annotation', () => {
+  it('given a malformed holder annotation, suggests stopping the probable holder before removing the annotation', () => {
     const blocked = (silentFor: number) =>
       check(session('web-1-0a', silentFor), unreadable).find(({ level }) => level === 'bad');
     expect(blocked(1)).toMatchObject({
@@ -229,7 +229,10 @@ describe('the Lease check', () => {
 describe('the check for stuck objects', () => {
   const stuck = (...leases: readonly Lease[]) => checkStuck('billing', snapshotOf(...leases));
   const HEALTHY = [{ level: 'good' }];
-  /** Builds a lock that `holder` has held for `held` seconds, and for which `waiter` has waited `waits` seconds. */
+  /**
+   * Builds a lock with one holder and one waiter. `held` and `waits` are the seconds for which they have held and
+   * awaited the lock.
+   */
   const waited = (held: number, waits: number, name = 'x', holder = 'a-1', waiter = 'b-1') =>
     lock(name, {
       'holder/1-1': entry(holder, { since: ago(held) }),
@@ -237,7 +240,7 @@ describe('the check for stuck objects', () => {
     });
   const SESSIONS = [session('a-1'), session('b-1')];
 
-  it('reports a queue that has stalled behind a live holder for 20 TTLs', () => {
+  it('reports a queue that a live holder has blocked for 20 TTLs', () => {
     expect(stuck(...SESSIONS, waited(301, 400))).toMatchObject([
       {
         level: 'warning',
@@ -250,7 +253,7 @@ describe('the check for stuck objects', () => {
     expect(stuck(...SESSIONS, waited(4_000, 300))).toMatchObject(HEALTHY);
   });
 
-  it('reports a holder with a long TTL that misses renewals while a live process waits', () => {
+  it('given a live waiter, reports a holder that has a long TTL and misses renewals', () => {
     const killed = (silentFor: number): Lease =>
       session('a-1', silentFor, {}, { leaseDurationSeconds: 600 });
     expect(stuck(killed(310), session('b-1'), waited(320, 300))).toMatchObject([
@@ -300,7 +303,7 @@ describe('the check for stuck objects', () => {
     };
     const done = { outcome: 'done' };
 
-    it('is due but not started, whether or not it has run before', () => {
+    it('is due but has not started, regardless of earlier runs', () => {
       for (const last of [done, undefined]) {
         expect(stuck(job(300, last))).toMatchObject(HEALTHY);
         expect(stuck(job(700, last))).toMatchObject([
@@ -310,7 +313,7 @@ describe('the check for stuck objects', () => {
       expect(stuck(job(700, done))).toMatchObject([{ data: { seconds: 613 } }]);
     });
 
-    it('is paused, and has skipped its ticks for a while', () => {
+    it('is paused, and has missed a scheduled run', () => {
       for (const last of [done, undefined]) {
         expect(stuck(job(500, last, {}))).toMatchObject(HEALTHY);
         expect(stuck(job(700, last, {}))).toMatchObject([
@@ -353,7 +356,7 @@ describe('the check for stuck objects', () => {
     ]);
   });
 
-  it('reports a possible deadlock after two TTLs if those are shorter than 30 seconds', () => {
+  it('reports a possible deadlock after two TTLs if two TTLs are shorter than 30 seconds', () => {
     const sessions = ['a-1', 'b-1'].map((name) =>
       session(name, 1, {}, { leaseDurationSeconds: 3 }),
     );

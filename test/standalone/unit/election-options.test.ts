@@ -42,7 +42,7 @@ describe('the options of an election', () => {
   });
 
   it.each<ElectionOptions>([{ priority: 5 }, { leaderLabel: true }, { identity: 'me' }])(
-    'are rejected if they conflict with earlier ones: %o',
+    'are rejected if they conflict with the options of an earlier call: %o',
     (options) => {
       leasehold.election('web', chosen);
       const [name] = Object.keys(options);

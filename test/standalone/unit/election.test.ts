@@ -59,7 +59,7 @@ describe('an election Lease in the format of client-go', () => {
     expect(transferTarget({ ...note, spec: { holderIdentity: 'x' } })).toBeUndefined();
   });
 
-  it('keeps the annotation that says how long the last leader was a candidate, until the next takeover', () => {
+  it("stores the duration of the last leader's candidacy in an annotation until the next takeover", () => {
     const free = withCandidacyAge(released(held, T1, 'resigned'), 61_999);
     expect(electionAnnotations(free)).toEqual({ note: 'kept', 'leasehold.dev/stood': '61' });
     expect(lastCandidacyAge(free)).toBe(61_000);
@@ -75,7 +75,7 @@ describe('an election Lease in the format of client-go', () => {
     expect(lastCandidacyAge({ ...free, spec: { holderIdentity: 'x' } })).toBeUndefined();
   });
 
-  it('has a duration of at least one second, and a default if it has none', () => {
+  it('has a lease duration of at least one second, and uses the default if leaseDurationSeconds is missing', () => {
     const stated = (leaseDurationSeconds?: number | null): number =>
       statedDuration(
         { metadata: { name: 'x' }, spec: { leaseDurationSeconds: leaseDurationSeconds ?? null } },
@@ -84,7 +84,7 @@ describe('an election Lease in the format of client-go', () => {
     expect([stated(7), stated(null), stated(0), stated(-5)]).toEqual([7_000, 15_000, 1_000, 1_000]);
   });
 
-  it('is taken first by the transfer target, or else by candidates that started much later than the last leader', () => {
+  it('is acquired first by the transfer target; without a target, candidates much newer than the last leader go first', () => {
     const free = released(held, T1, 'resigned');
     const wait = (lease: Lease, stood: number): number =>
       takeoverDelay(lease, { identity: 'pod-1_ab12', stood, retryPeriod: 2_000 });
@@ -156,7 +156,7 @@ describe("the record of the previous leader's term", () => {
     ).toEqual(silent);
   });
 
-  it('is unknown after a leader of another library has released the Lease', () => {
+  it('is unknown if a leader that uses another election library has released the Lease', () => {
     const free = released(held, T2, 'resigned');
     const led = writtenByOtherLibrary(free, { holderIdentity: 'go', leaseTransitions: 5 });
     expect(lastTerm(led)?.leader).toBe('a');
@@ -166,7 +166,7 @@ describe("the record of the previous leader's term", () => {
     expect(lastTerm(takenOver(led, 'b', 15, T2))?.leader).toBe('go');
   });
 
-  it('is unknown if the annotation is malformed, stale or of a newer version', () => {
+  it('is unknown if the annotation is malformed, is stale or has a newer format', () => {
     const note = { v: 1, term: 3, leader: 'a', since: T0, ended: T1, reason: 'stopped' };
     const read = (text: string) =>
       lastTerm({ ...held, metadata: { name: 'x', annotations: { [LAST_TERM_ANNOTATION]: text } } });

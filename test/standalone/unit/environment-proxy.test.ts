@@ -92,7 +92,7 @@ describe('NO_PROXY', () => {
   });
 });
 
-it('the error suggests NO_PROXY if a proxy from the environment rejects the tunnel', async () => {
+it('the error message suggests NO_PROXY if a proxy from an environment variable rejects the tunnel', async () => {
   const proxy = await httpProxy({ status: 403 });
   const server = 'https://10.96.0.1';
   const env = { HTTPS_PROXY: `http://127.0.0.1:${String(proxy.port)}`, NO_PROXY: '.svc' };

@@ -118,14 +118,14 @@ describe('an exec plugin', () => {
     expect(runWith(kubeconfig)).toBe('open the browser\n');
   });
 
-  it('does not keep the process alive if it hangs while refreshing the credentials', async () => {
+  it('does not prevent the parent process from exiting while a credential refresh hangs', async () => {
     const hang = `echo $$ >${files.path('pid')}; exec sleep 60 2>&1`;
     const text = `[ -e ${files.path('ran')} ] && { ${hang}; }; touch ${files.path('ran')}; ${printed({ token: 't' })}`;
     runWith(write(script(text)), 'void access.authorization(true);');
     const pid = (): string => (existsSync(files.path('pid')) ? files.read('pid') : '');
     await expect.poll(pid).toMatch(/\n$/);
-    // The plugin must still be running, or `kill()` throws. If it had exited, the parent process would have waited for
-    // it.
+    // `kill()` throws unless the plugin is still running. A running plugin proves that the parent process exited
+    // without waiting for the plugin.
     process.kill(Number(pid()));
   });
 
@@ -151,7 +151,7 @@ describe('an exec plugin', () => {
     expect(files.read('seen')).toBe('007 0123\n');
   });
 
-  it('runs again when its credentials expire, unless they were already expired when issued', async () => {
+  it('runs again when its credentials expire, but not for credentials that were issued already expired', async () => {
     now = Date.parse('2030-01-01T00:00:00Z');
     const give = (token: string, expirationTimestamp: string): string =>
       files.write('credential', credential({ token, expirationTimestamp }));
@@ -165,7 +165,7 @@ describe('an exec plugin', () => {
     expect(await credentials.authorization(false)).toBe('Bearer two');
   });
 
-  it('is reloaded from the kubeconfig after it has failed', async () => {
+  it('is read again from the kubeconfig after a failed run', async () => {
     const expirationTimestamp = new Date(now + 60_000).toISOString();
     const give = printed({ token: 'one', expirationTimestamp });
     const credentials = await access(script(`[ ! -e ${files.path('gone')} ] && ${give}`));
@@ -222,7 +222,7 @@ describe('an unusable exec plugin', () => {
   });
 
   it.each(['leasehold-none', '/'])(
-    'does not leak its arguments in the error for the command %s',
+    'does not reveal its arguments in the error message, given the command %s',
     async (command) => {
       const error: unknown = await access({ command, args: ['--client-secret=abc'] }).catch(
         (thrown: unknown) => thrown,

@@ -15,7 +15,7 @@ function refusal(metadata: Partial<Lease['metadata']>, spec?: Lease['spec']): st
 }
 
 describe('a Lease that is not a lock', () => {
-  it('is rejected with an error that says what uses the Lease, and suggests `leasehold describe`', () => {
+  it('is rejected with an error that names the purpose of the Lease and suggests `leasehold describe`', () => {
     const labels = { 'leasehold.dev/role': 'state' };
     const annotations = { 'schedule.leasehold.dev/plan': '{}' };
     expect(refusal({ labels, annotations })).toBe(
@@ -26,9 +26,9 @@ describe('a Lease that is not a lock', () => {
     expect(refusal({}, { strategy: 'OldestEmulationVersion' })).toContain('of Kubernetes uses it');
   });
 
-  it('is never recommended for deletion by any message in the sources', () => {
-    // Deleting the Lease could harm the program that uses it. The Lease may store a job's last run or the holder of a
-    // lock.
+  it('is never the subject of a message that advises deleting it', () => {
+    // Messages must not advise deleting such a Lease, because another program may depend on it. For example, the Lease
+    // may store a job's last run or the holder of a lock.
     const advice = /(?:or|and|then) delete (?:it|(?:that|the) lease)\b/i;
     const source = join(import.meta.dirname, '../../../src');
     const files = readdirSync(source, { recursive: true, encoding: 'utf8' });

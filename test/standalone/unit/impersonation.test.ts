@@ -7,8 +7,8 @@ import { listen, transportTo } from './local-server.ts';
 import { openWatch } from './named-server.ts';
 
 /**
- * The transport gives only a limited number of watches their own connection. Open more than that, so that some use
- * HTTP/2.
+ * The transport gives a dedicated connection to only a limited number of watches. This count exceeds that limit, so
+ * that some watches use HTTP/2.
  */
 const WATCHES = 17;
 

@@ -25,7 +25,7 @@ describe('the service account of a Pod', () => {
     return inClusterAccess(env, clock, files.path());
   }
 
-  it('works without a ca.crt, and says so in the description of the credentials', () => {
+  it('works without a ca.crt, and the description of the credentials mentions the missing file', () => {
     const account = access();
     expect(account.tls).toEqual({});
     expect(account.source).toBe('the service account of this Pod (it has no ca.crt)');
@@ -47,7 +47,7 @@ describe('the service account of a Pod', () => {
     expect(isInCluster(ENV, files.path())).toBe(false);
   });
 
-  it('reloads its token after a rejection, and after a minute', async () => {
+  it('reloads its token after the API server rejects the token, and after one minute', async () => {
     files.write('namespace', 'billing\n');
     let now = 0;
     const clock = { ...systemClock(), now: () => now };

@@ -7,8 +7,8 @@ import type { Change } from '../../../src/inspect/views.ts';
 import { AT, ago, entry, lease, lock as lockLease, session as sessionLease } from './leases.ts';
 
 /**
- * Creates a `ChangeTracker` with a manual clock. Also returns helpers that feed it Leases and read the changes that it
- * reports.
+ * Creates a `ChangeTracker` with a manual clock. Also returns helpers that pass Leases to the tracker and read the
+ * reported changes.
  */
 function setUp() {
   let now = 0;
@@ -22,7 +22,7 @@ function setUp() {
     list: (...leases: Lease[]) => tracker.listed({ facts: leases.map(factsOf), at: AT + now }),
     write: (one: Lease) => tracker.written(factsOf(one)),
     remove: (one: Lease) => tracker.deleted(factsOf(one)),
-    /** Builds the session Lease of a process, renewed just now. For the process `a` it is named `a-0`. */
+    /** Builds the session Lease of a process, renewed just now. The session of the process `a` is named `a-0`. */
     session: (process: string, holderIdentity = process) =>
       sessionLease(`${process}-0`, -now / 1_000, {}, { holderIdentity }),
     /**
@@ -39,7 +39,7 @@ function setUp() {
   };
 }
 
-/** A lock whose holder and waiters have all been there for a minute. */
+/** Builds the Lease of a lock. The holder and all waiters were added one minute ago. */
 function lock(holder: string | undefined, ...queue: string[]): Lease {
   const words = { seen: 1, since: ago(60) };
   return lockLease('lock', {
@@ -54,7 +54,7 @@ function election(holderIdentity: string, leaseTransitions = 1): Lease {
 }
 
 describe('for a lock, the change tracker', () => {
-  it('reports acquires, waits, grants, cancelled waits and releases, with their durations', () => {
+  it('reports when callers acquire, wait, are granted the lock, cancel and release, with the durations', () => {
     const { list, write, remove, session, wait, told: reported } = setUp();
     list(session('a'), session('b'), session('c'));
     write(lock('a'));
@@ -111,7 +111,7 @@ describe('for a lock, the change tracker', () => {
     expect(reported()).toEqual([]);
   });
 
-  it('reports the differences after a relist, without treating a missed release as a loss', () => {
+  it('reports the differences after a relist, and does not report a lock as lost if it was released in between', () => {
     const { list, session, told: reported } = setUp();
     list(session('a'), session('b'), lock('a', 'b'));
     list(session('b'), session('c'), lock('b', 'c'));
@@ -160,7 +160,7 @@ describe('for a lock, the change tracker', () => {
 });
 
 describe('for a session, the change tracker', () => {
-  it('reports its start and end, but not its deletion after a revocation', () => {
+  it("reports the session's start and end, but not the deletion of a revoked session", () => {
     const { list, write, remove, session, wait, told: reported } = setUp();
     list();
     write(session('a'));
@@ -177,7 +177,7 @@ describe('for a session, the change tracker', () => {
     ]);
   });
 
-  it('reports a missed renewal once, and reports when the renewal arrives late', () => {
+  it('reports a missed renewal once, and also reports the late renewal', () => {
     const { tracker, list, write, session, wait, told: reported } = setUp();
     list();
     write(session('a'));
@@ -193,7 +193,7 @@ describe('for a session, the change tracker', () => {
     expect(reported()).toMatchObject([{ type: 'session-renewed', session: 'a-0' }]);
   });
 
-  it('does not report a missed renewal that predates its start, or that no read has confirmed', () => {
+  it('ignores a renewal that was missed before tracking started, and a missed renewal that no read has confirmed', () => {
     const { tracker, list, session, wait, told: reported } = setUp();
     const stale = session('stale');
     wait(20);

@@ -5,7 +5,10 @@ import { formatWaits, type WaitKind } from '../../../src/protocol/waits.ts';
 import { deadlocksIn } from '../../../src/inspect/deadlocks.ts';
 import { ago, entry, lease, snapshotOf, session as sessionLease } from './leases.ts';
 
-/** States that a session waits for `lock` while it holds `holds`. Both are written as `namespace/name`. */
+/**
+ * Describes a session that waits for the lock `lock` and holds the lock `holds`. Lock names have the form
+ * `namespace/name`.
+ */
 interface PublishedWait {
   readonly kind: WaitKind;
   readonly lock: string;
@@ -15,7 +18,7 @@ interface PublishedWait {
 const attemptOf = (process: string, lock: string): string =>
   `${process}-${String(lock.charCodeAt(lock.length - 1))}`;
 
-/** Builds the session Lease `<process>-0`, with an annotation that lists the locks for which the process waits. */
+/** Builds the session Lease `<process>-0`. Its annotation lists the locks that the process is waiting for. */
 function session(
   process: string,
   namespace = 'ns',

@@ -10,14 +10,15 @@ import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 import { done, refused, unknown } from '../sim/world/responses.ts';
 
 /**
- * What the fake server does for one list or watch request. It either returns a response, or streams `lines` and then
- * ends, fails or hangs.
+ * How the fake server handles one list or watch request. The server either returns a response or streams `lines`. After
+ * the lines, the stream ends, fails or hangs.
  */
 type Step =
   Outcome<never> | { readonly lines: readonly object[]; readonly end?: Error | 'silence' };
 
 /**
- * Runs `followLeases()` against a fake server that handles each request with the next step. Stops when no step is left.
+ * Runs `followLeases()` against a fake server. The server uses one element of `steps` per request. The function stops
+ * when no step is left.
  */
 async function follow(...steps: Step[]): Promise<{ requests: string[]; reported: string[] }> {
   const time = new VirtualTime();
@@ -68,7 +69,7 @@ function lease(name: string, version: number): Lease {
 function list(version: number, ...names: string[]): Step {
   const items = names.map((name) => lease(name, version));
   const body = { metadata: { resourceVersion: String(version) }, items };
-  // The caller of `request` chooses the response type, hence the cast.
+  // The cast is necessary because the caller of `request` chooses the response type.
   return done(body as never, 0);
 }
 

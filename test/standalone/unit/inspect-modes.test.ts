@@ -94,7 +94,7 @@ describe('a lock, semaphore or group', () => {
     ]);
   });
 
-  it('is described with advice if a live holder keeps waiters waiting', () => {
+  it('gets advice in `leasehold describe` if a live holder blocks waiters', () => {
     expect(adviceOn(lock('config', [reader('a', 8), reader('b', 90)], [['c', 10]]))).toEqual([
       '  train-9pl2c holds it. If it should have released it by now:',
       '  Request a release. This is safe, because the holder decides:',
@@ -110,7 +110,7 @@ describe('a lock, semaphore or group', () => {
 
   const disk = lock('disk', [['a', 400]], [['b', 390]]);
 
-  it('is described with advice if a holder with a long TTL misses renewals', () => {
+  it('gets advice in `leasehold describe` if a holder with a long TTL misses renewals', () => {
     const sessions = [sessionOf('a', 350, 600), sessionOf('b')];
     expect(described(viewOf(disk, sessions))).toContain(
       '  Session   live: 4m10s of its ttl left, 2m old, has missed a renewal',
@@ -122,14 +122,14 @@ describe('a lock, semaphore or group', () => {
     ]);
   });
 
-  it('is described with advice if the container of the holder has restarted', () => {
+  it("gets advice in `leasehold describe` if the holder's container has restarted", () => {
     expect(adviceOn(disk, SESSIONS, [PODS.a])).toEqual([
       '  train-x2kq4 acquired it before its container was restarted, so that process has ended. To free all its locks:',
       '  leasehold revoke train-x2kq4-1f9a3c21 --now -n ns',
     ]);
   });
 
-  it('is described with advice if it is free and the first waiter does not take it', () => {
+  it('gets advice in `leasehold describe` if the first waiter does not acquire the free lock', () => {
     expect(adviceOn(lock('disk', [], [['b', 50]]))).toEqual([
       '  Nobody holds it, and train-9pl2c does not take it. Its log says why:',
     ]);
@@ -209,13 +209,13 @@ describe('a lock, semaphore or group', () => {
       permits: null,
       holders: [{ mode: 'shared', permits: null, statedPermits: null }],
     });
-    // The semaphore was resized from 5 to 9 permits. This holder is configured with 4, so the resize does not apply to
-    // it.
+    // The semaphore was resized from 5 to 9 permits. A resize applies only to holders that are configured with the
+    // original count, and this holder is configured with 4.
     const of4 = lock('gpu', [['a', 8, 'permit', { weight: '3', of: '4' }]], [], '9');
     expect(viewOf(of4)).toMatchObject({ permits: { limit: 4, stated: 4, resized: false } });
   });
 
-  it('is listed once for a session that holds it several times', () => {
+  it('is listed only once for a session that has acquired it several times', () => {
     const [, ofSession] = views(lock('gpu', [permits('a', 1, 8), permits('a', 1, 8)]), ...SESSIONS);
     expect(ofSession).toMatchObject({ holds: ['gpu'], waitsFor: [] });
   });

@@ -71,7 +71,7 @@ describe('a table', () => {
     { name: '日本', holder: 'b', extra: '2' },
   ];
 
-  it('truncates the longest names first, then omits columns, then truncates further', () => {
+  it('is fitted to the width by truncating the longest names, then omitting columns, then truncating further', () => {
     expect([...tableLines(columns, rows, 60, plain)]).toEqual([
       'NAME                    HOLDER                  STATE  EXTRA',
       'tenant-ac…unt-invoices  billing-7…kq4-1f9a3c21  held   1',
@@ -82,7 +82,7 @@ describe('a table', () => {
     expect(first).toMatch(/^tenant.*….*ices +bill.*….*3c21 +held$/);
   });
 
-  it('is never wider than a terminal of at least 30 columns', () => {
+  it('fits into any terminal that has at least 30 columns', () => {
     fc.assert(
       fc.property(
         fc.array(fc.record({ name: fc.string(), holder: fc.string(), extra: fc.string() })),

@@ -122,20 +122,20 @@ describe('the view of a schedule', () => {
     ['missing', []],
     ['blank', [session(1, '')]],
   ] as const)(
-    'has the state %s if the session of the current run has that state',
+    "shows the state of the current run's session: %s",
     (state, sessions) => {
       expect(shown(running, ...sessions).view).toMatchObject({ state });
     },
   );
 
-  it('shows a run that never recorded its end as lost once the next run has started', () => {
+  it('shows a run without a recorded end as lost after the next run has started', () => {
     const next = { ...RUN, id: '1f9a3c21-2', tick: TICK + 86_400_000 };
     const { lines } = shown(stored(withRun(parseSchedule(running), PLAN, next, TICK)), session(1));
     expect(lines).toContain('Last run    lost');
     expect(lines).toContain('  Ended     not recorded by its process');
   });
 
-  it('shows the outcomes of up to four runs before the last one', () => {
+  it('shows the outcomes of up to four earlier runs in addition to the last run', () => {
     let lease = made;
     for (let count = 1; count <= 7; count += 1) {
       const its = { tick: TICK + count * 60_000, tryNumber: count, request: 'x' };
@@ -184,7 +184,7 @@ describe('the view of a schedule', () => {
     expect(lines).toContain('What to do');
   });
 
-  it('shows the interval, and tolerates one that is so large that there is no next tick', () => {
+  it('shows the interval, even if the interval is too large to compute the next tick', () => {
     const every = (interval: number) => {
       const plan = { ...PLAN, every: interval, cron: undefined, timeZone: undefined };
       return shown(stored(newSchedule(NAME, 'ns', plan, TICK)));

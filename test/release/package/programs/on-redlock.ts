@@ -22,8 +22,8 @@ const all: Settings = {
 };
 
 /**
- * Exercises the Redlock API. The explicit type annotations check that every type that an application may import is
- * exported.
+ * Uses the Redlock API. The explicit type annotations check that the module exports every type that applications may
+ * import.
  */
 export async function transfer(redlock: Redlock): Promise<string> {
   const errors: string[] = [];

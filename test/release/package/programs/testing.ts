@@ -15,8 +15,8 @@ async function takeOver(): Promise<void> {
 }
 
 /**
- * Checks that OIDC credentials work. They need code from `@kubernetes/client-node`, of which the package bundles only a
- * part.
+ * Checks that OIDC credentials work. OIDC needs code from `@kubernetes/client-node`, and leasehold bundles only a part
+ * of that library.
  */
 async function connectWithOidc(): Promise<void> {
   const server = await ApiServer.start();

@@ -2,7 +2,7 @@ import type { FaultKind } from './fault-kind.ts';
 
 /** Faults of the connections between processes. */
 export const CONNECTIONS = {
-  /** Data in flight is lost, and one side may notice the break late. */
+  /** Data in flight is lost. One side may notice only much later that the connection is broken. */
   'connection broken': {
     weight: 1.5,
     inject: ({ world, victim, dice }) => {

@@ -17,8 +17,8 @@ export interface FaultOptions {
 const ALL_REQUEST_FAULTS = Object.keys(REQUEST_FAULTS) as RequestFault[];
 
 /**
- * Injects random faults. If `during` is a number, it is the duration in ms. If it is a function, the faults last until
- * it has finished.
+ * Injects random faults. `during` is either a duration in ms or a function. With a function, the faults last until the
+ * function has finished.
  */
 export async function withFaults(
   world: World,
@@ -33,8 +33,8 @@ export async function withFaults(
 }
 
 /**
- * Injects faults until {@link FaultInjector.end}. Each seed omits some kinds and favors others, so that every kind is
- * frequent in some seed.
+ * Injects faults until {@link FaultInjector.end} is called. Each seed disables some kinds of faults and makes other
+ * kinds more frequent. Every kind is therefore frequent in at least some seeds.
  */
 class FaultInjector {
   readonly #world: World;
@@ -62,7 +62,7 @@ class FaultInjector {
     this.#next();
   }
 
-  /** Stops injecting faults and undoes the active ones. Requests in flight may still arrive late. */
+  /** Stops injecting faults, and undoes the active faults. Requests in flight may still arrive late. */
   end(): void {
     this.#active = false;
     for (const undo of this.#undone) undo();

@@ -12,12 +12,13 @@ export interface FaultContext {
   readonly duration: number;
   /** Must be called if the fault crashes the victim. */
   readonly crashed: (victim: VirtualProcess) => void;
-  /** Schedules `undo`, which ends the fault. It runs after `delay` ms, or earlier if fault injection ends. */
+  /** Schedules `undo`, which ends the fault. `undo` runs after `delay` ms, or earlier if fault injection ends. */
   readonly later: (delay: number, undo: () => void) => void;
 }
 
 /**
- * A kind of randomly injected fault. `inject` returns the name of the affected target, or undefined if there was none.
+ * A kind of randomly injected fault. `inject` returns the name of the affected target, or undefined if it found no
+ * target.
  */
 export interface FaultKind {
   readonly weight: number;

@@ -27,8 +27,8 @@ export const MACHINES = {
     },
   },
   /**
-   * The process's requests are slow for a while, and then its network is cut. Its last session renewal is therefore
-   * confirmed long after it was sent.
+   * The process's requests are slow for a while, and then its network is cut. The response to the last session renewal
+   * therefore arrives long after the request was sent.
    */
   'slow, then cut': {
     weight: 1,

@@ -57,8 +57,8 @@ export const MANUAL_EDITS = {
     },
   },
   /**
-   * Writes the challenge annotation, which asks a session to confirm that it still holds a lock. The annotation names a
-   * random holder, which may belong to another session.
+   * Writes the challenge annotation to a session Lease. This annotation asks the session's process to confirm that it
+   * still holds a lock. The fault names a random holder, which may belong to a different session.
    */
   challenge: {
     weight: 1.2,
@@ -75,7 +75,7 @@ export const MANUAL_EDITS = {
       return name;
     },
   },
-  /** Asks a leader to resign. Some requests name a past term instead of the current one. */
+  /** Asks a leader to resign. Some of these requests refer to an earlier term instead of the current term. */
   'asked to resign': {
     weight: 1,
     inject: (context) => {

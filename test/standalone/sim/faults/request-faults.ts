@@ -8,7 +8,7 @@ interface Kind {
   readonly notOnWatches?: boolean;
 }
 
-/** Faults that affect a single request, independently of the others. */
+/** Faults that affect a single request, independently of other requests. */
 export const REQUEST_FAULTS = {
   unsent: { weight: 1, make: () => ({ kind: 'unsent' }) },
   busy: {
@@ -48,8 +48,8 @@ export const REQUEST_FAULTS = {
 export type RequestFault = keyof typeof REQUEST_FAULTS;
 
 /**
- * Relative fault rates by verb. Writes get the most faults, because they change state. `replace` gets fewer than other
- * writes, because the frequent session renewals use it.
+ * Relative fault rates by verb. Writes get the most faults, because they change state. `replace` gets fewer faults than
+ * other writes, because session renewals use this verb and are very frequent.
  */
 const RATE: Record<Verb, number> = {
   get: 0.7,

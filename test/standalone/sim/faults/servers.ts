@@ -64,7 +64,7 @@ export const SERVERS = {
       return 'an API server';
     },
   },
-  /** One API server restarts, and its clients switch to the other one. */
+  /** One API server restarts, and its clients switch to the second API server. */
   'API server failed over': {
     weight: 0.4,
     inject: (context) => {
@@ -131,8 +131,8 @@ function failAll({ world, duration, later }: FaultContext, fails: (verb: Verb) =
 const MAX_FORBIDDEN_MS = 60_000;
 
 /**
- * Stops an API server and starts it again later. After the start it responds with 403 for a while, as if it had not
- * loaded its RBAC rules yet.
+ * Stops an API server and restarts it later. The restarted server responds with 403 for a while, like a real server
+ * that has not loaded its RBAC rules yet.
  */
 function restart({ world, dice, duration, later }: FaultContext, server: ApiServer): void {
   server.stop();

@@ -10,50 +10,50 @@ export interface Grant {
    * Whether the process believes that it still holds the lock, at this moment of simulated time. Has no side effects.
    */
   isRelied(): boolean;
-  /** How the grant may be shared with other holders; exclusive if undefined. */
+  /** The mode in which this holder shares the lock with other holders. Undefined for an exclusive lock. */
   readonly beside?: SharedMode;
   /**
-   * Whether an administrator took the lock away from this holder. Until the holder notices, only the fencing token
-   * protects the resource.
+   * Whether an administrator took the lock away from this holder. Until the holder notices the loss, only the fencing
+   * token protects the resource.
    */
   readonly isStolen: boolean;
   /**
-   * Whether an etcd restore has undone the revocation of the holder's session. `isStolen` is then true, although the
-   * holder has no loss to notice.
+   * Whether an etcd restore has undone the revocation of the holder's session. `isStolen` is then true, but the holder
+   * sees a valid session and cannot notice a loss.
    */
   readonly isRevived?: boolean;
   /**
-   * Whether an administrator removed the holder from the Lease, and a delayed request then added it again. Other
-   * processes may have been granted the lock in between, with higher fences.
+   * Whether an administrator removed the holder from the Lease, and a delayed request then added the holder again. In
+   * between, other processes may have been granted the lock with higher fences.
    */
   readonly isBroughtBack?: boolean;
 }
 
-/** The mode of a grant that may be held together with others. */
+/** The mode of a grant that several holders may have at the same time: a read lock, or semaphore permits. */
 interface SharedMode {
   readonly mode: 'shared' | 'permit';
-  /** For a semaphore: the permits that this grant takes, and the total number. */
+  /** For a semaphore: the number of permits that this grant takes, and the semaphore's total number of permits. */
   readonly weight: number;
   readonly limit: number;
 }
 
-/** The most recent holders of a lock: one exclusive holder, or a group that shares it. */
+/** The most recent holders of a lock: either one exclusive holder, or several holders that share the lock. */
 interface LatestHolders {
   /** The name of the holder that was granted the lock last. */
   who: string;
   /** The mode that the holders share; undefined for an exclusive holder. */
   readonly mode: SharedMode['mode'] | undefined;
-  /** The grants of these holders that have not ended. */
+  /** The grants of these holders, excluding grants that have ended. */
   readonly newest: Set<Grant>;
-  /** `fence` is the highest fence of these holders, and `floor` the highest of all earlier ones. */
+  /** `fence` is the highest fence of these holders. `floor` is the highest fence of all earlier holders. */
   fence: bigint;
   floor: bigint;
   readonly count: number;
 }
 
 /**
- * Checks mutual exclusion, and that fences strictly increase. A grant is superseded once a conflicting later grant is
- * made. Mutual exclusion holds if no process still considers a superseded grant valid.
+ * Checks mutual exclusion, and checks that fences strictly increase. A grant is superseded when a later grant conflicts
+ * with it. Mutual exclusion is violated if a process still considers a superseded grant valid.
  */
 export class GrantChecker {
   readonly #latest = new Map<string, LatestHolders>();
@@ -62,16 +62,18 @@ export class GrantChecker {
   readonly #taken = new WeakSet<Grant>();
   readonly #orders = new WeakMap<Grant, number>();
   /**
-   * For each grant: the number of etcd restores that were over when it was made. A restore is over when its grace
-   * period, which allows two holders, has ended.
+   * For each grant: the number of etcd restores that had finished before the grant. A restore finishes at the end of
+   * its grace period, during which two holders are allowed.
    */
   readonly #eras = new WeakMap<Grant, number>();
   /**
-   * For each grant that an administrator took away: the time of the first check at which its holder had not noticed.
+   * The grants that an administrator took away and whose holders have not noticed the loss. The value is the time at
+   * which a check first found the grant in that state.
    */
   readonly #unaware = new Map<Grant, number>();
   /**
-   * Number of recent etcd restores that are still in their grace period. While it is above 0, two holders are allowed.
+   * The number of recent etcd restores that are still in their grace period. While this number is above 0, two holders
+   * are allowed.
    */
   #restores = 0;
   #era = 0;
@@ -103,11 +105,11 @@ export class GrantChecker {
       const before = `${String(highest)} of ${last.who}`;
       throw new Violation('fence', `${name}: ${String(fence)} of ${who} after ${before}`);
     }
-    // A holder that a delayed request added again may have an old, low fence. Keep the higher fence as the bound for
-    // later grants.
+    // A delayed request may add a removed holder again, with its old, low fence. Later grants must still exceed the
+    // highest fence so far, so keep that fence.
     const own = claim.isBroughtBack && last && last.fence > fence ? last.fence : fence;
-    // Record no bound shortly after an etcd restore. A grant made before the restore may be reported only now, with a
-    // higher fence than the grants that follow.
+    // Shortly after an etcd restore, do not require later grants to exceed this fence. The grant may date from before
+    // the restore, and new grants then have lower fences.
     const least = this.#restores > 0 ? -1n : own;
     if (joins) {
       last.newest.add(claim);
@@ -121,7 +123,7 @@ export class GrantChecker {
     this.check();
   }
 
-  /** Called when the grant is released, or its process knows that it is lost. */
+  /** Called when the holder releases the grant, or learns that the grant is lost. */
   ended(claim: Grant): void {
     this.#superseded.delete(claim);
     this.#unaware.delete(claim);
@@ -129,7 +131,7 @@ export class GrantChecker {
   }
 
   /**
-   * Called when a process has checked that it holds the lock, and does work under it.
+   * Called when a process has checked that it holds the lock, and then uses the protected resource.
    *
    * @throws Violation `overlap` if there was a later conflicting grant
    */
@@ -142,16 +144,16 @@ export class GrantChecker {
   }
 
   /**
-   * The sequence number of the grant among the grants of its lock, from 1. Undefined if an administrator ever took the
-   * grant away.
+   * Returns the position of this grant among all grants of its lock, starting at 1. Returns undefined if an
+   * administrator ever took the grant away.
    */
   orderOf(claim: Grant): number | undefined {
     return claim.isBroughtBack || this.#taken.has(claim) ? undefined : this.#orders.get(claim);
   }
 
   /**
-   * Whether the grant was made before an etcd restore or during the grace period after it. Such a grant is exempt from
-   * checks, because later grants may have lower fences.
+   * Whether the grant was made before an etcd restore, or during the restore's grace period. Such a grant is exempt
+   * from checks, because later grants may have lower fences.
    */
   isExemptAfterRestore(claim: Grant): boolean {
     return this.#restores > 0 || this.#eras.get(claim) !== this.#era;
@@ -183,7 +185,7 @@ export class GrantChecker {
    * Checks that each holder notices when an administrator has taken its lock away. Called periodically.
    *
    * @param since - time before this moment is not counted
-   * @throws Violation `steal-unnoticed` if a process has not noticed for longer than `maxMs`
+   * @throws Violation `steal-unnoticed` if a holder has not noticed the loss within `maxMs`
    */
   checkStolen(now: number, since: number, maxMs: number): void {
     const newest = [...this.#latest.values()].flatMap((latest) => [...latest.newest]);
@@ -202,8 +204,8 @@ export class GrantChecker {
   }
 
   /**
-   * Handles a grant that an administrator removed and a delayed request restored. If the lock has no other holder,
-   * records it as the latest grant and returns true.
+   * Handles a holder that an administrator removed and a delayed request added again. If the lock has no other holder,
+   * records this grant as the latest grant and returns true.
    */
   #isBack(claim: Grant): boolean {
     if (!this.#taken.has(claim)) return false;
@@ -243,8 +245,8 @@ export class GrantChecker {
 }
 
 /**
- * Checks that the holders do not exceed the number of permits. Permits that an administrator took away do not count,
- * even if their holder has not noticed.
+ * Checks that the holders of a semaphore do not exceed its number of permits. Permits that an administrator took away
+ * do not count, even if their holder has not noticed the loss.
  */
 function checkPermits(name: string, claims: readonly Grant[]): void {
   const relied = claims.filter((claim) => !claim.isStolen && claim.isRelied());

@@ -5,14 +5,14 @@ interface Account {
   written: number;
   /** The sum of the additions for which the process received a success response. */
   acknowledged: number;
-  /** The sum of the additions for which the process does not know whether they were applied. */
+  /** The sum of the process's additions whose outcome is unknown. */
   possible: number;
 }
 
 /**
  * Checks that each addition to a counter is applied exactly once. Each acknowledged addition covers a range of counter
- * values, and no two ranges may overlap. The total that a process has written must include all its acknowledged
- * additions. Beyond those, it may include only additions with an unknown outcome.
+ * values, and no two ranges may overlap. The total that a process has written must include all of its acknowledged
+ * additions. The rest of the total must come from additions with an unknown outcome.
  */
 export class CounterChecker {
   readonly #name: string;

@@ -14,10 +14,11 @@ export class FencedResource {
   }
 
   /**
-   * Accepts or rejects a write by its fencing token, and checks that only writes of outdated holders are rejected.
+   * Accepts or rejects a write by its fencing token. Also checks that every rejected write comes from an outdated
+   * holder.
    *
-   * @param order - the true sequence number of the writer's grant, which a real resource would not know; undefined
-   *   skips the check
+   * @param order - the true sequence number of the writer's grant, which only the simulator knows. If undefined, the
+   *   check is skipped
    * @throws Violation `stale-write`
    */
   write(fence: bigint, order: number | undefined): void {

@@ -1,6 +1,9 @@
 import { Violation } from './violation.ts';
 
-/** The request limit per `WITHIN_MS`. Retries with backoff stay below it, and a hot loop far exceeds it. */
+/**
+ * The maximum number of requests per `WITHIN_MS`. Retries with backoff stay below this limit, and a hot loop far
+ * exceeds it.
+ */
 const MAX_REQUESTS = 150;
 const WITHIN_MS = 5_000;
 

@@ -2,15 +2,14 @@ import type { Grant, GrantChecker } from './claims.ts';
 import { Violation } from './violation.ts';
 
 /**
- * Checks that aborted work has time to stop before the next holder starts. That time is the safety margin: it lasts
- * from the end of the lock's validity to the end of its TTL. `GrantChecker` checks only the time in which the lock is
- * valid.
+ * Checks that aborted work has time to stop before the next holder starts. A holder stops trusting its lock shortly
+ * before the TTL expires, and the remaining time is the safety margin. `GrantChecker` does not cover this margin.
  */
 export class MarginChecker {
   readonly #claims: GrantChecker;
   /**
-   * For each lock name: the holders that are still working. Each has a function that returns whether other processes
-   * must still wait for it.
+   * For each lock name: the holders that are still working. Each holder maps to a function that returns whether other
+   * processes must still wait for that holder.
    */
   readonly #working = new Map<string, Map<Grant, () => boolean>>();
 

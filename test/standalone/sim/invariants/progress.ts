@@ -11,7 +11,7 @@ export class LivenessChecker {
   readonly #waits = new Map<string, Set<Wait>>();
   readonly #idleSince = new Map<string, number>();
 
-  /** @param isRelied - whether any process holds the lock and knows that it does */
+  /** @param isRelied - whether any process believes that it holds the lock */
   constructor(isRelied: (name: string) => boolean) {
     this.#isRelied = isRelied;
   }
@@ -26,11 +26,11 @@ export class LivenessChecker {
   }
 
   /**
-   * Checks that no lock has a waiter but no holder for too long. Called periodically.
+   * Checks that no lock with a waiter stays without a holder for too long. Called periodically.
    *
    * @param since - time before this moment is not counted
-   * @returns the longest time for which a lock has currently been in that state, in ms
-   * @throws Violation `stuck` if that exceeds `maxMs`
+   * @returns the longest current time without a holder among these locks, in ms
+   * @throws Violation `stuck` if that time exceeds `maxMs`
    */
   check(now: number, since: number, maxMs: number): number {
     let longest = 0;

@@ -15,19 +15,22 @@ export interface Write {
 
 /** The true state of all sessions, regardless of what the processes know. */
 export interface GroundTruth {
-  /** The process that owns the session; undefined if its creation was never confirmed. */
+  /**
+   * Returns the process that owns the session. Returns undefined if no process received a response that confirmed the
+   * session's creation.
+   */
   ownerOf(sessionUid: string): string | undefined;
   /** Whether the process that owns the session currently considers it valid. */
   isRelied(sessionUid: string): boolean;
-  /** Whether the process that wrote this lock entry still holds or awaits the lock, and has a valid session. */
+  /** Whether this lock entry is still in use: its process holds or awaits the lock, and has a valid session. */
   isEntryCurrent(entry: Entry): boolean;
 }
 
 const RECORDS = new WeakMap<Lease, LockRecord>();
 
 /**
- * Checks the invariants for one write of a Lease. It applies to all writes by leasehold, including commands such as
- * `leasehold revoke`, but not to manual edits.
+ * Checks the invariants for one write of a Lease. The invariants apply to all writes by leasehold, including commands
+ * such as `leasehold revoke`. They do not apply to manual edits.
  *
  * @throws Violation
  */
@@ -61,7 +64,8 @@ function checkRecord(
   const waiting = new Set(queue.map(({ id }) => id));
   for (const entry of added) {
     const own = before?.queue.find(({ id }) => id === entry.id);
-    // A new holder that was not in the queue has overtaken every remaining waiter.
+    // Find a remaining waiter that should have got the lock first. If the new holder was never in the queue, every
+    // remaining waiter qualifies.
     const passed = before?.queue.find(
       (other) => waiting.has(other.id) && (!own || isBefore(other, own)),
     );
@@ -76,8 +80,8 @@ function checkRecord(
 }
 
 /**
- * Whether the modes and permits of these holders allow them to hold the lock together. Deliberately reimplemented here,
- * so that the check does not depend on the code under test.
+ * Whether these holders may hold the lock together, given their modes and permits. This function deliberately
+ * duplicates the library's logic, so that the check does not depend on the code under test.
  */
 function mayHoldTogether(holders: readonly Entry[], resized: LockRecord['resized']): boolean {
   const [first] = holders;
@@ -90,8 +94,8 @@ function mayHoldTogether(holders: readonly Entry[], resized: LockRecord['resized
 }
 
 /**
- * Whether `a` is before `b` in the queue. Waiters are sorted by `seen`, the resourceVersion that they saw when they
- * joined, and then by id.
+ * Whether `a` is before `b` in the queue. Waiters are sorted by `seen` and then by id. `seen` is the resourceVersion
+ * that a waiter had read when it joined the queue.
  */
 function isBefore(a: Entry, b: Entry): boolean {
   const [left, right] = [a.seen ?? 0n, b.seen ?? 0n];
@@ -134,7 +138,7 @@ function checkPreserved(before: Lease, after: Lease): void {
   }
 }
 
-/** Parses a lock record; undefined for any other Lease. */
+/** Parses the Lease of a lock. Returns undefined for any other Lease. */
 function recordOf(lease: Lease | undefined): LockRecord | undefined {
   const role = lease?.metadata.labels?.['leasehold.dev/role'];
   if (!lease || role !== 'lock') return undefined;

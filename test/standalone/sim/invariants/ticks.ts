@@ -1,19 +1,19 @@
 import { Violation } from './violation.ts';
 
 interface Tries {
-  /** The number of the latest try to run this tick, from 1. */
+  /** The number of the latest attempt to run this tick, starting at 1. */
   number: number;
   by: string;
   /**
-   * The result of the latest try. Undefined while it is running, or if a fault may have kept its result from being
-   * stored.
+   * The result of the latest attempt. Undefined while the attempt is running, or if a fault may have prevented storing
+   * the result.
    */
   end: 'done' | 'failed' | undefined;
 }
 
 /**
- * Checks the ticks of one schedule. Each tick starts once, apart from allowed retries, and none is skipped while no
- * faults are injected. Runs outside of the schedule start only after a trigger.
+ * Checks the ticks (scheduled times) of one job. The job starts once per tick, except for allowed retries. No tick is
+ * skipped while no faults are injected. Any additional run requires a manual trigger.
  */
 export class TickChecker {
   readonly #name: string;
@@ -31,13 +31,13 @@ export class TickChecker {
     this.#retries = retries;
   }
 
-  /** Records a manual trigger of the job, which may have no effect. */
+  /** Records that the job was triggered manually. A trigger does not always start a run. */
   recordTrigger(): void {
     this.#triggers += 1;
   }
 
   /**
-   * Records that the job starts to run for a tick. `number` counts the tries for this tick, from 1.
+   * Records that the job starts to run for a tick. `number` counts the attempts for this tick, starting at 1.
    *
    * @throws Violation `tick-twice`, `tick-unasked`
    */
@@ -59,8 +59,8 @@ export class TickChecker {
   }
 
   /**
-   * Records the result of a run. Call it only while no faults are injected, when the result is certain to be stored in
-   * the Lease.
+   * Records the result of a run. Call this method only while no faults are injected, because a fault could prevent
+   * storing the result in the Lease.
    */
   end(tick: number, end: 'done' | 'failed'): void {
     const tries = this.#begun.get(tick);
@@ -68,7 +68,8 @@ export class TickChecker {
   }
 
   /**
-   * Checks that every tick in a fault-free period has run, and that failed runs were retried if retries are enabled.
+   * Checks that every tick in a fault-free period has run. If retries are enabled, also checks that failed runs were
+   * retried.
    *
    * @throws Violation `tick-missed`, `tick-given-up`
    */

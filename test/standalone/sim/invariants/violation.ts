@@ -2,19 +2,19 @@
 export type Invariant =
   /** No process considers itself holder or leader after another process was granted the lock or the leadership. */
   | 'overlap'
-  /** After a lock is lost, work that stops before the TTL has fully passed never overlaps the next holder. */
+  /** The work of a lost lock never overlaps the next holder's work, provided that it stops before the TTL expires. */
   | 'margin'
-  /** Each grant of a lock or election has a greater fencing token than all earlier grants of it. */
+  /** Each grant of a lock or election has a greater fencing token than all earlier grants of that lock or election. */
   | 'fence'
-  /** A resource that checks fences rejects exactly the writes that arrive after a write of a later holder. */
+  /** A resource that checks fencing tokens rejects a write if and only if a later holder has already written. */
   | 'stale-write'
   /** The Lease of a lock never lists holders that exclude each other. */
   | 'two-holders'
-  /** A lock is granted to the first of the waiters that remain in the queue. */
+  /** A lock is always granted to the first waiter in the queue. */
   | 'queue-order'
-  /** No process removes another live process from a lock that the other process still holds or awaits. */
+  /** No process removes the entry of another live process that still holds or awaits the lock. */
   | 'dropped'
-  /** No process revokes a session that its owner still considers valid. */
+  /** No process revokes a session while the session's owner still considers it valid. */
   | 'revoked'
   /** Third-party labels and annotations on a Lease are preserved. */
   | 'kept'
@@ -24,7 +24,7 @@ export type Invariant =
   | 'transitions'
   /** No client of a lock server loses a lock while no faults are injected. */
   | 'lost'
-  /** Every waiter is served once the faults have stopped. */
+  /** Every waiter gets its lock after the faults have stopped. */
   | 'stuck'
   /** No operation fails permanently because a restarted API server briefly responds with 403. */
   | 'gave-up'
@@ -32,7 +32,7 @@ export type Invariant =
   | 'steal-unnoticed'
   /** A graceful shutdown never makes other processes wait for a TTL. */
   | 'slow-recovery'
-  /** No tick of a schedule starts twice, or after a later tick. */
+  /** A scheduled job never starts twice for the same tick, and never runs its ticks out of order. */
   | 'tick-twice'
   /** No tick is skipped while no faults are injected. */
   | 'tick-missed'
@@ -42,7 +42,7 @@ export type Invariant =
   | 'counted-once'
   /** No process passes a latch before it is open, or a barrier before all parties have arrived. */
   | 'passed-early'
-  /** A party that has given up does not count as arrived at a barrier. */
+  /** A caller that has stopped waiting at a barrier does not count as arrived. */
   | 'arrived-late'
   /** A process backs off between requests that make no progress. */
   | 'requests'

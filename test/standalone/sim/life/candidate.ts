@@ -4,7 +4,10 @@ import { work, type Actor } from './work.ts';
 const TIMES = { leaseDuration: '6s', renewDeadline: '4s', retryPeriod: '1s' } as const;
 const EXPECTED = ['REENTRANT', 'CLOSED', 'ABORTED'] as const;
 
-/** Repeatedly campaigns, leads, and then resigns or transfers the leadership, until it is stopped. */
+/**
+ * Runs a candidate until it is stopped. In each iteration the candidate campaigns, leads, and then resigns or transfers
+ * the leadership.
+ */
 export async function runCandidate(
   actor: Actor,
   name: string,
@@ -17,8 +20,8 @@ export async function runCandidate(
       const term = await process.lead(election);
       world.operations += 1;
       await work(actor, term, dice.mostlyShort(30_000));
-      // Always resign if the term's signal has aborted, as it does after a request to resign. Otherwise resign or
-      // transfer at random.
+      // Always resign if the term's signal is aborted, for example after a request to resign. Otherwise choose at
+      // random between resigning and transferring the leadership.
       if (term.signal.aborted || dice.chance(0.6)) await term.resign();
       else await term.transfer(dice.pick(world.processes)?.name ?? '');
     } catch (error) {

@@ -9,7 +9,10 @@ export interface JobSpec {
   readonly name: string;
   readonly options: OnceOptions;
   readonly ticks: TickChecker;
-  /** Whether fault injection has stopped. If so, each run is short, and stops as soon as it is no longer valid. */
+  /**
+   * Whether fault injection has stopped. Without faults, each run of the job is short, and stops as soon as the run
+   * becomes invalid.
+   */
   readonly isCalm: () => boolean;
 }
 

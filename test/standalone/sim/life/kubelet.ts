@@ -3,7 +3,7 @@ import { DirectRequests } from '../../../../src/testing/virtual/direct-requests.
 import { VirtualHost, wallTimeOf } from '../../../../src/testing/virtual/host.ts';
 import type { World } from '../world/world.ts';
 
-/** A Pod with one container, on a node whose clock is off. */
+/** A Pod with one container, on a node with a skewed clock. */
 export interface Pod {
   readonly name: string;
   readonly uid: string;
@@ -50,7 +50,7 @@ export class Kubelet {
     return { name, uid: created.body.metadata.uid, skew };
   }
 
-  /** Reports that the container has started, or restarted if `before` is set. */
+  /** Reports that the container has started. If `before` is set, reports a restart. */
   async began(pod: Pod, before: TerminatedState | undefined): Promise<Run> {
     this.#runs += 1;
     const run = { id: `containerd://${String(this.#runs)}`, startedAt: this.#clockOf(pod) };
@@ -62,7 +62,7 @@ export class Kubelet {
     return run;
   }
 
-  /** Records that the container has terminated now, and reports it after a delay. */
+  /** Records that the container has terminated now, and updates the Pod's status after a delay. */
   async ended(pod: Pod, { id, startedAt }: Run, reportDelay: number): Promise<TerminatedState> {
     const finishedAt = this.#clockOf(pod);
     const terminated = { containerID: id, exitCode: 137, reason: 'Error', startedAt, finishedAt };

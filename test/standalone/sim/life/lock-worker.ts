@@ -10,7 +10,7 @@ interface LockWorkload extends Workload {
   readonly reads: number;
   /** How many permits there are, if the locks are semaphores. */
   readonly permits: number;
-  /** The probability that a lock is acquired with the `atMost` option, which limits how long it is held. */
+  /** The probability that a lock is acquired with the `atMost` option, which limits how long the lock is held. */
   readonly limits: number;
 }
 
@@ -76,8 +76,8 @@ function randomSpec({ reads, permits }: LockWorkload, dice: Dice): HoldSpec | un
 }
 
 /**
- * Returns undefined if the acquisition fails with `FORBIDDEN`. A restarted API server briefly responds with 403, and
- * `tryAcquire` or a wait with a timeout may report that error.
+ * Returns undefined if the acquisition fails with `FORBIDDEN`. A restarted API server briefly responds with 403.
+ * `tryAcquire` may then report this error, and so may an `acquire` with a timeout.
  */
 async function ignoreForbidden(taking: Promise<Held | undefined>): Promise<Held | undefined> {
   try {

@@ -10,7 +10,7 @@ import { seeded } from '../../../../harness/util/random.ts';
 import type { World } from '../world/world.ts';
 import { CONTAINER, Kubelet, type Pod } from './kubelet.ts';
 
-/** After how many TTLs without progress the operator reports a queue as stuck. */
+/** The operator reports a queue as stuck after this many TTLs without progress. */
 const STUCK_AFTER = 20;
 
 /** A small cluster with Pods, their kubelets, and an operator that watches them. */
@@ -28,8 +28,8 @@ export class Node {
   }
 
   /**
-   * Starts an operator without leader election. The run fails if the operator revokes a session that its owner still
-   * considers valid.
+   * Starts an operator without leader election. The simulation fails if the operator revokes a session while the
+   * session's owner still considers it valid.
    *
    * @returns a function that crashes the operator
    */
@@ -74,8 +74,8 @@ export class Node {
 }
 
 /**
- * Creates an embedded API server, which unlike `LeaseStore` also stores Pods. Every write of a Lease is checked against
- * the invariants.
+ * Creates an embedded API server, because the simulator's `LeaseStore` cannot store Pods. Every write of a Lease is
+ * checked against the invariants.
  */
 function embeddedServer(world: World, dice: Dice): ApiHandler {
   const handler = new ApiHandler({

@@ -17,8 +17,8 @@ import type { World } from '../world/world.ts';
 interface Administrator {
   readonly context: CasContext;
   /**
-   * Tells the invariant checkers which holder (attempt id) or session (uid) the administrator is about to remove. They
-   * then allow the removal even if the affected process is alive.
+   * Tells the invariant checkers which holder (attempt id) or session (uid) the administrator is about to remove. The
+   * checkers then allow the removal even if the affected process is alive.
    */
   readonly declareTarget: (target: string) => void;
 }
@@ -97,7 +97,10 @@ export class OnCall {
   }
 }
 
-/** Ignores leasehold errors, which are expected if the API server is unreachable or the Lease is edited in a loop. */
+/**
+ * Ignores leasehold errors. Such errors are expected if the API server is unreachable, or if an injected fault keeps
+ * changing the Lease.
+ */
 async function ignoreLeaseholdErrors(task: () => Promise<unknown>): Promise<void> {
   try {
     await task();

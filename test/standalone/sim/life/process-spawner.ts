@@ -9,9 +9,12 @@ export interface SpawnOptions {
   readonly ttls: readonly number[];
   /** The probability that a process runs under a supervisor; 0 by default. */
   readonly supervised?: number;
-  /** The probability that an administrator revokes the sessions of a crashed process without a supervisor. */
+  /**
+   * The probability that an administrator revokes the sessions of a crashed process. Applies only to processes that
+   * have no supervisor.
+   */
   readonly mended?: number;
-  /** Whether clocks drift by 0.1 to 10 % and are off by minutes. */
+  /** Whether each process's clock drifts by 0.1 to 10 %, and has an offset of minutes. */
   readonly isSkewed?: boolean;
   /** The idle timeout of sessions in ms; one minute by default. */
   readonly restAfter?: number | undefined;
@@ -54,7 +57,7 @@ export class ProcessSpawner {
     return process;
   }
 
-  /** Cleans up after a crashed process, as its supervisor or an administrator would. */
+  /** Cleans up after a crashed process by simulating its supervisor or an administrator. */
   cleanUp(victim: VirtualProcess): void {
     const announcements = this.#announcements.get(victim);
     const cleanUp = announcements
@@ -77,8 +80,8 @@ export class ProcessSpawner {
 }
 
 /**
- * Runs rolling updates until the returned function is called. In each update a new process starts, and then the oldest
- * one shuts down.
+ * Runs rolling updates until the returned function is called. Each update starts a new process, and then shuts down the
+ * oldest process.
  *
  * @param pause - the minimum and maximum time between two updates, in ms
  */

@@ -10,12 +10,14 @@ export const TTL_SECONDS = 15;
 /** The maximum time that work takes to stop after its abort signal. */
 const MAX_STOP_MS = 1_000;
 
-/** One task of a simulated application, such as working under a lock. The application does not catch its errors. */
+/**
+ * One task of a simulated application, such as working under a lock. The application does not catch the task's errors.
+ */
 type Task = (program: Program) => Promise<unknown>;
 
 /**
- * The tasks from which each simulated application picks a random subset. Whether a task holds its lock or waits depends
- * on which application started first.
+ * Each simulated application runs a random subset of these tasks. The application that starts first gets a task's lock,
+ * and later applications wait for that lock.
  */
 const TASKS: readonly Task[] = [
   ({ leasehold, work }) => leasehold.lock('deploy').run(work),
@@ -39,20 +41,21 @@ const TASKS: readonly Task[] = [
   ({ leasehold, pause }) =>
     leasehold.once('report', { every: '5s', atMost: '4s' }).run(() => pause(3_000)),
   ({ leasehold }) => leasehold.latch('ready', { count: 1 }).wait(),
-  // Give each application its own barrier. With a shared barrier, one application's exit would make the others fail.
+  // Give each application its own barrier. With a shared barrier, the exit of one application would make the other
+  // applications fail.
   ({ leasehold }) => leasehold.barrier(`start of ${leasehold.identity}`, { parties: 2 }).arrive(),
 ];
 
 /**
- * A task that waits for a lock with a timeout. It is never combined with other tasks: the timeout error crashes the
- * process, which would leave their locks held.
+ * A task that waits for a lock with a timeout. An application with this task runs no other tasks. The timeout error
+ * crashes the process, so the locks of other tasks would not be released.
  */
 const withTimeout: Task = ({ leasehold, work }) =>
   leasehold.lock('deploy').run(work, { timeout: '4s' });
 
 /**
- * A process that uses the public client like a typical application, without a `catch`: the first unhandled rejection
- * terminates it.
+ * A process that uses the public client like a typical application. It has no `catch`, so the first unhandled rejection
+ * terminates the process.
  */
 export class Program {
   readonly leasehold: Leasehold;
@@ -62,8 +65,8 @@ export class Program {
 
   constructor(world: World, name: string, dice: Dice) {
     const process = world.process(name, { ttl: TTL_SECONDS });
-    // Exempt this process from the invariant checks on Lease writes. Those checks need to know its sessions, which the
-    // public client does not register with the simulator.
+    // Exempt this process from the invariant checks on Lease writes. The checks need to know the process's sessions,
+    // but the public client does not register its sessions with the simulator.
     world.registry.markAdministrator(name);
     this.#world = world;
     this.#process = process;
@@ -81,7 +84,7 @@ export class Program {
     const some = dice.chance(0.2) ? [withTimeout] : TASKS.filter(() => dice.chance(0.3));
     const tasks = some.map((task) => task(this));
     const isDone = (): void => this.#end('has nothing left to do');
-    // Some programs exit when their tasks are done; the others run until they are terminated.
+    // Some programs exit when their tasks are done. All other programs run until they are terminated.
     const exits = tasks.length > 0 && dice.chance(0.5);
     Promise.all(tasks).then(exits ? isDone : undefined, (error: unknown) => {
       this.#end(`ends with ${textOf(error)}`);

@@ -83,8 +83,8 @@ async function workOnce(actor: Actor, workload: ClientWorkload): Promise<void> {
 }
 
 /**
- * Runs the task as `lock.run()` does, so that the client knows when the task has ended, and then releases the lock. If
- * the lock is lost, the task takes a while to stop.
+ * Runs the task and then releases the lock, in the same way as `lock.run()`. The client therefore knows when the task
+ * has ended. If the lock is lost, the task takes a while to stop.
  */
 async function runAndRelease(
   { process, dice }: Actor,
@@ -146,7 +146,8 @@ function tracked(
     name,
     who: `${process.name} (${attempt}, ${String(held.fence)})`,
     fence: held.fence,
-    // Compute the validity here instead of reading `held.valid`, whose side effects would change the simulated process.
+    // Compute the validity here instead of reading `held.valid`. That getter has side effects, which would change the
+    // behaviour of the simulated process.
     isRelied: () =>
       process.alive &&
       lockAttempt.hold === held &&

@@ -9,8 +9,8 @@ import { sleep, type Actor } from './work.ts';
 const MAX_STOP_MS = 3_000;
 
 /**
- * The period in which one process owns a shard, until it releases or loses the shard. The work callback may fail and
- * restart during this period.
+ * The period in which one process owns a shard. The period ends when the process releases or loses the shard. The work
+ * callback may fail and restart during this period.
  */
 interface Ownership {
   readonly claim: Grant;
@@ -42,8 +42,8 @@ export class ShardOwners {
       name,
       who: `${process.name} (${String(fence)})`,
       fence,
-      // Detect a loss by the `lost` event. The abort signal cannot show it if the signal has already aborted for
-      // another reason.
+      // Use the `lost` event to detect that the shard is lost. The abort signal is not enough, because it may have been
+      // aborted earlier for another reason.
       isRelied: () =>
         process.alive && registry.isAttemptRelied(attempt) && !hasLost(process, attempt),
       get isStolen() {
@@ -56,8 +56,8 @@ export class ShardOwners {
     this.#owners.set(shard, owners.add(ownership));
     this.#world.check(() => invariants.granted(claim));
     signal.addEventListener('abort', () => {
-      // The process stops using the shard immediately if it has lost the shard or runs no work. Otherwise it does so
-      // when the work returns.
+      // End the ownership immediately if the shard is lost or no work is running. Otherwise the ownership ends when the
+      // work callback returns.
       if (!ownership.isWorking || isLeaseholdError(signal.reason, 'LOST')) this.over(ownership);
     });
     return ownership;
@@ -69,7 +69,7 @@ export class ShardOwners {
     this.#world.invariants.ended(ownership.claim);
   }
 
-  /** Whether the shard has a valid owner, even if its work is about to restart after a failure. */
+  /** Whether the shard has a valid owner. An owner also counts while it waits to restart failed work. */
   isOwned(shard: number): boolean {
     return [...(this.#owners.get(shard) ?? [])].some(
       ({ claim }) => claim.isRelied() && !claim.isStolen,
@@ -106,12 +106,15 @@ function hasLost(process: VirtualProcess, attempt: string): boolean {
   return process.eventsOf('lost').some((event) => event.attempt === attempt);
 }
 
-/** A function, because TypeScript would assume that `signal.aborted` does not change across an `await`. */
+/**
+ * Returns `signal.aborted`. This is a function because TypeScript would assume that the property does not change across
+ * an `await`.
+ */
 function isAborted(signal: AbortSignal): boolean {
   return signal.aborted;
 }
 
-/** Returns the id of the acquisition that got this lock with this fence, from the process's `acquired` events. */
+/** Searches the process's `acquired` events for this lock and fence, and returns the attempt id of the event. */
 function attemptOf(process: VirtualProcess, lock: string, fence: bigint): string {
   const acquired = process
     .eventsOf('acquired')

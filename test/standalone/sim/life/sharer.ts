@@ -7,7 +7,7 @@ import type { World } from '../world/world.ts';
 import { Violation } from '../invariants/violation.ts';
 import { sleep, type Actor } from './work.ts';
 
-/** The error codes of a caller that timed out, canceled or was closed. */
+/** The error codes of a call that timed out, was canceled, or ended because the client was closed. */
 const GIVEN_UP: readonly LeaseholdErrorCode[] = ['TIMEOUT', 'ABORTED', 'CLOSED'];
 export const COUNTER = 'counter';
 /** The number of countdowns that open a latch. */
@@ -16,7 +16,10 @@ export const LATCH_COUNT = 12;
 /** The results that all processes have received from the shared counter and latches. */
 export class SharedResults {
   readonly counted = new CounterChecker(COUNTER);
-  /** For each latch: the number of countdowns that may have been applied, and the number that were confirmed. */
+  /**
+   * For each latch: `possible` counts the countdowns that may have been applied, and `sure` counts the confirmed
+   * countdowns.
+   */
   readonly #latches = new Map<string, { possible: number; sure: number }>();
 
   latch(name: string): { possible: number; sure: number } {
@@ -54,8 +57,8 @@ export async function addSome(
 }
 
 /**
- * Runs `call`, which adds `n` to the counter. The checker treats the addition as possibly applied while the call is in
- * flight, and permanently if the call fails with `UNKNOWN_OUTCOME`.
+ * Runs `call`, which adds `n` to the counter. While the call is in flight, the checker treats the addition as possibly
+ * applied. If the call fails with `UNKNOWN_OUTCOME`, the addition stays in that state.
  */
 async function trackOutcome<T>(
   process: VirtualProcess,
@@ -92,7 +95,7 @@ export async function countDown(
   }
 }
 
-/** Waits for a latch, and checks that it was counted down often enough to be open. */
+/** Waits for a latch to open, and checks that the latch received enough countdowns. */
 export async function passLatch(latch: Latch, shared: SharedResults): Promise<void> {
   try {
     await latch.wait();
@@ -133,14 +136,14 @@ export async function runBarrierParty(
 }
 
 /**
- * Checks that no party passes a barrier early. It tracks the pending `arrive()` calls, and the parties of each
- * completed round.
+ * Checks that no party (a caller of `arrive()`) passes a barrier early. The checker tracks the pending `arrive()`
+ * calls, and the parties of each completed round.
  */
 export class BarrierChecker {
   readonly #arriving = new Map<string, number>();
   /**
-   * Parties that may still be listed in the barrier's Lease after their `arrive()` failed. Either the outcome was
-   * unknown, or the removal from the Lease was not confirmed.
+   * Parties that may still be listed in the barrier's Lease although their `arrive()` call failed. Either the outcome
+   * of the call was unknown, or the party's removal from the Lease was not confirmed.
    */
   readonly #excused = new Set<string>();
   readonly #full: { readonly at: number; readonly members: readonly string[] }[] = [];
@@ -159,8 +162,8 @@ export class BarrierChecker {
       return undefined;
     } catch (error) {
       if (!isLeaseholdError(error) || error.code === 'FORBIDDEN') throw error;
-      // A party that gives up tries for five seconds to remove itself from the Lease. If the call lasted about that
-      // long, the removal may have failed.
+      // When a party stops waiting, it tries to remove itself from the Lease for up to five seconds. If the call took
+      // about that long, the removal may have failed.
       const isGivenUp = [...GIVEN_UP, 'LOST'].includes(error.code);
       if (isGivenUp && this.#world.time.now - since >= 4_000) this.#excused.add(who);
       if (error.code === 'UNKNOWN_OUTCOME') this.#excused.add(who);
@@ -170,14 +173,15 @@ export class BarrierChecker {
     }
   }
 
-  /** Called when a party is added to the barrier's Lease. Throws if the party has already given up. */
+  /** Called when a party is added to the barrier's Lease. Throws if the party has already stopped waiting. */
   entered(who: string): void {
     if ((this.#arriving.get(who) ?? 0) > 0 || this.#excused.has(who)) return;
     throw new Violation('arrived-late', `${who} had given up`);
   }
 
   full(members: readonly string[], parties: number): void {
-    // No party may be listed twice. The exception is a party that could not remove itself after an earlier failed call.
+    // The Lease must not list a party twice. The exception is a party whose earlier call failed and left its entry in
+    // the Lease.
     const isTwice = members.some(
       (who, index) => members.indexOf(who) !== index && !this.#excused.has(who),
     );

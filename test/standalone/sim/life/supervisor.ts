@@ -17,17 +17,15 @@ const MAX_RECLAIM_MS = 5_000;
 const REQUEST_DEADLINE_MS = 2_000;
 
 /**
- * An in-memory version of the file in which a process tells its supervisor about its sessions, locks and leadership
- * terms.
+ * An in-memory version of the file that a process writes for its supervisor. The file lists the process's sessions,
+ * locks and leadership terms.
  */
 export class AnnouncementLog implements Announcer {
   readonly #sessions = new Map<string, AnnouncedSession>();
   readonly #attempts = new Map<string, { session: string; lock: string }>();
   readonly terms = new Map<string, AnnouncedTerm>();
   readonly #seen = new Map<string, Lease>();
-  /**
-   * Whether the log also stores the latest copy of each Lease that the process has seen. False simulates a full file.
-   */
+  /** Whether the log also stores the process's latest copy of each Lease. Set this to false to simulate a full file. */
   hasRoom = true;
 
   sessionBegan(session: AnnouncedSession): void {
@@ -61,7 +59,8 @@ export class AnnouncementLog implements Announcer {
   }
 
   /**
-   * Returns the leadership terms that have not ended, each with the latest copy of its Lease that the process has seen.
+   * Returns the leadership terms that have not ended. Each term includes the process's latest copy of the election's
+   * Lease.
    */
   lastTerms(): LastTerm[] {
     return [...this.terms].map(([election, term]) => ({ ...term, seen: this.#seen.get(election) }));

@@ -5,7 +5,7 @@ import type { Dice } from '../world/dice.ts';
 import type { VirtualProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
 
-/** The maximum delay of a write on its way to the protected resource. */
+/** The maximum time that a write takes to reach the protected resource. */
 const MAX_WRITE_DELAY_MS = 20_000;
 
 /** A simulated process, with its world and its source of randomness. */
@@ -15,15 +15,15 @@ export interface Actor {
   readonly dice: Dice;
 }
 
-/** Sleeps by the process's own clock. Never resolves if the process crashes. */
+/** Sleeps for `delay`, as measured by the process's own clock. Never resolves if the process crashes. */
 export function sleep(process: VirtualProcess, delay: number): Promise<void> {
   return new Promise((resolve) => void process.host.schedule(delay, resolve));
 }
 
 /**
- * Simulates an application that works as holder or leader for `duration` ms. It repeatedly checks `held.valid`, and
- * then sends a write to the protected resource. If an administrator takes the lock away, most workers continue beyond
- * `duration` until they notice, like a long-running service.
+ * Simulates an application that works as holder or leader for `duration` ms. The application repeatedly checks
+ * `held.valid`, and then sends a write to the protected resource. If an administrator takes the lock away, most workers
+ * ignore `duration` and continue until they notice the loss. This models a long-running service.
  */
 export function work(actor: Actor, held: Held | Leadership, duration: number): Promise<void> {
   return until(actor, held, duration, () => write(actor, held));

@@ -11,7 +11,8 @@ export interface Workload {
   readonly think: number;
   readonly hold: number;
   /**
-   * The probabilities of `tryAcquire`, of a wait with a timeout, and of a canceled wait. All other waits are unlimited.
+   * The probabilities of three ways to acquire a lock: `tryAcquire`, waiting with a timeout, and waiting until
+   * canceled. All other acquisitions wait without a limit.
    */
   readonly tries: number;
   readonly timeouts: number;
@@ -50,7 +51,10 @@ export function tolerate(error: unknown): void {
   if (!EXPECTED.some((code) => isLeaseholdError(error, code))) throw error;
 }
 
-/** Acquires a lock in a randomly chosen way: try, timeout, cancellation or unlimited wait. */
+/**
+ * Acquires a lock in one of four ways, chosen at random: `tryAcquire`, with a timeout, with a cancellation, or without
+ * a limit.
+ */
 export function acquireRandomly(
   { process, dice }: Actor,
   { tries, timeouts, cancels, hold }: Workload,

@@ -1,6 +1,7 @@
 /**
- * Checks that each mutant (a code edit that removes one safety rule) still applies to the code, and that its quote is
- * in the protocol docs. Each section of docs/protocol.md needs a mutant, or a reason in README.md why it has none.
+ * Checks the definitions of the mutants. A mutant is a code edit that removes one safety rule. The edit must still
+ * match the code, and the quoted rule must appear in the protocol docs. Each section of docs/protocol.md needs a
+ * mutant, unless README.md gives a reason for an exception.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -36,7 +37,10 @@ for (const line of wrong) console.error(line);
 console.log(`${String(MUTANTS.length)} mutants checked`);
 process.exitCode = wrong.length === 0 ? 0 : 1;
 
-/** Splits a page into its named parts: sections, and paragraphs or list items that start with a bold title. */
+/**
+ * Splits a Markdown page into named parts. A named part is a section, or a paragraph or list item that starts with a
+ * bold title.
+ */
 function namedParts(page: string): { name: string; text: string }[] {
   return page.split(/\n(?=(?:- |\d\. )?\*\*|#)/).map((part) => {
     const [, name = ''] = /^[^*#]*[*# ]+([^*\n]+)/.exec(part) ?? [];

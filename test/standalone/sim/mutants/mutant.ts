@@ -17,7 +17,10 @@ export interface Mutant extends Edit {
   /** What goes wrong without the rule. */
   readonly without: string;
   readonly file: string;
-  /** More replacements that belong to this mutant. Each applies to the mutant's `file`, unless it names its own. */
+  /**
+   * Additional replacements for this mutant. Each replacement applies to the mutant's `file`, unless the replacement
+   * has its own `file`.
+   */
   readonly also?: readonly (Edit & { readonly file?: string })[];
   readonly shownBy: Evidence;
 }
@@ -39,8 +42,8 @@ export type Evidence =
   | { readonly test: string };
 
 /**
- * Applies the mutant in memory to the sources in `directory`. Returns the changed files, and a problem for each edit
- * that does not match exactly once.
+ * Applies the mutant to the sources in `directory`, in memory only. Returns the changed files. Also returns an error
+ * message for each edit that does not match exactly once.
  */
 export function mutate(
   mutant: Mutant,

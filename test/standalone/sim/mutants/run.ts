@@ -1,7 +1,7 @@
 /**
- * `npm run mutants`: checks that a test detects each mutant, a code edit that removes one safety rule. Exits with 1 if
- * a mutant is not detected, does not apply, violates an unexpected invariant or crashes. Also exits with 1 if the
- * detecting seed or test fails without the mutant.
+ * `npm run mutants`: checks that the tests detect each mutant. A mutant is a code edit that removes one safety rule.
+ * Exits with 1 if a mutant is not detected, does not match the code, violates an unexpected invariant or crashes. Also
+ * exits with 1 if a seed or test that detected a mutant fails on the unchanged code.
  */
 import { parseArgs } from 'node:util';
 import { simulate } from '../simulate.ts';
@@ -80,8 +80,8 @@ function line({ mutant, verdict }: Tried): string {
 }
 
 /**
- * Reruns the seeds and tests that detected a mutant, this time on the unchanged code. Returns those that fail there
- * too, because their failure proves nothing.
+ * Reruns the seeds and tests that detected a mutant, this time on the unchanged code. Returns the seeds and tests that
+ * still fail. They fail with or without the mutant, so they do not detect it.
  */
 async function failuresWithoutMutant(tried: readonly Tried[]): Promise<string[]> {
   const files = new Set<string>();

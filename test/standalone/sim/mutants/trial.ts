@@ -6,9 +6,9 @@ import { mutate, type Evidence, type Mutant } from './mutant.ts';
 
 const ROOT = resolve(import.meta.dirname, '../../../..');
 const COPIED = ['src', 'test', 'harness', 'package.json', 'tsconfig.json', 'vitest.config.ts'];
-/** The timeout for one mutant. It is enough for all its seeds, even on a slow machine. */
+/** The timeout for one mutant. It is long enough to run all of the mutant's seeds, even on a slow machine. */
 const TIMEOUT_MS = 600_000;
-/** The failure messages that count as detecting a mutant. Any other failure counts as a crash. */
+/** A failure with one of these messages means that the mutant was detected. Any other failure counts as a crash. */
 const DETECTION_MESSAGE =
   /^(AssertionError|NotInTime|Violation|Error: (it was not rejected|there is none))/;
 
@@ -17,7 +17,7 @@ export type Verdict =
       readonly kind: 'killed';
       /** The invariant or test that detected the mutant. */
       readonly by: string;
-      /** Undefined if a test detected the mutant instead of the simulator. */
+      /** The simulator seed that detected the mutant. Undefined if a test file detected the mutant. */
       readonly seed: number | undefined;
       readonly seconds: number;
     }
@@ -61,7 +61,10 @@ type Finding =
   | { kind: 'survived' }
   | { kind: 'failed'; why: string };
 
-/** Runs the seeds until one violates an expected invariant, or any invariant if the mutant specifies none. */
+/**
+ * Runs the seeds until a seed violates one of the mutant's expected invariants. If the mutant lists no invariants, any
+ * violation counts.
+ */
 async function simulate(
   directory: string,
   { scenario, seeds: [first, last], breaks }: Exclude<Evidence, { readonly test: string }>,

@@ -9,8 +9,8 @@ import { servers } from './servers.ts';
 const COMMON_FAULTS = { ...MACHINES, ...SERVERS, ...MANUAL_EDITS };
 
 /**
- * The faults that are combined with an etcd restore. None of them keeps a process from noticing the restore for longer
- * than a TTL.
+ * The faults that are combined with an etcd restore. With these faults, every process still notices the restore within
+ * one TTL.
  */
 const RESTORE_FAULTS = {
   pause: MACHINES.pause,
@@ -31,8 +31,8 @@ const BASE_CONFIG: ScenarioConfig = {
     { trouble: 40_000, calm: 10_000 },
     { trouble: 20_000, calm: 40_000 },
   ],
-  // Allows for a stale holder in the Lease. A waiter asks it to confirm its lock after two TTLs, and the response takes
-  // up to a third of a TTL. The rest is for clock drift.
+  // This limit leaves time to remove a stale holder from the Lease. After two TTLs, a waiter asks the holder to confirm
+  // the lock. The response takes up to a third of a TTL. The remaining time covers clock drift.
   maxIdleMs: 30_000,
   faults: COMMON_FAULTS,
 };
@@ -47,8 +47,8 @@ export const DEFAULT_SCENARIOS: readonly Scenario[] = [
     elections: ['controller'],
     faults: { ...COMMON_FAULTS, ...UNSAFE_ACTIONS },
   }),
-  // Allow a longer idle time. A restore can bring back several stale holders and waiters, and each of them blocks the
-  // lock for two TTLs in turn.
+  // Allow a longer time without a holder. A restore can bring back several stale holders and waiters. Each stale entry
+  // blocks the lock for two TTLs, one entry after another.
   stagedScenario('restore', { ...BASE_CONFIG, faults: RESTORE_FAULTS, maxIdleMs: 120_000 }),
   stagedScenario('mixed', {
     ...BASE_CONFIG,
@@ -59,7 +59,7 @@ export const DEFAULT_SCENARIOS: readonly Scenario[] = [
   }),
   // Many readers and few writers.
   stagedScenario('readers', { ...BASE_CONFIG, supervised: 0.3, reads: 0.7 }),
-  // Workers request anything from one permit to all of them.
+  // Each acquisition requests between one permit and all permits of the semaphore.
   stagedScenario('permits', { ...BASE_CONFIG, supervised: 0.3, permits: 3 }),
   servers,
 ];
@@ -67,8 +67,8 @@ export const DEFAULT_SCENARIOS: readonly Scenario[] = [
 const LIMITED: ScenarioConfig = { ...BASE_CONFIG, limits: 0.5 };
 
 /**
- * A scenario in which the `atMost` time limit releases locks while their work continues. It covers locks, read-write
- * locks and semaphores.
+ * A scenario in which the `atMost` time limit expires, so that a lock is released while the holder is still working.
+ * The scenario covers locks, read-write locks and semaphores.
  */
 export const limits: Scenario = {
   name: 'limits',
@@ -86,7 +86,7 @@ export const limits: Scenario = {
 /** Sessions have a very short idle timeout, so they end and restart constantly. */
 export const rests = stagedScenario('rests', { ...BASE_CONFIG, supervised: 0.3, restAfter: 300 });
 
-/** Creates a scenario from a configuration. Each seed uses a random subset of its faults. */
+/** Creates a scenario from a configuration. Each seed uses a random subset of the configured faults. */
 function stagedScenario(name: string, config: ScenarioConfig): Scenario {
   return {
     name,

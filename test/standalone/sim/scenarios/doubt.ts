@@ -13,19 +13,22 @@ import type { World } from '../world/world.ts';
 import { within } from './ending.ts';
 
 /**
- * A long TTL, so that the scenario detects a stale holder in a Lease. With a short TTL, session expiry or a waiter's
- * check after two TTLs would remove that holder first.
+ * The TTL is long, so that a stale holder stays in the Lease until the scenario detects it. A short TTL would hide the
+ * bug: the session would expire, or a waiter would remove the holder after two TTLs.
  */
 const TTL_SECONDS = 15;
 const LOCKS = ['x', 'y'];
 const FAULTS_MS = 60_000;
 const LATEST_MS = 4_000;
-/** How long a lock may be stuck. It allows for a delayed request, the waiters' poll delay and a few failed requests. */
+/**
+ * How long a lock may have a waiter but no live holder. The limit covers a delayed request, the waiters' poll interval
+ * and a few failed requests.
+ */
 const MAX_STUCK_MS = 12_000;
 const CHECK_INTERVAL_MS = 250;
 
 /**
- * A scenario with canceled waits, and with lock requests whose outcome the client does not learn. No process crashes,
+ * A scenario in which waiters cancel, and clients do not learn the outcome of some lock requests. No process crashes,
  * so a lock with a waiter must never be stuck for long.
  */
 export const doubt: Scenario = {
@@ -55,8 +58,8 @@ class DoubtScenario {
     this.#world.latency = () => 0.5 + this.#random() * 40;
     const stop = this.#world.inject((request) => this.#fault(request));
     this.#checkLocks();
-    // A challenge asks a session to confirm that it still holds or awaits a lock. Send challenges only in some seeds:
-    // they also clear stale entries, which could hide a bug.
+    // A challenge asks a process to confirm that it still holds or awaits a lock. Challenges also remove stale entries,
+    // which could hide a bug. Therefore only some seeds send challenges.
     if (this.#seed % 3 === 0) this.#challenge();
     // Run two workers per process, to cover handovers within a process.
     const work = this.#processes.flatMap((process) => [this.#work(process), this.#work(process)]);
@@ -94,8 +97,8 @@ class DoubtScenario {
   }
 
   /**
-   * Periodically asks the session of a random holder or waiter to confirm its lock entry. A real waiter does this after
-   * a long wait.
+   * Periodically asks a random holder or waiter to confirm that its lock entry is still in use. A real waiter sends the
+   * same request after a long wait.
    */
   #challenge(): void {
     const { store, time } = this.#world;

@@ -3,8 +3,8 @@ import type { VirtualProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
 
 /**
- * Advances virtual time until the promise settles. If that takes longer than `maxMs`, throws an error that contains the
- * text `invariant`.
+ * Advances virtual time until the promise settles. If the promise is still pending after `maxMs`, throws an error whose
+ * message contains the `invariant` argument.
  */
 export async function within<T>(
   world: World,

@@ -19,7 +19,7 @@ const OPT_IN_SCENARIOS: readonly Scenario[] = [
   shared,
 ];
 
-/** Returns the scenario with this name, or selects one by the seed if no name is given. */
+/** Returns the scenario with this name. If `name` is undefined, the seed selects the scenario. */
 export function scenarioOf(seed: number, name: string | undefined): Scenario {
   if (name === undefined) {
     const turn = DEFAULT_SCENARIOS[seed % DEFAULT_SCENARIOS.length];

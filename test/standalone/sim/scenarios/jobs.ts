@@ -16,12 +16,15 @@ const PROCESSES = 4;
 const TTLS = [3, 5, 8];
 const FAULTS_MS = 60_000;
 const TRIGGER_EVERY_MS = 15_000;
-/** Time for the effects of faults to end. It covers the longest possible run of the job, plus twice the longest TTL. */
+/**
+ * The time after the last fault until all effects of faults have ended. It covers the longest possible run of the job,
+ * plus twice the longest TTL.
+ */
 const SETTLED_MS = 90_000;
 const CALM_MS = 60_000;
 /**
- * How late a run may start. A process uses its own clock while that is within 2 s of the API server's clock, and its
- * clock also drifts.
+ * The maximum delay between a scheduled time and the start of the run. A process trusts its own clock if that clock is
+ * within 2 s of the API server's clock. Clock drift adds further delay.
  */
 const MAX_LATE_MS = 6_000;
 
@@ -34,7 +37,7 @@ export const jobs: Scenario = {
     const ticks = new TickChecker('report', EVERY_MS, retries);
     const options: OnceOptions = {
       retries,
-      // A short backoff, so that all retries fit between two ticks if each try fails immediately.
+      // The backoff is short, so that all retries of a job that fails immediately finish before the next tick.
       backoff: dice.between(10, 500),
       every: EVERY_MS,
       atMost: dice.pick([6_000, 25_000]) ?? 0,

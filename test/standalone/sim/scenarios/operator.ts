@@ -22,7 +22,8 @@ const DRAIN_TIMEOUT_MS = 240_000;
 const MAX_IDLE_MS = 30_000;
 
 /**
- * Pods run on nodes with skewed clocks, and an operator revokes sessions when kubelets report terminated containers.
+ * A scenario in which Pods run on nodes with skewed clocks. When a kubelet reports a terminated container, the operator
+ * revokes the container's sessions.
  */
 export const operator: Scenario = {
   name: 'operator',

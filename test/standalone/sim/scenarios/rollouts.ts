@@ -7,20 +7,21 @@ import { within } from './ending.ts';
 
 const PROGRAMS = 3;
 /**
- * Timeout for all simulated applications to exit. Each may need a second to stop its work, and others may wait for its
- * locks meanwhile.
+ * The timeout for all simulated applications to exit. Each application may need a second to stop its work, and other
+ * applications may be waiting for its locks.
  */
 const MAX_EXIT_MS = 15_000;
 /**
- * The time in which a new process must get the locks of the terminated applications. It is much shorter than their TTL,
- * so waiting for expiry fails the run.
+ * A new process must get the locks of the terminated applications within this time. The limit is much shorter than the
+ * TTL, so the simulation fails if a lock is freed only by expiry.
  */
 const MAX_WAIT_MS = 2_500;
 const ENTRY = /^(holder|queue|party)\.leasehold\.dev\//;
 
 /**
  * A scenario that terminates applications in quick succession, as in a rolling update. The applications catch no
- * errors. No faults are injected, so a new process must get all their locks without waiting for a TTL.
+ * errors. No faults are injected, so a new process must get all locks of the terminated applications without waiting
+ * for a TTL.
  */
 export const rollouts: Scenario = {
   name: 'rollouts',
@@ -56,8 +57,8 @@ export const rollouts: Scenario = {
 };
 
 /**
- * Checks that every holder, waiter or barrier party that remains in a Lease has a revoked session. Otherwise other
- * processes would have to wait a TTL for that session to expire.
+ * Checks the holders, waiters and barrier parties that remain in the Leases: their sessions must be revoked. Otherwise
+ * other processes would have to wait a TTL for those sessions to expire.
  */
 function checkLeftoverEntries({ store }: World): void {
   for (const name of store.names()) {

@@ -22,15 +22,15 @@ import { shutDownAndCheck, within } from './ending.ts';
 const LOCKS = ['order-1', 'order-2'];
 const SEMAPHORES = ['slots'];
 const CLIENTS = 4;
-/** The clients' session TTLs in seconds, both shorter and longer than the servers' TTL. */
+/** The clients' session TTLs in seconds. Some are shorter than the servers' TTL, and some are longer. */
 const CLIENT_TTLS = [3, 8, 15, 30];
 const ROUNDS = [
   { trouble: 30_000, calm: 10_000 },
   { trouble: 20_000, calm: 40_000 },
 ];
 /**
- * The sets of faults from which each seed picks one. Only one set includes API server faults, because few locks are
- * granted while the API servers fail.
+ * Each seed picks one of these sets of faults. Only one set includes API server faults, because few locks are granted
+ * while the API servers fail.
  */
 const FAULT_SETS = [
   { faults: { ...MACHINES, ...CONNECTIONS }, requests: [] },
@@ -40,18 +40,18 @@ const FAULT_SETS = [
   },
 ];
 /**
- * How long a lock with a waiter may have no holder after the faults stop. The worst case has three steps: a dead
- * server's session expires, the server that takes over waits for dead clients, and a dead holder expires.
+ * How long a lock may have a waiter but no holder after the faults stop. The worst case has three steps. First, a dead
+ * server's session expires. Then the next server waits for dead clients. Finally, a dead holder's session expires.
  */
 const MAX_IDLE_MS = 60_000;
 /**
- * The time after which a force-released lock is checked normally again. By then the holder has noticed the release, or
- * the server has crashed and the holder has recovered the lock.
+ * A force-released lock is exempt from the checks for this long. By then the holder has noticed the loss. Or, if the
+ * server has crashed, the holder has recovered the lock.
  */
 const MAX_UNAWARE_MS = 40_000;
 /**
- * Time for the effects of faults to end. By then all TTLs that servers gave to clients have passed, and processes have
- * noticed if their session was revoked.
+ * The time after the last fault until all effects of faults have ended. By then every client TTL has passed, and every
+ * process with a revoked session has noticed the revocation.
  */
 const SETTLED_MS = 20_000;
 /** The grace period that the kubelet gives a container whose Pod was force-deleted. */
@@ -61,8 +61,9 @@ const MAX_REACTION_MS = 1_000;
 const DRAIN_TIMEOUT_MS = 240_000;
 
 /**
- * A scenario in which lock servers crash, join and leave while their clients work under injected faults. No client may
- * consider a lock its own after another client was granted it. Every waiter must be served once the faults stop.
+ * A scenario in which lock servers crash, join and leave while their clients work under injected faults. A client must
+ * not believe that it holds a lock after another client was granted that lock. Every waiter must get its lock after the
+ * faults stop.
  */
 export const servers: Scenario = {
   name: 'servers',
@@ -194,7 +195,8 @@ class ServersScenario {
           const [client, server] = [pick(this.#clients), pick(this.#servers)];
           if (!client || !server) return undefined;
           crash(client);
-          // With a delay, the replacement client may already have its first lock when the server crashes.
+          // Sometimes delay the server's crash. The client that replaces the crashed client may then already hold its
+          // first lock.
           this.#world.time.schedule(dice.chance(0.5) ? 0 : dice.between(0, 100), () => {
             if (server.host.state === 'running' && this.#servers.has(server)) crash(server);
           });
@@ -214,8 +216,8 @@ class ServersScenario {
   }
 
   /**
-   * Simulates `kubectl delete pod --force`. In any order, the garbage collector deletes the server's sessions, and the
-   * kubelet sends SIGTERM and then kills the process.
+   * Simulates `kubectl delete pod --force`. The garbage collector deletes the server's sessions. The kubelet sends
+   * SIGTERM, and later kills the process. The garbage collector and the kubelet act in random order.
    */
   #deleteByForce(server: VirtualProcess, { stop }: Member): void {
     const { time, store } = this.#world;
@@ -236,13 +238,17 @@ class ServersScenario {
     });
   }
 
-  /** Checks, without other faults, that a force-deleted server has released its partitions by the time it is killed. */
+  /**
+   * Force-deletes a server's Pod while no other faults are injected. Checks that the server releases its partitions
+   * before the kubelet kills the process.
+   */
   async #checkForcedDeletion(): Promise<void> {
     const { time, store } = this.#world;
     const [server, member] = this.#dice.pick([...this.#servers]) ?? [];
     if (!server || !member || server.host.state !== 'running') return;
-    // Collect the lock attempts that the server has abandoned, to exempt them from the check. A delayed request may add
-    // them to a Lease again, and the only list of them is deleted with the session.
+    // Exempt the server's abandoned lock attempts, which it no longer pursues, from the check. A delayed request may
+    // still add such an attempt to a Lease. Read the list of these attempts now, because it is deleted with the session
+    // Lease.
     const disowned = store.names().flatMap((name) => {
       const lease = name.startsWith(`${server.name}-`) ? store.peek(name) : undefined;
       return lease ? [...abandonedAttempts(lease)] : [];
@@ -261,8 +267,8 @@ class ServersScenario {
 
   /** Starts a server, and restarts it if it fails with a leasehold error. */
   #startServer(): void {
-    // Use no supervisor if API requests can fail. After a 403, the supervisor would check the API server's readiness
-    // once for each of the lock server's many locks.
+    // Run without a supervisor if request faults are enabled. After a 403, the supervisor would check the API server's
+    // readiness once per lock, and a lock server has many locks.
     const isRefused = this.#kind.requests?.length !== 0;
     const process = this.#spawner.next(isRefused ? { supervised: 0 } : {});
     this.#world.note(process.name, 'is a server');
@@ -309,7 +315,8 @@ class ServersScenario {
     const since = Math.max(calmSince, lastLanding) + SETTLED_MS;
     for (const process of processes) {
       if (this.#deletedByForce.has(process)) continue;
-      // Ignore losses of revoked sessions. A client may notice the revocation late, only after a renewal has timed out.
+      // Ignore locks that were lost because their session was revoked. A client may notice the revocation late, for
+      // example after a renewal has timed out.
       const isRevoked = (attempt: string): boolean =>
         this.#revoked.has(`${process.name}-${attempt.slice(0, 8)}`);
       const lost = process

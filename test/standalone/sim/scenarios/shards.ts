@@ -21,17 +21,20 @@ const ROUNDS = [
   { trouble: 20_000, calm: 30_000 },
 ];
 /**
- * How long it may take until every shard has an owner after the faults stop. It covers three TTLs to detect dead
- * members, two TTLs to remove stale holders from the Leases, and some time to restart failed work.
+ * Every shard must have an owner within this time after the faults stop. The limit covers three TTLs to detect dead
+ * members, two TTLs to remove stale holders, and time to restart failed work.
  */
 const MAX_IDLE_MS = 90_000;
-/** Without faults and rollouts, a shard has no owner only during a handover, for at most this long. */
+/**
+ * The maximum time for which a shard may have no owner during a handover. Applies only while there are no faults or
+ * rolling updates.
+ */
 const MAX_HANDOVER_MS = 5_000;
 const CHECK_INTERVAL_MS = 200;
 
 /**
- * Members work on shards, and join and leave, under injected faults. No shard may have two owners, no live member may
- * be treated as dead, and every shard must have an owner once the faults stop.
+ * A scenario in which group members join, work on shards and leave, under injected faults. No shard may have two
+ * owners. No live member may be treated as dead. Every shard must have an owner after the faults stop.
  */
 export const shards: Scenario = {
   name: 'shards',
@@ -42,7 +45,7 @@ class ShardsScenario {
   readonly #world: World;
   readonly #dice: Dice;
   readonly #owners: ShardOwners;
-  /** The current members, each with the controller that stops it. */
+  /** The current members. Each member has an AbortController that stops the member. */
   readonly #members = new Map<VirtualProcess, { readonly stop: AbortController }>();
   readonly #spawner: ProcessSpawner;
 
@@ -76,7 +79,7 @@ class ShardsScenario {
     await shutDownAndCheck(this.#world, this.#members.keys());
   }
 
-  /** Starts a member that works on shards until it is stopped, and retries after API errors. */
+  /** Starts a member, which works on shards until it is stopped. The member retries after API errors. */
   #startMember(): void {
     const process = this.#spawner.next();
     const stop = new AbortController();

@@ -27,7 +27,10 @@ const PARTIES = 3;
 const BARRIER = 'barrier';
 const PARTY = 'party.leasehold.dev/';
 const FAULTS_MS = 60_000;
-/** Long enough for delayed requests to arrive, and for failed ones to be retried. */
+/**
+ * The length of the fault-free period. It is long enough for delayed requests to arrive, and for failed requests to be
+ * retried.
+ */
 const CALM_MS = 60_000;
 const DRAIN_TIMEOUT_MS = 120_000;
 
@@ -78,7 +81,8 @@ class SharedStateScenario {
     const work = [this.#count(process), this.#count(process), this.#latch(process)];
     const all = Promise.all(work);
     this.#work.set(process, all);
-    // Do not wait for the barrier task: it never finishes once the other parties have stopped.
+    // Do not wait for the barrier task. After the other parties have stopped, the barrier cannot open, so the task
+    // never finishes.
     if (role < PARTIES) work.push(this.#meet(process, role));
     for (const one of [...work, all]) one.catch((error: unknown) => this.#world.fail(error));
   }
@@ -102,7 +106,7 @@ class SharedStateScenario {
     }
   }
 
-  /** Counts down one latch after another, and sometimes waits for the current one. */
+  /** Counts down a series of latches, one latch at a time. Sometimes also waits for the current latch to open. */
   async #latch(process: VirtualProcess): Promise<void> {
     while (this.#working) {
       await sleep(process, this.#dice.mostlyShort(2_000));
@@ -159,7 +163,7 @@ class SharedStateScenario {
     await this.#checkBarrierOpens();
   }
 
-  /** Checks that new parties can pass the barrier, even if crashed processes are still listed in its Lease. */
+  /** Checks that new parties can pass the barrier, even if the barrier's Lease still lists crashed processes. */
   async #checkBarrierOpens(): Promise<void> {
     const world = this.#world;
     const parties = [1, 2, 3].map((index) => world.process(`later${String(index)}`, { ttl: 3 }));
@@ -189,8 +193,8 @@ class SharedStateScenario {
     for (const entry of added) this.#meetings.entered(this.#ownerOf(entry));
     const isFull = generationOf(after) > generationOf(before) && eraOf(after) === eraOf(before);
     if (!isFull && !(before && eraOf(before) === '-' && generationOf(after) === 2)) return;
-    // Count the writer as a party too. The last party opens the barrier in the write with which it arrives, so the
-    // Lease never lists it.
+    // Count the process that made this write as a party too. The last party arrives and opens the barrier in a single
+    // write, so the Lease never lists that party.
     this.#meetings.entered(writer);
     this.#meetings.full([...was.map((entry) => this.#ownerOf(entry)), writer], PARTIES);
   }

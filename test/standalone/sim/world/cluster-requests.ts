@@ -11,7 +11,10 @@ import { ProcessRequests } from './requests.ts';
 import { WatchConnection } from './watch-connection.ts';
 import type { World } from './world.ts';
 
-/** Sends one process's requests over the simulated network to the embedded API server, which also stores Pods. */
+/**
+ * Sends one process's requests over the simulated network to the embedded API server. Unlike the simulator's Lease
+ * store, that server also stores Pods.
+ */
 export class ClusterRequests extends ProcessRequests {
   readonly #answers: DirectClient;
 

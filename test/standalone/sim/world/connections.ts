@@ -16,8 +16,8 @@ const GIVE_UP_MS = 20_000;
 /** The maximum time until a process notices that its connection is broken, or that the peer's machine has died. */
 const MAX_UNAWARE_MS = 60_000;
 /**
- * The maximum delay before a resumed process reads the data that arrived during its pause. The delay makes its timers
- * run first.
+ * The maximum delay before a resumed process reads the data that arrived during its pause. Because of this delay, the
+ * process's timers fire before it reads the data.
  */
 const MAX_READ_DELAY_MS = 5;
 
@@ -33,8 +33,8 @@ interface Server {
 }
 
 /**
- * Simulates TCP connections between processes. Data may be delayed, or lost together with everything after it. A side
- * that does not send may take a long time to notice that its connection is broken.
+ * Simulates TCP connections between processes. A packet may be delayed or lost. If a packet is lost, all later packets
+ * on that connection are lost too. A side that sends nothing may take a long time to notice a broken connection.
  */
 export class Connections {
   readonly #world: World;
@@ -72,12 +72,14 @@ export class Connections {
     };
   }
 
-  /** The connections of one process that are open on at least one side. */
+  /** Returns the process's connections, excluding connections that both sides have closed. */
   openOf(host: VirtualHost): readonly Pipe[] {
     return [...this.#open].filter((pipe) => pipe.isOf(host));
   }
 
-  /** Called when a process has crashed. Its peers are notified, unless its machine has died too. */
+  /**
+   * Called when a process has crashed. The peers are notified, unless the machine of the crashed process has died too.
+   */
   crashed(host: VirtualHost): void {
     const isPeerNotified = this.#dice.chance(0.6);
     for (const pipe of this.openOf(host)) pipe.crashed(host, isPeerNotified);
@@ -97,13 +99,13 @@ type Packet = { readonly leavesAt: number } & (
 class End implements Channel {
   listener: ChannelListener | undefined;
   party: ConnectedProcess | undefined;
-  /** Whether this side's process has closed the connection, or knows that it is closed. */
+  /** Whether this side's process has closed the connection, or knows that the connection is closed. */
   isOver = false;
   /** When this side's process crashed. */
   diedAt = Infinity;
   /** The packets that this side has sent and the peer has not received yet. */
   readonly inFlight: Packet[] = [];
-  /** When the last packet that this side sent is due to arrive. Later packets must not arrive before it. */
+  /** The arrival time of the last packet that this side sent. Later packets must not arrive before this time. */
   lastAt = 0;
   readonly inbox: Packet[] = [];
   readonly #pipe: Pipe;
@@ -149,7 +151,7 @@ export class Pipe {
   #stuckUntil = 0;
   /** If set, no packet is delivered any more. */
   #isBroken = false;
-  /** Cancels the connect timeout. Called when the handshake has succeeded or the client's side is closed. */
+  /** Cancels the connect timeout. Called when the handshake has succeeded, or when the client's side is closed. */
   #opened: () => void = () => undefined;
 
   constructor(world: World, dice: Dice, party: ConnectedProcess, onOver: (pipe: Pipe) => void) {
@@ -193,7 +195,7 @@ export class Pipe {
   ): void {
     const { host } = from;
     if (from.isOver || !host) return;
-    // The process may stall here, after it has checked that its lock is valid and before the packet leaves.
+    // The process may stall here: it has already checked that its lock is valid, but has not sent the packet yet.
     if (host.state !== 'crashed') host.maybeStall();
     const { time } = this.#world;
     const leavesAt = host.reached;
@@ -203,7 +205,7 @@ export class Pipe {
     time.schedule(at - time.now, () => this.#arrive(from, time.now));
   }
 
-  /** Closes one side, and notifies its process if that is alive. */
+  /** Closes one side of the connection. Notifies that side's process if the process is alive. */
   close(end: End, why: string): void {
     if (end.isOver) return;
     end.isOver = true;
@@ -218,7 +220,10 @@ export class Pipe {
     this.#stuckUntil = Math.max(this.#stuckUntil, this.#world.time.now + duration);
   }
 
-  /** Drops all packets in flight. One side notices immediately, and the other one possibly much later. */
+  /**
+   * Breaks the connection, and drops all packets in flight. One side gets a reset immediately. The other side may time
+   * out much later.
+   */
   break(): void {
     const [first, second] = this.#dice.chance(0.5) ? [this.near, this.far] : [this.far, this.near];
     this.#isBroken = true;
@@ -286,7 +291,7 @@ export class Pipe {
       return;
     }
     const packet = from.inFlight.shift();
-    // Drop the packet if its process crashed before it could send it.
+    // Drop the packet if the sender crashed before the packet's send time.
     if (!packet || (packet.leavesAt > from.diedAt && packet.kind !== 'closed')) return;
     const { host } = to;
     if (!host || to.isOver) return;
@@ -312,7 +317,8 @@ export class Pipe {
         end.listener?.received(packet.text);
         break;
       case 'end':
-        // The peer has ended the connection. Close this side too, after the data that it has already written.
+        // The peer has ended the connection. Close this side too. The data that this side has already written is
+        // delivered first.
         this.send(end, { kind: 'closed' });
         this.close(end, 'the other side has ended it');
         break;

@@ -10,13 +10,16 @@ export class ApiServer {
   lag = 0;
   /** Incremented on each restart. A request is lost if this number changes while the request is in flight. */
   incarnation = 0;
-  /** The oldest version in the watch cache. A watch from an older version ends with 410. */
+  /** The oldest resourceVersion in the watch cache. A watch from an older version ends with 410. */
   cachedSince = 0;
-  /** Whether the server has not loaded its RBAC rules yet, and responds with 403 to all ordinary users. */
+  /**
+   * If true, the server responds with 403 to all ordinary users. This simulates a server that has not loaded its RBAC
+   * rules yet.
+   */
   forbids = false;
   readonly #watches = new Set<() => void>();
 
-  /** Calls `cut` when the server stops, unless the returned function is called first. */
+  /** Registers `cut` to be called when the server stops. Returns a function that unregisters `cut`. */
   onEnd(cut: () => void): () => void {
     this.#watches.add(cut);
     return () => void this.#watches.delete(cut);

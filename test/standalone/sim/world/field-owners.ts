@@ -4,8 +4,8 @@ type Group = 'spec' | 'labels' | 'annotations';
 type Fields = Record<string, Record<string, unknown>>;
 
 /**
- * Tracks `metadata.managedFields` for one Lease: which field manager last changed each field, and when by the API
- * server's clock.
+ * Tracks `metadata.managedFields` for one Lease. For each field, records the field manager that last changed the field,
+ * and the API server's time of that change.
  */
 export class FieldOwners {
   readonly #owners = new Map<string, string>();

@@ -38,7 +38,10 @@ export type Fault =
   | { kind: 'unsent' }
   | { kind: 'lose-request'; after?: number }
   | { kind: 'lose-answer'; after?: number }
-  /** The client sees a connection reset after `after` ms, but the request is still applied after `lands` ms. */
+  /**
+   * The client sees a connection reset. The server still applies the request. `after` is the delay of the reset, and
+   * `lands` is the delay until the request is applied, both in ms.
+   */
   | { kind: 'late'; after: number; lands: number }
   | { kind: 'slow'; there: number; back: number };
 
@@ -47,7 +50,10 @@ interface Limits {
   readonly signal: AbortSignal | undefined;
 }
 
-/** Carries the requests of one process to an API server and the responses back, and applies injected faults. */
+/**
+ * Simulates the network between one process and an API server. Delivers requests and responses, and applies injected
+ * faults.
+ */
 export class Network {
   readonly #world: World;
   readonly #host: VirtualHost;
@@ -55,7 +61,7 @@ export class Network {
   server: ApiServer;
   /** Extra latency in ms, for requests (`there`) and responses (`back`). */
   slowness = { there: 0, back: 0 };
-  /** When the process exited. Requests that it had not sent by then are never sent. */
+  /** The time at which the process exited. Requests with a later send time are dropped. */
   endedAt = Infinity;
 
   constructor(world: World, host: VirtualHost) {
@@ -193,7 +199,7 @@ class RoundTrip<T> {
   }
 
   #mayArrive(leaves: number): boolean {
-    // Drop a request that was not yet sent when its process crashed, or whose server has stopped.
+    // Drop the request if the process crashed before sending it, or if the API server has stopped.
     if (leaves > 0 && this.#host.state === 'crashed') return false;
     if (this.#server.incarnation !== this.#incarnation || !this.#server.up) {
       this.#respond(unknown('connection reset'), this.#world.latency());
@@ -212,7 +218,7 @@ class RoundTrip<T> {
   }
 }
 
-/** Discards a response that will never be read, and closes it if it is a watch. */
+/** Discards a response that will never be read. If the response is a watch stream, closes the stream. */
 function dropResponse(outcome: Outcome<unknown>): void {
   if (outcome.kind === 'done' && outcome.body instanceof VirtualStream) outcome.body.close();
 }

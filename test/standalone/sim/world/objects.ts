@@ -2,7 +2,7 @@ import type { Lease } from '../../../../src/protocol/lease.ts';
 
 const LINES = new WeakMap<Lease, string>();
 
-/** Returns a frozen copy of the Lease without undefined properties, which JSON cannot represent. */
+/** Returns a frozen copy of the Lease. Undefined properties are removed, because JSON cannot represent them. */
 export function frozen(lease: Lease): Lease {
   const { spec } = lease;
   const metadata = defined(lease.metadata);

@@ -59,7 +59,7 @@ export interface ProcessOptions {
   readonly container?: string;
   /** How long an idle session lives before it is deleted, in ms. See `SessionOptions`. */
   readonly restAfter?: number | undefined;
-  /** Creates the process's API client; by default one for the simulator's Lease store. */
+  /** Creates the process's API client. The default client uses the simulator's Lease store. */
   readonly connect?: (host: VirtualHost) => ProcessRequests;
 }
 
@@ -186,8 +186,8 @@ export class VirtualProcess {
   }
 
   /**
-   * Turns a write lock into a read lock, and registers the read lock with the invariant checkers. They treat the write
-   * lock as released from the start of the call.
+   * Downgrades a write lock to a read lock, and registers the read lock with the invariant checkers. The checkers treat
+   * the write lock as released when the call starts.
    */
   async downgrade(lock: string, held: Held): Promise<Held> {
     this.stopsWorking(held);
@@ -352,10 +352,10 @@ export class VirtualProcess {
   }
 
   /**
-   * Registers a held lock with the invariant checkers until its release. If the lock is lost, the checkers assume that
-   * the work continues until the TTL has fully passed, unless {@link stopsWorking} is called.
+   * Registers a held lock with the invariant checkers until the lock is released. If the lock is lost, the checkers
+   * assume that the work continues until the TTL expires. Call {@link stopsWorking} if the work ends earlier.
    *
-   * @param ttl - the minimum time after a renewal for which other processes do not take the lock, in ms
+   * @param ttl - how long other processes must wait after a renewal before they take the lock, in ms
    */
   holds(held: Held, claim: Grant, ttl = this.#ttl): void {
     if (!(held instanceof Hold)) throw new TypeError('a reentrant hold cannot be tracked');
@@ -378,8 +378,8 @@ export class VirtualProcess {
   }
 
   /**
-   * Returns a function that says whether other processes must still wait for this holder. They must wait until one TTL
-   * after the holder sent its last successful renewal.
+   * Returns a function that reports whether other processes must still wait for this holder. Other processes must wait
+   * for one TTL after the holder sent its last successful renewal.
    */
   #protection(hold: Pick<Hold, 'entry' | 'loss' | 'signal'>, ttl: number): () => boolean {
     const { time, processes } = this.#world;
@@ -387,8 +387,8 @@ export class VirtualProcess {
     const update = (): void => void (validUntil = Math.max(validUntil, hold.entry.validUntil));
     hold.signal.addEventListener('abort', update);
     return () => {
-      // Other processes need not wait after a crash, `close()` or an expired `atMost` limit. The last two release the
-      // lock although the work may continue.
+      // Other processes need not wait after a crash, after `close()`, or after the `atMost` limit has expired. Both
+      // `close()` and `atMost` release the lock even if the work continues.
       if (!this.alive || this.#closing || hold.loss?.code === 'EXPIRED') return false;
       if (!hold.loss) update();
       const sentAt = (validUntil - ttl * (1 - MARGIN)) / this.host.rate;
@@ -409,8 +409,8 @@ export class VirtualProcess {
   }
 
   /**
-   * Returns the attempt id of the latest `acquired` event with this fence. That may not be the very last event, because
-   * several locks can be granted at once.
+   * Returns the attempt id of the latest `acquired` event with this fence. Checking only the last `acquired` event is
+   * not enough, because several locks can be granted at once.
    */
   #attemptOf(fence: bigint): string {
     if (this.#lastAcquired?.fence === fence) return this.#lastAcquired.attempt;

@@ -21,16 +21,16 @@ export class Registry implements GroundTruth {
   /** The sessions, keyed by the suffix of their name. The id of each lock attempt starts with its session's suffix. */
   readonly #bySuffix = new Map<string, SessionInfo>();
   /**
-   * For each administrator process: the ids of the holders and the uids of the sessions that it intends to remove.
-   * Undefined if it has declared none.
+   * For each administrator process: the holders (attempt ids) and sessions (uids) that the process intends to remove.
+   * The value is undefined if the process has declared no target.
    */
   readonly #administrators = new Map<string, Set<string> | undefined>();
   /**
-   * The attempt ids of holders that an administrator removed, and the uids of sessions that an administrator revoked.
-   * An attempt id is deleted from the set when it is granted the lock again.
+   * The holders (attempt ids) that an administrator removed, and the sessions (uids) that an administrator revoked. If
+   * a removed holder is granted the lock again, its id is deleted from this set.
    */
   readonly #stolen = new Set<string>();
-  /** For each holder that was force-released on a lock server: its fence, keyed by its attempt id. */
+  /** The fence of each holder whose lock was force-released on a lock server, keyed by attempt id. */
   readonly #takenFences = new Map<string, bigint>();
   readonly #everStolen = new Set<string>();
   readonly #revived = new Set<string>();
@@ -40,10 +40,10 @@ export class Registry implements GroundTruth {
   }
 
   /**
-   * Marks a process as an administrator, whose writes count as manual actions.
+   * Marks a process as an administrator. The process's writes then count as manual actions.
    *
-   * @param target - the holder (attempt id) or session (uid) that the process may remove; without a target, it may
-   *   remove any
+   * @param target - the holder (attempt id) or session (uid) that the process may remove. Without a target, the process
+   *   may remove any holder or session
    */
   markAdministrator(process: string, target?: string): void {
     const targets = this.#administrators.get(process);
@@ -55,7 +55,7 @@ export class Registry implements GroundTruth {
   /**
    * Records that an administrator force-released a lock on a lock server.
    *
-   * @returns a function that deletes this record; call it once the holder must have noticed the release
+   * @returns a function that deletes this record. Call it after the holder has had enough time to notice the loss
    */
   taken(attempt: string, fence: bigint): () => void {
     this.#takenFences.set(attempt, fence);
@@ -65,22 +65,23 @@ export class Registry implements GroundTruth {
   }
 
   /**
-   * Whether the grant with this fence was force-released on a lock server. A client that never received that grant
-   * keeps waiting. Its next grant has a higher fence, and so does not match.
+   * Whether the grant with this fence was force-released on a lock server. The fence is compared because a client may
+   * never receive that grant and keep waiting. The client's next grant has a higher fence, and must not count as
+   * force-released.
    */
   isTaken(attempt: string, fence: bigint): boolean {
     return (this.#takenFences.get(attempt) ?? -1n) >= fence;
   }
 
   /**
-   * Whether the process is an administrator that has not declared what it will remove. The writes of such a process are
-   * not checked.
+   * Whether the process is an administrator that has not declared which holder or session it will remove. The writes of
+   * such a process are not checked.
    */
   isUncheckedAdministrator(process: string): boolean {
     return this.#administrators.has(process) && this.#administrators.get(process) === undefined;
   }
 
-  /** Called when the creation of a session was confirmed to its process. */
+  /** Called when a process learns that its session Lease was created. */
   began(process: string, host: VirtualHost, session: Session): void {
     if (this.#sessions.has(session.uid)) return;
     const known = { process, host, session, beganAt: this.#time.now };
@@ -88,7 +89,10 @@ export class Registry implements GroundTruth {
     if (!this.#bySuffix.has(session.suffix)) this.#bySuffix.set(session.suffix, known);
   }
 
-  /** When the session's creation was confirmed, in simulated time; undefined if it never was. */
+  /**
+   * Returns the simulated time at which the process learned that this session was created. Returns undefined if the
+   * process never got that response.
+   */
   beganAt(sessionUid: string): number | undefined {
     return this.#sessions.get(sessionUid)?.beganAt;
   }
@@ -120,14 +124,18 @@ export class Registry implements GroundTruth {
     );
   }
 
-  /** Whether an administrator ever removed this holder from its lock, even if a delayed request has added it again. */
+  /**
+   * Whether an administrator ever removed this holder from its lock. Stays true even if a delayed request has added the
+   * holder again.
+   */
   wasStolen(attempt: string): boolean {
     return this.#everStolen.has(attempt);
   }
 
   /**
    * Detects a write that renews a revoked session, which can happen after an etcd restore. The session's locks are then
-   * exempt from the checks, because processes that saw the revocation treat it as dead for an hour.
+   * exempt from the checks. Processes that saw the revocation treat the session as dead for an hour, and may take its
+   * locks.
    */
   renewed({ before, after }: Write): void {
     const { uid } = before?.metadata ?? {};
@@ -138,17 +146,14 @@ export class Registry implements GroundTruth {
   }
 
   /**
-   * Whether the session of this lock attempt was renewed after its revocation (see {@link renewed}). Its process then
-   * sees a valid session, and cannot notice a loss.
+   * Whether the session of this lock attempt was renewed after its revocation (see {@link renewed}). The session's
+   * process then sees a valid session, and cannot notice that its locks are lost.
    */
   isRevived(attempt: string): boolean {
     return this.#revived.has(this.#ofAttempt(attempt)?.session.uid ?? '');
   }
 
-  /**
-   * Called for each write of a Lease. If the write is a manual action, records the holders that it removes and the
-   * session that it revokes.
-   */
+  /** Called for each write of a Lease. For a manual action, records the removed holders and the revoked session. */
   wrote({ before, after, process }: Write): void {
     for (const id of holdersOf(after)) {
       if (!holdersOf(before).includes(id)) this.#stolen.delete(id);
@@ -157,13 +162,14 @@ export class Registry implements GroundTruth {
     const targets = process === undefined ? undefined : this.#administrators.get(process);
     const isTarget = (target: string): boolean => targets?.has(target) ?? true;
     for (const id of holdersOf(before)) {
-      // Record only removed holders. A removed waiter loses nothing, because it rejoins the queue with the same id.
+      // Record only removed holders. A removed waiter needs no exemption from the checks, because it rejoins the queue
+      // with the same id.
       if (this.#names(after, id) || !isTarget(id)) continue;
       this.#stolen.add(id);
       this.#everStolen.add(id);
     }
-    // Record a session only if this write revokes it. A deletion needs no exemption, because other processes wait a TTL
-    // after it. A session that was revoked before is already dead.
+    // Exempt a session from the checks only if this write revokes it. A deleted session needs no exemption, because
+    // other processes wait a TTL before they take its locks. A session that was revoked earlier is already dead.
     const { uid = '' } = before.metadata;
     const isEnded = before.spec?.holderIdentity && after && !after.spec?.holderIdentity;
     if (isEnded && isTarget(uid)) this.#stolen.add(uid);

@@ -63,7 +63,10 @@ export class LeaseStore {
     return [...this.#leases.keys()];
   }
 
-  /** The names of the Leases with this role label, or of those without one if `role` is undefined. */
+  /**
+   * Returns the names of the Leases with this role label. If `role` is undefined, returns the Leases that have no role
+   * label.
+   */
   withRole(role: string | undefined): string[] {
     return this.names().filter(
       (name) => this.peek(name)?.metadata.labels?.['leasehold.dev/role'] === role,
@@ -186,7 +189,10 @@ export class LeaseStore {
     return this.patch(name, patch, BY_HAND);
   }
 
-  /** Restores etcd from a backup of this revision. Later writes are discarded, and their versions are reused. */
+  /**
+   * Restores etcd from a backup of this revision. Later writes are discarded, and new writes reuse their
+   * resourceVersions.
+   */
   restore(revision: number): void {
     const forgotten = this.#order.filter((event) => event.version > revision);
     this.#order.length -= forgotten.length;

@@ -10,15 +10,18 @@ export interface OpenWatch {
   silence(): void;
   /** Breaks the connection. The client gets ECONNRESET. */
   cut(): void;
-  /** Gives the client ETIMEDOUT, so that it notices a connection that has stopped delivering events. */
+  /**
+   * Fails the client's stream with ETIMEDOUT. The client then notices that the connection has stopped delivering
+   * events.
+   */
   reset(): void;
   /** Sends the last `count` events again, in order. */
   repeat(count: number): void;
-  /** Ends the watch with 410, because its version is too old. */
+  /** Ends the watch with 410, which tells the client that its resourceVersion is too old. */
   expire(): void;
 }
 
-/** The connection of one watch. Events arrive in order, with a delay, or never. */
+/** The connection of one watch. Events are delivered in order, but may be delayed or never arrive. */
 export class WatchConnection implements OpenWatch {
   readonly name: string;
   readonly stream: VirtualStream;
@@ -48,7 +51,7 @@ export class WatchConnection implements OpenWatch {
     this.#onClose = [deps.server.onEnd(() => this.cut())];
   }
 
-  /** Calls `end` as soon as the watch sends no more events. */
+  /** Registers `end` to be called when the watch stops sending events. */
   onClose(end: () => void): void {
     if (this.#silent) end();
     else this.#onClose.push(end);

@@ -9,7 +9,7 @@ import { WatchConnection, type OpenWatch } from './watch-connection.ts';
 import type { World } from './world.ts';
 
 const BOOKMARK_EVERY_MS = 60_000;
-/** Number of events, across all Leases, in the watch cache. This is the minimum that Kubernetes keeps. */
+/** The number of events in the watch cache, across all Leases. Kubernetes keeps at least this many events. */
 const CACHED_EVENTS = 100;
 
 /** Opens a watch on one Lease. Its `WatchStream` delivers events with the network's latency. */

@@ -19,8 +19,8 @@ import { microtaskDrainer } from './ticks.ts';
 import type { OpenWatch } from './watch-connection.ts';
 
 /**
- * The invariants that depend on compare-and-swap. They hold only while resourceVersions are never reused, so not after
- * an etcd restore.
+ * The invariants that depend on compare-and-swap. An etcd restore can violate them, because resourceVersions are reused
+ * after a restore.
  */
 const CAS_INVARIANTS = new Set(['kept', 'dropped']);
 /**
@@ -47,7 +47,10 @@ export class World {
   readonly random: Random;
   /** The connections between processes. */
   readonly connections: Connections;
-  /** The process that is writing to an embedded API server at this moment; undefined for other writers. */
+  /**
+   * The process that is writing to an embedded API server at this moment. Undefined if the writer is not a simulated
+   * process.
+   */
   writer: string | undefined;
   /** How many writes the API server's cache is behind etcd, for each Lease. */
   cacheLag = 0;
@@ -79,7 +82,7 @@ export class World {
   lastLanding = 0;
   /** The revision up to which etcd is compacted. A watch from an older resourceVersion gets a 410. */
   compactedBefore = 0;
-  /** Watches whose connection is broken, which their clients have not noticed yet. */
+  /** Watches that have a broken connection, but whose clients have not received an error yet. */
   readonly broken = new Set<OpenWatch>();
   /** Called at each `await`; returns how long the process stalls there, in ms. */
   hesitation: (() => number) | undefined;
@@ -89,7 +92,8 @@ export class World {
   readonly #seed: number;
   #broken: Error | undefined;
   /**
-   * Number of recent etcd restores that are still in their grace period. While it is above 0, writes are not checked.
+   * The number of recent etcd restores that are still in their grace period. While this number is above 0, writes are
+   * not checked.
    */
   #restores = 0;
 
@@ -136,7 +140,10 @@ export class World {
     };
   }
 
-  /** Injects the fault into the first request that `matches`, and calls `then` when that request is sent. */
+  /**
+   * Injects the fault into the first request for which `matches` returns true. Calls the `then` callback when that
+   * request is sent.
+   */
   injectOnce(
     matches: (request: SentRequest) => boolean,
     fault: Fault,
@@ -190,7 +197,7 @@ export class World {
     this.check(() => this.#futile.sent(`${process} ${verb} ${name}`, this.time.now));
   }
 
-  /** Resets all broken connections, so that their processes notice. */
+  /** Resets all broken connections, so that their processes get an error. */
   heal(): void {
     for (const watch of this.broken) watch.reset();
     this.broken.clear();
@@ -214,8 +221,8 @@ export class World {
   }
 
   /**
-   * Fails the simulation with this error at its next step. Background tasks use it, because nothing would catch an
-   * error that they throw.
+   * Makes the next step of the simulation fail with this error. Background tasks call this method instead of throwing,
+   * because nothing would catch their errors.
    */
   fail(error: unknown): void {
     this.#broken ??= error instanceof Error ? error : new Error(String(error));

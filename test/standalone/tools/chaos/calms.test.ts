@@ -32,7 +32,7 @@ test('machine stalls extend the recovery deadline, and overlapping stalls count 
   expect(first).toEqual([5_000, 5_000 + limit + 400, 20_000]);
 });
 
-test('a new fault-free period starts after a stall that may expire a session, even if only one worker stalled', () => {
+test('a stall that is long enough to expire a session starts a new fault-free period, even if only one worker stalled', () => {
   const times = calms([8_000, 9_000, 'w1'], [24_000, 26_000]).map(([from, , until]) => [
     from,
     until,

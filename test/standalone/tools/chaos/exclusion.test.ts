@@ -15,7 +15,7 @@ describe('the mutual exclusion check', () => {
     expect(rules([first, second])).toEqual(['exclusion']);
   });
 
-  test('reports every process that acquires a lock while one holder keeps it for a long time', () => {
+  test('reports every process that overlaps a single long-running holder', () => {
     const long = history('w0.1', hold(1, 10, 1_000, 3_000));
     const others = history(
       'w1.1',
@@ -43,7 +43,7 @@ describe('the mutual exclusion check', () => {
     },
   );
 
-  test('stops counting a killed process as a holder at the kill if its supervisor saw the exit', () => {
+  test('given a supervisor that saw the exit, stops counting a killed process as a holder immediately', () => {
     const dead = killed(history('w0.1', hold(1, 10, 1_000, 2_600)), 1_050, 'supervised');
     const early = history('w1.1', hold(1, 11, 1_049, 4_000, 2_700));
     const late = history('w1.1', hold(1, 11, 1_051, 4_000, 2_700));
@@ -51,7 +51,7 @@ describe('the mutual exclusion check', () => {
     expect(rules([dead, late])).toEqual([]);
   });
 
-  test('still counts a killed process as a holder after a new process has replaced it', () => {
+  test('still counts a killed process as a holder after its worker has restarted', () => {
     const dead = killed(history('w0.1', hold(1, 10, 1_000, 2_600)), 1_050, 'alone');
     const next = history(
       'w0.2',
@@ -61,7 +61,7 @@ describe('the mutual exclusion check', () => {
     expect(rules([dead, next])).toEqual(['exclusion']);
   });
 
-  test('counts a holder for longer after a renewal, and ignores a holder whose lock had already expired when it was recorded', () => {
+  test("extends a holder's time after a renewal, and ignores a lock that had already expired when it was acquired", () => {
     const renewed = hold(1, 10, 1_000, 2_600, 4_500);
     renewed.splice(2, 0, { type: 'still', at: 2_000, call: 1, until: 4_000 });
     const stale = history('w1.1', hold(1, 11, 3_500, 3_400, 3_600));
@@ -70,7 +70,7 @@ describe('the mutual exclusion check', () => {
     expect(rules([history('w0.1', renewed), young])).toEqual(['exclusion']);
   });
 
-  test('checks a holder whose lock was recorded as expired if a later renewal makes the lock valid', () => {
+  test('checks a lock that had expired when it was acquired, if a later renewal makes the lock valid', () => {
     const paused = hold(1, 10, 1_000, 900, 2_000);
     paused.splice(2, 0, { type: 'still', at: 1_100, call: 1, until: 3_000 });
     const other = history('w1.1', hold(1, 11, 1_500, 3_000, 1_600));
@@ -82,7 +82,7 @@ describe('the mutual exclusion check', () => {
     expect(rules([history('w0.1', hold(1, 10, 1_000, 900, 2_000)), earlier])).toEqual([]);
   });
 
-  test('stops counting a process as a holder when it learns that it has lost the lock', () => {
+  test('stops counting a process as a holder when the process reports the lock as lost', () => {
     const lost = hold(1, 10, 1_000, 3_000);
     lost.push({ type: 'lost', at: 1_400, call: 1, reason: 'revoked' });
     const next = history('w1.1', hold(1, 11, 1_401, 3_000, 1_500));

@@ -6,7 +6,7 @@ import { READ_WRITE_LOCK } from '../../../cluster/chaos/wanted.ts';
 
 const READING: Sharing = { mode: 'shared' };
 
-/** Returns a copy of the history lines in which every lock name is that of the read-write lock. */
+/** Returns a copy of the history lines, with every lock name replaced by the name of the read-write lock. */
 function ofCatalogue(lines: readonly Line[]): Line[] {
   return lines.map((line) => ('lock' in line ? { ...line, lock: READ_WRITE_LOCK } : line));
 }
@@ -49,7 +49,7 @@ test('the statistics count calls, acquisitions and concurrent readers for each l
   expect(handoffs).toBe(0);
 });
 
-test('the statistics count a handoff from a reader to a writer of another process, but not between semaphore holders', () => {
+test('the statistics count a handover from a reader to a writer in another process, but no handovers between semaphore holders', () => {
   const permit: Sharing = { mode: 'permit', weight: 1, limit: 4 };
   const reader = history('w0.1', hold(1, 10, 1_000, 3_000, 1_100, READING));
   const writer = history('w1.1', hold(1, 11, 1_200, 3_000, 1_300));

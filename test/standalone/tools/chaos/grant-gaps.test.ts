@@ -19,7 +19,7 @@ const wait = (call: number, at: number): Line => ({
 });
 
 describe('the measured gap between two holders', () => {
-  test('lasts from the release to the next grant if there is a waiter', () => {
+  test("lasts from the lock's release to the next grant if a caller is already waiting", () => {
     const first = history('w0.1', hold(1, 1, 100, 5_000, 200));
     const next = history('w1.1', [wait(1, 150)], hold(1, 2, 260, 5_000, 300).slice(1));
     expect(read([first, next]).checker.gaps.found).toEqual([
@@ -28,7 +28,7 @@ describe('the measured gap between two holders', () => {
     ]);
   });
 
-  test('starts only when a caller requests the lock', () => {
+  test('starts at the next lock request if nobody was waiting', () => {
     const first = history('w0.1', hold(1, 1, 100, 5_000, 200));
     const next = history('w1.1', [wait(1, 1_000)], hold(1, 2, 1_050, 5_000, 1_060).slice(1));
     expect(read([first, next]).checker.gaps.found.at(-1)).toEqual({
@@ -84,7 +84,7 @@ describe('the recovery check', () => {
     expect(rules([dead, late], { storms })).toEqual([]);
   });
 
-  test('also requires a semaphore to grant permits to a waiter once no permit is held', () => {
+  test('requires a semaphore to grant permits to a waiter after all permits were released', () => {
     const all = { mode: 'permit', weight: 4, limit: 4 } as const;
     const holder = (release: number): Recorded =>
       history('w2.1', hold(1, 10, 9_000, release + 400, release, { ...all, weight: 1 }));
@@ -93,7 +93,7 @@ describe('the recovery check', () => {
   });
 });
 
-test('the report shows for a single fault the longest time without a holder, and the number of lost locks', () => {
+test('given an isolated fault, the report shows the longest time without a holder and the number of lost locks', () => {
   const lost = { type: 'lost', server: 'chaos', reason: 'it was forgotten' } as const;
   const first = history('w0.1', hold(1, 1, 1_000, 9_000, 1_200));
   const lostEvent: Line = { type: 'event', at: 8_100, event: lost };

@@ -5,7 +5,7 @@ import { Program } from '../../../../harness/process/program.ts';
 
 const directory = useDirectory();
 
-it('a worker records no renewal for a lock that has expired, even if its abort signal has not fired yet', async () => {
+it("a worker records no renewal for an expired lock, even before the lock's abort signal fires", async () => {
   const script = `
     const { keep } = await import('${new URL('../../../cluster/chaos/holds.ts', import.meta.url).href}');
     const held = { valid: true, validFor: 1, fence: 1n, signal: new AbortController().signal };

@@ -22,7 +22,7 @@ test('the histories of all workers are merged in time order', async () => {
   expect(order).toEqual(['w0.1 1', 'w1.1 2', 'w1.1 3', 'w0.1 4', 'w0.2 7', 'w1.1 9']);
 });
 
-test('a last history line that was truncated by a kill is ignored', async () => {
+test('the truncated last line in the history of a killed worker is ignored', async () => {
   const history = directory('killed');
   await writeFile(history, '{"type":"closing","at":1}\n{"type":"clo');
   const lines: unknown[] = [];

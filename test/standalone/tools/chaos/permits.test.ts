@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Sharing, Line } from '../../../cluster/chaos/history.ts';
 import { fenceOf, history, hold, rules } from '../../../cluster/chaos/recorded.ts';
 
-/** Returns the history lines of a call that holds `weight` of a semaphore's four permits. */
+/** Returns the history lines of a call that holds `weight` permits. The semaphore has four permits in total. */
 function take(
   weight: number,
   ...[call, version, from, until, release]: [number, number, number, number, number?]
@@ -48,7 +48,7 @@ describe('the permit check', () => {
     expect(rules([three, others, more])).toEqual(['permits']);
   });
 
-  test('reports an exceeded permit limit even if one of the holders releases much later', () => {
+  test('reports an exceeded permit limit even if one holder releases its permits much later', () => {
     const long = history('w0.1', take(2, 1, 10, 1_000, 3_000, 2_900));
     const short = history(
       'w1.1',
@@ -63,7 +63,7 @@ describe('the permit check', () => {
 describe('fencing tokens of permits', () => {
   const first = history('w0.1', take(1, 1, 10, 1_000, 3_000, 1_200));
 
-  test('must be higher than those of all permits that were held at the time of the request', () => {
+  test('must be higher than the tokens of all permits that were held when the request started', () => {
     const higher = history('w1.1', take(1, 1, 11, 1_100, 3_000, 1_200));
     const same = history('w1.1', take(1, 1, 10, 1_100, 3_000, 1_200));
     const lower = history('w1.1', take(1, 1, 9, 1_300, 3_000, 1_400));
@@ -72,7 +72,7 @@ describe('fencing tokens of permits', () => {
     expect(rules([first, lower])).toEqual(['fence']);
   });
 
-  test('may be equal or lower if the permits were requested concurrently', () => {
+  test('need not increase between concurrent requests', () => {
     const beside: Sharing = { mode: 'permit', weight: 1, limit: 4 };
     const asked = (version: number): Line[] => [
       { type: 'wait', at: 900, call: 1, lock: 'a', how: 'patient', beside },

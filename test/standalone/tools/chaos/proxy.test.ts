@@ -30,7 +30,10 @@ async function link(): Promise<{ client: Socket; served: Socket }> {
   return { client, served };
 }
 
-/** Waits for `close`. Unlike `once`, it does not reject when the connection is reset. */
+/**
+ * Waits for the socket's `close` event. Unlike `events.once`, this function does not reject when the connection is
+ * reset.
+ */
 function closeOf(socket: Socket): Promise<unknown> {
   return new Promise((resolve) => socket.once('close', resolve));
 }
@@ -52,8 +55,8 @@ test('the fault proxy leaks no socket when it resets a connection that is shutti
   const { client } = await link();
   proxy.set({ ...CLEAR, blocked: true }, CLEAR);
   client.end('last words');
-  // Open a second connection. Once the proxy has accepted it, the proxy has also seen that the first client ended its
-  // connection.
+  // Open a second connection to synchronize with the proxy. When the proxy accepts this connection, it has already seen
+  // the end of the first connection.
   await link();
   proxy.heal();
   proxy.reset();
@@ -61,7 +64,7 @@ test('the fault proxy leaks no socket when it resets a connection that is shutti
   await vi.waitFor(() => expect(open()).toBeLessThanOrEqual(before), 30_000);
 });
 
-test('the fault proxy delivers throttled bytes when the fault ends, and does not throttle later ones', async () => {
+test('when throttling ends, the fault proxy delivers the delayed bytes and stops delaying new bytes', async () => {
   const { client, served } = await link();
   const narrow = { ...CLEAR, bytesPerSecond: 0.000_1 };
   proxy.set(narrow, narrow);

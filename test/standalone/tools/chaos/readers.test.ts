@@ -44,7 +44,7 @@ describe('the exclusion check for read-write locks', () => {
     expect(rules([first, others])).toEqual([]);
   });
 
-  test('reports a reader that overlaps a writer, whichever came first', () => {
+  test('reports a reader that overlaps a writer, regardless of which started first', () => {
     const late = history('w1.1', hold(1, 11, 1_499, 3_000, 1_600));
     const early = history('w1.1', hold(1, 9, 900, 3_000, 1_001));
     const between = history('w1.1', hold(1, 11, 1_501, 3_000, 1_600));
@@ -68,7 +68,7 @@ describe('the exclusion check for read-write locks', () => {
 describe('fencing tokens of readers and writers', () => {
   const writer = history('w0.1', hold(1, 10, 1_000, 3_000, 1_100));
 
-  test("a writer's token must be higher than those of all earlier readers", () => {
+  test("a writer's token must be higher than the tokens of all earlier readers", () => {
     const readers = history(
       'w1.1',
       reading(1, 12, 1_200, 3_000, 1_300),
@@ -81,7 +81,7 @@ describe('fencing tokens of readers and writers', () => {
     expect(rules([writer, readers, next(11)])).toEqual(['fence']);
   });
 
-  test("a reader's token must be higher than those of earlier writers, but not of earlier readers", () => {
+  test("a reader's token must exceed the tokens of earlier writers, but need not exceed the tokens of earlier readers", () => {
     const high = history('w1.1', reading(1, 15, 1_200, 3_000, 1_300));
     const later = (version: number): Recorded =>
       history('w2.1', reading(1, version, 1_210, 3_000, 1_310));
@@ -96,7 +96,7 @@ describe('a downgrade from a write lock to a read lock', () => {
   const written = hold(1, 10, 1_000, 3_000);
   const good = history('w0.1', written, downgrade(1_100, next, 1_300));
 
-  test('counts as holding a read lock from the time of the call: others may read but not write', () => {
+  test('counts as a read lock from the start of the call, so other processes may read but not write', () => {
     const reader = history('w1.1', reading(1, 11, 1_200, 3_000, 1_350));
     const within = history('w1.1', hold(1, 11, 1_150, 3_000, 1_160));
     const after = history('w1.1', hold(1, 11, 1_401, 3_000, 1_500));
@@ -105,7 +105,7 @@ describe('a downgrade from a write lock to a read lock', () => {
     expect(rules([good, after])).toEqual([]);
   });
 
-  test('does not exclude writers if it fails', () => {
+  test('does not exclude writers if the downgrade fails', () => {
     const failed = history('w0.1', written, downgrade(1_100, undefined, 1_300));
     const within = history('w1.1', hold(1, 11, 1_150, 3_000, 1_160));
     expect(rules([failed, within])).toEqual([]);
@@ -124,7 +124,7 @@ describe('a downgrade from a write lock to a read lock', () => {
     expect(rules([history('w0.1', written, refused)])).toEqual(['error']);
   });
 
-  test('must get a higher fencing token than the write lock that it replaces', () => {
+  test('must get a higher fencing token than the original write lock', () => {
     const same = history('w0.1', written, downgrade(1_100, fenceOf(10), 1_300));
     const writer = (version: number): Recorded =>
       history('w1.1', hold(1, version, 1_401, 3_000, 1_500));

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { monotonic } from '../../../cluster/chaos/history.ts';
 import { StallWatch, stalledWithin } from '../../../cluster/chaos/stalls.ts';
 
-test('a late timer is recorded as a machine stall that starts when the timer was due', () => {
+test("a late timer is recorded as a machine stall, starting at the timer's due time", () => {
   const watch = new StallWatch();
   // Stop the real timer, so that the `StallWatch` only sees the times that the test passes to `tick()`.
   watch.stop();
@@ -21,7 +21,7 @@ test('a late timer is recorded as a machine stall that starts when the timer was
   expect(stalledWithin(watch.stalls, start + 3_400, start + 9_000)).toBe(0);
 });
 
-test('a second with over 25 % CPU steal is a stall, and an overlapping stall is not counted twice', () => {
+test('one second with over 25 % CPU steal time counts as a stall, and overlapping stalls count once', () => {
   const watch = new StallWatch();
   watch.stop();
   const start = monotonic() + 60_000;

@@ -51,7 +51,7 @@ describe('the history of the demo', () => {
     expect(history.stats().handoversMs).toEqual([]);
   });
 
-  it("counts a late write as stale, and as an overlap only if the sender's lock was still valid", () => {
+  it('counts a late write as stale, and also as an overlap if the sender still considered its lock valid', () => {
     const history = new History();
     history.record(seen(0, 'a', 'read', 1n));
     history.record(seen(10, 'b', 'open', 2n));

@@ -15,7 +15,7 @@ function moment(worker: string, kind: 'open' | 'read'): WorkerStep {
   return { worker, kind, resource: 'account', accepted: true };
 }
 
-it("a demo button injects its fault between a worker's read and write, or immediately if the worker is frozen", () => {
+it("a demo button injects its fault between a worker's read and write, but does not wait if the worker is frozen", () => {
   const stage = { kill: vi.fn(), freeze: vi.fn(), thaw: vi.fn(), killServer: vi.fn() };
   const player = new ManualControls({ ...stage, board: () => board });
   expect(player.press('freeze worker-9')).toBeUndefined();

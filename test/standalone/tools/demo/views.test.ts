@@ -239,7 +239,7 @@ describe('the page of the demo', () => {
     `);
   });
 
-  it('shows a hint for each step from freezing a worker to the rejection of its write', () => {
+  it("shows a hint at each step of the scenario in which a frozen worker's write is rejected", () => {
     const workers = playing.workers.filter(({ state }) => state !== 'frozen');
     const frozenHolder = { ...playing.lock, holder: 'worker-3', state: 'frozen' } as const;
     const deadHolder = { ...playing.lock, holder: 'worker-9', state: 'dead' } as const;

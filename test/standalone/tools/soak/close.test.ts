@@ -50,9 +50,10 @@ it('close() leaves no timer, socket, listener or Lease, and the process exits by
   expect(signals).toBe(0);
   expect(valid).toBe(false);
   expect([...new Set(outcomes.slice(0, 22))]).toEqual(['CLOSED']);
-  // The last two calls, which campaign in an election and observe one, resolve instead of failing with `CLOSED`.
+  // The last two calls campaign in an election and observe an election. These two calls resolve instead of failing with
+  // `CLOSED`.
   expect(outcomes.slice(22)).toEqual(['fulfilled', 'fulfilled']);
-  // Only one new Lease remains: that of the election `leader`, which the process led. It has no holder.
+  // The only new Lease that remains belongs to the election `leader`, which the process led. This Lease has no holder.
   expect(names(server).filter((name) => !before.includes(name))).toEqual(['leader']);
 });
 

@@ -16,13 +16,13 @@ const CALLS: Record<string, (client: Leasehold, signal: AbortSignal) => Promise<
   },
 };
 
-it.each(Object.entries(CALLS))('%s does not retain the signal passed to it', async (_, call) => {
+it.each(Object.entries(CALLS))("%s does not keep the caller's abort signal in memory", async (_, call) => {
   await using server = await ApiServer.start();
   await using client = await connectToServer(server);
   const shutdown = new AbortController();
   const given = await (async () => {
-    // Combine a timeout and a shutdown signal, as applications do. Node.js would keep the result in memory if the
-    // library passed it to `AbortSignal.any()` again.
+    // Combine a timeout signal and a shutdown signal, as applications do. If the library passed the combined signal to
+    // `AbortSignal.any()` again, Node.js would keep that signal in memory.
     const timeout = AbortSignal.timeout(TIMEOUT_MS);
     const signal = AbortSignal.any([timeout, shutdown.signal]);
     await call(client, signal).catch(() => undefined);

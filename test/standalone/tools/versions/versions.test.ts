@@ -6,7 +6,7 @@ const test = (fullName: string, status: string): { fullName: string; status: str
   status,
 });
 
-it('outcomeOf lists failed tests, and files that failed without a failed test', () => {
+it('outcomeOf lists failed tests, and also test files that failed outside of any test', () => {
   const root = process.cwd();
   const found = outcomeOf({
     testResults: [
