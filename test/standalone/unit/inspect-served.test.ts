@@ -58,14 +58,14 @@ describe('the view of a lock on a lock server', () => {
     expect(text).toMatch(/^ {2}leasehold release 'order 17' --server orders -n shop --ask$/m);
   });
 
-  it('shows the total of held permits even if the lock server lists only some of the holders', () => {
+  it('shows the total number of held permits even if the lock server lists only some holders', () => {
     const holder = entry('ship-1-0a', 1, { mode: 'permit', weight: 2, of: 500 });
     const reported = { lock: 'pool', holders: [holder], holding: 180, weight: 360 };
     const { line } = shown({ ...reported, queue: [], waiting: 0 }, new Map([read('ship-1-0a')]));
     expect(line).toMatch(/^pool +360 of 500 permits +held/);
   });
 
-  it('advises the user to do nothing if the holder is dead, because the server frees the lock', () => {
+  it('given a dead holder, advises the user to wait for the lock server to free the lock', () => {
     const reported = { lock: 'order', holders: [entry('gone-0c', 1)], holding: 1, weight: 1 };
     const { text } = shown({ ...reported, queue: [], waiting: 0 });
     expect(text).toMatch(/^State +missing$/m);

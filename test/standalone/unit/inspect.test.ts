@@ -134,7 +134,7 @@ describe('the view of a lock', () => {
     ['missing', [session('s-aa', 1, { uid: 'another' })]],
     ['void', [session('s-aa', 1, { annotations: { 'leasehold.dev/void': 'aa-1' } })]],
   ] as const)(
-    'shows the lock state "%s" when the session of the holder indicates it',
+    'derives the lock state "%s" from the holder\'s session Lease',
     (state, sessions) => {
       expect(lockView(lock('lock', held), ...sessions).state).toBe(state);
     },
@@ -214,7 +214,7 @@ describe('the view of an election', () => {
     ['free', { ...led, holderIdentity: '' }],
     ['free', { ...led, holderIdentity: null }],
   ] as const)(
-    'shows the election state "%s" when the holder and renewTime of the Lease indicate it',
+    'derives the election state "%s" from the Lease\'s holderIdentity and renewTime',
     (state, spec) => {
       const leader = state === 'free' ? null : 'a';
       expect(views(lease('e', {}, spec))).toMatchObject([
@@ -223,7 +223,7 @@ describe('the view of an election', () => {
     },
   );
 
-  it('shows that the leader was asked to resign, and in favor of which candidate', () => {
+  it('shows a pending request for the leader to resign, and the requested successor', () => {
     const annotations = { 'leasehold.dev/resign': 'a/3', 'leasehold.dev/resign-to': 'b' };
     expect(views(lease('e', { annotations }, led))).toMatchObject([
       { resignRequested: true, resignTo: 'b' },
@@ -268,7 +268,7 @@ describe('the view of an election', () => {
       lease('s', { labels: { 'leasehold.dev/role': 'state' } }, led),
     ],
   ])(
-    'does not treat a Lease as an election if the Lease is classified as "%s"',
+    'does not show a Lease of the category "%s" as an election',
     (description, other) => {
       expect(views(other)).toMatchObject([{ kind: 'Other', description }]);
     },
@@ -335,7 +335,7 @@ describe('lookup by name', () => {
     lease('billing', {}, { leaseTransitions: 1 }),
   );
 
-  it('finds a lock by its name or by its Lease name, and prefers it to a session of the same name', () => {
+  it('finds a lock by lock name or Lease name, and prefers the lock to a session with the same name', () => {
     for (const name of ['nightly report / EU', LONG]) {
       expect(findNamed(facts, name)?.lease).toBe(LONG);
     }

@@ -15,8 +15,8 @@ const ended = (tick: number, outcome: RunOutcome, more: Partial<LastRun> = {}): 
   lastRun(at(tick), { outcome, ...more });
 
 /**
- * Returns the problems (late, paused, failing) that the job has `minutes` after `START`, each with the minute in which
- * it began.
+ * Returns the job's problems (late, paused, failing) at `minutes` after `START`. Each problem comes with its start
+ * minute.
  */
 function problems(minutes: number, job: Partial<Job>): [kind: string, since: number][] {
   const known = { plan: PLAN, run: undefined, last: undefined, earlier: [], pausing: undefined };
@@ -25,7 +25,7 @@ function problems(minutes: number, job: Partial<Job>): [kind: string, since: num
     .map(({ kind, since }) => [kind, (since - START) / MINUTE]);
 }
 
-it('a job is reported as late if no process has started a tick one minute after it was due', () => {
+it('a job is reported as late if a tick has not started one minute after its due time', () => {
   const last = ended(0, 'done');
   expect(problems(11, { last })).toEqual([]);
   expect(problems(35, { last })).toEqual([['late', 10]]);
@@ -42,7 +42,7 @@ it('a job is reported as late if no process has started a tick one minute after 
   expect(problems(35, { run })).toEqual([['late', 20]]);
 });
 
-it('a job that has never run is reported as late since its first tick was due', () => {
+it('a job that has never run counts as late from the due time of its first tick', () => {
   expect(problems(11, {})).toEqual([]);
   expect(problems(12, {})).toEqual([['late', 10]]);
   expect(problems(12, { createdAt: undefined })).toEqual([]);
@@ -66,7 +66,7 @@ it.each<[RunOutcome, boolean]>([
   ['timed-out', true],
   ['lost', true],
 ])(
-  'if the last run of a job ended as "%s", then "the job is failing" is %s',
+  'given a last run with the outcome "%s", whether the job is reported as failing is %s',
   (outcome, isFailing) => {
     const earlier = [ended(10, 'failed'), ended(0, 'done')];
     const found = problems(22, { last: ended(20, outcome), earlier });
@@ -74,7 +74,7 @@ it.each<[RunOutcome, boolean]>([
   },
 );
 
-it('a failed run that will be retried marks the job as failing only if the previous tick failed too', () => {
+it('given a failed run with a pending retry, the job counts as failing only if the previous tick failed too', () => {
   const plan = { ...PLAN, retries: 2 };
   const tries = [2, 1].map((tryNumber) => ended(10, 'failed', { tryNumber, retries: 2 }));
   const [last, first] = tries as [LastRun, LastRun];

@@ -99,7 +99,7 @@ describe('a watch event', () => {
     expect(of(`{"object":${object},"type":"DELETED"}`).type).toBe('DELETED');
   });
 
-  it('is recognized as the end of the initial events if it is a bookmark with the initial-events-end annotation', () => {
+  it('marks the end of the initial events if it is a bookmark with the initial-events-end annotation', () => {
     const bookmark = (annotations: string): WatchEvent =>
       of(`{"type":"BOOKMARK","object":{"metadata":{"resourceVersion":"7"${annotations}}}}`);
     const end = bookmark(',"annotations":{"k8s.io/initial-events-end":"true"}');

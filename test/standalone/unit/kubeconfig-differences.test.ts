@@ -1,7 +1,7 @@
 /**
- * These tests show where `KubeConfig` of `@kubernetes/client-node` behaves differently from kubectl. leasehold has its
- * own code for each difference. If a test fails after an update of client-node, the difference is gone: delete the code
- * for it, and its row in docs/decisions.md.
+ * These tests show where `KubeConfig` of `@kubernetes/client-node` behaves differently from kubectl. leasehold has a
+ * workaround for each difference. If a test fails after an update of client-node, that difference is gone. Then delete
+ * the workaround and its row in docs/decisions.md.
  */
 import { symlinkSync } from 'node:fs';
 import type { RequestOptions } from 'node:https';
@@ -143,7 +143,7 @@ const DIFFERENCES: readonly Difference[] = [
   },
 ];
 
-/** Returns arguments for `sh` that make it print an ExecCredential with this token. */
+/** Returns `sh` arguments for a command that prints an ExecCredential with this token. */
 function printTokenArgs(token: string): string[] {
   const credential = { apiVersion: EXEC.apiVersion, kind: 'ExecCredential', status: { token } };
   return ['-c', `cat <<END\n${JSON.stringify(credential)}\nEND`];

@@ -5,8 +5,8 @@ import { expect, it } from 'vitest';
 const url = (path: string): string => new URL(`../../../src/${path}`, import.meta.url).href;
 
 /**
- * A script that opens the in-cluster configuration and then a kubeconfig. It prints which modules of
- * `@kubernetes/client-node` were loaded after each of the two steps. It does not contact an API server.
+ * This script opens the in-cluster configuration and then a kubeconfig. After each step, the script prints the loaded
+ * modules of `@kubernetes/client-node`. No API server is contacted.
  */
 const PROGRAM = `
 import fs from 'node:fs';

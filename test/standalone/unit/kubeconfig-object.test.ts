@@ -177,7 +177,7 @@ describe.each(MAJORS)('a KubeConfig of client-node version $major', ({ major, cr
     expect(config.exportConfig()).toBe(before);
   });
 
-  it('rereads the token file of loadFromCluster as soon as its token is rejected', async () => {
+  it('rereads the token file of loadFromCluster() as soon as the API server rejects the token', async () => {
     const files = filesForTest();
     const rejected: string[] = [];
     const inCluster = create();

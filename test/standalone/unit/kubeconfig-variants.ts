@@ -11,7 +11,10 @@ interface Variant {
   readonly file: string | Buffer;
   /** The expected settings, or the expected error. */
   readonly expected: Settings | RegExp;
-  /** Set if kubectl rejects the file, while leasehold accepts it because it is unambiguous. */
+  /**
+   * Set for a file that kubectl rejects but leasehold accepts. leasehold accepts such a file because its meaning is
+   * unambiguous.
+   */
   readonly isRefusedByKubectl?: true;
 }
 

@@ -70,7 +70,7 @@ describe('a kubeconfig', () => {
     expect(await (await access('', user)).authorization(false)).toBe(header);
   });
 
-  it('reloads a token file periodically, and after a rejection', async () => {
+  it('reloads a token file periodically, and also after the API server rejects the token', async () => {
     files.write('token', 'one\n');
     const credentials = await access('', 'tokenFile: token, token: unused');
     files.write('token', 'two\n');
@@ -120,7 +120,7 @@ describe('a kubeconfig', () => {
     expect(files.read('runs')).toBe('\n');
   });
 
-  it('runs the exec plugin of a reloaded file again if the first run hangs', async () => {
+  it('after a reload, restarts an exec plugin that hangs', async () => {
     const credentials = await access('', 'token: one');
     const pid = files.path('pid');
     const script = `[ -e ${pid} ] || { echo $$ >${pid}; exec sleep 60; }; echo '{ "status": { "token": "t" } }'`;
@@ -137,7 +137,7 @@ describe('a kubeconfig', () => {
     await expect(first).rejects.toThrow(/failed with SIGTERM;/);
   });
 
-  it('ignores a changed current-context on reload, and ignores new credentials if the server URL changed', async () => {
+  it('on reload, ignores a changed current-context, and ignores credentials for a changed server URL', async () => {
     const credentials = await access('', 'token: one');
     const other = files.read('config').replace('token: one', 'token: two');
     files.write('config', other.replace('10.0.0.1', '10.0.0.2'));
@@ -146,7 +146,7 @@ describe('a kubeconfig', () => {
     expect(await credentials.authorization(true)).toBe('Bearer two');
   });
 
-  it('reloads the client certificate periodically or after a rejection, unless it does not match the key file', async () => {
+  it('reloads the client certificate periodically and after a rejection, but ignores a certificate that does not match the key', async () => {
     const [one, two] = await clientCertificates();
     files.write('tls.crt', one.certificate);
     files.write('tls.key', one.key);
@@ -227,7 +227,7 @@ describe('the server of a kubeconfig', () => {
     'username: jane, password: secret',
     'exec: { command: /missing }',
   ])(
-    'receives the impersonation headers, but not the credentials { %s }, if it uses plain HTTP',
+    'given a plain HTTP URL, receives the impersonation headers but not the credentials { %s }',
     async (user) => {
       const credentials = await openKubeconfigText(kubeconfigFor('http://10.0.0.1', user));
       expect(await credentials.authorization(false)).toBeUndefined();

@@ -110,8 +110,8 @@ describe('the watch mode', () => {
 
 describe('a lagging watch', () => {
   /**
-   * Makes the API server reject WatchList, and replaces the plain watch that the client opens instead with a fake
-   * stream. Returns a function that sends an event on that stream.
+   * Makes the API server reject WatchList, so the client falls back to a plain watch. Replaces that watch with a fake
+   * stream. Returns a function that sends an event on the stream.
    */
   function stubWatch(): (type: string, version: number) => void {
     served.handler.watchDialect = 'no-watch-list';
@@ -126,7 +126,7 @@ describe('a lagging watch', () => {
     };
   }
 
-  it('is ignored if it reports a Lease for which a GET has just returned 404', async () => {
+  it('cannot bring back a Lease after a GET has returned 404', async () => {
     served.create('a');
     served.handler.watchDialect = 'no-watch-list';
     const seen: boolean[] = [];
@@ -157,7 +157,7 @@ describe('a lagging watch', () => {
     expect(recorded.all).toEqual(['GET', 'GET']);
   });
 
-  it('is not trusted after a DELETED event: a following ADDED event is ignored if a GET returns 404', async () => {
+  it('after a DELETED event, has its next ADDED event checked by a GET, and ignored on a 404', async () => {
     const sendEvent = stubWatch();
     recorded.stubs.push(missing, missing);
     const seen: boolean[] = [];
@@ -202,7 +202,7 @@ it.each([
   ['no-watch-list', 1, 0],
   ['no-watch-list', 9, 3],
 ] as const)(
-  'a Lease that does not exist is polled only while its watch delivers nothing (%s, %i unresponsive connections)',
+  'a missing Lease is polled only while the watch is unresponsive (%s, %i unresponsive connections)',
   async (dialect, silent, reads) => {
     served.handler.watchDialect = dialect;
     const open = recorded.openWatch.bind(recorded);

@@ -22,8 +22,8 @@ export function lease(name: string, metadata: Metadata = {}, spec: Lease['spec']
 }
 
 /**
- * Returns a session Lease that was renewed `renewed` seconds ago. Its holder is `name` without the last part: the
- * session `web-1-0a` belongs to the process `web-1`.
+ * Returns a session Lease that was renewed `renewed` seconds ago. The `holderIdentity` is `name` without the last part.
+ * For example, the session `web-1-0a` belongs to the process `web-1`.
  */
 export function session(
   name: string,
@@ -39,7 +39,9 @@ export function session(
   );
 }
 
-/** Returns the annotation value of a lock's holder or waiter that belongs to the session named `of`. */
+/**
+ * Returns the annotation value for a holder or waiter of a lock. `of` is the name of the session that holds or waits.
+ */
 export function entry(of: string, fields: Readonly<Record<string, string | number>> = {}): string {
   const all = { v: 1, session: of, uid: `uid-${of}`, ttl: 15, mode: 'exclusive', ...fields };
   return Object.entries(all)

@@ -13,8 +13,8 @@ import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 import { refused } from '../sim/world/responses.ts';
 
 /**
- * Starts a process that holds a lock and leads an election, and a `LiveView` that watches both. The test can inject
- * faults into the connection of the view.
+ * Starts a process that holds a lock and leads an election. Also starts a `LiveView` that watches the lock and the
+ * election. The test can inject faults into the view's connection.
  */
 async function setUp(ttl: `${number}s` = '15s') {
   const time = new VirtualTime();
@@ -103,7 +103,7 @@ describe('a live view', () => {
     expect(sent).toEqual(['list']);
   });
 
-  it('reports a crashed holder at most two seconds after its TTL, and needs only three reads to confirm it', async () => {
+  it('reports a crashed holder within the TTL plus two seconds, using only three reads', async () => {
     const { holder, statesWithin, reported, sent } = await setUp();
     holder.crash();
     expect(await statesWithin(17)).toEqual(['held', 'led', 'overdue', 'silent']);
@@ -135,7 +135,7 @@ describe('a live view', () => {
     expect(new Set(reported)).toEqual(new Set(['stale', 'listed']));
   });
 
-  it('reports no holder as dead when the machine that runs it wakes from sleep', async () => {
+  it("reports no holder as dead after the viewer's machine wakes from sleep", async () => {
     const { time, host, statesWithin, reported, view } = await setUp();
     host.cut = true;
     host.pause();
@@ -148,7 +148,7 @@ describe('a live view', () => {
     expect(view.staleSince).toBeUndefined();
   });
 
-  it('reports a holder that crashed while the view was disconnected, once the view has reconnected', async () => {
+  it('after a reconnect, reports a holder that crashed during the disconnection', async () => {
     const { host, holder, statesWithin, reported } = await setUp();
     host.cut = true;
     holder.crash();
@@ -184,7 +184,7 @@ describe('a live view', () => {
   });
 });
 
-it('a filtered listing does not report a missing session if the holder shuts down between listing locks and listing sessions', async () => {
+it('a filtered listing reports no missing session if the holder shuts down between the two LIST requests', async () => {
   const { time, host, holder, requests } = await setUp();
   const slow: Requests = {
     ...requests,

@@ -52,7 +52,7 @@ export async function listening(server: Server) {
 export function accessTo(port = 1, settings: Partial<ClusterAccess> = {}): ClusterAccess {
   const server = `http://127.0.0.1:${String(port)}`;
   const whole = { server, namespace: 'default', source: 'a test', tls: {} };
-  // Copy property descriptors instead of values. Some tests define a setting as a getter so that they can change it
+  // Copy property descriptors instead of values. Some tests define a setting as a getter in order to change the setting
   // later.
   const changing = Object.getOwnPropertyDescriptors(settings);
   return Object.defineProperties({ ...whole, authorization: () => undefined }, changing);

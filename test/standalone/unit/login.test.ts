@@ -26,8 +26,8 @@ function expectLoginHint(failure: Failure): void {
 
 describe('an expired login', () => {
   /**
-   * Creates a client that authenticates with an exec plugin. The plugin returns tokens that expire after an hour, and
-   * it fails once the test has called `logOut()`.
+   * Creates a client that authenticates with an exec plugin. The plugin returns tokens that expire after an hour. After
+   * the test calls `logOut()`, the plugin fails.
    */
   async function client() {
     const server = await ApiServer.start();
@@ -75,7 +75,7 @@ describe('an expired login', () => {
     expectLoginHint(await failureOf(transport));
   });
 
-  it('is retried after one second each time, because a successful login resets the backoff', async () => {
+  it('is retried after one second on every expiry, because each successful login resets the backoff', async () => {
     const { transport, logIn, logOut, advance } = await client();
     for (let hour = 0; hour < 3; hour += 1) {
       logOut();
@@ -87,7 +87,7 @@ describe('an expired login', () => {
     }
   });
 
-  it('tells the user to log in again if a request times out while the exec plugin waits for input', async () => {
+  it('tells the user to log in again if the exec plugin waits for input until the request times out', async () => {
     const transport = transportTo(undefined, { authorization: () => new Promise(() => undefined) });
     const { signal } = new AbortController();
     expectLoginHint((await transport.openWatch(LEASES, {}, 1, signal)) as Failure);

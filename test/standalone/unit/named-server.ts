@@ -30,8 +30,8 @@ interface Answer {
 }
 
 /**
- * Starts a TLS server that runs until the test ends. Its certificate is valid only for the hostname `name`. A request
- * can choose the response status with the query parameter `status`.
+ * Starts a TLS server that runs until the test ends. The server's certificate is valid only for the hostname `name`.
+ * The query parameter `status` of a request sets the response status.
  *
  * @param streams - the maximum number of streams per HTTP/2 connection; 0 disables HTTP/2
  */

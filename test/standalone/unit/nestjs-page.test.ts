@@ -18,7 +18,7 @@ const MODULES: Readonly<Record<string, unknown>> = {
   vitest,
 };
 
-/** Runs the example in docs/nestjs.md that contains this text, and returns its exports. */
+/** Finds the example in docs/nestjs.md that contains `text`. Runs the example and returns its exports. */
 function run(text: string, globals: Readonly<Record<string, unknown>>): Record<string, unknown> {
   const examples = readPage('docs/nestjs.md').matchAll(/^```ts\n([\s\S]*?)^```$/gm);
   const example = [...examples].map(([, code = '']) => code).find((code) => code.includes(text));

@@ -148,7 +148,7 @@ describe('@Locked', () => {
     await expect((await app.resolve(Carts)).buy(7)).resolves.toBe('7: cart-7');
   });
 
-  it('explains the mistake if LeaseholdModule or an argument is missing, or a call is made outside Nest or outside a lock', async () => {
+  it('throws helpful errors for misuse: no LeaseholdModule, a missing argument, a call outside Nest, a call outside a lock', async () => {
     await expect(new Invoices().pay('7')).rejects.toThrow(
       /Invoices\.pay needs an object that Nest/,
     );
@@ -231,7 +231,7 @@ describe('@LeaderOnly', () => {
     expect(b.work.begun).toHaveLength(1);
   });
 
-  it('lets shutdown continue after stopTimeout if the method ignores its abort signal, but stays leader until it returns', async () => {
+  it('given a method that ignores its abort signal, continues the shutdown after stopTimeout but keeps leadership until the method returns', async () => {
     const logged = vi.spyOn(Logger.prototype, 'warn').mockImplementation(() => undefined);
     const close = vi.fn();
     @Injectable()
@@ -323,7 +323,7 @@ describe('@Scheduled', () => {
     expect(ticks).toHaveLength(3);
   });
 
-  it('restarts a job that failed because another program was using its Lease', async () => {
+  it("restarts a job that failed because another program was using the job's Lease", async () => {
     vi.useFakeTimers({ toFake: ['setTimeout'] });
     const logged = vi.spyOn(Logger.prototype, 'error').mockImplementation(() => undefined);
     const write = vi.fn();

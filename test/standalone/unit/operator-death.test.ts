@@ -43,7 +43,7 @@ describe("the proof that a session's process is dead", () => {
     expect(proof(restarted, session('11:30:05.000000'))).toBeUndefined();
   });
 
-  it('is the termination of the container instance in which the session started, if two instances have terminated', () => {
+  it('given two terminated container instances, comes from the instance in which the session started', () => {
     const state = ended('11:45:00', { containerID: TWO, startedAt: time('11:30:01') });
     const looping = withMain({ state, lastState: ended() });
     expect(proof(looping)).toMatchObject({ containerID: 'containerd://one' });
@@ -137,7 +137,7 @@ describe('a session is not considered dead because of', () => {
     expect(proof(given)).toBeUndefined();
   });
 
-  it('a terminated container, if the session is marked as used by any container of the Pod', () => {
+  it('a terminated container, if any container of the Pod may be using the session', () => {
     expect(proof(pod(), session('11:00:00.500000', ANY_CONTAINER))).toBeUndefined();
   });
 
@@ -168,7 +168,7 @@ describe('clock checks in the proof of death', () => {
   const renewed = (renewTime: string, ...times: [created: string, renewed: string]): Lease =>
     stored({ ...lease, spec: { ...lease.spec, renewTime: time(renewTime) } }, ...times);
 
-  it('accept a termination immediately if the operator saw it being reported and the node and API server clocks agree', () => {
+  it('accept a termination immediately, given a live watch event and matching node and API server clocks', () => {
     expect(verdictAt(observed, lease)).toMatchObject({ kind: 'dead', isObserved: true });
     // The node's clock is one second ahead of the API server's clock, which is tolerated.
     expect(verdictAt(reported('11:30:00', '11:29:59'), lease)).toMatchObject({ isObserved: true });
@@ -176,7 +176,7 @@ describe('clock checks in the proof of death', () => {
     expect(verdictAt(pod(), lease)).toBeUndefined();
   });
 
-  it('wait for the session to miss a renewal if the operator did not see the termination being reported', () => {
+  it("wait for a missed session renewal if the operator's watch did not see the container terminate", () => {
     const late = renewed('11:29:58.500000', '11:29:50', '11:29:58');
     expect(verdictAt(restarted, late)).toBeUndefined();
     expect(verdictAt(restarted, late, '11:30:00')).toMatchObject({ kind: 'early', wait: 6_500 });
@@ -186,8 +186,8 @@ describe('clock checks in the proof of death', () => {
   });
 
   it.each([
-    // Creation times that indicate clock skew, then times that do not. A late creation time (11:29:58) is accepted,
-    // because the CREATE request may have been slow.
+    // The first array holds creation times that indicate clock skew. The second array holds acceptable times. A late
+    // creation time (11:29:58) is acceptable, because the CREATE request may have been slow.
     ['beginning', ['11:29:48', '11:30:01'], ['11:29:49', '11:29:58']],
     ['renewal', ['11:29:48', '11:30:01'], ['11:29:50']],
   ])('detect clock skew at the %s of the session', (why, doubtful, fine) => {
@@ -208,7 +208,7 @@ describe('clock checks in the proof of death', () => {
     expect(verdictAt(observed, within)).toMatchObject({ kind: 'dead' });
   });
 
-  it('do not declare a session dead if its API server timestamps are missing or too close to the termination', () => {
+  it("reject the proof if the session's API server timestamps are missing or too close to the container's termination", () => {
     const young = session('11:29:59.900000');
     expect(verdictAt(observed, young)).toMatchObject({ kind: 'dead' });
     expect(verdictAt(observed, stored(young, '11:30:00', '11:29:59'), '12:00:00')).toBeUndefined();
@@ -229,7 +229,7 @@ describe('clock checks in the proof of death', () => {
   });
 });
 
-it('for arbitrary Pod objects, a container that terminated before the session started never proves the session dead', () => {
+it("for any Pod, a container termination before the session's start never proves that the session is dead", () => {
   const anything = fc.anything({ withNullPrototype: false });
   const terminated = fc.record(
     {

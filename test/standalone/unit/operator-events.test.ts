@@ -134,7 +134,7 @@ describe('EventSeries', () => {
   };
   const notice = (message: string): Notice => ({ type: 'Normal', reason: 'LockAcquired', message });
 
-  it('combines similar Events after ten distinct messages', () => {
+  it('merges similar Events into one Event after ten distinct messages', () => {
     const series = new EventSeries(new ManualClock());
     const told = Array.from({ length: 13 }, (_, at) => series.admit(subject, notice(String(at))));
     const names = new Set(told.map((one) => one?.event.name));
@@ -143,15 +143,15 @@ describe('EventSeries', () => {
       notice: { message: '(combined from similar events): 12' },
       event: { count: 3 },
     });
-    // Message '3' was one of the first ten distinct messages, so repeating it updates its own Event and not the
-    // combined one.
+    // Message '3' was among the first ten distinct messages, so it has a separate Event. A repeat updates that Event
+    // and not the combined Event.
     expect(series.admit(subject, notice('3'))).toMatchObject({
       notice: { message: '3' },
       event: { count: 2 },
     });
   });
 
-  it('starts a new Event after an hour, when the API server may have deleted the old one', () => {
+  it('starts a new Event after an hour, because the API server may have deleted the old Event', () => {
     const clock = new ManualClock();
     const series = new EventSeries(clock);
     const first = series.admit(subject, notice('x'));

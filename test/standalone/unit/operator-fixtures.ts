@@ -63,8 +63,8 @@ export const restarted = pod({
 });
 
 /**
- * Returns Pod metadata whose `managedFields` say that the API server stored the container statuses at `storedAt`. The
- * Pod conditions have a later timestamp, which must not be mistaken for it.
+ * Returns Pod metadata with `managedFields`, which say that the API server stored the container statuses at `storedAt`.
+ * The entry for the Pod conditions has a later timestamp. The operator must not confuse the two timestamps.
  */
 export function statusStoredAt(storedAt: string): object {
   const written = (field: string, clock: string): object => {
@@ -81,8 +81,8 @@ function renewedAt(clock: string): object {
 }
 
 /**
- * Returns a session Lease that was created at `start` and never renewed. If `container` is empty, the Lease does not
- * say in which container its process runs.
+ * Returns a session Lease that was created at `start` and never renewed. If `container` is empty, the Lease names no
+ * container.
  */
 export function session(start: string, container = 'main'): Lease {
   const lease = newSessionLease({

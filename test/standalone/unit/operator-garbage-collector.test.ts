@@ -3,8 +3,8 @@ import { noResponse } from '../../../src/kube/outcome.ts';
 import { OperatorWorld, failures, revocations, intercept, seconds } from './operator-world.ts';
 
 /**
- * A timeout far below the session TTL of 15 s. If a waiter gets a lock this quickly, the operator freed it: the
- * holder's session cannot have expired yet.
+ * A timeout far below the session TTL of 15 s. No session can expire this quickly. So if a waiter gets a lock within
+ * this time, the operator must have freed the lock.
  */
 const SOON_MS = 1_000;
 
@@ -63,7 +63,7 @@ describe('the garbage collector', () => {
       { terminated: { reason: 'ContainerStatusUnknown' } },
     ],
   ])(
-    '%s a session that stopped renewing and whose container %s',
+    '%s an unrenewed session whose container %s',
     async (does, _, state, lastState) => {
       const { reports } = world.leader();
       const job = await world.podWith('left', 'job');
@@ -76,7 +76,7 @@ describe('the garbage collector', () => {
     },
   );
 
-  it('revokes an unrenewed session of a terminated container, even if clock skew makes the termination time unreliable', async () => {
+  it('revokes an unrenewed session of a terminated container, even with clock skew on the node', async () => {
     const { reports } = world.leader();
     const job = await world.podWith('left', 'job');
     await world.time.advance(5_000);
@@ -100,7 +100,7 @@ describe('the garbage collector', () => {
     const name = world.lease('kept')?.spec?.holderIdentity ?? '';
     await world.time.advance(SWEEP_MS);
     await world.patchLease(name, { spec: { leaseDurationSeconds: seconds } });
-    // Disconnect the process, so that no renewal restores its TTL of one hour in the Lease.
+    // Disconnect the process. Otherwise its next renewal would write the original TTL of one hour back to the Lease.
     slow.host.cut = true;
     await world.time.advance(3 * SWEEP_MS);
     expect(revocations(reports)).toEqual([]);
@@ -142,8 +142,8 @@ describe('the garbage collector', () => {
       if (request.path.endsWith(`/${name}`)) missed += 1;
       return outcome;
     });
-    // The process may have renewed its session just before the deletion and may still be using the lock. So the first
-    // 404 must not free the lock.
+    // The first 404 must not free the lock. The process may have renewed its session just before the session was
+    // deleted, and may still be using the lock.
     await world.time.runUntil(() => missed > 0, SWEEP_MS, 'the first read that misses it');
     await world.time.advance(SOON_MS);
     expect(world.lease('left')).toBeDefined();
@@ -152,7 +152,7 @@ describe('the garbage collector', () => {
     expect(world.lease('left')).toBeUndefined();
   });
 
-  it('reports the election Lease of a crashed leader as an orphan once, and does not change it', async () => {
+  it("reports a crashed leader's election Lease as orphaned once, and leaves the Lease unchanged", async () => {
     const { reports, requests } = world.leader();
     const elector = await world.pod('elector');
     await world.time.settled(elector.leasehold.election('controller').acquire());

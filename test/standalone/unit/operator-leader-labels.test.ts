@@ -59,7 +59,7 @@ async function leaderAndStandby() {
   return { leader, standby };
 }
 
-/** Makes the leader resign while the leader Service still routes to it. */
+/** Makes the leader resign while the leader Service still routes traffic to the leader's Pod. */
 async function resigned(conditions: { ready: boolean; serving?: boolean } = { ready: true }) {
   const pods = await leaderAndStandby();
   await world.createService('leader', { app: 'web', [LEADER]: 'web' });
@@ -80,7 +80,7 @@ const changes = (reports: readonly Report[]): string[] =>
     .map(({ change, pod, election }) => `${change} ${election} ${pod}`);
 
 describe('the leader label', () => {
-  it("is set on the leader's Pod together with a pod-deletion-cost, and both move to the next leader's Pod", async () => {
+  it("is set on the leader's Pod with a pod-deletion-cost, and both move when the leader changes", async () => {
     const { reports } = leading();
     const { leader, standby } = await leaderAndStandby();
     expect(world.leaderLabels()).toEqual({ 'web-0': 'web' });
@@ -139,7 +139,7 @@ describe('the leader label', () => {
     expect(failures(reports)).toEqual([]);
   });
 
-  it('stays on a terminating former leader while it is the only serving endpoint', async () => {
+  it('stays on a terminating former leader while that Pod is the only serving endpoint', async () => {
     leading();
     const leaving = { ready: false, serving: true };
     const { leader, standby } = await resigned(leaving);
@@ -272,7 +272,7 @@ describe('a second operator replica', () => {
     expect(changes(second.reports)).toEqual(['removed web web-0']);
   });
 
-  it('removes the leader label if the election opted out while no operator replica was active', async () => {
+  it('removes the leader label of an election that opted out while no replica was active', async () => {
     const first = leading();
     await leaderAndStandby();
     first.stop();

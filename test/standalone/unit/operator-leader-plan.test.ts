@@ -31,7 +31,7 @@ function labelsAfterPlan(
 }
 
 describe('planLabels', () => {
-  it('keeps the current label of a Pod that leads two elections, or else picks the first election by name', () => {
+  it('given a Pod that leads two elections, keeps the current label, or else picks the alphabetically first election', () => {
     const [none, second] = [pod('a'), pod('a', 'y')];
     const led = (leader: ObservedPod): LabeledElection[] => [
       { value: 'y', leader },
@@ -41,8 +41,8 @@ describe('planLabels', () => {
     expect(planLabels(led(second), [second])).toEqual({ set: [], remove: [] });
     const before = pod('b', 'x');
     const { remove } = planLabels(led(second), [second, before]);
-    // The leader of election `x` already has the label of election `y`. So Pod `b` loses the label `x`, and no Pod
-    // receives it.
+    // A Pod can have only one leader label, and the leader of election `x` already has the label `y`. So Pod `b` loses
+    // the label `x`, and no Pod receives that label.
     expect(remove).toEqual([{ pod: before, value: 'x', successor: undefined }]);
   });
 
@@ -69,8 +69,8 @@ describe('planLabels', () => {
         const after = labelsAfterPlan(elections, pods);
         for (const [name, value] of after) {
           const election = elections.find((one) => one.value === value);
-          // A Pod may keep a leader label only if it leads that election, or if the election is unknown and the
-          // operator did not write the label.
+          // A Pod may keep a leader label in two cases. Either the Pod leads that election, or the election is unknown
+          // and the operator did not write the label.
           if (election) expect(election.leader?.name).toBe(name);
           else expect(pods.find((one) => one.name === name)?.leads?.isOurs).toBe(false);
         }

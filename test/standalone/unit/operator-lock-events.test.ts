@@ -8,7 +8,7 @@ import { reclaim } from '../../../src/supervisor/reclaim.ts';
 import { must } from '../virtual/world/helpers.ts';
 import { OperatorWorld, type TestOperator, intercept } from './operator-world.ts';
 
-/** Long enough for a waiter to see a full TTL pass and to revoke the holder. */
+/** Within this time, a waiter sees the holder's session expire and revokes that session. */
 const EXPIRY_MS = 20_000;
 const STUCK_CHECK_MS = 16_000;
 /** How long a queue must make no progress before the operator reports it as stuck: 20 times the TTL of 15 s. */
@@ -63,7 +63,7 @@ describe('a grant', () => {
   });
 });
 
-describe('the end of a hold', () => {
+describe("the end of a lock's ownership", () => {
   it("produces Events on the lock's Lease and on the holder's Pod if the holder's session expired", async () => {
     const { holder, next } = await world.holderAndWaiter(12_000);
     world.crash(holder);
@@ -93,14 +93,15 @@ describe('the end of a hold', () => {
     ['by the supervisor', true],
     ['by a waiter', false],
   ])(
-    'produces a Reclaimed Event if the supervisor revokes the session and the lock is then handed over %s',
+    "produces a Reclaimed Event after the supervisor revokes the holder's session (lock handed over %s)",
     async (_, isSettled) => {
       const { holder, next } = await world.holderAndWaiter(12_000);
       world.crash(holder);
       const { name, uid } = world.sessionOf('holder');
       const supervisor = world.process('supervisor', '');
-      // The supervisor releases only the locks listed here. Listing another lock leaves `invoices` to the waiter. The
-      // supervisor keeps the revoked session Lease, because a request for that other lock may still be in flight.
+      // The supervisor releases only the locks in this list. If the list names `other`, the waiter has to free
+      // `invoices` itself. The supervisor then keeps the revoked session Lease, because a request for `other` may still
+      // be in flight.
       const attempts = [{ lock: isSettled ? 'invoices' : 'other', id: `${name.slice(-8)}-1` }];
       const api = leaseApi(supervisor.requests, 'default', 5_000);
       const casContext = { api, clock: supervisor.host };
@@ -131,7 +132,7 @@ describe('the end of a hold', () => {
     expect(events()).toContain('Warning LockLost Pod holder');
   });
 
-  it('by leasehold release --force produces only a Pod Event, because that command writes the Lease Event itself', async () => {
+  it('produces only a Pod Event after "leasehold release --force", because that command writes the Lease Event itself', async () => {
     const { next } = await world.holderAndWaiter(2_000);
     const person = world.process('person', '');
     const casContext = { api: leaseApi(person.requests, 'default', 5_000), clock: person.host };
@@ -226,7 +227,7 @@ describe('a stuck queue', () => {
     expect(reportsOf('stuck')).toHaveLength(2);
   });
 
-  it('is not reported if the lock is handed over before the stuck threshold is reached', async () => {
+  it('is not reported if the lock changes holder within the time limit', async () => {
     const { holder, waiter, next } = await world.holderAndWaiter(STUCK_MS - 20_000);
     const third = await world.pod('third');
     const last = third.leasehold.lock('invoices').acquire();

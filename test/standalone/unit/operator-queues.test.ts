@@ -11,9 +11,9 @@ const BURST = 100;
 const PER_SECOND = 100;
 const MANY = 220;
 
-describe('when many sessions die at once, those with the oldest waiters are revoked first', () => {
-  // The Pods whose locks have a waiter. The operator revokes the first 100 terminated Pods immediately, so these are
-  // chosen from the later ones, which it has to queue.
+describe('when many sessions die at once, the operator first revokes the sessions that block the oldest waiters', () => {
+  // The Pods whose locks have a waiter. The operator revokes the sessions of the first 100 terminated Pods immediately,
+  // and queues the rest. These Pods are among the rest, so the order of the queue applies to them.
   const wanted = ['p-150', 'p-107', 'p-219', 'p-133', 'p-210', 'p-108'];
 
   /** Creates many Pods that hold locks. A waiter queues for the locks of `wanted`, in that order. */
@@ -52,7 +52,7 @@ describe('when many sessions die at once, those with the oldest waiters are revo
     expect(world.leases('lock')).toHaveLength(wanted.length);
   });
 
-  it('if the operator is already leader, once its rate limiter has used up the initial burst', async () => {
+  it('if the operator is already leader and has exhausted the burst of its rate limiter', async () => {
     const { world, waits, end } = await given();
     const { reports } = world.leader();
     await world.time.advance(SOON_MS);
@@ -107,11 +107,11 @@ describe('RevocationQueue', () => {
     ['last', 59_000, 20],
     ['in the tenth slot if it has been queued for a minute', 61_000, 9],
   ])(
-    'orders the revocation of a session whose locks have no waiters %s',
+    'given a session that blocks no waiter, schedules its revocation %s',
     async (_, delay, turn) => {
       void add('unawaited');
       await time.advance(delay);
-      // Queue 20 revocations whose waiters report a start time decades ahead, as a wrong clock would.
+      // Queue 20 revocations. Their waiters have a start time decades in the future, which simulates a wrong clock.
       for (let at = 0; at < 20; at += 1) void add(String(at), clock.wall() + 1e12 - at);
       void queue.run(stopping.signal);
       await time.advance(0);
@@ -133,7 +133,7 @@ describe('RevocationQueue', () => {
   });
 });
 
-it('WorkQueue processes each lane (group of keys) independently, and batches values that arrive while their lane is busy', async () => {
+it('WorkQueue processes each lane (group of keys) independently, and batches the values that arrive for a busy lane', async () => {
   const time = new VirtualTime();
   const workQueue = new WorkQueue<string>(new VirtualHost(time), {
     laneOf: (value) => value.slice(0, 1),

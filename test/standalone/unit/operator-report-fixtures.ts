@@ -66,8 +66,8 @@ export function labelled(change: 'set' | 'removed'): Report {
 }
 
 /**
- * A clock that advances only when the test sets `time`. Its wall time starts one second after `FINISHED`, the time at
- * which the container in these fixtures terminated.
+ * A clock that advances only when the test sets `time`. The wall time starts one second after `FINISHED`, which is the
+ * termination time of the fixture container.
  */
 export class ManualClock implements Clock {
   time = 0;

@@ -173,7 +173,7 @@ describe('the permission check', () => {
     );
   });
 
-  it('returns the missing permissions instead of failing if only some namespaces lack them', async () => {
+  it('returns the missing permissions instead of failing if only some namespaces are affected', async () => {
     const requests = reviewer(({ namespace }) => namespace !== 'gone');
     const missing = await checkOperatorPermissions(requests, ['a', 'gone'], 'own');
     expect(missing).toHaveLength(4);

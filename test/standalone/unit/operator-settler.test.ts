@@ -79,7 +79,7 @@ it.each([
   ],
   ['is found missing', () => settler.drop(lock, ['b-1'])],
 ])(
-  'passes the lock on to the next waiter if the first waiter %s while the lock is being granted to it',
+  'grants the lock to the second waiter if the first waiter %s during the grant',
   async (_, settleAgain) => {
     let second: Promise<boolean> | undefined;
     duringNextWrite(() => {
@@ -101,7 +101,7 @@ it('removing an entry from one lock does not remove an entry with the same ID fr
   expect(entries()).toEqual(['holder.leasehold.dev/a-1', 'queue.leasehold.dev/b-1']);
 });
 
-it('removes an entry whose session has been missing for its TTL plus lock-delay, and retries a failed write', async () => {
+it('removes the lock entry of a missing session after the TTL plus the lock delay, and retries a failed write', async () => {
   const send = requests.request.bind(requests);
   const held = { ...lock, holders: lock.holders.map((one) => ({ ...one, lockDelay: 10 })) };
   const sweep = async (...answered: string[]): Promise<string[]> => {
@@ -119,13 +119,13 @@ it('removes an entry whose session has been missing for its TTL plus lock-delay,
   expect(await sweep(...all)).toEqual(['holder.leasehold.dev/b-1', 'queue.leasehold.dev/c-1']);
 });
 
-it('removes a session from wait queues while its revocation is pending, but does not free its locks yet', async () => {
+it('during a pending revocation, removes the session from wait queues but does not free its locks yet', async () => {
   for (const name of ['a', 'b']) settler.markDying(session(name), undefined);
   await world.time.settled(settler.settleLocksOf(session('a')));
   expect(entries()).toEqual(['holder.leasehold.dev/a-1', 'queue.leasehold.dev/c-1']);
 });
 
-it('forgets after an hour that a session was dead, so a session that an etcd restore brings back keeps its locks', async () => {
+it('forgets a dead session after an hour, so the session can keep locks after an etcd restore', async () => {
   const create = (name: string, holderIdentity: string): Promise<unknown> =>
     world.createLease({
       metadata: { name, labels: { 'leasehold.dev/role': 'session' } },
@@ -151,7 +151,8 @@ it('forgets after an hour that a session was dead, so a session that an etcd res
   });
   await world.time.settled(settler.settle(lock));
   expect(entries()).toContain('holder.leasehold.dev/lives-1');
-  // Simulate the periodic garbage collection, which finds the revoked session and marks it as dead again.
+  // Simulate the periodic garbage collection. The collector finds the revoked session and marks the session as dead
+  // again.
   settler.markDead({ namespace: 'default', name: 'blank', uid: uidOf('blank') }, undefined);
   await world.time.settled(settler.settle(lock));
   expect(entries()).toEqual([

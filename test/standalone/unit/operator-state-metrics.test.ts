@@ -113,8 +113,8 @@ describe("the metrics of the operator's state", () => {
       expect(then(`leasehold_watch_lists_total{resource="${resource}"}`)).toBe(1);
       expect(then(`leasehold_watch_interruptions_total{resource="${resource}"}`)).toBe(1);
     }
-    // No Pod or Lease has changed. The timestamps advance anyway, because the API server ends each watch regularly, and
-    // that counts as activity.
+    // No Pod or Lease has changed, but the timestamps still advance. The API server ends each watch regularly, and the
+    // end of a watch counts as activity.
     expect(Math.min(...at(then))).toBeGreaterThan(Math.max(...at(first)));
   });
 
@@ -148,7 +148,7 @@ describe("the metrics of the operator's state", () => {
       const heardAt = value(`leasehold_watch_heard_timestamp_seconds{resource="${resource}"}`);
       expect(host.wall() / 1_000 - heardAt).toBeLessThan(130);
     }
-    // The alert on operator failures fires at 360 per hour. A deleted namespace must cause fewer than half as many.
+    // The alert on operator failures fires at 360 failures per hour. A deleted namespace must cause fewer than 180.
     expect(reports.length).toBeLessThan(180);
   });
 });

@@ -52,7 +52,7 @@ describe('the proof that a leader is dead', () => {
     expect(proof(held({ holder: `elected_${UUID}` }), [pod({ spec })])).toBeDefined();
   });
 
-  it('checks only one container if the annotation leasehold.dev/container on the Lease or Pod names it', () => {
+  it('checks only the container that the leasehold.dev/container annotation of the Lease or Pod names', () => {
     const statuses = { main: { state: ended() }, proxy: alive };
     expect(proof(held(), [pod({ statuses })])).toBeUndefined();
     const annotations = { 'leasehold.dev/container': 'main' };
@@ -64,7 +64,7 @@ describe('the proof that a leader is dead', () => {
     }
   });
 
-  it("accepts a last renewal in the same second as the container's termination if the identity has a random suffix", () => {
+  it("given an identity with a random suffix, allows the last renewal and the container's termination to share a second", () => {
     expect(proof(held({ renewed: '11:30:00.900000' }))).toBeDefined();
     expect(proof(held({ renewed: '11:30:01.000000' }))).toBeUndefined();
   });
@@ -140,10 +140,10 @@ describe('a leader is not proven dead in the case of', () => {
   });
 });
 
-describe('a leader whose identity stays the same after a container restart', () => {
+describe('a leader with a stable identity (unchanged by a container restart)', () => {
   const holder = 'controller-0';
 
-  it('is considered dead only if it last renewed in an earlier second than its container terminated', () => {
+  it("is considered dead only if the last renewal was in an earlier second than the container's termination", () => {
     expect(proof(held({ holder, renewed: '11:29:59.999999' }))).toBeDefined();
     expect(proof(held({ holder, renewed: '11:30:00.000000' }))).toBeUndefined();
     const stored = '11:30:00';
@@ -155,7 +155,7 @@ describe('a leader whose identity stays the same after a container restart', () 
     ['the uid of the Pod in capitals', `controller-0_${UUID}`, UUID.toUpperCase()],
     ['the beginning of the uid', `controller-0_${UUID.slice(0, 8)}`, UUID],
   ])(
-    'is recognized even if the suffix of the identity looks random but is %s',
+    "is detected even if the identity's random-looking suffix is %s",
     (_, identity, uid) => {
       const again = { ...restarted, uid };
       // This renewal may come from the restarted process, which has the same identity. So the leader is not considered
@@ -167,7 +167,7 @@ describe('a leader whose identity stays the same after a container restart', () 
     },
   );
 
-  it('is recognized if the "unique" group of a custom holder pattern matches text from a Pod\'s name or UID', () => {
+  it('is detected if the "unique" group of a custom holder pattern matches part of a Pod\'s name or UID', () => {
     const own = holderPatterns(['^(?<pod>.+)/(?<unique>.+)$']);
     const renewed = '11:30:00.900000';
     const unique = (text: string, ...others: ObservedPod[]): TermEnd | undefined =>
@@ -185,7 +185,7 @@ describe('a leader whose identity stays the same after a container restart', () 
     expect(proof(held({ holder }), [restarted])).toBeDefined();
   });
 
-  it('is not considered dead once its Pod is deleted, because a replacement Pod may have the same identity', () => {
+  it('is not considered dead after the Pod is deleted, because a replacement Pod may have the same identity', () => {
     const index = new PodStore();
     vanish(index, pod());
     expect(proof(held({ holder }), index.known('billing'))).toBeUndefined();
@@ -221,8 +221,9 @@ describe("a sidecar that terminated before the leader's container", () => {
 
 describe('clock checks in the proof that a leader is dead', () => {
   /**
-   * Returns the operator's Pod cache after three watch events: the container runs; it has terminated (stored at
-   * `storedAt`); the same status is written again at 11:50.
+   * Returns the operator's Pod cache after three watch events. First, the container is running. Second, the container
+   * has terminated, and the API server stores that status at `storedAt`. Third, the same status is written again at
+   * 11:50.
    */
   const observed = (storedAt: string, finish?: string): ReturnType<PodStore['known']> => {
     const index = new PodStore();
@@ -234,7 +235,7 @@ describe('clock checks in the proof that a leader is dead', () => {
     return index.known('billing');
   };
 
-  it("accept a termination immediately if the operator's watch saw it being reported", () => {
+  it("accept a container termination immediately if the operator's watch saw it happen", () => {
     const dead = { kind: 'dead', isObserved: true };
     expect(verdictOnLeader(held(), observed('11:30:00'))).toMatchObject(dead);
     const named = held({ holder: 'controller-0' });
@@ -242,7 +243,7 @@ describe('clock checks in the proof that a leader is dead', () => {
     expect(verdictOnLeader(held(), observed('11:29:58'))).toBeUndefined();
   });
 
-  it('wait for the leader to miss its renewals if the operator learned of the termination only from a list', () => {
+  it('wait for missed renewals if the operator learned of the termination only from a LIST', () => {
     const index = new PodStore();
     const reported = pod({ metadata: statusStoredAt('11:30:00') });
     index.replace([pod({ statuses: { main: alive } })], undefined);
@@ -317,7 +318,7 @@ describe('a force-deleted Pod', () => {
     expect(proof(lease, index.known('billing'))).toBeUndefined();
   });
 
-  it('stays in the Pod cache with the container terminations that it reported before the deletion', () => {
+  it('stays in the Pod cache, together with its earlier container terminations', () => {
     vanish(index, restarted);
     expect(index.find(restarted.uid)?.containers[0]?.terminations).toHaveLength(1);
     expect(index.namespacesWithTerminations()).toEqual(new Set(['billing']));
@@ -332,7 +333,7 @@ function vanish(index: PodStore, one: ObservedPod): void {
 describe('isReclaimable', () => {
   const labelled = (value: string): Lease => held({ labels: { 'leasehold.dev/reclaim': value } });
 
-  it('accepts an election Lease that has a leader if the Lease or its namespace has the opt-in label', () => {
+  it('accepts an election Lease with a leader, given the opt-in label on the Lease or namespace', () => {
     expect(isReclaimable(held(), false)).toBe(false);
     expect(isReclaimable(held(), true)).toBe(true);
     expect(isReclaimable(labelled('enabled'), false)).toBe(true);

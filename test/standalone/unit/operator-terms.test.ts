@@ -5,8 +5,8 @@ import { unknown } from '../sim/world/responses.ts';
 import { OperatorWorld, electionLease, intercept } from './operator-world.ts';
 
 /**
- * A timeout far below the lease duration of 15 s. If a candidate takes over this quickly, the operator released the
- * Lease: it cannot have expired yet.
+ * A timeout far below the lease duration of 15 s. The Lease cannot expire this quickly. So if a candidate takes over
+ * within this time, the operator must have released the Lease.
  */
 const SOON_MS = 3_000;
 const OPTED_IN = { 'leasehold.dev/reclaim': 'enabled' };
@@ -72,7 +72,7 @@ describe('the Lease of a leader whose container has terminated', () => {
     expect(spec?.acquireTime).toBe(spec?.renewTime);
   });
 
-  it('is not released if it lacks the reclaim label, or if its label is set to "disabled"', async () => {
+  it('is not released if the reclaim label is missing or set to "disabled"', async () => {
     const { reports } = world.leader();
     const { leader } = await leaderAndSuccessor();
     await world.die(leader);
@@ -101,14 +101,14 @@ describe('the Lease of a leader whose container has terminated', () => {
     expect(world.lease('heartbeat')?.spec?.holderIdentity).toBe('leader');
   });
 
-  it('is released by the next operator if no operator was leading at the termination', async () => {
+  it('is released by the next operator if no operator was active when the container terminated', async () => {
     const { leader, next } = await leaderAndSuccessor();
     await optIn();
     await world.die(leader);
     await world.time.advance(1_000);
     world.leader();
-    // The operator started after the container's termination was reported. It therefore waits until the Lease has not
-    // been renewed for two fifths of the lease duration, which needs a longer timeout here.
+    // The operator started after the container terminated. So the operator first waits until the last renewal is older
+    // than 40 % of the lease duration. This step therefore needs a longer timeout.
     await world.time.settled(next, 10_000);
   });
 
@@ -145,7 +145,7 @@ describe('the Lease of a leader whose container has terminated', () => {
 });
 
 describe('a leader that is not proven dead', () => {
-  it('keeps its Lease if a new Pod with the same name is not in the cache yet', async () => {
+  it("keeps the Lease if a replacement Pod with the same name has not reached the operator's cache yet", async () => {
     const { reports, host, requests, operator } = world.leader();
     const { leader } = await leaderAndSuccessor('leader');
     await optIn();
@@ -172,7 +172,7 @@ describe('a leader that is not proven dead', () => {
     expect(releases(reports).filter(({ type }) => type === 'released')).toEqual([]);
   });
 
-  it("keeps its Lease if it renews between the operator's read and write", async () => {
+  it("keeps the Lease after a renewal between the operator's read and the operator's write", async () => {
     const { requests, reports, lead } = world.operator();
     const { leader, next } = await leaderAndSuccessor('leader');
     await optIn();
@@ -197,7 +197,7 @@ describe('a leader that is not proven dead', () => {
   });
 });
 
-it('an election Lease that is recreated while the operator releases it is not changed', async () => {
+it('the operator does not change an election Lease that is recreated between its read and its write', async () => {
   const { requests, reports } = world.leader();
   const leader = await world.pod('leader');
   await world.time.settled(leader.leasehold.election('controller').acquire());
@@ -216,7 +216,7 @@ it('an election Lease that is recreated while the operator releases it is not ch
       const spec = { ...before?.spec, renewTime: now() };
       await world.createLease({ metadata: { name: 'controller', labels: OPTED_IN }, spec });
     } else {
-      // If the operator retries its PUT, renew the Lease first, as a live leader would.
+      // Simulate a live leader: renew the Lease before the operator can retry its PUT.
       await world.patchLease('controller', { spec: { renewTime: now() } });
     }
     return send();

@@ -18,8 +18,8 @@ const TTL_SECONDS = 15;
 /** A Pod with a process that uses locks. The test plays the role of its kubelet. */
 export type TestPod = ReturnType<OperatorWorld['process']>;
 /**
- * An operator replica under test. `reports` collects what it does, `lead()` starts its controllers, and `stop()` shuts
- * it down.
+ * An operator replica under test. `reports` collects the replica's actions. `lead()` starts the controllers, and
+ * `stop()` shuts the replica down.
  */
 export type TestOperator = ReturnType<OperatorWorld['operator']>;
 
@@ -88,7 +88,7 @@ export class OperatorWorld {
     requests.close();
   }
 
-  /** Reports, as the kubelet, that the container has just terminated. Returns the `terminated` state. */
+  /** Acts as the kubelet and reports that the container has just terminated. Returns the `terminated` state. */
   async reportTermination(pod: TestPod, more: object = {}): Promise<object> {
     this.#containers += 1;
     const terminated = {
@@ -196,7 +196,10 @@ export class OperatorWorld {
     >;
   }
 
-  /** Creates a Pod that holds the lock `invoices` and a Pod that waits for it, then advances time by `heldMs`. */
+  /**
+   * Creates two Pods: the first holds the lock `invoices`, and the second waits for that lock. Then advances time by
+   * `heldMs`.
+   */
   async holderAndWaiter(heldMs = 5_000) {
     const holder = await this.pod('holder');
     const waiter = await this.pod('waiter');

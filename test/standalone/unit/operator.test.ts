@@ -4,14 +4,14 @@ import type { WatchDialect } from '../../../src/testing/api-server/watches.ts';
 import { OperatorWorld, failures, intercept, revocations, seconds } from './operator-world.ts';
 
 /**
- * A timeout far below the session TTL of 15 s. If a waiter gets a lock this quickly, the operator freed it: the
- * holder's session cannot have expired yet.
+ * A timeout far below the session TTL of 15 s. No session can expire this quickly. So if a waiter gets a lock within
+ * this time, the operator must have freed the lock.
  */
 const SOON_MS = 1_000;
 /**
- * How long a session must go without a renewal before the operator trusts a container termination that it did not see
- * being reported. This is the renewal interval (TTL/3), plus TTL/10, plus 2 s because timestamps are truncated to
- * seconds. It is less than the TTL of 15 s.
+ * If the operator did not see a container terminate, the operator waits until the last session renewal is this old. The
+ * value is the renewal interval (TTL/3), plus TTL/10, plus 2 s for timestamps that are truncated to seconds. The sum is
+ * less than the TTL of 15 s.
  */
 const MISSED_RENEWAL_MS = 8_500;
 /** The longest time for which the API server keeps one watch of the operator open. */
@@ -53,7 +53,7 @@ describe('the operator', () => {
     expect(standby.reports).toEqual([]);
   });
 
-  it('removes a revoked session from a lock if a delayed request adds it after the revocation', async () => {
+  it("removes a revoked session's lock entry that a delayed request adds after the revocation", async () => {
     world.leader();
     const { holder, next } = await world.holderAndWaiter();
     await world.die(holder);
@@ -67,7 +67,7 @@ describe('the operator', () => {
     expect(world.lease('late')).toBeUndefined();
   });
 
-  it('frees the locks of a revoked session if the replica that revoked it crashed before freeing them', async () => {
+  it('frees the locks of a revoked session if another replica crashed right after the revocation', async () => {
     const first = world.leader();
     const holder = await world.podWith('a');
     await world.time.settled(holder.leasehold.lock('b').acquire());
@@ -144,7 +144,7 @@ it.each<[WatchDialect, number]>([
   ['no-watch-progress', 0],
   ['held-back', MAX_WATCH_MS],
 ])(
-  'the operator sees a new Pod if the API server\'s watch support is "%s"',
+  'the operator sees a new Pod on an API server with the watch support level "%s"',
   async (dialect, most) => {
     world.handler.watchDialect = dialect;
     const { operator, stop } = world.operator();
@@ -162,12 +162,12 @@ it('a session is not revoked if a later Pod status contradicts the termination',
   const terminated = await world.die(holder);
   const end = holder.host.wall();
   await world.time.advance(1_000);
-  // This operator starts after the termination was reported. So it waits for a missed renewal before it revokes the
-  // session.
+  // This operator starts after the container terminated. So the operator waits for a missed renewal before it revokes
+  // the session.
   const { reports } = world.leader();
   await world.time.advance(1_000);
-  // Simulate a node whose clock was set back: the restarted container appears to have started 10 s before the previous
-  // one terminated.
+  // Simulate a node whose clock was set back. The restarted container appears to start 10 s before the previous
+  // container terminated.
   const next = {
     ...world.containerStatus({ running: { startedAt: seconds(end - 10_000) } }),
     containerID: 'containerd://next',
@@ -179,8 +179,8 @@ it('a session is not revoked if a later Pod status contradicts the termination',
 });
 
 /**
- * Crashes a lock holder, and calls `act` with the name of its session just before the operator revokes that session.
- * `isObserved` selects whether the operator is already watching when the container's termination is reported.
+ * Crashes a lock holder. Just before the operator revokes the holder's session, calls `act` with the session name. If
+ * `isObserved` is true, the operator is already watching when the container terminates.
  */
 async function crashAndInterceptRevocation(
   isObserved: boolean,
@@ -207,22 +207,22 @@ async function crashAndInterceptRevocation(
   expect(isDone).toBe(true);
 }
 
-it('a session that loses its role label during revocation keeps its locks, because it may still be renewed', async () => {
+it('a session keeps its locks if its role label is removed during revocation, because the process may still be renewing', async () => {
   await crashAndInterceptRevocation(true, (name) =>
     world.patchLease(name, { metadata: { labels: { 'leasehold.dev/role': null } } }),
   );
   expect(world.lease('kept')).toBeDefined();
 });
 
-it('a session that is renewed during its revocation keeps its locks if the operator started after the container terminated', async () => {
-  // Simulate a live process on a node whose clock was set back: its renewTime falls in the same second as the
+it('given an operator that did not see the container terminate, a session renewed during revocation keeps its locks', async () => {
+  // Simulate a live process on a node whose clock was set back. The new `renewTime` is in the same second as the
   // container's termination.
   const spec = { renewTime: '2026-01-01T00:16:45.500000Z' };
   await crashAndInterceptRevocation(false, (name) => world.patchLease(name, { spec }));
   expect(world.lease('kept')).toBeDefined();
 });
 
-it('a session that is deleted during its revocation keeps its locks for at least a TTL if the operator started after the container terminated', async () => {
+it('given an operator that did not see the container terminate, a session deleted during revocation keeps its locks for at least a TTL', async () => {
   await crashAndInterceptRevocation(false, (name) => world.deleteLease(name));
   expect(world.lease('kept')).toBeDefined();
   // Wait for two runs of the garbage collector, which runs about every five minutes.
@@ -230,17 +230,17 @@ it('a session that is deleted during its revocation keeps its locks for at least
   expect(world.lease('kept')).toBeUndefined();
 });
 
-it('a session that is deleted during its revocation loses its locks immediately if the operator saw the container terminate', async () => {
+it('given an operator that saw the container terminate, a session deleted during revocation loses its locks immediately', async () => {
   await crashAndInterceptRevocation(true, (name) => world.deleteLease(name));
   expect(world.lease('kept')).toBeUndefined();
 });
 
-describe('the session of a restarted container, on a node whose clock was set back during the restart', () => {
+describe("given a node clock that is set back during a container restart, the new container's session", () => {
   it.each([
     ['a minute', 'before the operator leads', 60_000],
     ['an hour', 'while the operator leads', 3_600_000],
   ])(
-    'is not revoked if the clock moved by %s and the termination is reported %s',
+    'is not revoked (clock set back by %s, termination reported %s)',
     async (_, when, ahead) => {
       const { reports, lead } = world.operator();
       const leads = when.startsWith('while');

@@ -15,7 +15,7 @@ const HOST_NETWORK = { ...OWN, LEASEHOLD_POD_IP: '10.0.0.1' };
 const SCOPE = 'namespace billing';
 
 /**
- * Starts an HTTP server behind a `PodGate`, which rejects requests that are meant for another Pod's sidecar. The server
+ * Starts an HTTP server behind a `PodGate`. The gate rejects requests for the sidecar of another Pod. The server
  * responds with 200 to all other requests.
  */
 async function serve(env: NodeJS.ProcessEnv) {
@@ -71,7 +71,7 @@ describe('a request to the sidecar', () => {
 describe('after a second sidecar has tried to use the same port, requests without a /pods/<UID> prefix', () => {
   const REQUESTS = ['GET /healthz', 'GET /leader/x', 'POST /locks/x', 'PUT /locks/x/a'];
 
-  it('can renew locks but not acquire any for 6 minutes, if the two sidecars use different namespaces', async () => {
+  it('can only renew locks, not acquire them, for 6 minutes if the sidecars use different namespaces', async () => {
     const { time, log, statuses, collide } = await serve(OWN);
     await collide({}, 'namespace other');
     time.now = 359_000;

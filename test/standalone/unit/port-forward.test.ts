@@ -61,7 +61,7 @@ describe('a port-forward connection', () => {
     expect(Buffer.concat(received).equals(sent)).toBe(true);
   });
 
-  it('delivers all bytes and then ends when the Pod closes it', async () => {
+  it('delivers all bytes before it ends, when the Pod closes the connection', async () => {
     const sent = randomBytes(50_000);
     const { access, forwarding } = await start((socket) => socket.end(sent));
     expect((await buffer(await connected(access))).equals(sent)).toBe(true);

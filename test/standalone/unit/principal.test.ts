@@ -34,7 +34,7 @@ test('denials by the guard rules "held" and "settle" are temporary, and other de
   expect(isTemporaryGuardDenial('leases is forbidden: User "x" cannot update')).toBe(false);
 });
 
-test('a denial by the guard rule "delete" means that the lock\'s entries must be removed before its Lease is deleted', () => {
+test('a denial by the guard rule "delete" tells the client to remove the lock\'s entries before deleting the Lease', () => {
   expect(guardRequiresEmpty(`${denied}leasehold-guard/delete: held by others`)).toBe(true);
   expect(guardRequiresEmpty(`${denied}leasehold-guard/held: held by x`)).toBe(false);
 });

@@ -25,8 +25,8 @@ const PAGE = 500;
 const AT = '2026-01-02T03:04:05.000000Z';
 
 /**
- * A fake API server that returns `ELECTIONS` as a list of two pages. It never responds to requests for the namespace
- * `silent`, and adds a Warning header for the namespace `guarded`.
+ * A fake API server that returns `ELECTIONS` as a list of two pages. Requests for the namespace `silent` get no
+ * response. Responses for the namespace `guarded` have a Warning header.
  */
 const serve: RequestListener = (request, response) => {
   const { url = '', headers } = request;
@@ -69,8 +69,8 @@ beforeEach(async () => {
 });
 
 /**
- * Starts one of the programs in the `bin` field of `package.json`. It runs the file directly and not through a symlink,
- * as the wrapper scripts of pnpm and Windows do.
+ * Starts a program from the `bin` field of `package.json`. The file is run directly, without a symlink. The wrapper
+ * scripts of pnpm and Windows start programs in the same way.
  */
 function start(program: string, ...words: readonly string[]): Program {
   const { bin } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {
@@ -208,8 +208,8 @@ it('suggested commands start with npx if leasehold is installed only in a projec
   const file = files.write('node_modules/.bin/leasehold', '');
   expect(isLocal(file, { PATH: '/bin' })).toBe(true);
   expect(isLocal(file, { PATH: `${project}:/bin`, npm_config_user_agent: 'npm' })).toBe(true);
-  // `node_modules/.bin` is on the PATH although npm did not start the program, as in the container image. So npx is not
-  // needed.
+  // This simulates the container image: npm did not start the program, but `node_modules/.bin` is on the PATH. So npx
+  // is not needed.
   expect(isLocal(file, { PATH: `${project}:/bin` })).toBe(false);
   expect(isLocal('/usr/bin/leasehold', { PATH: '/usr/bin' })).toBe(false);
 });

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { readPage } from '../../../harness/docs/tables.ts';
 import { Program } from '../../../harness/process/program.ts';
 
-it('a benchmark exits early with installation instructions if a tool that it needs, such as redis-server, is missing', async () => {
+it('a benchmark exits with installation instructions if a required tool, such as redis-server, is missing', async () => {
   const bench = Program.spawn(process.execPath, ['bench/run.ts', 'server'], { PATH: '' });
   const { code, output, errors } = await bench.finished;
   expect({ code, output }).toEqual({ code: 1, output: '' });

@@ -64,7 +64,7 @@ function through(
   });
 }
 
-/** Starts the server `api.example`, and creates a transport to it through this proxy. */
+/** Starts the server `api.example`, and creates a transport that reaches the server through this proxy. */
 async function tunnel(starting: Promise<LocalProxy>, how?: Parameters<typeof through>[2]) {
   const [server, proxy] = [await serverNamed('api.example'), await starting];
   return { server, proxy, transport: await through(proxy, server, how) };
@@ -175,7 +175,7 @@ describe('a proxy', () => {
     expect(proxy.targets).toEqual([`[fd00::1]:${String(server.port)}`]);
   });
 
-  it('that refuses CONNECT causes an error that shows the proxy URL without the password, and marks the write as not sent', async () => {
+  it('that refuses CONNECT causes a "not sent" error, which shows the proxy URL without the password', async () => {
     const proxy = await httpProxy({ status: 407 });
     const transport = await through(proxy, { port: 443 }, { login: 'jane:secret@' });
     const outcome = await transport.request(write);
@@ -186,7 +186,7 @@ describe('a proxy', () => {
     expect(message).not.toContain('secret');
   });
 
-  it('that does not respond is named in the timeout error, and closing the transport closes the pending connection', async () => {
+  it('that hangs is named in the timeout error, and the transport closes the pending connection on close()', async () => {
     const proxy = await httpProxy({ status: 'none' });
     const limits = vi.spyOn(Socket.prototype, 'setTimeout');
     const transport = await through(proxy, { port: 443 });
@@ -214,7 +214,7 @@ describe('a proxy', () => {
     expect(proxy.targets).toEqual([]);
   });
 
-  it('whose tunnel breaks causes a retry for a read, and an unknown outcome for a write', async () => {
+  it('with a broken tunnel causes reads to be retried, and writes to have an unknown outcome', async () => {
     const { server, transport } = await tunnel(httpProxy());
     expect(await transport.request(version)).toMatchObject({ kind: 'done' });
     server.breakNext();

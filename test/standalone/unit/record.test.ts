@@ -72,7 +72,7 @@ describe('parseRecord', () => {
     });
   });
 
-  it('sorts waiters by the resourceVersion in their `seen` field as a number, and then by id', () => {
+  it('sorts waiters numerically by the resourceVersion in their `seen` field, and then by id', () => {
     const record = parseRecord(
       lock('x', {
         'queue/0a-1': seen(10),

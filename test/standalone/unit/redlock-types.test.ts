@@ -6,9 +6,9 @@ const ROOT = join(import.meta.dirname, '../../..');
 const PROGRAM = join(ROOT, 'test/release/package/programs/on-redlock.ts');
 const TYPES = join(ROOT, 'node_modules/@sesamecare-oss/redlock/build/index.d.ts');
 
-// `on-redlock.ts` is a sample program that uses the redlock API. This test compiles it against the original package.
-// `npm run types` and `npm run package-check` compile it against leasehold/redlock, which shows that the two are
-// compatible.
+// `on-redlock.ts` is a sample program that uses the redlock API. This test compiles the sample against the original
+// redlock package. `npm run types` and `npm run package-check` compile the same sample against leasehold/redlock.
+// Together, these checks show that the two APIs are compatible.
 it('the sample program for leasehold/redlock also compiles against the types of the original redlock package', () => {
   const program = ts.createProgram([PROGRAM], {
     target: ts.ScriptTarget.ES2024,

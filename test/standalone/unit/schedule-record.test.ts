@@ -11,7 +11,7 @@ const after = (last: LastRun): Lease =>
   withEnd(parseSchedule(newSchedule(leaseName('job'), 'ns', PLAN, 0)), last, 0);
 
 describe('the last run of a schedule', () => {
-  it('is rejected if its timestamps have no UTC offset, because processes would interpret them differently', () => {
+  it('is rejected if a timestamp has no UTC offset, because processes could assume different time zones', () => {
     const lease = after(LAST);
     const { annotations = {} } = lease.metadata;
     const key = 'schedule.leasehold.dev/last';

@@ -3,7 +3,7 @@ import { Connection } from '../../../src/lock-server/server/connection.ts';
 import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 
-it('a server closes the connection instead of sending messages for a partition that it has lost', () => {
+it("after losing a partition, a lock server closes the connection instead of sending that partition's messages", () => {
   const written: string[] = [];
   const channel = {
     backlog: 0,

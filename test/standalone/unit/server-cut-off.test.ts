@@ -21,8 +21,8 @@ function server(address: string, pod: string | null, remainingSeconds = 5): Stat
 }
 
 /**
- * Starts a lock server that runs outside the cluster. `servers` are the other lock servers of its service, and it can
- * connect only to the addresses in `reachable`.
+ * Starts a lock server outside the cluster. `servers` are the other lock servers of the same service. The new server
+ * can connect only to the addresses in `reachable`.
  */
 function startOutsideCluster(servers: StatusEntry[], ...reachable: string[]) {
   const time = new VirtualTime();
@@ -62,7 +62,7 @@ function startOutsideCluster(servers: StatusEntry[], ...reachable: string[]) {
 }
 
 describe('a lock server outside of the cluster', () => {
-  it('does not start if it cannot reach any of the lock servers that run in Pods', async () => {
+  it('does not start if all lock servers in Pods are unreachable', async () => {
     const { time, seen, over } = startOutsideCluster([server('10.0.0.7:7118', 'orders-1')]);
     const error = await time.settled(over);
     expect(error).toMatchObject({ code: 'SERVER_UNREACHABLE' });
@@ -72,7 +72,7 @@ describe('a lock server outside of the cluster', () => {
     expect(seen.began).toBe(false);
   });
 
-  it('stops when a lock server that it cannot reach starts in a Pod', async () => {
+  it('stops when an unreachable lock server starts in a Pod', async () => {
     const servers: StatusEntry[] = [];
     const { time, seen, over } = startOutsideCluster(servers);
     await time.advance(60_000);

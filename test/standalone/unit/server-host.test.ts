@@ -82,8 +82,8 @@ describe('a lock server whose locks fill its memory', () => {
   ];
 
   /**
-   * Starts a lock server that has 16 MiB of memory for locks, and sends it more lock requests (about 5.3 KB each) than
-   * fit.
+   * Starts a lock server with 16 MiB of memory for locks. Then sends more lock requests than fit into that memory. Each
+   * request takes about 5.3 KB.
    */
   async function fill() {
     const limits = { connections: 100, ofClient: 5_000, ofLock: 10, ofPartition: 5_000 };
@@ -114,7 +114,7 @@ describe('a lock server whose locks fill its memory', () => {
     expect(client.kinds().at(-1)).toBe('got');
   });
 
-  it('lets a holder reconnect, but rejects new connections before the connection limit is reached', async () => {
+  it('lets a holder reconnect, but rejects other new connections even below the connection limit', async () => {
     const { server } = await fill();
     const { entries } = server.host.stats;
     const again = server.connect();
@@ -148,7 +148,7 @@ describe('connection handling in a lock server', () => {
     expect(silent.filter(({ isOpen }) => isOpen)).toEqual([]);
   });
 
-  it('authenticates each connection with one read of its session Lease, and limits how many reads run at once', async () => {
+  it("authenticates each connection with one read of the client's session Lease, and limits concurrent reads", async () => {
     const server = new TestHost({ ...LIMITS, connections: 100 });
     const clients = Array.from({ length: 50 }, () => server.connect());
     for (const [n, client] of clients.entries()) client.say(hi(`a-${String(n)}`));
@@ -175,8 +175,8 @@ describe('connection handling in a lock server', () => {
       connection.say(['hello', 3, 7, [], [], true]);
     }
     second.say(['get', 3, 1, 'order-17', 'exclusive', 1, 1, null]);
-    // A `hello` message lists all locks that the client holds. This delayed one on the old connection lists none, so
-    // the server would free the lock if it accepted the message.
+    // A `hello` message lists all locks that the client holds. This delayed `hello` on the old connection lists no
+    // locks. If the server accepted the message, the server would free the client's lock.
     first.say(['hello', 3, 7, [], [], true]);
     other.say(['get', 3, 1, 'order-17', 'exclusive', 1, 1, null]);
     await new Promise<void>((resolve) => onNextTick(resolve));
@@ -184,7 +184,7 @@ describe('connection handling in a lock server', () => {
     expect(other.kinds()).toContain('queued');
   });
 
-  it("ignores a client's `hello` message and its later requests if the message names an old epoch of the partition", async () => {
+  it('ignores a `hello` message with an old partition epoch, and also ignores the requests that follow', async () => {
     const server = new TestHost();
     server.serve(() => true);
     const client = server.connect();
@@ -210,7 +210,7 @@ describe('connection handling in a lock server', () => {
     expect(admin.kinds().filter((kind) => kind === 'answer')).toHaveLength(200);
   });
 
-  it("delays the requests of a new client, in order, until the client's name is stored in the partition's Lease", async () => {
+  it("queues a new client's requests in order until the partition's Lease lists that client", async () => {
     const server = new TestHost();
     const lists: unknown[] = [];
     const write: ClientListStore['write'] = async (names) => {

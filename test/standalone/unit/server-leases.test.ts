@@ -95,7 +95,7 @@ describe('the client list in the Lease of a partition', () => {
   const left = fc.record({ held: hashes, waited: hashes });
   const clients = fc.dictionary(fc.stringMatching(/^[a-z][a-z0-9-]{0,5}$/), left, { maxKeys: 4 });
 
-  it('is either rejected or parsed without dropping anything if one character of its text is corrupted', () => {
+  it('given one corrupted character, is either rejected or parsed completely', () => {
     fc.assert(
       fc.property(
         clients,

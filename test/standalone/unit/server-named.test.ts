@@ -21,13 +21,13 @@ function clientNames(count: number): readonly string[] {
 }
 
 describe('the client registry of a partition', () => {
-  it('counts a client as registered only if it is in both the stored client list and the list that is being written', () => {
+  it('during a write of the client list, counts a client as registered only if both the old and the new list contain it', () => {
     const registry = registryWith('leaves', 'stays');
     registry.forget('leaves');
     expect(registry.neededWrite).toBe('order');
     expect(registry.beginWrite()).toEqual(withAnyLock(['stays']));
-    // The client `leaves` reconnects while a list without it is being written. That write may already be stored, so the
-    // client does not count as registered.
+    // The client `leaves` reconnects during a write that removes `leaves` from the client list. The API server may
+    // already have stored that write, so the client does not count as registered.
     expect([registry.add('leaves'), registry.add('new'), registry.add('stays')]).toEqual([
       false,
       false,
@@ -38,7 +38,7 @@ describe('the client registry of a partition', () => {
     expect(write(registry)).toEqual(['stays', 'leaves', 'new']);
   });
 
-  it('requires an idle ("quiet") client to be stored in the client list again before it gets another lock', () => {
+  it('requires a new write of the client list before an idle client gets another lock', () => {
     const registry = registryWith('quiet', 'busy');
     const narrow = (locks: readonly number[]): boolean =>
       registry.markQuietClients(
@@ -51,7 +51,8 @@ describe('the client registry of a partition', () => {
     expect([registry.add('quiet'), registry.add('busy')]).toEqual([false, true]);
     registry.written();
     expect([registry.has('quiet'), registry.neededWrite]).toEqual([false, 'names']);
-    // The client is waiting to be stored in the list again, so `narrow()` must not mark it as idle.
+    // The client is active again and waits for the next write of the client list. So `narrow()` must not mark the
+    // client as idle.
     narrow([7]);
     write(registry);
     expect([registry.has('quiet'), registry.neededWrite]).toEqual([true, undefined]);
@@ -98,7 +99,7 @@ describe('the client registry of a partition', () => {
     expect(write(registry)).toEqual(['present', 'new']);
   });
 
-  it('removes the client list from the Lease if it is too long, and accepts every client until far fewer remain', () => {
+  it('removes an oversized client list from the Lease, and accepts every client until the number of clients has dropped', () => {
     const many = clientNames(3_700);
     const registry = registryWith(...many);
     expect(formatClients(withAnyLock(many))).toBeDefined();
@@ -106,8 +107,8 @@ describe('the client registry of a partition', () => {
     expect(more.some((client) => registry.add(client))).toBe(false);
     expect(formatClients(withAnyLock([...many, ...more]))).toBeUndefined();
     expect([registry.neededWrite, registry.beginWrite()]).toEqual(['names', undefined]);
-    // The write that removes the client list is not confirmed yet. The partition's next owner may still read the old
-    // list, so only clients in that list count as registered.
+    // The write that removes the client list is not confirmed yet, so the partition's next owner may still read the old
+    // list. Only the clients in the old list count as registered.
     expect([registry.has(many[0] ?? ''), registry.has(more[0] ?? '')]).toEqual([true, false]);
     registry.written();
     expect([registry.add('another'), registry.neededWrite]).toEqual([true, undefined]);
@@ -118,13 +119,13 @@ describe('the client registry of a partition', () => {
     expect(write(registry)).toHaveLength(2_401);
   });
 
-  it("includes the clients of the partition's previous owner when it recreates a missing client list", () => {
+  it("recreates a missing client list with the clients of the partition's previous owner included", () => {
     const registry = new ClientRegistry(undefined, ['missing']);
     expect([registry.add('new'), registry.neededWrite]).toEqual([true, 'order']);
     expect(write(registry)).toEqual(['missing', 'new']);
   });
 
-  it('accepts every client after open(), when the server no longer writes the client list', () => {
+  it('stops writing the client list after open(), and accepts every client', () => {
     const registry = registryWith('a');
     registry.add('b');
     registry.beginWrite();

@@ -16,8 +16,8 @@ function claim(id: number, lock: string, counter = id): Claim {
 }
 
 /**
- * Creates a partition that a lock server has just taken over, so it waits for clients to report their locks. `awaited`
- * is the client list that the previous owner stored, if any.
+ * Creates a partition that a lock server has just taken over. The partition waits for clients to report their locks.
+ * `awaited` is the previous owner's client list, if there is one.
  */
 function recoveringPartition(awaited?: Clients): { partition: Partition; heard: unknown[][] } {
   const heard: unknown[][] = [];
@@ -57,7 +57,7 @@ describe("a partition that is taken over with the previous owner's client list",
     expect(drain(heard)).toEqual(['other got 1', 'recovered']);
   });
 
-  it('restores a reconnecting client as holder only of the locks that the client list records for it', () => {
+  it('lets a reconnecting client reclaim only the locks that the list records for that client', () => {
     const { partition, heard } = recoveringPartition(MISSING);
     partition.hello('missing', [claim(1, 'held'), claim(2, 'free')], []);
     expect(partition.locks.get('held')?.holders).toMatchObject([{ client: 'missing' }]);
@@ -85,14 +85,14 @@ it('the client list uses wildcards if there are too many locks, and is omitted i
 });
 
 /**
- * Returns a `Claim`, by which a reconnecting client reports that it holds `weight` of the three permits of a semaphore.
- * A higher `counter` means a more recent grant.
+ * Returns a `Claim`: the report of a reconnecting client that it holds `weight` permits. The semaphore has three
+ * permits. A higher `counter` means a more recent grant.
  */
 function permits(weight: number, counter: number): Claim {
   return [1, 'slots', 'permit', weight, 3, null, 8, counter];
 }
 
-describe('clients that report conflicting holds after a partition takeover', () => {
+describe('when clients report conflicting lock ownership after a partition takeover', () => {
   const claims = new Map([
     ['stale', permits(2, 1)],
     ['second', permits(1, 2)],
@@ -104,7 +104,7 @@ describe('clients that report conflicting holds after a partition takeover', () 
     ['second', 'third', 'stale'],
   ];
   it.each(orders)(
-    'lose only a hold that conflicts with more recent grants, if they reconnect in the order %s, %s, %s',
+    'only the client with the oldest grant loses its permits (reconnect order: %s, %s, %s)',
     (...order) => {
       const { partition } = recoveringPartition();
       for (const client of order)
@@ -114,7 +114,7 @@ describe('clients that report conflicting holds after a partition takeover', () 
     },
   );
 
-  it('leave the lock with the more recent holder, even if removing the older holder briefly empties it', () => {
+  it('the client with the newer grant keeps the lock, even if the lock briefly has no holder', () => {
     const { partition } = recoveringPartition();
     partition.hello('stale', [claim(1, 'order', 3)], []);
     partition.hello('holder', [], [claim(1, 'order', 9)]);
@@ -123,7 +123,7 @@ describe('clients that report conflicting holds after a partition takeover', () 
   });
 });
 
-it('a partition grants no permits to a waiter while a holder declares a different size of the semaphore', () => {
+it("a partition grants no permits to a waiter that disagrees with a holder about the semaphore's size", () => {
   const { partition, heard } = recoveringPartition();
   partition.get('other', [1, 'slots', 'permit', 1, 9, null], false);
   partition.hello('holder', [permits(3, 1)], []);
@@ -143,7 +143,7 @@ it('a partition resends a pending release request when the holder reconnects', (
   expect(heard).toContainEqual(['holder', 'wanted', 0, 1, 'an update']);
 });
 
-it('a partition sends a queue position to each reconnecting waiter that does not have one yet', () => {
+it('a partition sends a queue position to each reconnecting waiter that has no position yet', () => {
   const { partition, heard } = recoveringPartition();
   partition.hello('holder', [claim(1, 'order')], []);
   partition.hello('first', [], [[...ask(1, 'order'), 0, 0]]);

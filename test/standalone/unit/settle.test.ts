@@ -9,8 +9,8 @@ import { lock } from './leases.ts';
 const ids = (entries: readonly Entry[]): string[] => entries.map(({ id }) => id);
 
 /**
- * Applies `settle()` to a lock once: it removes dead entries and grants the lock to the next waiters. Returns the
- * resulting record, or undefined if the Lease would be deleted.
+ * Applies `settle()` to a lock once. `settle()` removes dead entries and grants the lock to the next waiters. Returns
+ * the resulting record, or undefined if the Lease would be deleted.
  */
 function settled(
   record: LockRecord,
@@ -79,7 +79,7 @@ describe('settle, by example', () => {
     expect(settlement).not.toHaveProperty(['annotations', 'holder.leasehold.dev/0a-1']);
   });
 
-  it('stores the fencing token of the holder that created the Lease, when it first rewrites that Lease', () => {
+  it("adds the fencing token to the first holder's entry on the first update of the Lease", () => {
     const record = recordOf({ 'holder/0a-1': a, 'queue/0b-1': b });
     const settlement = settle(record, (entry) => entry.id === '0b-1');
     expect(settlement).toMatchObject({

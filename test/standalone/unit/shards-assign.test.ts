@@ -22,10 +22,7 @@ function loadsOf(owners: readonly string[]): Map<string, number> {
   return loads;
 }
 
-/**
- * Counts the shards that moved from one of the `staying` members to another. `before` and `after` list the owner of
- * each shard.
- */
+/** Counts the shards that moved between two `staying` members. `before` and `after` list the owner of each shard. */
 function countMovedShards(
   staying: readonly string[],
   before: readonly string[],
@@ -50,7 +47,7 @@ describe('the assignment of shards', () => {
     );
   });
 
-  it('gives no member more than 20 % above the average number of shards, or the average rounded up', () => {
+  it('gives each member at most 120 % of the average shard count, or the rounded-up average if that is larger', () => {
     fc.assert(
       fc.property(members, shards, (ids, count) => {
         const max = Math.max(...loadsOf(assign(ids, count)).values());
@@ -67,7 +64,7 @@ describe('the assignment of shards', () => {
     expect(assign([], 3)).toEqual([]);
   });
 
-  it('is the same in every version, because members of different versions run side by side', () => {
+  it('is the same in every leasehold version, because members with different versions run side by side', () => {
     const owners = assign(['1f9a3c21-1', 'c01dbe77-4', '0000ffff-2'], 12);
     expect(owners.map((id) => id.slice(0, 1)).join('')).toBe('00ccc111010c');
   });
@@ -83,8 +80,8 @@ describe('the assignment of shards', () => {
       others += moved;
       max = Math.max(max, moved);
     }
-    // When a member leaves, shards rarely move between the remaining members: on average, fewer than one of the 1,000
-    // shards does.
+    // When a member leaves, shards rarely move between the remaining members. On average, fewer than one of the 1,000
+    // shards moves that way.
     expect(others / 40).toBeLessThan(1);
     expect(max).toBeLessThanOrEqual(5);
   });

@@ -44,8 +44,8 @@ describe("the sidecar's OpenAPI document", () => {
     );
     const checked = ['type', 'pattern', 'enum', 'minimum', 'maximum', 'minLength', 'maxLength'];
     const told = ['$ref', 'description', 'default'];
-    // `additionalProperties` is used for the `metadata` parameter. The lock library validates its values, so the
-    // sidecar does not.
+    // The schema of the `metadata` parameter uses `additionalProperties`. The sidecar does not validate that keyword,
+    // because the lock library validates the metadata.
     const others = ['additionalProperties'];
     expect([...new Set(rules)].sort()).toEqual([...checked, ...told, ...others].sort());
   });

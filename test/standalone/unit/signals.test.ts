@@ -14,7 +14,7 @@ afterEach(() => {
   for (const listener of others) process.on('SIGTERM', listener);
 });
 
-it('releaseOnSignals() can be told to ignore a signal while the application has its own handler for it', async () => {
+it('releaseOnSignals() can optionally ignore a signal that the application handles itself', async () => {
   const kill = vi.spyOn(process, 'kill').mockReturnValue(true);
   const handle = vi.fn();
   const close = vi.fn(() => Promise.resolve());
@@ -49,7 +49,7 @@ it('a second SIGTERM within one second is ignored, but a later one terminates th
   expect(close).toHaveBeenCalledTimes(1);
 });
 
-it('SIGHUP does not close the client if the application handles it, for example to reload its configuration', () => {
+it('SIGHUP does not close the client if the application has a SIGHUP handler, for example to reload configuration', () => {
   const reload = vi.fn();
   const close = vi.fn(() => Promise.resolve());
   process.on('SIGHUP', reload);

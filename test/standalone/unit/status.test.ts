@@ -166,14 +166,14 @@ describe('status() reports holders and waiters without writing, for', () => {
   });
 });
 
-test('status() does not report a holder as dead if it shuts down between the read of the lock and the read of its session', async () => {
+test('status() does not report a holder as dead if the holder shuts down between the lock read and the session read', async () => {
   await one.lock('a').acquire();
   const { handler } = cluster;
   const clock = one.clock;
   const reads: string[] = [];
   const get = async (name: string): Promise<LeaseOutcome> => {
     reads.push(name);
-    // After the lock was read, its holder releases it and closes its session.
+    // The lock has been read. Now the holder releases the lock and closes its session.
     if (reads.length === 2) await cluster.settled(one.close());
     const body = handler.store.get('leases', `default/${name}`) as Lease | undefined;
     return body ? done(body, clock.wall()) : notFound(name);

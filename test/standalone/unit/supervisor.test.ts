@@ -44,14 +44,14 @@ function announce(): Announcement {
 }
 
 /**
- * Returns the directory in which supervised processes write their announcements: files that list their sessions and
- * locks for the supervisor.
+ * Returns the directory of the announcement files. In such a file, a supervised process lists its sessions and locks
+ * for the supervisor.
  */
 function directory(): string {
   return announcements.variables.LEASEHOLD_SUPERVISOR?.replace(/^\d+:/, '') ?? '';
 }
 
-describe('an announcement (the file in which a process lists its sessions and locks for the supervisor)', () => {
+describe('the announcement file, which lists the sessions and locks of a supervised process,', () => {
   it('identifies the process and its API server', () => {
     announce();
     expect(announcements.read()).toEqual([
@@ -103,7 +103,7 @@ describe('an announcement (the file in which a process lists its sessions and lo
     expect(announcements.read()[0]?.terms).toMatchObject([{ election: 'other' }]);
   });
 
-  it('includes the last known Lease of each lock and election until the process releases it', () => {
+  it('includes the last known Lease of each held lock and each won election', () => {
     const announcement = announce();
     const lease = (version: number): Lease => ({
       metadata: { name: 'x', resourceVersion: String(version) },
@@ -155,7 +155,7 @@ describe('an announcement (the file in which a process lists its sessions and lo
     expect(announcements.read()).toMatchObject([{ sessions: [session], terms: [term] }]);
   });
 
-  it('is removed on close, unless it has a session that could not be ended', () => {
+  it('is removed on close, unless a session is still open', () => {
     const [first, second] = [announce(), announce()];
     first.sessionBegan(session);
     first.close();
@@ -163,7 +163,7 @@ describe('an announcement (the file in which a process lists its sessions and lo
     expect(announcements.read()).toMatchObject([{ sessions: [session] }]);
   });
 
-  it('is not created without a running supervisor, or for a cluster that the supervisor cannot connect to', () => {
+  it('is not created if no supervisor is running or the supervisor cannot connect to the cluster', () => {
     expect(announcementOf({}, cluster)).toBeUndefined();
     const { choice: _, ...inMemory } = cluster;
     expect(announcementOf(announcements.variables, inMemory)).toBeUndefined();
@@ -192,7 +192,7 @@ describe('the supervisor', () => {
     expect(isChild({ ...own, pidNamespace: 'pid:[1]' }, 4_711)).toBe(false);
   });
 
-  it('is notified when the first child process announces itself, even if another file in the directory is deleted meanwhile', async () => {
+  it('detects the first file that a child process writes, even if another file in the directory disappears', async () => {
     const first = Promise.withResolvers<number>();
     announcements.onFirst(({ pid }) => {
       first.resolve(pid);

@@ -14,7 +14,7 @@ describe('the end-of-life check of Node and Debian', () => {
     expect(check('2026-12-20', 'true')).toMatchObject({ status: 0, stderr: '' });
   });
 
-  it('fails in CI if a support period ends, and names the version, the date and the files', () => {
+  it('fails in CI for an expired support period, and names the version, the date and the files', () => {
     const { status, stderr } = check('2099-01-01', 'true');
     expect(status).toBe(1);
     expect(stderr).toMatch(
@@ -22,7 +22,7 @@ describe('the end-of-life check of Node and Debian', () => {
     );
   });
 
-  it('only warns outside CI, so that the checks of an old release still pass locally', () => {
+  it('only warns outside CI, so that an old leasehold version still passes its checks locally', () => {
     const { status, stderr } = check('2099-01-01', '');
     expect(status).toBe(0);
     expect(stderr).toMatch(/^Debian \d+ /m);

@@ -7,12 +7,12 @@ function pod(startedAt: Record<string, number>) {
   return { node: 'n', startedAt: new Map(Object.entries(startedAt)) };
 }
 
-it('hasRestarted is true if the container of the session started after the session', () => {
+it("hasRestarted is true if the session's container started later than the session", () => {
   const [before, soon, later] = [BEGAN - 5_000, BEGAN + 2_000, BEGAN + 3_000];
   const session = (container?: string) => ({ startedAt: BEGAN, container });
   expect(hasRestarted(session('app'), pod({ app: later, proxy: before }))).toBe(true);
   expect(hasRestarted(session('app'), pod({ app: before, proxy: later }))).toBe(false);
-  // A container that started only 2 s after the session does not count as restarted, because the node's clock may be
+  // The container started only 2 s after the session. This does not count as a restart, because the node's clock may be
   // ahead.
   expect(hasRestarted(session('app'), pod({ app: soon }))).toBe(false);
   expect(hasRestarted(session('app'), pod({ app: NaN }))).toBe(false);

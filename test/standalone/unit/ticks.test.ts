@@ -26,7 +26,7 @@ it('the ticks of an interval are its multiples since the Unix epoch', () => {
 });
 
 describe('ticks of a cron expression', () => {
-  it('follow daylight saving time in its time zone', () => {
+  it('follow daylight saving time in the configured time zone', () => {
     expect(between(cron('0 3 * * *'), '2026-03-27T12:00Z', '2026-03-30T12:00Z')).toEqual([
       '2026-03-28T02:00',
       '2026-03-29T01:00',
@@ -34,14 +34,14 @@ describe('ticks of a cron expression', () => {
     ]);
   });
 
-  it('occur once, right after the clock change, if daylight saving time skips their time of day', () => {
+  it('fire once, right after the clock change, for a time that daylight saving skips', () => {
     expect(between(cron('30 2 * * *'), '2026-03-28T12:00Z', '2026-03-30T12:00Z')).toEqual([
       '2026-03-29T01:00',
       '2026-03-30T00:30',
     ]);
   });
 
-  it('occur only the first time if daylight saving time repeats their time of day', () => {
+  it('fire only at the first occurrence of a time that daylight saving repeats', () => {
     expect(between(cron('30 2 * * *'), '2026-10-24T12:00Z', '2026-10-26T12:00Z')).toEqual([
       '2026-10-25T00:30',
       '2026-10-26T01:30',

@@ -49,7 +49,7 @@ describe('lock server connections', () => {
     listening.close();
   });
 
-  it('at the socket limit close the oldest socket with an unfinished TLS handshake, and never an established client', async () => {
+  it('make room at the socket limit by closing the oldest unfinished TLS handshake, never an established connection', async () => {
     // Fake timers keep the client's handshake timeout from closing a connection.
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     onTestFinished(() => void vi.useRealTimers());
@@ -102,7 +102,7 @@ describe('lock server connections', () => {
     });
   }
 
-  it('fail with a link to the service mesh docs if they are reset or the server has the wrong certificate', async () => {
+  it('report a connection reset or a wrong certificate with a link to the service mesh docs', async () => {
     const cutting = createServer((socket) => socket.once('data', () => socket.destroy()));
     expect(await closeReasonOf(`127.0.0.1:${String(await listen(cutting))}`)).toMatch(
       /mesh: see docs\/lock-server\.md#/,

@@ -10,7 +10,7 @@ import { listen, transportTo } from './local-server.ts';
 
 const FROZEN_CLOCK = { now: () => 0, wall: () => 0, schedule: () => () => undefined };
 
-it('does not send a request that has used up most of its timeout while waiting for a free socket', async () => {
+it('does not send a request after the wait for a free socket has used most of the timeout', async () => {
   const responses: ServerResponse[] = [];
   const arrived = Promise.withResolvers<undefined>();
   const server = createServer((_, response) => {
@@ -95,12 +95,12 @@ it('reports a failing exec plugin as a credential error, not as an unreachable A
   );
 });
 
-it('after a reset of a reused connection, retries a read once but never a write', async () => {
+it('after a reused connection is reset, retries a read once but never retries a write', async () => {
   const requests: string[] = [];
   const server = createServer((request, response) => {
     requests.push(request.method ?? '');
-    // Reset each connection on its second request. This simulates a server that closes an idle keep-alive connection
-    // just as the client reuses it.
+    // Reset each connection on its second request. This simulates a race: the server closes an idle keep-alive
+    // connection just as the client reuses that connection.
     if (requests.length % 2 === 0) request.socket.destroy();
     else response.writeHead(200).end('{}');
   });
@@ -183,8 +183,8 @@ it('reports the warnings of the API server, for requests and watches', async () 
         '299 - "says \\"no\\", by C:\\\\ and ü" "Mon, 21 Dec 2026 06:00:00 GMT"',
       ).toString('latin1'),
     ]);
-    // Send the body as a Buffer. With a string body, Node would encode the headers as UTF-8 too, which would corrupt
-    // the non-ASCII warning.
+    // Send the body as a Buffer. With a string body, Node would also encode the headers as UTF-8. That encoding would
+    // corrupt the non-ASCII warning.
     response.end(Buffer.from('{}'));
   });
   const transport = transportTo(await listen(server), {}, FROZEN_CLOCK);

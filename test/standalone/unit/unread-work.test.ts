@@ -12,8 +12,8 @@ import { TestCluster } from '../../../src/testing/index.ts';
 import { failure } from './diagnostics.ts';
 
 /**
- * A callback for `run()` that may return anything. This bypasses the compile-time check of its result, as JavaScript
- * callers do.
+ * A callback for `run()` that may return anything. This type bypasses the compile-time check of the result, to simulate
+ * a JavaScript caller.
  */
 type Work = () => unknown;
 type Run = (client: Leasehold, work: Work) => Promise<unknown>;
@@ -40,7 +40,7 @@ async function* rows(): AsyncGenerator<number> {
 }
 
 it.each(Object.entries(RUNS))(
-  'a callback that runs under %s must not return a generator: the call rejects and releases everything',
+  '%s rejects and releases everything if the callback returns a generator',
   async (_, run) => {
     await using cluster = new TestCluster();
     cluster.server('orders');
@@ -79,7 +79,7 @@ const THIS_FILE = import.meta.filename;
 const endless = (): ReadableStream<string> =>
   new ReadableStream({ pull: (controller) => controller.enqueue('row') });
 
-describe('run() rejects and closes the result if its callback returns something that would be read after the release:', () => {
+describe('run() fails and closes a lazy callback result, which would be read after the lock is released:', () => {
   it.each<[string, Work]>([
     ['a generator', function* () {}],
     ['an object that can only be iterated', () => ({ [Symbol.asyncIterator]: rows })],
@@ -133,7 +133,7 @@ describe('run() rejects and closes the result if its callback returns something 
     );
   });
 
-  it('the last stream of a pipeline, whose source streams are closed too', async () => {
+  it('the last stream of a pipeline (the source streams are closed too)', async () => {
     const source = createReadStream(THIS_FILE);
     const work = (): Readable => source.pipe(createGzip()).pipe(new PassThrough());
     expect(await outcomeOf(work)).toMatchObject({ code: 'INVALID_ARGUMENT' });
@@ -152,7 +152,7 @@ class Page {
   readonly [Symbol.asyncIterator] = rows;
 }
 
-describe('run() passes on the result of its callback unchanged if it is', () => {
+describe("run() returns the callback's result unchanged if that result is", () => {
   it.each<[string, unknown]>([
     ['an array', [1]],
     ['an in-memory iterator', new Map([[1, 2]]).values()],
@@ -183,7 +183,7 @@ describe('run() passes on the result of its callback unchanged if it is', () => 
     expect((await outcomeOf(() => strict)) === strict).toBe(true);
   });
 
-  it('an object with lazy getters, without calling them', async () => {
+  it('an object with lazy getters (the getters are not called)', async () => {
     let isRead = false;
     const page = {
       get next() {

@@ -89,7 +89,7 @@ describe('durations', () => {
     }
   });
 
-  it('that look like seconds without a unit are rejected with a hint', () => {
+  it('are rejected with a hint if a number without a unit looks like seconds', () => {
     const meant = "is 15: numbers are milliseconds. For seconds, write '15s'";
     expect(() => ttlSeconds(15, 'ttl')).toThrow(`ttl ${meant}`);
     expect(() => lockDelaySeconds(15)).toThrow(`lockDelay ${meant}`);
@@ -124,7 +124,7 @@ describe('times and versions', () => {
     expect(microTime(Date.UTC(2026, 0, 2, 3, 4, 5, 6) + 0.5)).toBe('2026-01-02T03:04:05.006500Z');
   });
 
-  it('a renewal is valid for the TTL minus a safety margin, counted from when its request was sent', () => {
+  it('a renewal is valid from its send time for the TTL minus a safety margin', () => {
     expect(validUntil(1_000, 15_000)).toBe(13_000);
     expect(validUntil(1_000, 15_000, 5_000)).toBe(11_000);
   });
@@ -158,6 +158,6 @@ it('errors are recognized by name and code, even from another copy of the packag
   expect(isLeaseholdError({ name: 'LeaseholdError' })).toBe(false);
 });
 
-it('errors without a cause do not print one', () => {
+it('an error without a cause is printed without a cause', () => {
   expect(inspect(new LeaseholdError('LOST', 'gone', { cause: undefined }))).not.toContain('cause');
 });

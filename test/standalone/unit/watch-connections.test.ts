@@ -8,9 +8,7 @@ import { FIRST_EVENT, openWatch, startServer } from './named-server.ts';
 
 const authority = await createAuthority();
 
-/**
- * Starts a server that allows `streams` streams per HTTP/2 connection, and a client for it; see {@link startServer}.
- */
+/** Starts a server and a client. The server allows `streams` streams per HTTP/2 connection; see {@link startServer}. */
 async function serve(
   streams?: number,
   authorization: ClusterAccess['authorization'] = () => 'Bearer token',
@@ -44,7 +42,7 @@ async function expectEvents(streams: readonly WatchStream[]): Promise<void> {
 }
 
 describe('many watches', () => {
-  it('get their own connection up to the 16th watch, and share one HTTP/2 connection after that', async () => {
+  it('use a dedicated connection each for the first 16 watches, and a shared HTTP/2 connection for the rest', async () => {
     const { transport, sockets } = await serve();
     await expectEvents(await openMany(transport, 60));
     expect(sockets.size).toBe(17);

@@ -48,7 +48,7 @@ it('a new process retries a 403 if only one of two API servers has just restarte
   const { world, time, a } = new World();
   await time.settled(a.shared.counter('x').get());
   // Only the first two CREATEs reach the restarted API server and get a 403. The readiness check and all reads succeed,
-  // as if the other API server handled them.
+  // as if they went to the second API server.
   for (const _ of [1, 2]) world.injectOnce(on('a', 'create'), FORBIDDEN);
   await time.settled(a.acquire('x'), 1_000);
 });
@@ -137,7 +137,7 @@ describe('an API error', () => {
     await world.time.settled(adding, 5_000);
   });
 
-  it('is reported again if it occurs both when a job run starts and when that run ends', async () => {
+  it('is reported twice if it occurs at both the start and the end of a job run', async () => {
     const { world, time, a } = new World();
     let began = false;
     const job = a.schedules.job('report', { every: '1m', atMost: '50s' });
@@ -203,7 +203,7 @@ describe('a 403 response', () => {
     expect(runs).toBeGreaterThan(60);
   });
 
-  it('fails immediately for a verb that was never allowed, even if other verbs were', async () => {
+  it('fails the call immediately for a verb that was never allowed, even if other verbs were allowed', async () => {
     const { world, a } = await warmedUp();
     world.inject((request) => (on('a', 'patch')(request) ? FORBIDDEN : undefined));
     await world.time.settled(world.process('b').acquire('x'));
@@ -215,7 +215,7 @@ describe('a 403 response', () => {
     'leasehold-guard/force: not yours',
     'exceeded quota: leases',
     'admission webhook "labels" denied the request: no label',
-  ])('fails immediately if it comes from admission control: %s', async (message) => {
+  ])('fails the call immediately if admission control sent the response: %s', async (message) => {
     const { world, a } = await rejectingWith({ ...FORBIDDEN, message });
     const error = await world.time.settled(rejection(a.shared.counter('x').add(1)), 1_000);
     expect(error).toMatchObject({ code: 'FORBIDDEN' });
@@ -256,7 +256,7 @@ describe('the error of a call that gives up', () => {
     ['another process holds the lock', (process, how) => process.lock('x').acquire(how)],
     ['the latch is closed', (process, how) => process.shared.latch('y', { count: 1 }).wait(how)],
   ])(
-    'does not name an API error that has since cleared, if the call times out because %s',
+    'does not mention an earlier, resolved API error if the call times out because %s',
     async (_, wait) => {
       const { world, a } = await warmedUp();
       await world.time.settled(world.process('b').acquire('x'));

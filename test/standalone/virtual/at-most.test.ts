@@ -6,7 +6,7 @@ import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
 describe('a lock acquired with the time limit atMost', () => {
-  it('expires on time, and the lock goes to the next process even though the work continues', async () => {
+  it("expires on time and goes to the next process, even while the holder's work continues", async () => {
     const { world, time, a, b } = new World();
     let held: Held | undefined;
     const working = rejection(
@@ -47,7 +47,7 @@ describe('a lock acquired with the time limit atMost', () => {
     expect(seen).toEqual([false]);
   });
 
-  it('passes the lock to the next caller in the same process when it expires', async () => {
+  it('goes to the next caller in the same process on expiry', async () => {
     const { time, a, held: first } = await locked({ atMost: 1_000 });
     const second = await time.settled(a.acquire('x'), 1_500);
     expect([first.valid, second.valid]).toEqual([false, true]);
@@ -82,7 +82,7 @@ describe('a lock acquired with the time limit atMost', () => {
     expect(reading.valid).toBe(false);
   });
 
-  it("stores its expiry time in the lock's Lease once it has been held for a second", async () => {
+  it('has its expiry time written to the Lease after being held for one second', async () => {
     const { world, time, a } = new World();
     await time.settled(a.acquire('x', { atMost: '10m', metadata: { why: 'a report' } }));
     await time.advance(1_500);

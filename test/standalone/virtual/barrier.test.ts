@@ -43,7 +43,7 @@ describe('a barrier', () => {
     expect(processes.map(({ requests }) => requests.watches.size)).toEqual([0, 0, 0]);
   });
 
-  it('costs each party one PUT and one watch after its first use, and no requests while the party waits', async () => {
+  it('after the first round, costs each party one PUT and one watch, and no requests while waiting', async () => {
     const { world, time, a, b } = new World();
     const first = phase(a, 2).arrive();
     await time.advance(900);
@@ -126,12 +126,12 @@ describe('a barrier', () => {
     await time.advance(3_000);
     world.store.editByHand(sessionOf(world, 'b').metadata.name, {}, { holderIdentity: '' });
     expect(await time.settled(waiting, 200)).toEqual(['BROKEN']);
-    // The party whose session was revoked fails too. Its error depends on what it notices first: the broken barrier or
-    // its lost session.
+    // The party with the revoked session fails too. The error is BROKEN if the party first notices the broken barrier,
+    // and LOST if it first notices the lost session.
     expect(['BROKEN', 'LOST']).toContain((await time.settled(other, TTL))[0]);
   });
 
-  it('breaks when the last party arrives if the earlier parties have all crashed', async () => {
+  it('given that all earlier parties have crashed, breaks when the last party arrives', async () => {
     for (const waits of [2_000, 20_000, 60_000]) {
       const { world, time, a, b, c } = new World();
       void phase(a).arrive();
@@ -148,7 +148,7 @@ describe('a barrier', () => {
     }
   });
 
-  it('breaks when the last party arrives if a supervisor has reported an earlier party as dead', async () => {
+  it('given that a supervisor reported an earlier party as dead, breaks when the last party arrives', async () => {
     const { world, time } = new SupervisedWorld();
     void phase(world.a, 2).arrive();
     await time.advance(500);
@@ -157,7 +157,7 @@ describe('a barrier', () => {
     expect(await time.settled(last, 200)).toEqual(['BROKEN']);
   });
 
-  it('breaks when the last party arrives if the session of an earlier party was revoked', async () => {
+  it("given that an earlier party's session was revoked, breaks when the last party arrives", async () => {
     const { world, time, a, b } = new World();
     void phase(a, 2).arrive();
     await time.advance(500);
@@ -187,7 +187,7 @@ describe('a barrier', () => {
     expect(await time.settled(first, 100)).toEqual(['done']);
   });
 
-  it('tells a paused party whether its own round passed or broke, even after the barrier was reset and reused', async () => {
+  it('reports the result of its own round to a paused party, even after a reset and further rounds', async () => {
     for (const isBroken of [false, true]) {
       const { time, a, b, c, d } = new World();
       await time.settled(Promise.all([a, b, c].map((one) => phase(one).arrive())));
@@ -200,7 +200,8 @@ describe('a barrier', () => {
         ]);
       } else {
         await time.settled(Promise.all([b, c].map((one) => phase(one).arrive())));
-        // The round that `a` waits in has passed. Now let an arrival time out, which breaks the following round.
+        // All parties have arrived in the round of `a`, so that round is complete. Now let an arrival time out, which
+        // breaks the next round.
         await time.settled(outcomes([phase(b).arrive({ timeout: 100 })]));
       }
       await time.settled(phase(b).reset());
@@ -226,7 +227,7 @@ describe('a barrier', () => {
     }
   });
 
-  it('fails a waiting party with BROKEN if its Lease is deleted, even if other parties recreate and pass it', async () => {
+  it('fails a waiting party with BROKEN if the Lease is deleted, even if other parties then complete a new round', async () => {
     const { world, time, a, b, c } = new World();
     const waiting = outcomes([phase(a, 2).arrive()]);
     await time.advance(500);
@@ -284,7 +285,7 @@ describe('a barrier arrival during an API outage', () => {
     },
   );
 
-  it('fails with TIMEOUT for the last party if the outage outlasts its timeout, and can then be repeated', async () => {
+  it('fails with TIMEOUT for the last party in a long outage, and can then be repeated', async () => {
     const { world, time, a, b } = new World();
     const first = outcomes([phase(a, 2).arrive()]);
     await time.advance(1_000);
@@ -322,15 +323,15 @@ describe('a barrier arrival during an API outage', () => {
     expect(await time.settled(outcomes(all), 1_000)).toEqual(['done', 'done', 'done']);
   });
 
-  it('is marked as abandoned if it times out and cannot be removed, so the other parties get BROKEN', async () => {
+  it('breaks the barrier for the other parties if the arrival times out and cannot be removed from the Lease', async () => {
     const { world, time, a, b } = new World();
     const arriving = outcomes([phase(a).arrive({ timeout: '1s' })]);
     await time.advance(500);
     world.injectEach(on('a', 'replace', NAME), FORBIDDEN);
     expect(await time.settled(arriving, 6_100)).toEqual(['UNKNOWN_OUTCOME']);
     expect(arrived(world)).toBe(1);
-    // Process `a` retries the 403 for several minutes, because the same request was allowed earlier. Only then does it
-    // abandon its arrival, so `b` needs a long timeout.
+    // Process `a` retries the 403 for several minutes, because the same request was allowed earlier. Only then does `a`
+    // give up and mark its arrival as abandoned. So `b` needs a long timeout.
     expect(await time.settled(outcomes([phase(b).arrive()]), 6 * 60_000)).toEqual(['BROKEN']);
   });
 });

@@ -12,8 +12,8 @@ const HOUR = 3_600_000;
 const NEVER_IDLE = { restAfter: Infinity };
 
 /**
- * Lets process `a` acquire and release lock `x`. Then recreates the Lease with `a` as its holder, as a restore from
- * backup would. Returns the released hold.
+ * Lets process `a` acquire and release lock `x`. Then simulates a restore from backup: recreates the Lease with `a` as
+ * the holder. Returns the released `Held` object.
  */
 async function restoreReleasedEntry({ time, store, a }: World): Promise<Held> {
   const held = await time.settled(a.acquire('x'));
@@ -24,7 +24,7 @@ async function restoreReleasedEntry({ time, store, a }: World): Promise<Held> {
 }
 
 describe('after manual edits and restores', () => {
-  it('a process does not hold a lock whose Lease was deleted before the response to its CREATE arrived', async () => {
+  it('a process does not get a lock if the Lease is deleted before the CREATE response arrives', async () => {
     const { world, time, b, c, held: first } = await locked();
     const [ofB, ofC] = [b.acquire('x'), c.acquire('x')];
     await time.advance(5_000);
@@ -45,7 +45,7 @@ describe('after manual edits and restores', () => {
     expect(robbed.signal.reason).toMatchObject({ code: 'LOST' });
   });
 
-  it('a hold ends with LOST if its lock is deleted', async () => {
+  it("a holder gets LOST if the lock's Lease is deleted", async () => {
     const { world, time, b, held } = await locked();
     await time.advance(2_000);
     world.store.removeByHand('x');
@@ -57,7 +57,7 @@ describe('after manual edits and restores', () => {
     expect(next.valid).toBe(true);
   });
 
-  it('the waiters of a deleted lock still acquire it, one after the other', async () => {
+  it('the waiters of a deleted lock still acquire the lock, one at a time', async () => {
     const { world, time, b, c } = await locked();
     const waiting = [b.acquire('x'), c.acquire('x')];
     await time.advance(2_000);
@@ -66,7 +66,7 @@ describe('after manual edits and restores', () => {
     await time.settled(Promise.all(waiting), 2_000);
   });
 
-  it('deleting a session ends its holds', async () => {
+  it('a process loses its locks if its session Lease is deleted', async () => {
     const { world, time, a, held } = await locked();
     world.store.removeByHand(sessionOf(world, 'a').metadata.name);
     await time.advance(TTL / 3 + 100);
@@ -74,7 +74,7 @@ describe('after manual edits and restores', () => {
     expect(a.eventsOf('session-lost')[0]?.reason).toBe('deleted');
   });
 
-  it('a session Lease that is recreated with the same name is a different session, so its process loses its locks', async () => {
+  it('a process loses its locks if its session Lease is recreated with the same name', async () => {
     const { world, time, held, waiting } = await contended(1_000);
     const { metadata, spec } = sessionOf(world, 'a');
     const { name, labels } = metadata;
@@ -88,7 +88,7 @@ describe('after manual edits and restores', () => {
     await time.settled(waiting, 2 * TTL);
   });
 
-  it('lowering leaseDurationSeconds of a session does not expire it early, because waiters use the TTL in the lock entry', async () => {
+  it('lowering leaseDurationSeconds does not expire a session early, because waiters use the TTL in the lock entry', async () => {
     const { world, time, a, held, waiting } = await contended(1_000);
     const { name } = sessionOf(world, 'a').metadata;
     world.store.editByHand(name, {}, { leaseDurationSeconds: 1 });
@@ -100,7 +100,7 @@ describe('after manual edits and restores', () => {
     await time.settled(waiting);
   });
 
-  it('a waiter asks a live process to confirm a holder entry restored from backup, and gets the lock when the process disowns it', async () => {
+  it('given a stale holder entry from a backup, a waiter gets the lock after the live process denies holding it', async () => {
     const { world, time, a, b } = new World();
     const kept = await time.settled(a.acquire('kept'));
     await restoreReleasedEntry(world);
@@ -133,8 +133,8 @@ describe('after manual edits and restores', () => {
   );
 
   /**
-   * Simulates an etcd restore that undoes a revocation. Process `b` sees the session of `a` revoked, the session
-   * becomes valid again, and then an hour passes.
+   * Simulates an etcd restore that undoes a revocation. First, process `b` sees that the session of `a` is revoked.
+   * Then the session becomes valid again, and an hour passes.
    */
   async function revived(): Promise<World> {
     const { world, time, store } = new World();
@@ -153,7 +153,7 @@ describe('after manual edits and restores', () => {
     return world;
   }
 
-  it('a revoked session that an etcd restore brings back can hold locks again after an hour', async () => {
+  it('one hour after an etcd restore undoes a revocation, the session can hold locks again', async () => {
     const { world, time, a, b } = await revived();
     const again = await time.settled(a.acquire('x'));
     const next = b.acquire('x');
@@ -167,7 +167,7 @@ describe('after manual edits and restores', () => {
     await time.settled(b.acquire('x'), TTL + 3_000);
   });
 
-  it('a revoked session that an etcd restore brings back can run a job exclusively and pass a barrier', async () => {
+  it('after an etcd restore undoes a revocation, the session can run a job exclusively and pass a barrier', async () => {
     const { time, a, b } = await revived();
     const runs: string[] = [];
     const job = (process: VirtualProcess): void => {
@@ -188,7 +188,7 @@ describe('after manual edits and restores', () => {
     await time.settled(Promise.all([a.close(), b.close()]));
   });
 
-  it('a waiter backs off if its requests for a session that was revoked and then restored keep failing', async () => {
+  it('after an etcd restore undoes a revocation, a waiter retries failed requests for that session with backoff', async () => {
     const { world, time, a, b } = await revived();
     await time.settled(a.acquire('x'));
     const session = sessionOf(world, 'a').metadata.name;
@@ -205,7 +205,7 @@ describe('after manual edits and restores', () => {
     await time.settled(waiting, TTL);
   });
 
-  it("a release removes the holder's entry even if it has become unreadable", async () => {
+  it("release() removes the holder's entry even if the entry has become unparsable", async () => {
     const { time, store, b, held } = await locked();
     const [holder = ''] = Object.keys(must(store.peek('x')).metadata.annotations ?? {});
     store.editByHand('x', { annotations: { [holder]: 'v=1  edited' } });
@@ -215,7 +215,7 @@ describe('after manual edits and restores', () => {
     await time.settled(b.acquire('x'));
   });
 
-  it('a new waiter gets a lock whose restored Lease lists a holder and waiters that no longer want it', async () => {
+  it('a new waiter gets a lock even though the restored Lease lists a stale holder and stale waiters', async () => {
     const { world, time } = new World();
     const processes = ['a', 'b', 'c', 'd'].map((name) => world.process(name, NEVER_IDLE));
     const held = await time.settled(world.a.acquire('x'));
@@ -229,11 +229,11 @@ describe('after manual edits and restores', () => {
       metadata: { name, ...(labels ? { labels } : {}), ...(annotations ? { annotations } : {}) },
       ...(record.spec ? { spec: record.spec } : {}),
     });
-    // The restored entries ahead of `e` belong to live processes that no longer want the lock.
+    // The restored entries ahead of `e` belong to live processes. Those processes no longer want the lock.
     await time.settled(world.process('e').acquire('x'), 24 * TTL);
   });
 
-  it('a waiter asks the owner of a restored holder entry to confirm it soon after becoming first in the queue', async () => {
+  it('a waiter verifies a restored holder entry soon after reaching the front of the queue', async () => {
     const { world, time, a } = new World();
     await time.settled(a.acquire('kept'));
     await restoreReleasedEntry(world);
@@ -244,7 +244,7 @@ describe('after manual edits and restores', () => {
     await time.settled(world.process('last').acquire('x'), 3 * TTL);
   });
 
-  it('a real holder keeps its lock when a waiter asks it to confirm its entry', async () => {
+  it('a real holder keeps the lock when a waiter asks whether the holder entry is still valid', async () => {
     const { time, a, b, held, waiting } = await contended(20 * TTL);
     expect(b.eventsOf('challenge').length).toBeGreaterThan(0);
     expect(a.eventsOf('void')).toEqual([]);
@@ -253,7 +253,7 @@ describe('after manual edits and restores', () => {
     await time.settled(waiting, 1_000);
   });
 
-  it('a request to confirm an entry ID that a process has not used yet does not invalidate its next lock', async () => {
+  it("a confirmation request for a future entry ID does not invalidate the process's next lock", async () => {
     const { world, time, a, b } = new World();
     await world.acquireAndRelease(a.acquire('x'));
     const { name } = sessionOf(world, 'a').metadata;
@@ -265,7 +265,7 @@ describe('after manual edits and restores', () => {
     expect(await time.settled(b.tryAcquire('x'))).toBeUndefined();
   });
 
-  it('a process detects its own restored entry at once when it acquires the same lock', async () => {
+  it('a process that acquires a lock immediately detects its own stale entry from a restore', async () => {
     const { world, time, a } = new World();
     const held = await restoreReleasedEntry(world);
     await time.advance(10);
@@ -274,7 +274,7 @@ describe('after manual edits and restores', () => {
     expect(next.fence).toBeGreaterThan(held.fence);
   });
 
-  it('a holder entry is removed if the session Lease of its process lists that entry as abandoned', async () => {
+  it("a holder entry is removed if the holder's session Lease lists the entry as abandoned (no longer wanted)", async () => {
     const { world, time, b, held } = await locked();
     const copy = must(world.store.peek('x')).metadata.annotations ?? {};
     await time.settled(held.release());
@@ -287,11 +287,11 @@ describe('after manual edits and restores', () => {
     await time.settled(b.acquire('x'), 5_000);
   });
 
-  it('continuous label edits block neither a release nor the handover', async () => {
+  it('continuous label edits block neither release() nor the handover to a waiter', async () => {
     const { world, time, held, waiting } = await contended(2_000);
     const edit = () => world.store.editByHand('x', { labels: { edited: String(time.now) } });
-    // Edit the Lease's labels just before each request of the releasing process arrives. This makes its conditional
-    // writes fail with a conflict.
+    // Edit the Lease's labels just before each request of process `a` arrives. The conditional writes that release the
+    // lock then fail with a conflict.
     world.inject((request) => {
       if (request.process !== 'a' || request.name !== 'x') return undefined;
       time.schedule(0.9, edit);

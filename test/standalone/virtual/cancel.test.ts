@@ -28,7 +28,7 @@ describe('canceling a wait for a lock', () => {
     await world.closeAll(a, b);
   });
 
-  it('before the first request leaves the queue empty', async () => {
+  it('leaves the queue empty if no request has been sent yet', async () => {
     const { world, time, b } = await locked();
     const stop = new AbortController();
     const waiting = rejection(b.acquire('x', { signal: stop.signal }));
@@ -38,7 +38,7 @@ describe('canceling a wait for a lock', () => {
     expect(world.queue('x')).toEqual([]);
   });
 
-  it('at any moment of a handoff leaves the lock available to others', async () => {
+  it('leaves the lock available to others, at any moment of a handover', async () => {
     for (let delay = 0; delay < 8; delay += 0.5) {
       const { world, time, a, b, c, held, stop, waiting } = await heldAndAwaited();
       await time.advance(2_000);
@@ -53,7 +53,7 @@ describe('canceling a wait for a lock', () => {
     }
   });
 
-  it('does not block other processes if the PATCH that joins the queue is stored after the cancellation', async () => {
+  it('does not block other processes if the PATCH to join the queue arrives after the cancellation', async () => {
     const { world, time, a, b, c, held } = await locked();
     world.injectOnce(on('b', 'patch', 'x'), { kind: 'late', after: 20, lands: 3_000 });
     const stop = new AbortController();
@@ -97,7 +97,7 @@ describe('a lock wait with a timeout or signal', () => {
     expect(sessionsIn(world)).toEqual([]);
   });
 
-  it('leaves the queue even if the first PATCH to leave it is lost', async () => {
+  it('leaves the queue even if the first PATCH to remove the queue entry is lost', async () => {
     const { world, time, stop } = await heldAndAwaited();
     await time.advance(100);
     world.injectOnce(on('b', 'patch'), { kind: 'unsent' });
@@ -106,7 +106,7 @@ describe('a lock wait with a timeout or signal', () => {
     expect(world.queue('x')).toEqual([]);
   });
 
-  it('releases the lock if a listener of the acquired event aborts the wait', async () => {
+  it('releases the lock if a listener for the "acquired" event aborts the wait', async () => {
     const { world, time } = new World();
     const stop = new AbortController();
     const onEvent: Observer = ({ type }) => {

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { TestCluster } from '../../../src/testing/index.ts';
 
 /**
- * The effect of an outage or crash depends on when it begins. The tests try this many start times, spread evenly
+ * The effect of an outage or crash depends on its start time. The tests try this many start times, spread evenly
  * between two session renewals.
  */
 const PHASES = 12;
@@ -11,8 +11,8 @@ const PHASES = 12;
 /** How many times per TTL the test checks whether the waiter has the lock. */
 const STEPS = 300;
 /**
- * Extra time allowed for a takeover. Waiters add short delays before they check a session or write the lock, so that
- * they do not all act at once.
+ * Extra time allowed for a takeover. Each waiter adds a short delay before checking a session or writing the lock. The
+ * delays keep the waiters from all acting at once.
  */
 const WAITER_STAGGER_MS = 200;
 
@@ -75,7 +75,7 @@ function phases({ ttl }: Row): number[] {
   return Array.from({ length: PHASES }, (_, phase) => Math.floor((phase * ttl) / 3 / PHASES));
 }
 
-/** Whether a lock is still held after an outage that drops every request and starts `begin` ms after a renewal. */
+/** Returns whether a lock survives an outage. The outage starts `begin` ms after a renewal and drops every request. */
 async function survives(ttl: number, begin: number, outage: number): Promise<boolean> {
   await using cluster = new TestCluster();
   const process = cluster.process('holder', { ttl });

@@ -26,7 +26,7 @@ describe('callers of one lock in the same process', () => {
     await world.closeAll(a);
   });
 
-  it('let a waiting process have the lock after at most 16 consecutive handovers among themselves', async () => {
+  it('hand the lock to a waiting process after at most 16 consecutive local handovers', async () => {
     const { world, time, a, b } = new World();
     const order: string[] = [];
     const first = await time.settled(a.acquire('x'));
@@ -50,7 +50,7 @@ describe('callers of one lock in the same process', () => {
     await world.closeAll(a, b);
   });
 
-  it('let a waiting process have the lock even if their own process has reached its limit of 100 watches', async () => {
+  it('hand the lock to a waiting process even after reaching the limit of 100 watches', async () => {
     const { world, time, a, b } = new World();
     const others = Array.from({ length: 100 }, (_, index) => a.acquire(`other-${String(index)}`));
     await time.settled(Promise.all(others));
@@ -70,10 +70,10 @@ describe('callers of one lock in the same process', () => {
     await time.settled(Promise.all(works));
   });
 
-  it('get lower fencing tokens than the next process, even after 150,000 handovers among themselves', async () => {
+  it('get lower fencing tokens than the next process, even after 150,000 local handovers', async () => {
     const { world, time, a, b } = new World();
-    // Fencing tokens are derived from resourceVersions. Create the session of `b` now, so that few writes separate the
-    // two grants and the token of `b` is as low as possible.
+    // Fencing tokens are derived from resourceVersions, so every write raises the next token. Create the session of `b`
+    // now, to keep the token of `b` as low as possible.
     await world.acquireAndRelease(b.acquire('y'));
     let last = 0n;
     const work = async (): Promise<void> => {
@@ -102,7 +102,7 @@ describe('callers of one lock in the same process', () => {
     await world.closeAll(a);
   });
 
-  it('need no extra API request if they call acquire() from a listener of the released event', async () => {
+  it('need no extra API request to call acquire() from a listener for the "released" event', async () => {
     const { world, time } = new World();
     const late: Promise<void>[] = [];
     const a: VirtualProcess = world.process('a', {
@@ -133,7 +133,7 @@ describe('callers of one lock in the same process', () => {
     await time.settled(Promise.all(writing));
   });
 
-  it('join the queue only once if acquire() is called at the moment when release() finds the session lost', async () => {
+  it('join the queue only once if acquire() races with a release() on a lost session', async () => {
     const { world, time, a, held: x } = await locked();
     const y = await time.settled(a.acquire('y'));
     const next = new Promise<Held>((resolve) => {
@@ -198,7 +198,7 @@ describe('closing a client', () => {
     ['a read lock', (process) => process.lock('x', { mode: 'shared' }).acquire()],
     ['a permit', (process) => process.locks.semaphore('x', 1).acquire()],
   ])(
-    'finishes promptly even if the client has just requested %s that another process holds',
+    'finishes promptly even right after requesting %s that another process holds',
     async (_, acquire) => {
       const { world, time, b } = await locked();
       const waiting = rejection(acquire(b));
@@ -208,7 +208,7 @@ describe('closing a client', () => {
     },
   );
 
-  it('interrupts a tryAcquire() that is waiting a full TTL to confirm that the holder is dead', async () => {
+  it("interrupts a tryAcquire() that is waiting for a dead holder's session to expire", async () => {
     const { world, time, a, b } = await locked();
     a.crash();
     world.store.removeByHand(world.store.names().find((name) => name.startsWith('a-')) ?? '');

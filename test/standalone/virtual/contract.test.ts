@@ -18,8 +18,8 @@ function library(run: Run): EntryPoint {
 }
 
 /**
- * Runs the work between `acquire()` and `release()`. `close()` releases such a lock immediately, so on shutdown this
- * adapter stops the work before it closes the client.
+ * Runs the work between `acquire()` and `release()`. `close()` releases a lock from `acquire()` without waiting for the
+ * work. So on shutdown, this adapter stops the work first and then closes the client.
  */
 function withAcquire(lockOf: (leasehold: Leasehold) => Lock): EntryPoint {
   return (leasehold) => {
@@ -27,7 +27,7 @@ function withAcquire(lockOf: (leasehold: Leasehold) => Lock): EntryPoint {
     const released: PromiseWithResolvers<void> = Promise.withResolvers();
     const run = async (work: Work): Promise<void> => {
       const held = await lockOf(leasehold).acquire();
-      // Call `release()` as soon as the lock is lost, while the work may still be running. This must not let another
+      // Call `release()` as soon as the lock is lost. The work may still be running, so this call must not let another
       // process take the lock early.
       held.signal.addEventListener('abort', () => void held.release());
       await work({

@@ -17,8 +17,8 @@ function stored(world: World): string | undefined {
 async function usedCounter() {
   const { world, time, a, b } = new World();
   for (const process of [a, b, a]) await time.settled(orders(process).add(1));
-  // After a conflict, a process reads the counter before each write. This `add(0)` lets `a` see that no other process
-  // has written, so it stops the extra reads.
+  // After a conflict, a process reads the counter before each write. This `add(0)` shows `a` that no other process has
+  // written since then. So `a` stops the extra reads.
   await time.settled(orders(a).add(0));
   return { world, time, a, b };
 }
@@ -49,7 +49,7 @@ describe('a counter', () => {
     expect(await time.settled(orders(world.process('c')).get())).toBe(8);
   });
 
-  it('costs a GET and a PUT per add() while two processes alternate, and only a PUT once one process writes alone', async () => {
+  it('costs a GET and a PUT per add() with two alternating writers, and only a PUT with a single writer', async () => {
     const { world, time, a, b } = await usedCounter();
     await time.settled(orders(b).add(1));
     await time.settled(orders(a).add(1));
@@ -68,7 +68,7 @@ describe('a counter', () => {
     ]);
   });
 
-  it('batches the add() calls made during a write into one PUT, and returns to each caller the value after its own add', async () => {
+  it("batches concurrent add() calls into one PUT, and returns each caller's own intermediate value", async () => {
     const { world, time, a } = await usedCounter();
     const from = world.requests.length;
     const counter = orders(a);
@@ -111,7 +111,7 @@ describe('a counter', () => {
     expect(await time.settled(accepted)).toBe(most - 1);
   });
 
-  it('preserves labels and annotations that other clients added to its Lease, and the annotation with its name', async () => {
+  it('preserves its name annotation, and the labels and annotations that other clients added', async () => {
     const { world, time, a } = new World();
     const counter = a.shared.counter('Orders of 2026');
     await time.settled(counter.add(1));
@@ -217,7 +217,7 @@ describe('a counter write that fails or loses its response', () => {
     expect(await time.settled(orders(a).add(1))).toBe(2);
   });
 
-  it('fails with UNKNOWN_OUTCOME if the annotations that record applied writes were corrupted meanwhile', async () => {
+  it("fails with UNKNOWN_OUTCOME if the Lease's record of applied writes was corrupted meanwhile", async () => {
     const { world, time, a } = await usedCounter();
     world.injectOnce(on('a', 'replace', NAME), { kind: 'lose-answer', after: 100 });
     const adding = rejection(orders(a).add(1));
@@ -230,7 +230,7 @@ describe('a counter write that fails or loses its response', () => {
     expect(stored(world)).toBe('4');
   });
 
-  it('fails with UNKNOWN_OUTCOME if 64 other processes have written meanwhile, so its write is no longer recorded', async () => {
+  it("fails with UNKNOWN_OUTCOME if 64 other writers have pushed the write out of the Lease's record of applied writes", async () => {
     const { world, time, a } = await usedCounter();
     world.injectOnce(on('a', 'replace', NAME), { kind: 'lose-answer', after: 5_000 });
     const adding = rejection(orders(a).add(1));
@@ -269,7 +269,7 @@ describe('an interrupted counter add', () => {
     expect(await time.settled(orders(a).add(1))).toBe(4);
   });
 
-  it('is left out when the other add() calls of its batch are retried', async () => {
+  it('is dropped from its batch when the batch is retried', async () => {
     const { time, a } = await usedCounter();
     a.host.cut = true;
     const given = rejection(orders(a).add(10, { timeout: 500 }));
@@ -319,7 +319,7 @@ describe('an interrupted counter add', () => {
     expect(world.requests).toEqual([]);
   });
 
-  it('completes on close() if its write is in flight, and fails with CLOSED if it was not sent yet', async () => {
+  it('on close(), completes if the write is in flight, and otherwise fails with CLOSED', async () => {
     const { world, time, a } = await usedCounter();
     world.injectOnce(on('a', 'replace', NAME), { kind: 'slow', there: 50, back: 50 });
     const first = orders(a).add(1);
@@ -345,7 +345,7 @@ describe('an interrupted counter add', () => {
     expect(await adding).toMatchObject({ code: 'UNKNOWN_OUTCOME' });
   });
 
-  it('reports a permanent FORBIDDEN, or UNKNOWN_OUTCOME if it may have been stored', async () => {
+  it('on a permanent 403, fails with FORBIDDEN, or with UNKNOWN_OUTCOME if an earlier try may have been stored', async () => {
     const { world, time, a } = await usedCounter();
     const stop = world.injectEach(on('a', 'replace', NAME), FORBIDDEN);
     expect(await time.settled(outcomeOf(orders(a).add(1)))).toBe('FORBIDDEN');

@@ -61,9 +61,9 @@ describe('deadlock detection', () => {
     expect(await Promise.all(ends)).toEqual(['CLOSED', 'CLOSED']);
   });
 
-  it('does not fail an acquire() if another acquire() in the cycle may not be awaited by its caller', async () => {
+  it('reports no deadlock if the cycle includes an acquire() that the caller might not await', async () => {
     const { world, time, a, b } = new World();
-    // Process `a` requests lock `y` while it holds `x`, but does not await that request. So it releases `x` eventually,
+    // Process `a` requests lock `y` while holding `x`, but does not await that request. So `a` eventually releases `x`,
     // and the cycle is not a deadlock.
     let later: Promise<Held> | undefined;
     const ofA = a.lock('x').run(async () => {
@@ -91,7 +91,7 @@ describe('deadlock detection', () => {
     expect([a, b, c].flatMap(warnings)).toEqual([]);
   });
 
-  it('reports nothing if a process holds a lock in one task and waits in an unrelated one', async () => {
+  it('reports nothing if a process holds a lock in one task and waits in an unrelated task', async () => {
     const { time, a, b } = new World();
     const [x, y] = await time.settled(Promise.all([a.lock('x').acquire(), b.lock('y').acquire()]));
     const waiting = [a.lock('y').acquire(DETECT), b.lock('x').acquire(DETECT)];
@@ -140,7 +140,7 @@ describe('deadlock detection', () => {
     expect([...results].sort()).toEqual(['DEADLOCK', 'done']);
   });
 
-  it('finds a cycle through a wait that is queued behind another caller of the same process', async () => {
+  it('finds a cycle through a caller that is queued behind another caller in the same process', async () => {
     const { world, time, a, b } = new World();
     const ofB = nested(world, b.lock('y'), b.lock('x'), DETECT);
     const ofA = a.lock('x').run(async () => {
@@ -214,7 +214,7 @@ describe('deadlock detection', () => {
     expect(await time.settled(ofB, 4 * TTL)).toBe('done');
   });
 
-  it('reports no deadlock if one wait in the cycle has timed out but is still listed in its session Lease', async () => {
+  it('reports no deadlock for a timed-out wait that is still listed in the session Lease', async () => {
     const { world, time, a, b } = new World();
     const ofB = nested(world, b.lock('y'), b.lock('x'), DETECT);
     const ofA = a.lock('x').run(async () => {
@@ -237,7 +237,7 @@ describe('deadlock detection', () => {
     await time.settled(
       a.lock('x').run(async () => {
         waiting.push(a.lock('y').acquire());
-        // Call `acquire()` after `run()` has released `x`, but from the async context of its callback.
+        // Call `acquire()` from the async context of the `run()` callback, but only after `run()` has released `x`.
         void sleep(world, 1_000).then(() => waiting.push(a.lock('y').acquire(DETECT)));
         await sleep(world, 500);
       }),
@@ -249,7 +249,7 @@ describe('deadlock detection', () => {
     for (const held of waiting) await world.acquireAndRelease(held);
   });
 
-  it('sends no requests if the waiter holds no other lock, and only a few if it does', async () => {
+  it('sends no requests for a waiter without other locks, and only a few requests otherwise', async () => {
     const { world, time, a, b } = new World();
     const y = await time.settled(b.lock('y').acquire());
     const gets = (name: string): number => world.requests.filter(on('a', 'get', name)).length;

@@ -32,21 +32,21 @@ describe('a dead lock holder', () => {
     expect(sessionsIn(world).filter((name) => name.startsWith('dead'))).toEqual([]);
   });
 
-  it('with several locks delays a waiter by a TTL only for the first lock', async () => {
+  it('with several locks costs a waiter one TTL for the first lock, and no TTL for the other locks', async () => {
     const { world, time } = new World();
     const [dead, b] = [world.process('dead'), world.process('b')];
     for (const lock of ['x', 'y', 'z']) await time.settled(dead.acquire(lock));
     dead.crash();
     await time.settled(b.acquire('x'));
-    // Acquire `y` while the revoked session Lease still exists, and `z` after that Lease was deleted. Neither may take
-    // another TTL.
+    // Acquire `y` while the revoked session Lease still exists. Acquire `z` after that Lease was deleted. Neither call
+    // may wait for another TTL.
     await time.advance(TTL - 5_000);
     await time.settled(b.acquire('y'), 3_000);
     await time.advance(4 * TTL);
     await time.settled(b.acquire('z'), 3_000);
   });
 
-  it('with 20 dead waiters in its queue delays a live waiter by about two TTLs in total, not one TTL each', async () => {
+  it('and 20 dead waiters together delay a live waiter by about two TTLs, not by one TTL each', async () => {
     const { world, time } = new World();
     const dead = world.process('dead');
     await time.settled(dead.acquire('x'));
@@ -106,7 +106,7 @@ describe('a dead lock holder', () => {
     await time.settled(waiting, TTL + 5_000);
   });
 
-  it('does not cause a busy loop in a waiter that is forbidden to revoke it', async () => {
+  it('does not cause a busy loop in a waiter that lacks permission to revoke sessions', async () => {
     const { world, time, b } = await crashedHolder();
     world.injectEach(on('b', 'replace', sessionOf(world, 'dead').metadata.name), FORBIDDEN);
     const waiting = rejection(b.acquire('x', { timeout: '60s' }));
@@ -152,8 +152,8 @@ describe('tryAcquire', () => {
     }
     const trying = b.tryAcquire('x');
     await time.advance(10);
-    // Block the holder for half a TTL. Its next renewal is late, but still within the 80 % of the TTL for which a
-    // renewal is valid.
+    // Block the holder for half a TTL, so its next renewal is late. The session survives, because the previous renewal
+    // is valid for 80 % of the TTL.
     a.host.stall(TTL * 0.5);
     await time.advance(TTL * 0.6);
     expect(held.valid).toBe(true);
@@ -189,8 +189,8 @@ describe('a missing session', () => {
     const { world, time, a, waiting } = await contended(1_000);
     const { name } = sessionOf(world, 'a').metadata;
     const stop = world.injectEach(on('b', 'get', name), { kind: 'lose-request', after: 30 });
-    // Process `b` sees this deletion on its watch. It cannot trust the event without a GET, because the event could
-    // refer to an earlier Lease with the same name.
+    // Process `b` sees this deletion on its watch. The event could refer to an earlier Lease with the same name, so `b`
+    // must confirm the deletion with a GET.
     world.store.removeByHand(name);
     a.crash();
     await time.advance(60_000);

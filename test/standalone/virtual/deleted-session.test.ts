@@ -38,7 +38,7 @@ describe('a process whose session was deleted', () => {
     },
   );
 
-  it('completes a release that was in progress', async () => {
+  it('completes a release() call that was in progress', async () => {
     const { world, time, a, held, waiting } = await contended(100);
     const heal = world.injectEach(on('a', 'replace', 'x'), FAILS);
     const releasing = held.release();
@@ -49,7 +49,7 @@ describe('a process whose session was deleted', () => {
     await time.settled(Promise.all([waiting, releasing]), 2_000);
   });
 
-  it('stops retrying a failing release within a TTL', async () => {
+  it('stops retrying a failing release() within a TTL', async () => {
     const { world, time, a, held } = await locked();
     world.injectEach(on('a', 'remove', 'x'), FAILS);
     const releasing = held.release();
@@ -93,7 +93,7 @@ describe('a process whose session was deleted', () => {
     expect(time.now).toBeGreaterThanOrEqual(deletedAt + TTL + 5_000);
   });
 
-  it('keeps a lock from acquire() for a full TTL, because leasehold cannot tell when the caller stops using it', async () => {
+  it('keeps a lock from acquire() for a full TTL, because the caller may still be using the lock', async () => {
     const { world, time, a, held, waiting } = await contended(100);
     deleteSessions(world, a);
     const deletedAt = time.now;
@@ -111,7 +111,7 @@ describe('a process whose session was deleted', () => {
     await time.settled(waiting, 10);
   });
 
-  it('keeps a lock on a lock server until the validity that the sidecar reported to its HTTP client has ended', async () => {
+  it('keeps a lock-server lock until the expiry time that the sidecar promised to its HTTP client', async () => {
     const { world, time, a, b } = new ServerWorld();
     world.serve('server');
     const acquireIt = (signal: AbortSignal) => a.server(SERVICE).lock(LOCK).acquire({ signal });

@@ -4,7 +4,7 @@ import { contended, locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
 describe('a write that fails or loses its response', () => {
-  it('does not make the process use a session that was revoked before the process learned that its CREATE succeeded', async () => {
+  it('makes the process discard a new session that was revoked before the CREATE was confirmed', async () => {
     const { world, time, store, a, b } = new World();
     world.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 2_000 });
     const acquiring = a.acquire('x');
@@ -31,7 +31,7 @@ describe('a write that fails or loses its response', () => {
       expect(held.valid).toBe(true);
       await time.settled(a.close());
       await time.advance(5_000);
-      // If the CREATE reaches the API server only after the client has closed, its session Lease is left behind.
+      // If the CREATE reaches the API server after the client has closed, nothing deletes the session Lease.
       const landsTooLate = fault.kind === 'late' && fault.lands > 1_000;
       expect(world.store.names()).toHaveLength(landsTooLate ? 1 : 0);
     });
@@ -83,8 +83,8 @@ describe('a write that fails or loses its response', () => {
   }
 });
 
-describe('a lock CREATE that arrives after its caller gave up', () => {
-  it('is marked as abandoned in the session Lease, so that other processes remove its holder entry', async () => {
+describe('a lock CREATE that reaches the API server after the caller stopped waiting', () => {
+  it('is listed as abandoned in the session Lease, so other processes remove the resulting holder entry', async () => {
     const { world, time, a, b } = new World();
     world.injectOnce(on('a', 'create', 'x'), { kind: 'late', after: 20, lands: 10_000 });
     // Drop all later CREATEs of the lock.
@@ -102,8 +102,8 @@ describe('a lock CREATE that arrives after its caller gave up', () => {
     await world.acquireAndRelease(b.acquire('x'), 5_000);
     expect(world.store.peek('x')).toBeUndefined();
     await time.settled(Promise.all([a.close(), b.close()]));
-    // `close()` revokes this session instead of deleting it, because the session lists an abandoned lock request that
-    // may still arrive.
+    // The session lists a canceled lock request that may still reach the API server. So `close()` revokes the session
+    // instead of deleting the session Lease.
     expect(sessionsIn(world)).toHaveLength(1);
     expect(sessionOf(world, 'a').spec?.holderIdentity).toBe('');
   });
@@ -137,10 +137,10 @@ describe('a lock CREATE that arrives after its caller gave up', () => {
   });
 });
 
-describe('a session whose list of abandoned lock requests is full', () => {
+describe('a session with a full list of abandoned lock requests (failed writes that may still arrive)', () => {
   /**
-   * Makes process `a` abandon so many lock requests that it opens a second session. Lock `kept` is held by the first
-   * session, and lock `x` by the second.
+   * Drops so many lock requests of process `a` that the session's list of abandoned requests fills up. Process `a` then
+   * opens a second session. The first session holds lock `kept`, and the second session holds lock `x`.
    */
   async function replaced() {
     const { world, time, a } = new World();

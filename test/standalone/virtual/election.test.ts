@@ -9,7 +9,7 @@ import { LEASE_DURATION, RENEW_DEADLINE, RETRY_PERIOD } from './world/times.ts';
 import { World } from './world/world.ts';
 
 describe('an election', () => {
-  it('without a Lease is won by a single CREATE in the format of client-go', async () => {
+  it('is won by a single CREATE of a Lease in client-go format if no Lease exists', async () => {
     const { world, time, term } = await withLeader();
     expect(world.requestsOn('controller').filter((sent) => sent !== 'a watch')).toEqual([
       'a create',
@@ -55,7 +55,7 @@ describe('an election', () => {
     expect(leaseOf(world).spec).toMatchObject({ holderIdentity: 'b_1', leaseTransitions: 1 });
   });
 
-  it('retries a resignation over a new connection if the current one is dead', async () => {
+  it('retries a resignation over a new connection if the current connection is dead', async () => {
     const { time, a, term, waiting } = await contested(5_000);
     a.process.host.cut = true;
     const resigning = term.resign();
@@ -73,7 +73,7 @@ describe('an election', () => {
     expect(a.process.host.timers).toBe(0);
   });
 
-  it('is transferred to the named successor if it campaigns within one retry period', async () => {
+  it('is transferred to a named successor that campaigns within one retry period', async () => {
     for (const named of ['c_1', 'nobody']) {
       const { world, time, b, term } = await withLeader();
       const c = candidate(world, 'c');
@@ -161,7 +161,7 @@ describe('an election', () => {
     expect(leaseOf(world).spec?.holderIdentity).toBe('a_1');
   });
 
-  it('retries at most once per second while the guard denies a takeover, and reports that once', async () => {
+  it('given a takeover that the guard policy denies, retries at most once per second and reports the denial once', async () => {
     const { world, time, a, b } = await withLeader();
     a.process.crash();
     const waiting = b.lead();
@@ -196,7 +196,7 @@ describe('an election', () => {
     expect(b.process.eventsOf('api-trouble')).toHaveLength(2);
   });
 
-  it('lets a candidate lead if its write of the Lease succeeded but the response was lost', async () => {
+  it('lets a candidate lead even if the response to its successful write was lost', async () => {
     const given = new World();
     given.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 50 });
     const { world, time, a, b, term } = await withLeader(given);
@@ -212,14 +212,14 @@ describe('an election', () => {
     expect(next.valid).toBe(true);
   });
 
-  it('lets a candidate lead promptly if its connection hangs after it has written the Lease', async () => {
+  it("lets a candidate lead promptly even if the connection hangs after the candidate's write", async () => {
     const { world, time, term, waiting: winning } = await contested(1_000);
     world.injectOnce(on('b', 'replace'), { kind: 'lose-answer' });
     await time.settled(term.resign());
     await time.settled(winning, RENEW_DEADLINE / 2 + 500);
   });
 
-  it('counts the renew deadline from when the new leader sent its write, even if it learns of the success late', async () => {
+  it('counts the renew deadline from the send time of the winning write, even if the confirmation comes late', async () => {
     const { world, time, b, term, waiting: winning } = await contested(1_000);
     let sentAt = 0;
     world.injectOnce(on('b', 'replace'), { kind: 'lose-answer', after: 3_000 }, () => {
@@ -233,7 +233,7 @@ describe('an election', () => {
     expect(time.now - sentAt).toBeCloseTo(RENEW_DEADLINE);
   });
 
-  it('releases the Lease on close() even if the candidate never got the response to the write that made it leader', async () => {
+  it('releases the Lease on close() even if the response to the winning write was lost', async () => {
     const { world, time, a, b } = withoutLeader();
     world.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 2_000 });
     const campaign = rejection(a.lead());
@@ -244,7 +244,7 @@ describe('an election', () => {
     await time.settled(next, 3_000);
   });
 
-  it('releases the Lease on close() if an aborted acquire() wins it with a delayed write', async () => {
+  it('releases the Lease on close() if a delayed write of an aborted acquire() wins the election', async () => {
     const { world, time, a } = withoutLeader();
     world.injectOnce(on('a', 'create'), { kind: 'slow', there: 3_000, back: 1 });
     const stop = new AbortController();
@@ -275,7 +275,7 @@ describe('an election', () => {
     const { world, time } = new World();
     const options = { identity: 'web-0' };
     // Call `acquire()` directly to skip the test's single-leader check. Two processes lead briefly here, because the
-    // first notices the manual edit only at its next renewal.
+    // old leader notices the manual edit only at its next renewal.
     const term = await time.settled(candidate(world, 'a', options).election.acquire());
     const next = candidate(world, 'b', options).election.acquire();
     await time.advance(1_000);

@@ -16,8 +16,8 @@ interface Term {
 }
 
 /**
- * Makes `process` campaign with `Election.run()`. Returns an array that receives each term that it wins. When a term
- * ends, the leader's work takes `stopsAfter` ms to stop.
+ * Makes `process` campaign with `Election.run()`. Returns an array that collects the terms that the process wins. When
+ * a term ends, the leader's work takes `stopsAfter` ms to stop.
  */
 function runs(world: World, process: VirtualProcess, identity: string, stopsAfter = 0): Term[] {
   const terms: Term[] = [];
@@ -76,7 +76,7 @@ describe('a former leader', () => {
     expect(time.now).toBeGreaterThan(cutAt + 16_000);
   });
 
-  it('that used acquire() waits a full lease duration before it leads again, because its old work may still be running', async () => {
+  it('that used acquire() waits a full lease duration before leading again, because the old work may still run', async () => {
     const { world, time, a } = await withLeader();
     await time.advance(30_000);
     const cutAt = time.now;
@@ -102,7 +102,7 @@ describe('a former leader', () => {
     const { world, time, a, terms } = await leading('same');
     a.host.cut = true;
     await time.advance(OUTAGE);
-    // Renew the Lease as client-go does when it finds its own identity there.
+    // Simulate a client-go candidate with the same identity. client-go renews any Lease that carries its own identity.
     const lease = leaseOf(world);
     const renewTime = '2026-01-01T01:00:00.000000Z';
     world.store.replace({ ...lease, spec: { ...lease.spec, renewTime } }, { manager: 'elector' });
@@ -112,7 +112,7 @@ describe('a former leader', () => {
     expect(time.now).toBeGreaterThanOrEqual(renewedAt + LEASE_DURATION);
   });
 
-  it('does not take the Lease from its successor when an etcd restore brings its old term back', async () => {
+  it('does not take the Lease from the new leader after an etcd restore brings back the old term', async () => {
     const { world, time, a, b, terms } = await leading('a');
     const own = leaseOf(world);
     a.host.cut = true;
@@ -162,8 +162,8 @@ describe('a former leader', () => {
   });
 });
 
-describe('a candidate that compares its lease duration with that of the leader', () => {
-  it('warns once per term if they differ', async () => {
+describe("a candidate that compares its own lease duration with the leader's", () => {
+  it('warns once per term if the durations differ', async () => {
     const { world, time, term } = await withLeader();
     const b = candidate(world, 'b', { leaseDuration: '20s' });
     const next = b.lead();
@@ -177,7 +177,7 @@ describe('a candidate that compares its lease duration with that of the leader',
     expect(b.process.eventsOf('duration-differs')).toHaveLength(1);
   });
 
-  it('does not warn if they are equal', async () => {
+  it('does not warn if the durations are equal', async () => {
     const { b } = await contested(60_000);
     expect(b.process.eventsOf('duration-differs')).toEqual([]);
   });

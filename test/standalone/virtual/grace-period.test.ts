@@ -17,8 +17,8 @@ const NEIGHBOR = must(
 const lockOf = ({ leasehold }: TestProcess, name = 'x') => leasehold.server('orders').lock(name);
 
 /**
- * Sets up lock `x` on a lock server. Process `a` holds it and keeps working until the test calls `stop()`. Process `b`
- * waits for it.
+ * Sets up lock `x` on a lock server. Process `a` holds the lock and keeps working until the test calls `stop()`.
+ * Process `b` waits for the lock.
  */
 async function contendedOnServer() {
   const cluster = new TestCluster();
@@ -70,7 +70,7 @@ async function contendedOnServer() {
   };
 }
 
-describe('a lock on a lock server whose holder has lost its session', () => {
+describe('after the holder loses its session, a lock on a lock server', () => {
   it.each(['expire', 'deleteSession'] as const)(
     "goes to the next waiter as soon as the former holder's work has ended (%s)",
     async (fault) => {
@@ -83,7 +83,7 @@ describe('a lock on a lock server whose holder has lost its session', () => {
     },
   );
 
-  it("stays taken while the former holder's work is stopping, even if another server takes over the partition", async () => {
+  it("stays taken until the former holder's work has stopped, even across a partition takeover", async () => {
     const { cluster, server, expire, stop, holdersAfter } = await contendedOnServer();
     cluster.server('orders');
     await cluster.advance('3s');
@@ -124,7 +124,7 @@ describe('a lock on a lock server whose holder has lost its session', () => {
     expect(isGranted).toBe(true);
   });
 
-  it("delays close() by the 3 s grace period, and no longer, if the former holder's work never ends", async () => {
+  it("delays close() by at most the 3 s grace period if the former holder's work never ends", async () => {
     const { cluster, a, expire } = await contendedOnServer();
     await expire();
     let isClosed = false;
@@ -157,7 +157,7 @@ describe('a lock that is stored in a Lease', () => {
     expect(time.now - lostAt).toBeLessThan(1_500);
   });
 
-  it('stays held if a restarted watch first delivers a stale state from before the lock was acquired', async () => {
+  it('stays held if a restarted watch delivers a stale Lease from before the acquisition', async () => {
     const { world, time, a, held } = await contended(5_000);
     for (const server of world.controlPlane.servers) server.lag = 1;
     world.cacheLag = 3;

@@ -105,7 +105,8 @@ describe('a group', () => {
     for (const process of processes) memberships.push(await time.settled(join(process)));
     const writes = world.requestsOn('workers').filter((request) => !/ (watch|get)$/.test(request));
     expect(writes).toHaveLength(12);
-    // A new member of a small group watches the sessions of all members at first. Wait until that period is over.
+    // A new member of a small group initially watches the sessions of all members. Wait until the members have closed
+    // those extra watches.
     await time.advance(4 * TTL);
     for (const process of processes) {
       // Each member has three watches: one for the group's Lease, and two for the sessions of other members.
@@ -131,7 +132,7 @@ describe('a group', () => {
     expect(world.store.peek('workers')).toBeUndefined();
   });
 
-  it('removes 29 members that crash together in about three TTLs, although each member watches only two others', async () => {
+  it('removes 29 simultaneously crashed members in about three TTLs, although each member watches only two others', async () => {
     const { world, time } = new World();
     const processes = Array.from({ length: 30 }, (_, index) => world.process(`p${String(index)}`));
     for (const process of processes) await time.settled(join(process));
@@ -198,7 +199,7 @@ describe('a group', () => {
   });
 
   it.each(['alone', 'with another'])(
-    'removes the entry of a former member if a manual edit adds it again (%s)',
+    "removes a former member's entry that a manual edit has restored (%s)",
     async (company) => {
       const { world, time, a, b } = new World();
       await time.settled(join(a));
@@ -225,7 +226,7 @@ describe('a group', () => {
     expect(world.holders('workers')).toHaveLength(1);
   });
 
-  it('is left when the client closes, without leaking Leases, timers or watches', async () => {
+  it('loses its member when the client closes, without leaking Leases, timers or watches', async () => {
     const { world, time, a, b } = new World();
     await time.settled(join(a));
     await time.settled(join(a));
@@ -265,7 +266,7 @@ describe('a group', () => {
     expect(await seenBy(world, a)).toEqual(['a']);
   });
 
-  it('rejects an aborted join immediately, and leaves again if the join succeeds later', async () => {
+  it('rejects an aborted join() immediately, and removes the member if the write succeeds later', async () => {
     const { world, time, a } = new World();
     world.injectOnce(on('a', 'create', 'workers'), { kind: 'slow', there: 100, back: 3_000 });
     const giveUp = new AbortController();

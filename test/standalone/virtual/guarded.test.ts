@@ -9,8 +9,8 @@ describe('when the guard policy denies changes to the lock entries of other proc
     const { world, time, held, waiting } = await contended(1_000);
     world.injectEach(on('a', 'replace', 'x'), guardDenial('settle'));
     await time.settled(held.release(), 10_000);
-    // After five failed writes, the holder removes only its own entry. The first failure is the conflict of its DELETE,
-    // and these PUTs are the other four.
+    // After five failed writes, the holder falls back to removing only its own entry. The first failed write is a
+    // DELETE that conflicts. These PUTs are the other four.
     expect(world.requests.filter(on('a', 'replace', 'x'))).toHaveLength(4);
     const next = await time.settled(waiting, 5_000);
     expect(next.valid).toBe(true);
@@ -42,7 +42,7 @@ describe('when a release is forbidden', () => {
     expect(await time.settled(next, 5_000)).toMatchObject({ code: 'FORBIDDEN' });
   });
 
-  it('a holder that cannot write the Lease marks its entry as abandoned, so that another process can acquire the lock', async () => {
+  it('a holder without write access to the lock marks its entry as abandoned, so another process can acquire the lock', async () => {
     const { world, time, a, b } = new World();
     const isRefused = ({ process, verb, name }: SentRequest): boolean =>
       process === 'a' && name === 'x' && verb !== 'create';

@@ -39,7 +39,7 @@ describe('a candidate with a health check', () => {
     expect(more).toEqual([]);
   });
 
-  it('resigns after its work has stopped when it becomes unhealthy, and leads again once healthy', async () => {
+  it('on becoming unhealthy, stops its work and resigns, and leads again after recovery', async () => {
     let healthy = true;
     const { world, time, a, b } = withoutLeader({ health: () => Promise.resolve(healthy) });
     const terms: string[] = [];
@@ -68,7 +68,7 @@ describe('a candidate with a health check', () => {
     expect(terms).toEqual(['a_1', 'a_1']);
   });
 
-  it('is replaced after the lease duration if it becomes unhealthy as leader and its work does not stop', async () => {
+  it('is replaced after the lease duration if it is an unhealthy leader whose work does not stop', async () => {
     let healthy = true;
     const { world, time, a, b } = withoutLeader({ health: () => healthy });
     let term: Leadership | undefined;
@@ -102,7 +102,7 @@ describe('a candidate with a health check', () => {
     await time.settled(waiting, RETRY_PERIOD + 100);
   });
 
-  it('is not reported as unhealthy if it campaigns again while a check is pending', async () => {
+  it('is not reported as unhealthy when a new campaign starts during a pending check', async () => {
     const { world, time } = new World();
     const health = (): Promise<boolean> => sleep(world, 500).then(() => true);
     const { process, election, lead } = candidate(world, 'a', { health });
@@ -132,7 +132,7 @@ describe('a candidate with a health check', () => {
 });
 
 describe('a candidate with the startup delay standFor', () => {
-  it('does not take a free Lease until it has been healthy without interruption for the whole delay', async () => {
+  it('takes a free Lease only after being continuously healthy for the whole delay', async () => {
     let healthy = true;
     const { world, time, election, lead } = soleCandidate({
       standFor: '5s',
@@ -158,7 +158,7 @@ describe('a candidate with the startup delay standFor', () => {
     expect(election.leadership).toBeDefined();
   });
 
-  it('lets the lease of a dead leader expire during the delay, so the two waits do not add up', async () => {
+  it("counts the delay and the expiry of a dead leader's Lease concurrently", async () => {
     const { world, time } = new World();
     const first = candidate(world, 'first');
     await time.settled(first.lead());

@@ -14,8 +14,8 @@ it('an idle session is deleted, and the next lock creates a new one', async () =
   const from = world.requests.length;
   await time.advance(60 * MINUTE);
   expect(world.requests).toHaveLength(from);
-  // The client keeps one timer even without a session. That timer keeps Node's event loop alive, so a program that only
-  // waits for a signal does not exit.
+  // The client keeps one timer even without a session. That timer keeps Node's event loop alive. Otherwise a program
+  // that only waits for a signal would exit.
   expect(a.host.timers).toBe(1);
   const again = await time.settled(a.acquire('x'));
   expect(again.fence).toBeGreaterThan(held.fence);

@@ -35,7 +35,7 @@ describe('a paused job', () => {
     expect(await crew.ticksAfter(MINUTE)).toEqual(['00:17:00', '00:22:00']);
   });
 
-  it('does not catch up skipped ticks after it is resumed, even with catchUp last', async () => {
+  it('does not run skipped ticks after being resumed, even with catchUp: "last"', async () => {
     const last: OnceOptions = { ...HOURLY, catchUp: 'last' };
     const { time, crew, a } = await withRunningJob(45 * MINUTE, last);
     expect(crew.ticks).toEqual(['01:00:00']);
@@ -47,7 +47,7 @@ describe('a paused job', () => {
     expect(await crew.ticksAfter(30 * MINUTE)).toEqual(['01:00:00', '03:00:00']);
   });
 
-  it('finishes its current run, but does not retry it', async () => {
+  it('finishes the current run, but does not retry that run', async () => {
     const { world, time, crew } = new World();
     crew.work = async () => {
       await sleep(world, 5_000);
@@ -61,7 +61,7 @@ describe('a paused job', () => {
     expect(crew.annotation('last')).toMatchObject({ outcome: 'failed' });
   });
 
-  it('stays paused if it was paused before any process started it, even if the pause annotation is free text', async () => {
+  it("respects a pause that was set before the job's first start, even a free-text pause annotation", async () => {
     const { world, time, crew } = new World();
     await time.settled(jobOf(world.process('early')).pause());
     crew.start('a');
@@ -75,7 +75,7 @@ describe('a paused job', () => {
   });
 
   it.each(['lose-answer', 'lose-request'] as const)(
-    'starts a run that races with pause() only if the run was written to the Lease first: %s',
+    "given a race with pause(), starts a run only if the run's write was stored first: %s",
     async (kind) => {
       const { world, time, crew } = new World();
       crew.start('a');
@@ -87,8 +87,8 @@ describe('a paused job', () => {
       });
       await time.advance(MINUTE);
       expect(paused).toEqual(['changed']);
-      // With `lose-answer`, the write that starts the run was stored before the job was paused, so the run happens.
-      // With `lose-request`, that write is never stored.
+      // With `lose-answer`, the API server stores the start of the run before the pause, so the run happens. With
+      // `lose-request`, the start is never stored.
       expect(crew.ticks).toEqual(kind === 'lose-answer' ? ['00:17:00'] : []);
     },
   );
@@ -162,7 +162,7 @@ describe('a manually triggered job', () => {
     expect(crew.done).toHaveLength(4);
   });
 
-  it('runs exactly once if a process closes before it knows whether its write to start the run succeeded', async () => {
+  it('runs exactly once if a process closes while the start of the run is unconfirmed', async () => {
     for (const kind of ['lose-answer', 'lose-request'] as const) {
       const { world, time, crew, a } = await withRunningJob(1_000, HOURLY);
       const op = adminTools(world);
@@ -170,8 +170,8 @@ describe('a manually triggered job', () => {
       const { now } = must(await time.settled(findJob(op.casContext, 'report')));
       await time.settled(requestRun(op.casContext, 'report', { id: 'x', at: now() }));
       await time.advance(500);
-      // Process `a` closes before it knows whether its write succeeded. It undoes the start of the run and restores the
-      // trigger request, so that `b` can run the job.
+      // Process `a` closes before its write is confirmed. So `a` undoes the start of the run and restores the trigger
+      // request. Process `b` can then run the job.
       const closing = a.close();
       await time.advance(1_000);
       crew.start('b', HOURLY);
@@ -192,7 +192,7 @@ describe('the caller that triggers a job', () => {
     return world.time.settled(awaitRun(casContext, 'report', open), 70_000);
   };
 
-  it('learns which process runs it', async () => {
+  it('learns which process runs the job', async () => {
     const { crew } = await withRunningJob(1_000, HOURLY);
     expect(await ask(crew)).toMatchObject({ kind: 'began', run: { process: 'a' } });
   });
@@ -207,7 +207,7 @@ describe('the caller that triggers a job', () => {
     expect(crew.done).toEqual([]);
   });
 
-  it('shares one run with concurrent callers', async () => {
+  it('causes only one run together with concurrent callers', async () => {
     const { world, time, crew, a } = await withRunningJob(1_000, HOURLY);
     a.host.pause();
     const { casContext } = adminTools(world);

@@ -36,7 +36,7 @@ describe('a latch', () => {
     expect(world.store.names()).toEqual([NAME]);
   });
 
-  it('costs each wait() one GET plus one watch per process, and only the GET if the latch is already open', async () => {
+  it('costs one GET per wait() and one watch per process, and no watch if the latch is already open', async () => {
     const { world, time, a, b } = new World();
     const waiting = Promise.all([imported(a).wait(), imported(a).wait()]);
     await time.advance(1_000);
@@ -136,7 +136,7 @@ describe('a latch', () => {
     await time.settled(waiting, 50);
   });
 
-  it('stays closed if a stale API server cache shows a deleted, open latch with the same name', async () => {
+  it('stays closed if a stale API server cache returns an earlier, open latch with the same name', async () => {
     const { world, time, a, b } = new World();
     await time.settled(imported(b).countDown(3));
     world.store.removeByHand(NAME);

@@ -46,8 +46,8 @@ async function pair(): Promise<{ world: World; a: Sidecar; b: Sidecar }> {
 }
 
 /**
- * Polls the `/leader` endpoints of both candidates until `b` leads. Returns the time between the last "I am the leader"
- * response of `a` and that moment. Also asserts that `a` names itself as leader only while it leads.
+ * Polls the `/leader` endpoints of both candidates until `b` leads. Returns the time from the last "I am the leader"
+ * response of `a` until the takeover. Also asserts that `a` never claims leadership after its term.
  */
 async function pollUntilTakeover(world: World, a: Sidecar, b: Sidecar): Promise<number> {
   let lastOfA = Number.NaN;
@@ -103,8 +103,8 @@ describe('the leader endpoint', () => {
       const a = sidecar(world, 'a', times);
       await time.advance(1_000);
       const b = sidecar(world, 'b', times, rate);
-      // The endpoint stops confirming leadership some time before the term expires. That must never affect a leader
-      // that renews on time.
+      // The endpoint stops confirming leadership some time before the term expires. A leader that renews on time must
+      // never reach that point.
       for (let elapsed = 0; elapsed < 2.5 * times.retryPeriod; elapsed += STEP_MS) {
         expect(leads(a)).toBe(true);
         await time.advance(STEP_MS);
@@ -115,7 +115,7 @@ describe('the leader endpoint', () => {
     },
   );
 
-  it('keeps the Lease after the leader\'s command exits, until its last "leader" response has expired', async () => {
+  it('after the leader\'s command exits, keeps the Lease until the last "I am the leader" response has expired', async () => {
     const { world, time } = new World();
     const { process, election, lead } = candidateOf(world.process('a'));
     const server = new LeaderServer(TIMES, { clock: process.host, log: () => undefined });
@@ -127,7 +127,7 @@ describe('the leader endpoint', () => {
     expect((await world.timed(draining)).took).toBeCloseTo(RESPONSE_VALIDITY_MS, -1);
   });
 
-  it('keeps the Lease on shutdown or transfer until its last "leader" response has expired', async () => {
+  it('on shutdown or transfer, keeps the Lease until the last "I am the leader" response has expired', async () => {
     for (const end of [
       (a: Sidecar) => a.stop(),
       (a: Sidecar) => void a.election.transfer('b'),
@@ -165,8 +165,9 @@ describe('the name of the leader', () => {
   it("never equals this process's name while another process leads", () => {
     expect(leaderName(own, false, own)).toBe('');
     expect(leaderName(own, false, 'web-0')).toBe('');
-    // The leader has the same Pod name but another suffix: it is this container before its restart, or another
-    // container of this Pod. The full identity is returned, so that it differs from this process's name.
+    // The leader has the same Pod name but a different suffix. So the leader is either this container before a restart,
+    // or another container in this Pod. `leaderName()` returns the full identity, because the Pod name alone would
+    // equal this process's name.
     expect(leaderName(own, false, 'web-0_deadbeef')).toBe('web-0_deadbeef');
     expect(leaderName('web-0', false, 'web-0')).toBe('');
   });

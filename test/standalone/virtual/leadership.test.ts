@@ -27,7 +27,7 @@ describe('Election.run', () => {
   });
 
   it.each(['returns', 'throws'])(
-    'campaigns again if its callback %s after blocking the event loop until the term expired',
+    'given a term that expired in a blocked event loop, campaigns again after the callback %s',
     async (end) => {
       const { time, process, election } = soleCandidate();
       let terms = 0;

@@ -29,7 +29,7 @@ describe('lockAll', () => {
     expect(writes()[3]).toBe('remove z');
   });
 
-  it('gives each lock a fencing token between those of the previous and the next holder of that lock', async () => {
+  it("gives each lock a fencing token higher than the previous holder's and lower than the next holder's", async () => {
     const { time, a, b } = new World();
     const before = await time.settled(b.lock('x').acquire());
     await time.settled(before.release());
@@ -77,7 +77,7 @@ describe('lockAll', () => {
     expect(locksIn(world)).toEqual([]);
   });
 
-  it('applies one timeout to all locks, and releases the acquired ones when it expires', async () => {
+  it('applies one timeout to all locks, and releases the acquired locks on timeout', async () => {
     const { world, time, a, b } = new World();
     const [x, y] = await time.settled(Promise.all([b.lock('x').acquire(), b.lock('y').acquire()]));
     const from = time.now;
@@ -116,7 +116,7 @@ describe('lockAll', () => {
     expect(locksIn(world)).toEqual(['y']);
   });
 
-  it('reports TIMEOUT promptly even if its releases cannot reach the API server', async () => {
+  it('reports TIMEOUT promptly even if the API server is unreachable for releasing the acquired locks', async () => {
     const { world, time, a, b } = new World();
     await time.settled(b.lock('y').acquire());
     const waiting = a.locks.lockAll(['x', 'y']).acquire({ timeout: 2_000 });
@@ -131,7 +131,7 @@ describe('lockAll', () => {
     expect(locksIn(world)).toEqual(['y']);
   });
 
-  it('fails with LOST if an acquired lock is lost while it waits for the next', async () => {
+  it('fails with LOST if one lock is lost during the wait for the next lock', async () => {
     const { world, time, a, b } = new World();
     const y = await time.settled(b.lock('y').acquire());
     const waiting = a.locks.lockAll(['w', 'x', 'y']).acquire();
@@ -204,7 +204,7 @@ describe('lockAll', () => {
     expect(locksIn(world)).toEqual([]);
   });
 
-  it('releases the acquired locks if another one fails with REENTRANT', async () => {
+  it('releases the acquired locks if a later lock fails with REENTRANT', async () => {
     const { world, time, a } = new World();
     await time.settled(
       a.lock('y').run(async () => {
@@ -246,7 +246,7 @@ describe('lockAll', () => {
     expect(held.valid).toBe(true);
   });
 
-  it('lets an aborted tryAcquire() return without waiting until the locks acquired so far are released', async () => {
+  it('returns from an aborted tryAcquire() immediately, without waiting to release the acquired locks', async () => {
     const { world, time, a, b } = new World();
     await time.settled(b.acquire('y'));
     world.injectOnce(on('a', 'remove', 'x'), { kind: 'slow', there: 100, back: 5_000 });

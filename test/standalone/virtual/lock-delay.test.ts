@@ -30,9 +30,9 @@ describe('a lock with a lock-delay', () => {
     expect(world.store.peek('x')).toBeUndefined();
   });
 
-  it('is granted after the delay even if floating-point rounding leaves a tiny remainder of it', async () => {
-    // Virtual time passes 2^20 ms during the lock delay, and its floating-point precision halves there. A tiny
-    // remaining delay may then be too small to advance the clock. Try several seeds to hit that case.
+  it('is granted after the delay even if floating-point rounding leaves a tiny remaining delay', async () => {
+    // During the lock delay, virtual time passes 2^20 ms, where floating-point precision halves. A tiny remaining delay
+    // may then be too small to advance the clock. Try several seeds to hit that case.
     for (let seed = 1; seed <= 12; seed += 1) {
       const { time, a, b } = await locked({
         ask: { ...delayedSpec, lockDelay: 60 },
@@ -44,7 +44,7 @@ describe('a lock with a lock-delay', () => {
     }
   });
 
-  it('is handed over immediately on a normal release, without extra requests', async () => {
+  it('is handed over immediately after a normal release(), without extra requests', async () => {
     const { world, time, b, held } = await locked({ ask: delayedSpec });
     const waiting = b.acquire('x', {}, delayedSpec);
     await time.advance(2_000);
@@ -79,7 +79,7 @@ describe('a lock with a lock-delay', () => {
     await time.settled(held?.release() ?? Promise.resolve());
   });
 
-  it('lets acquire() join the queue while a tryAcquire() of the same process is waiting out the delay', async () => {
+  it('lets acquire() join the queue while a tryAcquire() in the same process waits for the delay to end', async () => {
     const { world, time, a, b, c } = await locked({ ask: delayedSpec });
     a.crash();
     await time.advance(3 * TTL);
@@ -93,7 +93,7 @@ describe('a lock with a lock-delay', () => {
     await world.acquireAndRelease(second);
   });
 
-  it('is not freed early when a live reader releases it while another reader is dead', async () => {
+  it("is not freed early by a live reader's release() while another reader is dead", async () => {
     const { time, a, b, c } = await locked({ ask: delayedReadSpec });
     const reading = await time.settled(b.acquire('x', {}, delayedReadSpec));
     const writing = c.acquire('x');
@@ -107,7 +107,7 @@ describe('a lock with a lock-delay', () => {
     await time.settled(held.release());
   });
 
-  it('is granted to a second waiter after a new full delay if the first waiter crashes during the delay', async () => {
+  it('restarts the full delay for the second waiter if the first waiter crashes during the delay', async () => {
     const { world, time, a, b, c } = await locked({ ask: delayedSpec });
     void b.acquire('x').catch(() => undefined);
     a.crash();
@@ -120,7 +120,7 @@ describe('a lock with a lock-delay', () => {
     await time.settled(held.release());
   });
 
-  it('is not delayed by an entry that a live process has abandoned after a timeout', async () => {
+  it("is not delayed by a leftover entry from a live process's timed-out acquire()", async () => {
     const { world, time, a, b } = new World();
     // The CREATE takes effect long after the attempt has timed out.
     world.injectEach(on('a', 'create', 'x'), { kind: 'late', after: 500, lands: 4_000 });
@@ -134,7 +134,7 @@ describe('a lock with a lock-delay', () => {
 });
 
 describe('cleaning up after a dead holder with a lock-delay', () => {
-  it('the supervisor keeps the holder entry and the revoked session, so that waiters still wait out the delay', async () => {
+  it('the supervisor keeps the holder entry and the revoked session, so the delay still applies to waiters', async () => {
     const { world, time, a, b } = await locked({ world: new SupervisedWorld(), ask: delayedSpec });
     const other = await time.settled(a.acquire('y'));
     expect(other.valid).toBe(true);

@@ -38,7 +38,7 @@ describe('a client of lock servers', () => {
     expect(a.eventsOf('released')).toMatchObject([{ confirmed: false }]);
   });
 
-  it('with 6,000 waiters gets at least 5,000 granted once a server starts, and the rest rejected', async () => {
+  it('given 6,000 calls queued before any server runs, grants at least 5,000 and rejects the rest', async () => {
     const { world, time, a: client } = new ServerWorld();
     const lock = client.server('orders').lock('a');
     let refused = 0;
@@ -80,7 +80,7 @@ describe('a client of lock servers', () => {
     expect(held.filter(({ valid }) => !valid)).toHaveLength(0);
   });
 
-  it('never holds a read lock at the same time as the next writer if it closes during a downgrade', async () => {
+  it('given close() during a downgrade, never holds the read lock while the next writer has the lock', async () => {
     const { world, time } = new ServerWorld();
     world.serve('server');
     const [client, other] = [world.process('client'), world.process('other')];
@@ -146,8 +146,8 @@ describe('a client of lock servers', () => {
     const [key, entry] = Object.entries(annotations).find(([name]) =>
       name.startsWith('holder.leasehold.dev/'),
     ) ?? ['', ''];
-    // Add fake servers with malformed addresses. They reuse the real server's session, so that they are not removed as
-    // dead.
+    // Add fake servers with malformed addresses. The fake servers reuse the real server's session, so nothing removes
+    // them as dead.
     const others = [
       '"[orders-0:7118]:7118"',
       '"[[fd00::7]]:7118"',

@@ -20,7 +20,7 @@ async function disconnectClientAndCrashServer(
 }
 
 describe('after the crash of a lock server', () => {
-  it('the server that takes over grants locks as soon as all clients have reconnected', async () => {
+  it('the new server grants locks as soon as all clients have reconnected', async () => {
     const { world, time, first, b, held } = await withHolder();
     const waiting = acquire(b);
     await world.serveFor('second', 1_500);
@@ -31,7 +31,7 @@ describe('after the crash of a lock server', () => {
     await time.settled(waiting, 100);
   });
 
-  it('the server that takes over frees the lock of a crashed client once its session is revoked', async () => {
+  it("the new server frees a crashed client's lock once the client's session is revoked", async () => {
     const { world, time, first, a, b } = await withHolder();
     const next = acquire(b);
     await world.serveFor('second', 1_500);
@@ -70,11 +70,11 @@ describe('after the crash of a lock server', () => {
     await world.untilNext(held, acquire(b));
   });
 
-  it('a lock never has two holders if its client had released all its locks and then acquired it again', async () => {
+  it('a lock never has two holders if the holder had earlier released all locks and then acquired again', async () => {
     const { world, time, first, a, b, c } = served();
     await world.acquireAndRelease(acquire(a));
-    // A lock request from a second client makes the server rewrite the client list in the partition's Lease, while `a`
-    // holds no lock.
+    // Process `a` holds no lock now. A lock request from `b` makes the server rewrite the client list in the
+    // partition's Lease.
     await world.acquireAndRelease(acquire(b));
     await world.serveFor('second', 1_500);
     const held = await time.settled(acquire(a));
@@ -83,7 +83,7 @@ describe('after the crash of a lock server', () => {
     await world.untilNext(held, acquire(c));
   });
 
-  it("a disconnected client's lock is not granted early, even if the server that takes over crashes too", async () => {
+  it("a disconnected client's lock is not granted early, even if the new server crashes too", async () => {
     const { world, time, first, a, b, held } = await withHolder();
     const second = await world.serveFor('second', 1_500);
     world.cutOff(a);
@@ -114,7 +114,7 @@ const FAULTS: readonly [string, Fault][] = [
 ];
 
 describe('the list of clients in the Lease of a partition', () => {
-  it('contains a client from its first lock request in that partition until the client closes', async () => {
+  it("contains a client from the client's first lock request in that partition until the client closes", async () => {
     const { world, time, a, b } = served();
     await time.settled(acquire(a, 'elsewhere'));
     await time.advance(1_000);
@@ -139,7 +139,7 @@ describe('the list of clients in the Lease of a partition', () => {
     expect(world.requests.slice(from).filter(isWrite).length).toBeLessThan(10);
   });
 
-  it('is written again by a server that took over the partition and found no list', async () => {
+  it("is recreated by the partition's new owner if the list is missing", async () => {
     const { world, time, first, held } = await withHolder();
     await world.serveFor('second', 1_500);
     world.removeList();

@@ -19,7 +19,7 @@ beforeEach(() => {
 });
 
 describe('a lock server', () => {
-  it('hands its partitions over to another server without losing a hold', async () => {
+  it('hands its partitions over to another server without any client losing a lock', async () => {
     const server = cluster.server('orders');
     const [first, second] = [cluster.process('first'), cluster.process('second')];
     const held = await cluster.settled(lockOf(first).acquire());
@@ -36,7 +36,7 @@ describe('a lock server', () => {
     expect(after.fence).toBeGreaterThan(held.fence);
   });
 
-  it('takes partitions immediately if it is the only server, and after about two seconds if another one runs', async () => {
+  it('takes partitions immediately when alone, and after about two seconds when another server is running', async () => {
     const owners = (): Set<string> =>
       new Set(
         Array.from({ length: 16 }, (_, part) =>
@@ -53,7 +53,7 @@ describe('a lock server', () => {
     expect(owners()).toEqual(new Set([first.name, second.name]));
   });
 
-  it('that takes over a partition blocks only the locks of a client that has not reconnected', async () => {
+  it('after a partition takeover, blocks only the locks of clients that have not reconnected', async () => {
     const server = cluster.server('orders');
     const [frozen, other] = [cluster.process('frozen'), cluster.process('other')];
     const held = await cluster.settled(lockOf(frozen, 'held').acquire());
@@ -134,7 +134,7 @@ it('a query that is too long is rejected before it is sent, and the client keeps
   await expect(server.query({ what: 'lock', name: reason }, reason)).rejects.toMatchObject(REFUSED);
   await cluster.advance('1m');
   expect(held.valid).toBe(true);
-  // A reason of 300 characters is too long for a lock that is stored in a Lease, but a lock server accepts it.
+  // A lock server accepts a reason of 300 characters. A Lease-based lock would reject this length.
   const asking = server.lock('a').requestRelease({ reason: 'y'.repeat(300) });
   expect(await cluster.settled(asking)).toBe(1);
 });
@@ -176,7 +176,7 @@ describe('admin queries to a lock server', () => {
     expect(partitions).toHaveLength(PARTITIONS);
   });
 
-  it('can request the release of a lock, and take it by force', async () => {
+  it('can ask a holder to release a lock, and can force-release the lock', async () => {
     cluster.server('orders');
     const orders = cluster.process('holder').leasehold.server('orders');
     const waiter = cluster.process('waiter').leasehold.server('orders');

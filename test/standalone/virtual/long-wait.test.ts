@@ -58,9 +58,9 @@ describe('a long wait', () => {
     expect(waitLogLines(waiter)).toHaveLength(2);
   });
 
-  it('keeps checking a dead holder even if floating-point rounding makes the next check due immediately', async () => {
-    // Virtual time starts at 1,000,000 ms. Advance it to 5 s before 2^20 ms, where floating-point precision halves. The
-    // waiter then starts to suspect the holder just as rounding changes.
+  it('keeps checking a dead holder even if floating-point rounding reduces the check interval to zero', async () => {
+    // Virtual time starts at 1,000,000 ms. Advance the time to 5 s before 2^20 ms, where floating-point precision
+    // halves. The waiter's checks of the dead holder then begin just as the precision changes.
     const justBefore = 2 ** 20 - 1_000_000 - 5_000;
     for (let part = 1; part <= 50; part += 1) {
       await using cluster = new TestCluster();
@@ -74,7 +74,7 @@ describe('a long wait', () => {
     }
   });
 
-  it('in close() is reported with the callbacks that ignore their abort signal', async () => {
+  it('in close() produces a report that names the callbacks that ignore their abort signal', async () => {
     await using cluster = new TestCluster();
     const { leasehold, events } = cluster.process('web-1');
     void leasehold.lock('x').run(neverEnds);

@@ -27,14 +27,14 @@ describe('a holder whose API requests fail', () => {
     await time.settled(held.release());
   });
 
-  it('still has a fifth of the TTL to stop its work if the outage ends right after its session expired', async () => {
+  it('keeps the lock for TTL/5 to stop its work, even if the outage ends right after the session expires', async () => {
     const { time, a, held, waiting } = await contended(30_000);
     a.host.cut = true;
     await time.runUntil(() => a.eventsOf('session-lost').length > 0, TTL);
     const lostAt = time.now;
     a.host.cut = false;
-    // The process opens a new session for this lock immediately. It must not revoke its expired session yet, because
-    // that would free lock `x` while the work may still be stopping.
+    // The process immediately opens a new session for this lock, but must not revoke the expired session yet. A
+    // revocation would free lock `x` while the work under `x` may still be running.
     const other = await time.settled(a.acquire('other'));
     expect(other.valid).toBe(true);
     await time.settled(waiting);
@@ -117,7 +117,7 @@ describe('a paused process', () => {
     expect((await time.settled(waiting)).valid).toBe(true);
   });
 
-  it('does not use a lock if its session expired before it processed the response that granted the lock', async () => {
+  it('does not use a granted lock if the session expired before the response was processed', async () => {
     const { world, time, a, b } = new World();
     await world.acquireAndRelease(a.acquire('warm-up'));
     const late = a.acquire('x');
@@ -167,7 +167,7 @@ describe('a lost session', () => {
   });
 
   it.each(['held', 'released'])(
-    'leaves no holder entry behind for a lock that was %s during an API outage',
+    'leaves no holder entry behind if the lock was %s during an API outage',
     async (what) => {
       const { world, time, a, b, held } = await locked();
       a.host.cut = true;

@@ -7,8 +7,8 @@ import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
 /**
- * Returns the metadata of each holder of lock `x`, as stored in its Lease. Pass `QUEUE_PREFIX` to get that of the
- * waiters.
+ * Returns the metadata of each holder of lock `x`, as stored in the Lease. Pass `QUEUE_PREFIX` to get the metadata of
+ * the waiters.
  */
 function storedMetadata(world: World, prefix = HOLDER_PREFIX): (Metadata | undefined)[] {
   const annotations = Object.entries(world.store.peek('x')?.metadata.annotations ?? {});
@@ -36,7 +36,7 @@ describe('lock metadata', () => {
     expect(storedMetadata(world)).toEqual([backup]);
   });
 
-  it('is not rewritten while callers of one process each hold the lock for less than a second', async () => {
+  it('is not rewritten for local callers that each hold the lock for less than a second', async () => {
     const { world, time, a } = new World();
     const works = [migration, backup, migration].map(async (metadata) => {
       const held = await a.acquire('x', { metadata });
@@ -83,7 +83,7 @@ describe('lock metadata', () => {
     await time.settled(last.release());
   });
 
-  it("is not written if the lock's Lease was deleted, so the update does not recreate the Lease", async () => {
+  it("is not written after the lock's Lease was deleted, because the write must not recreate the Lease", async () => {
     const { world, time, a, held: first } = await locked({ metadata: migration });
     const second = a.acquire('x', { metadata: backup });
     await time.settled(first.release());

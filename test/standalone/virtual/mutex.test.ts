@@ -38,7 +38,7 @@ describe('a contended lock', () => {
     expect(world.store.peek('x')).toBeUndefined();
   });
 
-  it('does not let the previous holder skip the queue because its cached copy of the Lease is stale', async () => {
+  it('does not let the previous holder skip the queue based on a stale cached Lease', async () => {
     const { world, time, a, c, held: first, waiting: second } = await contended(100);
     await time.settled(first.release());
     const held = await time.settled(second);

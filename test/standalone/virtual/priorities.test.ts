@@ -61,14 +61,14 @@ describe('a candidate of higher priority', () => {
     }
   });
 
-  it('takes over in a single transition if it has the highest priority of several', async () => {
+  it('takes over in a single transition if it has the highest priority among several candidates', async () => {
     const { world, time } = await withLeaderOfPriority(-5);
     for (const priority of [3, 9, 7]) runCandidate(world, `p${String(priority)}`, { priority });
     await time.advance(PREEMPT_AFTER + 3 * RETRY_PERIOD);
     expect(leaseOf(world).spec).toMatchObject({ holderIdentity: 'p9_1', leaseTransitions: 1 });
   });
 
-  it('still takes over if a candidate with an even higher priority is not allowed to preempt the leader', async () => {
+  it('still takes over if the candidate with the highest priority is not allowed to preempt', async () => {
     const { world, time } = await withLeaderOfPriority(1);
     const best = runCandidate(world, 'best', { priority: 9 });
     runCandidate(world, 'b', { priority: 2 });
@@ -83,7 +83,7 @@ describe('a candidate of higher priority', () => {
     const { election } = runCandidate(world, 'b', { priority: 2 });
     for (let round = 0; round < 20; round += 1) {
       await time.advance(15_000);
-      // The candidate with the higher priority resigns in every round, so it has to preempt the other one again.
+      // The high-priority candidate resigns in every round, so it has to preempt the low-priority candidate again.
       void election.resign();
     }
     const changes = leaseOf(world).spec?.leaseTransitions ?? 0;
@@ -165,7 +165,7 @@ describe('the list of candidates', () => {
   });
 
   it.each(['a', 'b'])(
-    'drops the crashed candidate %s when another candidate joins, and is deleted when the last candidate leaves',
+    'drops the crashed candidate %s on the next join, and is deleted after the last candidate leaves',
     async (dead) => {
       const { world, time } = new World();
       const [a, b] = [
@@ -209,22 +209,22 @@ describe('the list of candidates', () => {
         .map(({ verb }) => verb);
     const a = runCandidate(world, 'a', { priority: 1 });
     await time.advance(3_000);
-    // The first candidate creates its session Lease and the Lease with the candidate list. It then reads and watches to
-    // check for dead candidates.
+    // The first candidate creates two Leases: its session and the candidate list. The GET and the watch then check for
+    // dead candidates.
     expect(sent('a', 0)).toEqual(['create', 'create', 'get', 'watch']);
     runCandidate(world, 'b', { priority: 1 });
     await time.advance(3_000);
     const [own, ...entry] = sent('b', 0);
     expect(own).toBe('create');
-    // The second candidate's CREATE fails because the candidate list exists, so it updates the list instead. The last
-    // GET reads the session of the first candidate.
+    // The second candidate's CREATE fails because the candidate list exists. So the candidate updates the list instead.
+    // The last GET reads the session of the first candidate.
     expect(entry).toEqual(['create', 'watch', 'replace', 'get', 'get']);
     const before = world.requests.length;
     await time.settled(a.process.close(), 5_000);
     expect(sent('a', before)).toEqual(['patch', 'remove']);
   });
 
-  it('is not created, and neither is a session, if no candidate has a priority', async () => {
+  it('is not created if no candidate has a priority, and no session is created either', async () => {
     const { world, time } = new World();
     runCandidate(world, 'a', { standFor: '1s', health: () => true });
     await time.advance(60_000);

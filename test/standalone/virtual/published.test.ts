@@ -52,7 +52,7 @@ describe('a value that a leader publishes', () => {
     expect(changes).toHaveLength(1);
   });
 
-  it('may be replaced by a newer one while a write is in flight, and every publish() call still resolves', async () => {
+  it('can be superseded by a newer value during a write, and every publish() call still resolves', async () => {
     const { world, time, term } = await withLeader();
     world.injectOnce(on('a', 'replace'), { kind: 'slow', there: 300, back: 300 });
     const all = ['1', '2', '3'].map((value) => term.publish(value));
@@ -83,8 +83,8 @@ describe('a value that a leader publishes', () => {
     const seen = observed(world);
     await time.advance(5_000);
     process.crash();
-    // Wait for the Lease to expire, and then take it over as client-go does. client-go keeps annotations that it does
-    // not know, so the old leader's value stays in the Lease.
+    // Wait for the Lease to expire, and then simulate a takeover by client-go. client-go keeps unknown annotations, so
+    // the old leader's value stays in the Lease.
     await time.advance(LEASE_DURATION + 1_000);
     const dead = leaseOf(world);
     const spec = { ...dead.spec, holderIdentity: 'go', leaseTransitions: 1 };

@@ -8,8 +8,8 @@ import { ServerWorld, acquire, withHolder, served } from './world/lock-servers.t
 const [HELD, FREE] = ['order-17', 'order-5'];
 
 /**
- * Starts a lock server and two clients, and calls `begin`. Then waits two minutes without lock requests, so that the
- * server marks the client `quiet` as idle.
+ * Starts a lock server and two clients, and calls `begin`. Then waits two minutes without lock requests. After that
+ * time, the server has marked the client named `quiet` as idle.
  */
 async function withIdleClient<T>(
   begin: (quiet: VirtualProcess, other: VirtualProcess) => Promise<T>,
@@ -26,7 +26,8 @@ async function withIdleClient<T>(
     other,
     begun,
     /**
-     * Starts a second lock server, calls `client` with the idle client to inject a fault, and crashes the first server.
+     * Starts a second lock server and then crashes the first server. Before the crash, passes the idle client to the
+     * callback `client`, which injects a fault.
      */
     crash: async (client: (process: VirtualProcess) => void): Promise<void> => {
       await world.serveFor('next', 1_500);
@@ -37,7 +38,8 @@ async function withIdleClient<T>(
 }
 
 /**
- * Returns the locks that the partition's Lease lists for the client `quiet`, as `held:awaited`. A `*` means any lock.
+ * Returns the locks of the client named `quiet` from the partition's Lease. The format is
+ * `<held locks>:<awaited locks>`. A `*` means any lock.
  */
 function listed({ partitionState }: ServerWorld): string | undefined {
   return /quiet-\w+:([^, ]*)/.exec(partitionState)?.[1];
@@ -45,7 +47,7 @@ function listed({ partitionState }: ServerWorld): string | undefined {
 
 const die = (process: VirtualProcess): void => process.crash();
 
-describe('a quiet client (one that has requested no lock for a while)', () => {
+describe('an idle client (no lock request for a while)', () => {
   it('blocks only its own locks if it crashes together with the server', async () => {
     const { time, other, crash } = await withIdleClient((quiet) => acquire(quiet, HELD));
     await crash(die);
@@ -57,7 +59,7 @@ describe('a quiet client (one that has requested no lock for a while)', () => {
     await time.settled(next, 3_000);
   });
 
-  it('blocks no lock if it holds none and crashes together with the server', async () => {
+  it('blocks no lock after crashing together with the server, if the client held no lock', async () => {
     const { time, other, crash } = await withIdleClient(async (quiet) =>
       (await acquire(quiet, HELD)).release(),
     );
@@ -73,7 +75,7 @@ describe('a quiet client (one that has requested no lock for a while)', () => {
     expect(begun.valid).toBe(true);
   });
 
-  it('stays the only holder of a lock that it was granted while idle, even after a server crash', async () => {
+  it('stays the only holder of a lock granted during the idle period, even after a server crash', async () => {
     const { world, time, other, begun, crash } = await withIdleClient(async (quiet, other) => {
       const held = await acquire(other, HELD);
       return { held, next: acquire(quiet, HELD) };
@@ -84,7 +86,7 @@ describe('a quiet client (one that has requested no lock for a while)', () => {
     await world.untilNext(held, acquire(other, HELD));
   });
 
-  it("is listed in the partition's Lease as a possible holder of any lock before it gets a new one", async () => {
+  it("is listed in the partition's Lease as a possible holder of any lock before getting a new lock", async () => {
     const { world, time, quiet, other, crash } = await withIdleClient((quiet) =>
       acquire(quiet, HELD),
     );
@@ -96,9 +98,9 @@ describe('a quiet client (one that has requested no lock for a while)', () => {
   });
 });
 
-it('a server that takes over a partition does not mark a client as idle before that client has reconnected', async () => {
-  // Give the first server a long TTL. The client's lock then stays valid for longer than the next servers wait before
-  // they mark a client as idle.
+it("a partition's new owner does not mark a client as idle before that client has reconnected", async () => {
+  // Give the first server a long TTL, so the client's lock stays valid for a long time. The lock then outlasts the
+  // delay after which later servers mark a client as idle.
   const { world, time, first, a, b, held } = await withHolder({ ttl: 18 });
   const second = await world.serveFor('second', 1_500);
   world.cutOff(a);
@@ -114,8 +116,8 @@ it('lock servers rarely rewrite their client lists after a warm-up, even if clie
   const { world, time } = served();
   const clients = Array.from({ length: 10 }, (_, n) => world.client(`c${String(n)}`));
   /**
-   * Generates load for `minutes`. Each client requests a random lock about every 4 s, which is about once a minute for
-   * each of the 16 partitions.
+   * Generates load for `minutes`. Each client requests a random lock about every 4 s. So each of the 16 partitions gets
+   * about one request per client per minute.
    */
   const work = async (minutes: number): Promise<void> => {
     for (let second = 0; second < 60 * minutes; second += 1) {

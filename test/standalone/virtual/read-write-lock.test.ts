@@ -54,7 +54,7 @@ describe('a read-write lock', () => {
     expect(readers.every(({ valid, fence }) => valid && fence > writer.fence)).toBe(true);
   });
 
-  it('is granted to 50 readers queued behind a writer with a single write', async () => {
+  it('is granted in a single write to 50 readers that were queued behind a writer', async () => {
     const { world, time } = new World();
     const writer = await time.settled(world.process('w').lock('x').acquire());
     const reading = Array.from({ length: 50 }, (_, index) =>
@@ -118,7 +118,7 @@ describe('a read-write lock', () => {
     expect(writes(world, before)).toEqual(['a replace']);
     expect(world.holders('x')).toHaveLength(1);
     // A reader that arrives now must queue behind the writer `c`. The readers of process `b` may overtake a writer only
-    // once, so that it cannot starve.
+    // once. This limit keeps the writer from starving.
     const late = reader(b).acquire();
     for (const one of reading) await time.settled(one.release());
     await world.acquireAndRelease(next, 50);
@@ -127,7 +127,7 @@ describe('a read-write lock', () => {
 
   it('does not let the readers of one process starve a writer', async () => {
     const { time, a, b, held: first } = await locked({ ask: READ });
-    // Wait until the reading process watches the lock's Lease, so that it sees the writer join the queue.
+    // Wait until the readers' process watches the lock's Lease. The process will then see the writer join the queue.
     await time.advance(2_000);
     const writing = b.lock('x').acquire();
     await time.advance(100);
@@ -142,7 +142,7 @@ describe('a read-write lock', () => {
     expect(last.fence).toBeGreaterThan(writer.fence);
   });
 
-  it('does not stay blocked by a reader whose write is stored after its acquire() has timed out', async () => {
+  it("is not blocked by a reader's late write that arrives after acquire() has timed out", async () => {
     const { world, time, b, c, held } = await locked({ ask: READ });
     world.injectOnce(on('b', 'replace', 'x'), { kind: 'late', after: 20, lands: 5_000 });
     const stop = world.injectEach(
@@ -243,7 +243,7 @@ describe('a read-write lock', () => {
     await time.settled(c.lock('x').acquire(), 50);
   });
 
-  it('is released if the API server rejects a downgrade, and stays held if downgrade() is called with a read lock', async () => {
+  it('is released after the API server rejects a downgrade, but stays held after downgrade() of a read lock', async () => {
     const { world, time, a, held: writing } = await locked();
     world.injectOnce(on('a', 'replace', 'x'), { kind: 'refuse', status: 422, reason: 'Invalid' });
     const refused = rejection(time.settled(a.downgrade('x', writing), TTL));
@@ -255,7 +255,7 @@ describe('a read-write lock', () => {
     expect(world.store.peek('x')).toBeUndefined();
   });
 
-  it('rejects a second downgrade, and a hold of another lock', async () => {
+  it('rejects a second downgrade, and a downgrade with the handle of another lock', async () => {
     const { world, time, a, held: writing } = await locked();
     const other = await time.settled(a.lock('y').acquire());
     expect(await rejection(a.downgrade('x', other))).toMatchObject({ code: 'INVALID_ARGUMENT' });
@@ -266,7 +266,7 @@ describe('a read-write lock', () => {
     await world.closeAll(a);
   });
 
-  it('fails with DEADLOCK if a reader requests the write lock, or a writer requests the read lock, inside run()', async () => {
+  it('fails with DEADLOCK inside run() if a reader requests the write lock or a writer requests the read lock', async () => {
     const { world, time, a } = new World();
     const [read, write] = [reader(a), a.lock('x')];
     const codes = await time.settled(

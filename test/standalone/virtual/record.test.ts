@@ -20,8 +20,8 @@ describe('a full queue', () => {
       await held.release();
     });
     await time.advance(10_000);
-    // The queue may exceed 64 entries briefly, because processes that arrive together join before they see that it is
-    // full. By now the extra ones have left.
+    // The queue may briefly exceed 64 entries, because concurrent processes join before they see that the queue is
+    // full. By now, the extra processes have left.
     expect(world.queue('x').length).toBeLessThanOrEqual(64);
     expect(most).toBeLessThanOrEqual(70);
     await time.settled(first.release());
@@ -33,7 +33,7 @@ describe('a full queue', () => {
     await world.closeAll(...processes);
   });
 
-  it("does not take the lock from a holder if that process's earlier PATCH to leave the full queue arrives late", async () => {
+  it("does not remove a holder when that process's earlier PATCH to leave the queue arrives late", async () => {
     const { world, time, held: first } = await locked();
     let leaver = '';
     world.inject(({ process, verb, body }) => {
@@ -57,7 +57,7 @@ describe('a full queue', () => {
 });
 
 describe('a lock whose Lease is malformed or belongs to another program', () => {
-  it('blocks the lock if a holder annotation cannot be parsed', async () => {
+  it('stays blocked if a holder annotation cannot be parsed', async () => {
     for (const way of ['acquire', 'tryAcquire'] as const) {
       const { world, time, a } = new World();
       const annotations = { [`${HOLDER_PREFIX}0a-1`]: 'garbage' };
@@ -90,7 +90,7 @@ describe('a lock whose Lease is malformed or belongs to another program', () => 
     expect(world.holders('x')).toEqual(['0a-1']);
   });
 
-  it('does not block the lock if a waiter annotation cannot be parsed', async () => {
+  it('is not blocked by a waiter annotation that cannot be parsed', async () => {
     const { world, time, held, waiting } = await contended(100);
     world.store.editByHand('x', { annotations: { [`${QUEUE_PREFIX}0a-1`]: 'garbage' } });
     await time.settled(held.release());
@@ -108,7 +108,7 @@ describe('a lock whose Lease is malformed or belongs to another program', () => 
     expect(world.store.peek('x')?.metadata.annotations).toMatchObject(annotations);
   });
 
-  it('does not revoke a Lease that a forged holder entry names as its session', async () => {
+  it('does not revoke an unrelated Lease that a forged holder entry names as a session', async () => {
     const { world, time, b } = new World();
     world.store.create(
       { metadata: { name: 'victim' }, spec: { holderIdentity: 'me' } },
@@ -170,7 +170,7 @@ describe('a watch', () => {
     await world.time.settled(waiting, 1_000);
   });
 
-  it('that is forbidden fails the call instead of waiting forever', async () => {
+  it('that is forbidden makes the call fail instead of waiting forever', async () => {
     const { world, time, b } = await locked();
     world.injectEach(on('b', 'watch', 'x'), FORBIDDEN);
     const error = await time.settled(rejection(b.acquire('x')), 10_000);

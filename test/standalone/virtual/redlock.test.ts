@@ -60,7 +60,7 @@ describe('a lock from acquire()', () => {
     expect(await rejection(lock.release())).toBeInstanceOf(ExecutionError);
   });
 
-  it('stays held while it is extended, and can also be released through the original Lock object', async () => {
+  it('stays held after extend(), and can still be released through the original Lock object', async () => {
     const first = await a.redlock.acquire(['x'], 5_000);
     let lock = first;
     for (let turn = 0; turn < 10; turn += 1) {
@@ -91,7 +91,7 @@ describe('a lock from acquire()', () => {
   });
 
   it.each(['disconnect', 'pause'] as const)(
-    'expires before another process can acquire it, after %s() of its holder',
+    "expires before another process can acquire the lock, after the holder's %s()",
     async (fault) => {
       const lock = await a.redlock.acquire(['x'], 600_000);
       await cluster.advance('60s');
@@ -108,7 +108,7 @@ describe('a lock from acquire()', () => {
     },
   );
 
-  it('stays valid for its whole duration during an API outage if the session TTL is three times that duration', async () => {
+  it('given a session TTL of three times the lock duration, stays valid for the whole duration in an API outage', async () => {
     const process = cluster.process('slow', { ttl: '30s' });
     const { leasehold } = process;
     const redlock = new Redlock(leasehold, { driftFactor: 0 });
@@ -134,7 +134,7 @@ describe('a lock from acquire()', () => {
 });
 
 describe('waiting in acquire()', () => {
-  it("fails with a ResourceLockedError as the cause after the time that redlock's retries would take", async () => {
+  it("fails after the total time of redlock's retries, with a ResourceLockedError as the cause", async () => {
     await a.redlock.acquire(['x'], 60_000);
     const waiting = rejection(b.redlock.acquire(['w', 'x'], 1_000));
     await cluster.advance(2_990);
@@ -197,7 +197,7 @@ describe('using()', () => {
     expect(cluster.holders('x')).toEqual([]);
   });
 
-  it('aborts its signal and rejects before another process can acquire a lost lock', async () => {
+  it('on losing the lock, aborts the signal and rejects before another process can acquire the lock', async () => {
     const seen = Promise.withResolvers<RedlockAbortSignal>();
     const running = rejection(
       a.redlock.using(['x'], 60_000, ONCE, async (signal) => {
@@ -216,7 +216,7 @@ describe('using()', () => {
     await cluster.settled(next);
   });
 
-  it('keeps the lock until the routine has ended when the client closes', async () => {
+  it('on client close, keeps the lock until the routine has ended', async () => {
     const end = Promise.withResolvers<undefined>();
     const aborted = vi.fn();
     const running = a.redlock.using(['x'], 1_000, async (signal) => {

@@ -14,7 +14,9 @@ import { World } from './world/world.ts';
 
 const GARBAGE = (id: string) => ({ [HOLDER_PREFIX + id]: 'garbage' });
 
-/** Returns functions with which an administrator looks up, force-releases and notifies the holder of lock `x`. */
+/**
+ * Returns an administrator's actions for lock `x`: look up the holder, force-release the lock, and notify the holder.
+ */
 function adminActions(world: World) {
   const { casContext, host } = adminTools(world);
   const { time } = world;
@@ -32,7 +34,10 @@ function adminActions(world: World) {
   };
 }
 
-/** Process `a` holds the lock, `b` optionally waits for it, and an administrator has looked up the holder. */
+/**
+ * Lets process `a` acquire the lock, and optionally lets `b` wait for the lock. An administrator then looks up the
+ * holder.
+ */
 async function setUp({ isAwaited = false } = {}) {
   const world = new World();
   const { time, a, b } = world;
@@ -45,8 +50,8 @@ async function setUp({ isAwaited = false } = {}) {
   return { world, time, a, b, held, next, op, holder };
 }
 
-describe('release by force', () => {
-  it('grants the lock to the next waiter in one write, and a former holder that watches the lock notices immediately', async () => {
+describe('force-releasing a lock', () => {
+  it('grants the lock to the next waiter in one write, and a former holder with a watch notices immediately', async () => {
     const { world, time, a, held, next, op, holder } = await setUp({ isAwaited: true });
     expect(holder.session).toMatchObject({ state: 'present', identity: 'a' });
     const before = world.requests.length;
@@ -60,7 +65,7 @@ describe('release by force', () => {
     await time.advance(10);
     expect(held.valid).toBe(false);
     expect(held.signal.reason).toMatchObject({ code: 'LOST' });
-    // The former holder keeps its session, and so its other locks.
+    // The former holder keeps its session, and therefore keeps its other locks.
     expect(a.eventsOf('session-lost')).toEqual([]);
     await time.settled(held.release());
     expect(following.valid).toBe(true);
@@ -81,7 +86,7 @@ describe('release by force', () => {
     },
   );
 
-  it('reports the release as unconfirmed if it removed the holder but deleting the Lease then conflicts', async () => {
+  it('is reported as unconfirmed if the holder was removed but the DELETE of the Lease conflicts', async () => {
     const { world, op, holder } = await setUp();
     let removals = 0;
     world.inject((request) => {
@@ -97,7 +102,7 @@ describe('release by force', () => {
 
   it('is noticed at the next renewal by a holder that does not watch its lock', async () => {
     const { world, time, a } = new World();
-    // A process watches at most 100 locks. Acquire 100 other locks first, so that it does not watch lock `x`.
+    // A process watches at most 100 locks. Acquire 100 other locks first, so that the process does not watch lock `x`.
     for (let lock = 0; lock < 100; lock += 1) {
       await time.settled(a.lock(`other-${String(lock)}`).acquire());
     }
@@ -108,8 +113,8 @@ describe('release by force', () => {
     const holder = await op.look();
     await op.release(holder);
     await time.advance(20);
-    // The former holder has not noticed the forced release yet. Until it does, only the fencing token can stop its
-    // writes.
+    // The former holder has not noticed yet that the lock was force-released. Until then, only the fencing token can
+    // stop that holder's writes.
     expect(held.valid).toBe(true);
     expect(await op.tell(holder)).toBe(true);
     await time.runUntil(() => !held.valid, TTL / 3 + 100);
@@ -183,7 +188,7 @@ describe('release by force', () => {
     expect(held.valid).toBe(true);
   });
 
-  it("does nothing if the holder's session was overdue when shown to the user but has been renewed since", async () => {
+  it("does nothing if the holder's overdue session was renewed after the user saw it", async () => {
     const { world, time, a } = new World();
     const held = await time.settled(a.lock('x').acquire());
     await time.advance(5_100);

@@ -16,7 +16,7 @@ function requests(world: World): string[] {
 }
 
 describe('a request to release a lock', () => {
-  it('notifies the holder once however often it is sent, and does not end the hold', async () => {
+  it('notifies the holder only once even if repeated, and does not take the lock away', async () => {
     const { world, time, b, c, held } = await locked();
     let heard = 0;
     held.releaseRequested.addEventListener('abort', () => (heard += 1));
@@ -39,7 +39,7 @@ describe('a request to release a lock', () => {
     expect(await time.settled(lock.requestRelease())).toBe(0);
   });
 
-  it('applies only to the current holders, and is removed when they release', async () => {
+  it('applies only to the current holders, and is removed when those holders release the lock', async () => {
     const { world, time, b, held, waiting: next } = await contended(1_500);
     await time.settled(b.lock('x').requestRelease({ reason: 'mine' }));
     expect(requests(world)).toEqual(['mine']);
@@ -51,7 +51,7 @@ describe('a request to release a lock', () => {
     await time.settled(granted.release());
   });
 
-  it("makes the holder's process pass the lock to another process before its own waiting callers", async () => {
+  it("gives a waiter in another process priority over the waiters in the holder's own process", async () => {
     const { world, time, a, b, held } = await locked();
     const order: string[] = [];
     const take = async (process: typeof a, name: string): Promise<void> => {
@@ -70,7 +70,7 @@ describe('a request to release a lock', () => {
     expect(order).toEqual(['b', 'a']);
   });
 
-  it('aborts the releaseRequested signal of every reader, even if a reader first accesses that signal afterwards', async () => {
+  it('aborts the releaseRequested signal of every reader, even a signal that is first accessed later', async () => {
     const { time, a, b, c } = new World();
     const read = { mode: 'shared' } as const;
     const readers = [

@@ -29,7 +29,7 @@ function requestByHand(world: World, to?: string): void {
 }
 
 describe('a leader that is asked to resign', () => {
-  it('stops its work, renews the Lease until the work has ended, and then releases it', async () => {
+  it('stops its work, keeps renewing until the work has ended, and then releases the Lease', async () => {
     const { world, time, a, b } = withoutLeader();
     let stoppedAt = 0;
     void a.election.run(async ({ signal }) => {
@@ -47,7 +47,7 @@ describe('a leader that is asked to resign', () => {
     expect(a.process.eventsOf('resign-requested')).toHaveLength(1);
     expect(a.election.leadership?.signal.aborted).toBe(true);
     await time.advance(3_000);
-    // The leader's work is still stopping, so it keeps renewing and no other candidate may lead.
+    // The leader's work is still stopping. So the leader keeps renewing the Lease, and no other candidate may lead.
     expect(a.election.leadership?.valid).toBe(true);
     expect(leaseOf(world).spec?.holderIdentity).toBe('a_1');
     const next = await time.settled(waiting);
@@ -61,7 +61,7 @@ describe('a leader that is asked to resign', () => {
     expect(a.process.eventsOf('leading')).toHaveLength(1);
   });
 
-  it('releases the Lease with one write after the renewal that found the request', async () => {
+  it('sees the request during a renewal, and then releases the Lease with one write', async () => {
     const { world, time, term } = await withLeader();
     await time.advance(1_000);
     term.signal.addEventListener('abort', () => void term.resign());
@@ -76,7 +76,7 @@ describe('a leader that is asked to resign', () => {
     ]);
   });
 
-  it('waits one retry period after its work has ended before it becomes a candidate again', async () => {
+  it('becomes a candidate again one retry period after its work has ended', async () => {
     const { world, time, a } = withoutLeader();
     let resignedAt: number | undefined;
     const again = new Promise<number>((resolve) => {
@@ -108,7 +108,7 @@ describe('a leader that is asked to resign', () => {
     expect(b.election.leadership).toBeUndefined();
   });
 
-  it('while its process is paused resigns when it resumes, if its term has not expired', async () => {
+  it('resigns after a process pause if the term has not expired', async () => {
     const { world, time, a, b, term } = await contested(1_000);
     a.process.host.pause();
     requestByHand(world);
@@ -121,7 +121,7 @@ describe('a leader that is asked to resign', () => {
     expect(b.election.leadership?.valid).toBe(true);
   });
 
-  it('ignores a request that names another term, and removes that request when its own term ends', async () => {
+  it('ignores a request for another term, and removes that request at the end of the current term', async () => {
     const { world, time, a, term } = await withLeader();
     const annotations = { 'leasehold.dev/resign': 'a_1/7', 'leasehold.dev/resign-to': 'b' };
     world.store.editByHand('controller', { annotations });
@@ -134,7 +134,7 @@ describe('a leader that is asked to resign', () => {
     expect(a.process.eventsOf('resign-requested')).toEqual([]);
   });
 
-  it('and crashes before resigning does not cause the next leader to resign', async () => {
+  it('does not pass the request on to the next leader by crashing', async () => {
     const { world, time, a, b } = await withLeader();
     a.process.crash();
     requestByHand(world, 'a');
@@ -204,8 +204,8 @@ describe('a resignation request', () => {
 
 describe('the resign command', () => {
   /**
-   * Looks up the current leader as `leasehold resign` does. Returns functions that ask or force that leader to resign,
-   * and that wait for the result.
+   * Looks up the current leader, as `leasehold resign` does. Returns functions to request a resignation, to force a
+   * resignation, and to wait for the result.
    */
   async function adminActions(world: World) {
     const { casContext } = world.process('op');
@@ -235,7 +235,7 @@ describe('the resign command', () => {
     });
   });
 
-  it('does nothing if the leader has changed since it was shown to the user', async () => {
+  it("does nothing if the leader changed after the user saw the leader's name", async () => {
     const { world, time, b, term } = await withLeader();
     const { act } = await adminActions(world);
     await time.settled(term.resign());
@@ -261,7 +261,7 @@ describe('the resign command', () => {
     },
   );
 
-  it('fails instead of reporting that the leader still leads if the Lease cannot be read', async () => {
+  it('fails if the Lease cannot be read, instead of reporting an unchanged leader', async () => {
     const { world, time } = await withLeader();
     const { act, next } = await adminActions(world);
     const forced = await act(forceResign);
@@ -278,7 +278,7 @@ describe('the resign command', () => {
     expect(world.requests.filter(on('op', 'replace'))).toHaveLength(1);
   });
 
-  it('can force a release, which the leader notices at its next renewal', async () => {
+  it('can force-release the Lease, and the leader notices at its next renewal', async () => {
     const { world, time, a, b } = withoutLeader();
     // Call `acquire()` directly to skip the test's single-leader check. After a forced release, two processes briefly
     // believe that they lead.

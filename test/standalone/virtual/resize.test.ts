@@ -15,8 +15,8 @@ import { peek, present, adminTools } from './world/tools.ts';
 import { World as AnyWorld } from './world/world.ts';
 
 /**
- * A simulated cluster with the semaphore `gpu`. Every process creates it with 2 permits, and an administrator changes
- * that limit.
+ * A simulated cluster with the semaphore `gpu`. Every process declares 2 permits for the semaphore, and an
+ * administrator changes that limit.
  */
 class World extends AnyWorld {
   readonly casContext = adminTools(this).casContext;
@@ -26,7 +26,7 @@ class World extends AnyWorld {
   }
 
   /**
-   * Starts to acquire one permit. Returns the pending promise as `waiting`, and a flag `waits` that is true until the
+   * Starts to acquire one permit. Returns the pending promise as `waiting`. The returned flag `waits` is true until the
    * permit is granted.
    */
   waiter(process: VirtualProcess) {
@@ -54,7 +54,7 @@ class World extends AnyWorld {
 }
 
 describe('resizing a semaphore', () => {
-  it('admits waiters when it grows, and costs one write', async () => {
+  it('to a higher limit admits waiters, and costs one write', async () => {
     const { world, time, a, b, c, d } = new World();
     await world.acquire(a, 2);
     const waiters = [];
@@ -83,7 +83,7 @@ describe('resizing a semaphore', () => {
     expect(await world.snapshot()).toMatchObject({ stated: 2, limit: 4 });
   });
 
-  it('keeps current holders when it shrinks, and admits no waiter until there is capacity', async () => {
+  it('to a lower limit keeps the current holders, and admits no waiter until there is capacity', async () => {
     const { world, time, a, b, c } = new World();
     const [first, second] = [await world.acquire(a), await world.acquire(b)];
     const next = world.waiter(c);
@@ -110,14 +110,14 @@ describe('resizing a semaphore', () => {
     const next = world.waiter(b);
     await time.advance(30_000);
     expect(next.waits).toBe(true);
-    // The annotation that the resize wrote holds both numbers: `stated` is the number of permits that the processes
-    // declare, and `limit` is the current limit.
+    // The resize annotation holds two numbers. `stated` is the number of permits that the processes declare. `limit` is
+    // the current limit.
     expect(await world.snapshot()).toMatchObject({ stated: 2, limit: 0 });
     await world.readAndResize(1);
     await time.settled(next.waiting, 50);
   });
 
-  it('back to the number that the processes declare removes the resize annotation, and deletes the Lease if it is unused', async () => {
+  it('back to the declared number of permits removes the resize annotation, and deletes an unused Lease', async () => {
     const { world, time, a } = new World();
     const held = await world.acquire(a);
     await world.readAndResize(5);
@@ -207,7 +207,7 @@ describe('resizing a semaphore', () => {
 });
 
 describe('the number of permits that processes declare for a semaphore', () => {
-  it('is ambiguous while two live processes disagree, and ignores processes whose session was revoked', async () => {
+  it('is ambiguous while two live processes disagree, but revoked sessions do not count', async () => {
     const { world, time, casContext, a, b } = new World();
     await world.acquire(a, 2);
     void rejection(world.waiter(b).waiting);
@@ -224,7 +224,7 @@ describe('the number of permits that processes declare for a semaphore', () => {
     expect(await world.snapshot()).toMatchObject({ stated: 2 });
   });
 
-  it('applies instead of a resize that was made when the processes declared a different number', async () => {
+  it('overrides a resize that was based on a different declared number', async () => {
     const { world, a } = new World();
     await world.readAndResize(9, 3);
     await world.acquire(a, 2);

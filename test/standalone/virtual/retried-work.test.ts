@@ -62,7 +62,7 @@ describe('a failed job run', () => {
     }
   });
 
-  it('is retried with the time that remains of atMost, which counts from the first try', async () => {
+  it('gives a retry only the remainder of atMost, counted from the first try', async () => {
     const { time, crew } = new World();
     const signalled: number[] = [];
     crew.work = async (_, run) => {
@@ -77,7 +77,7 @@ describe('a failed job run', () => {
     expect(crew.annotation('last')).toMatchObject({ outcome: 'timed-out' });
   });
 
-  it('is not retried if the process that ran it has retries: 0, even if other processes allow retries', async () => {
+  it('is not retried if the failing process has retries: 0, even if other processes allow retries', async () => {
     const { crew, tries, world } = failing(99);
     crew.start('old', { ...HOURLY, retries: 0 });
     await world.time.advance(UNTIL_FIRST_MS + 1_000);
@@ -166,7 +166,7 @@ describe('a job run whose process dies', () => {
     expect(await crew.ticksAfter(9 * MINUTE)).toEqual([TICK]);
   });
 
-  it('is detected by other processes, which send at most two requests per TTL while the run is in progress', async () => {
+  it('is detected by other processes with at most two requests per TTL during the run', async () => {
     const { world, time, crew } = new World();
     stuck(crew);
     crew.start('a', HOURLY, { ttl: 15 });

@@ -12,7 +12,7 @@ import { TTL, guardDenial, on, rejection, sessionOf } from './world/helpers.ts';
 import { peek, present, adminTools } from './world/tools.ts';
 import { World } from './world/world.ts';
 
-/** Manual changes to a session Lease after which the session must still count as alive. */
+/** Manual edits of a session Lease. After each edit, the session must still count as alive. */
 const EDITS = [{ annotations: { [VOID_ANNOTATION]: '0a-1' } }, { labels: { [ROLE_LABEL]: null } }];
 
 /** Process `a` holds these locks, and an administrator has looked up its session. */
@@ -41,7 +41,7 @@ async function setUp(locks = ['x'], world = new World()) {
 
 describe('revoke', () => {
   it.each(EDITS)(
-    'frees all locks of a dead process, but not those of a live process whose session Lease was edited with %o',
+    'frees all locks of a dead process, but no locks of a live process (session Lease edited with %o)',
     async (edit) => {
       const { world, time, a, b } = new World();
       const other = await time.settled(b.lock('w').acquire());
@@ -71,7 +71,7 @@ describe('revoke', () => {
     },
   );
 
-  it("removes a lock's holders before deleting its Lease if the guard policy denies a direct deletion", async () => {
+  it("removes a lock's holders first if the guard policy denies deleting the Lease directly", async () => {
     const { world, a, name, ...admin } = await setUp(['x', 'y']);
     a.crash();
     await admin.revoke(true);
@@ -84,7 +84,7 @@ describe('revoke', () => {
     expect(world.store.names()).toEqual([name]);
   });
 
-  it('retries freeing the locks with backoff while the guard policy has not seen the revocation yet', async () => {
+  it('retries freeing the locks with backoff until the guard policy sees the revocation', async () => {
     const { world, time, a, ...admin } = await setUp();
     a.crash();
     await admin.revoke(true);
@@ -111,7 +111,7 @@ describe('revoke', () => {
     expect(a.eventsOf('session-lost')[0]?.reason).toBe('taken');
   });
 
-  it('does nothing if a session that was shown as dead has renewed since', async () => {
+  it('does nothing if a seemingly dead session was renewed after the user saw it', async () => {
     const { time, held, ...admin } = await setUp();
     await time.advance(6_000);
     expect(await admin.revoke(false)).toEqual({ kind: 'revived' });

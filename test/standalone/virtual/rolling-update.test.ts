@@ -33,10 +33,10 @@ describe('a rolling update', () => {
     ['the leader first', ['a', 'b', 'c']],
     ['the leader second', ['b', 'a', 'c']],
     ['the leader last', ['b', 'c', 'a']],
-  ])('that stops %s changes the leader only once', async (_, order) => {
+  ])('changes the leader only once when Kubernetes stops %s', async (_, order) => {
     const { world, time } = new World();
-    // Alternate the network latency between 1 ms and 4 ms, so that the candidates do not all see a change at the same
-    // time. In a real cluster, new Pods often see it later.
+    // Alternate the network latency between 1 ms and 4 ms, so that the candidates see a change at different times. In a
+    // real cluster, new Pods often see changes later than old Pods.
     let latency = 1;
     world.latency = () => (latency = latency === 1 ? 4 : 1);
     const old = [startCandidate(world, 'a')];
@@ -56,7 +56,7 @@ describe('a rolling update', () => {
 });
 
 describe('a leader that shuts down', () => {
-  it('is replaced after about 100 ms if no candidate has started more recently than it did', async () => {
+  it('is replaced after about 100 ms if no candidate is newer than the leader', async () => {
     const { world, time, a, waiting } = await contested(60_000);
     const endedAt = time.now;
     const closing = a.process.close();
@@ -67,7 +67,7 @@ describe('a leader that shuts down', () => {
     expect(electionAnnotations(leaseOf(world))).toEqual({});
   });
 
-  it('through its abort signal writes to the Lease how many seconds it has been a candidate', async () => {
+  it('records in the Lease how many seconds it was a candidate, given a shutdown by abort signal', async () => {
     const { world, time, process, election } = soleCandidate();
     const stop = new AbortController();
     const running = election.run(({ signal }) => firstAbort(signal), { signal: stop.signal });

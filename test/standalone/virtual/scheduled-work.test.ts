@@ -61,7 +61,7 @@ describe('a job shared by several processes', () => {
     );
   });
 
-  it("runs once per tick, at the time of the API server's clock, even if the clocks of the processes are wrong", async () => {
+  it("runs once per tick by the API server's clock, even if the process clocks are wrong", async () => {
     const { crew } = new World();
     crew.start('ahead', EVERY_MINUTE, { skew: 45 * MINUTE });
     crew.start('right');
@@ -103,7 +103,7 @@ describe('a job shared by several processes', () => {
     }
   });
 
-  it('runs on time after the machine was suspended together with its clocks', async () => {
+  it('runs on time after the machine wakes from suspension', async () => {
     const { world, crew, a } = await withRunningJob(1_000, { cron: '30 * * * *', atMost: '30s' });
     // Simulate waking from a five-minute suspension: every wall clock jumps forward, but no timer has advanced.
     for (const machine of [a.host, ...world.controlPlane.servers]) machine.skew = 5 * MINUTE;
@@ -132,7 +132,7 @@ describe('a job shared by several processes', () => {
     expect(crew.annotation('last')).toMatchObject({ outcome: 'done' });
   });
 
-  it('continues at the very next tick if a supervisor reports the death of the running process', async () => {
+  it('continues at the very next tick if a supervisor reports that the process died during a run', async () => {
     const { world, time } = new SupervisedWorld();
     const often: OnceOptions = { every: '10s', atMost: '5m' };
     const ran: string[] = [];
@@ -180,12 +180,12 @@ describe('a job shared by several processes', () => {
     );
   });
 
-  it('does not start a run sooner than atLeast after the start of the previous one', async () => {
+  it('keeps the starts of two runs at least `atLeast` apart', async () => {
     const { world, time, crew } = new World();
     const spaced: OnceOptions = { every: '1m', atMost: '30s', atLeast: '50s' };
     crew.start('a', spaced);
     crew.start('b', spaced);
-    // Drop all requests for the job's Lease during the first 30 s of the first tick, so that its run starts late.
+    // Drop all requests for the job's Lease during the first 30 s of the first tick, so that the first run starts late.
     const stop = world.injectEach(
       (request) => request.name === 'report' && time.now > 1_000_000 + UNTIL_FIRST_MS - 5,
       { kind: 'lose-request', after: 1_000 },
@@ -197,11 +197,11 @@ describe('a job shared by several processes', () => {
     expect((second ?? 0) - (first ?? 0)).toBeGreaterThanOrEqual(50_000 - 100);
   });
 
-  it('does not poll excessively while it waits for atLeast with a skewed clock', async () => {
+  it('does not poll excessively during the `atLeast` delay, even with a skewed clock', async () => {
     const { world, time, crew } = new World();
     const a = crew.start('a', { every: '1m', atMost: '30s', atLeast: '50s' });
     a.host.skew = -3_300;
-    // Drop all requests for the job's Lease during the first 30 s of the first tick, so that its run starts late.
+    // Drop all requests for the job's Lease during the first 30 s of the first tick, so that the first run starts late.
     await time.advance(UNTIL_FIRST_MS - 5);
     const stop = world.injectEach(({ name }) => name === 'report', {
       kind: 'lose-request',
@@ -246,7 +246,7 @@ describe('missed ticks', () => {
     expect(await crew.ticksAfter(5_000)).toEqual(['00:17:00', '00:27:00']);
   });
 
-  it('that were due during a long run are caught up when that run ends, if catchUp is "last"', async () => {
+  it('during a long run are caught up after that run, given catchUp: "last"', async () => {
     const { world, crew } = new World();
     crew.work = async () => {
       if (crew.done.length === 1) await sleep(world, 2.5 * MINUTE);
@@ -316,7 +316,7 @@ describe('a process that was paused while others ran the job', () => {
   });
 });
 
-describe('the work of a job', () => {
+describe('the callback of a job', () => {
   it.each([
     ['a long text', `no paper ${'!'.repeat(2_000)}`, `no paper ${'!'.repeat(503)}`],
     ['undefined', undefined, 'undefined'],
@@ -396,7 +396,7 @@ describe('the work of a job', () => {
     expect(sessionsIn(world)).toEqual([]);
   });
 
-  it('does not make close() wait for a long Retry-After if storing the result of the run is throttled', async () => {
+  it("does not make close() wait for a long Retry-After on the write of the run's result", async () => {
     const { world, time, crew } = new World();
     crew.work = () => world.injectOnce(on('a', 'replace', 'report'), BUSY);
     const a = crew.start('a');
@@ -422,7 +422,7 @@ describe('the work of a job', () => {
     expect(crew.annotation('last')).toMatchObject({ outcome: 'stopped' });
   });
 
-  it('is still awaited by close() of its own client after it has called close() on another client', async () => {
+  it('still delays close() of its own client after closing another client', async () => {
     const { world, time, crew } = new World();
     const other = world.process('other');
     const a = crew.start('a');
@@ -494,7 +494,7 @@ describe("a write to a job's Lease that fails or loses its response", () => {
     ['was stored', { kind: 'lose-answer', after: 5_000 }],
     ['was throttled', { kind: 'refuse', status: 429, retryAfter: 5_000 }],
   ] as const)(
-    "does not count the delay against the run's atMost limit if the write that starts the run %s",
+    "does not reduce the run's atMost time if the write that starts the run %s",
     async (_, fault) => {
       const { world, time, crew } = new World();
       const wasValid: boolean[] = [];
@@ -510,7 +510,7 @@ describe("a write to a job's Lease that fails or loses its response", () => {
     },
   );
 
-  it('is repeated with a new run entry if the stored entry is already older than atMost when the process finds it', async () => {
+  it('is repeated with a new run entry if the first entry is confirmed only after atMost has passed', async () => {
     const { world, time, crew } = new World();
     const attempts: unknown[] = [];
     crew.work = () => attempts.push(crew.annotation('run')?.attempt);
@@ -540,7 +540,7 @@ describe("a write to a job's Lease that fails or loses its response", () => {
     ['is stored much later', { kind: 'late', after: 1_000, lands: 5_000 }],
     ['was stored', { kind: 'lose-answer', after: 1_000 }],
   ] as const)(
-    'lets another process run the tick if the job is aborted and the write that starts the run %s',
+    'lets another process run the tick of an aborted job, if the write that starts the run %s',
     async (_, fault) => {
       const { world, time, crew, a } = new World();
       const stopping = new AbortController();
@@ -551,7 +551,7 @@ describe("a write to a job's Lease that fails or loses its response", () => {
       await time.settled(life);
       crew.start('b');
       await time.advance(MINUTE);
-      // Process a never ran the tick, so the next process runs it.
+      // Process `a` never ran the tick, so the next process runs that tick.
       expect(crew.done.map(({ by, tick }) => `${by} ${tick}`)).toEqual([
         'b 00:17:00',
         'b 00:18:00',
@@ -562,7 +562,7 @@ describe("a write to a job's Lease that fails or loses its response", () => {
     },
   );
 
-  it('does not make close() wait for a long Retry-After while the process undoes the start of the run', async () => {
+  it('does not make close() wait for a long Retry-After on the write that cancels the run', async () => {
     const { world, time, crew, a } = await withRunningJob(UNTIL_FIRST_MS - 1_000);
     world.injectOnce(on('a', 'replace', 'report'), { kind: 'lose-answer', after: 1_500 });
     await time.advance(2_000);
@@ -597,7 +597,7 @@ describe('the Lease of a job', () => {
     expect(await crew.ticksAfter(UNTIL_FIRST_MS + 2 * MINUTE + 1_000)).toHaveLength(3);
   });
 
-  it('does not block the job if a restore from backup brings back the annotation of a finished run', async () => {
+  it('does not block the job after a backup restores the annotation of a finished run', async () => {
     const { world, time, crew } = new World();
     let brought = {};
     crew.work = () => {
@@ -613,7 +613,7 @@ describe('the Lease of a job', () => {
     expect(a.alive).toBe(true);
   });
 
-  it('does not block the job when it lists a run that a live process is no longer executing', async () => {
+  it('does not block the job with a stale run entry of a live process', async () => {
     const { world, time, crew, a } = new World();
     const stopping = new AbortController();
     let brought = {};
@@ -669,7 +669,7 @@ describe('ScheduledJob.tryRun', () => {
     });
   };
 
-  it('runs the latest due tick, unless another process already has', async () => {
+  it('runs the latest due tick, unless another process has already run that tick', async () => {
     const { time, crew } = new World();
     const results = await time.settled(
       Promise.all(['a', 'b', 'c'].map((name) => start(crew, name))),

@@ -24,7 +24,7 @@ describe('a semaphore', () => {
     expect(world.store.peek('gpu')).toBeUndefined();
   });
 
-  it('keeps watching its Lease if a process that already has the maximum of 100 watches acquires a second permit', async () => {
+  it('stays watched when a process at the limit of 100 watches acquires a second permit', async () => {
     const { time, store, a } = new World();
     for (let lock = 0; lock < 99; lock += 1) await time.settled(a.acquire(`lock-${String(lock)}`));
     const first = await time.settled(gpu(a).acquire());
@@ -54,14 +54,14 @@ describe('a semaphore', () => {
     await time.settled(few, 50);
   });
 
-  it('does not let a current holder overtake waiters when it acquires again', async () => {
+  it('does not let a current holder overtake waiters to get more permits', async () => {
     const { world, time, a, b, c } = new World();
     const two = await time.settled(gpu(a).acquire({ permits: 2 }));
     const one = await time.settled(gpu(b).acquire());
     const many = gpu(c).acquire({ permits: 3 });
     await time.advance(100);
-    // Process `a` last read the Lease before `c` joined the queue. Its cached copy shows no waiter, but it must still
-    // queue behind `c`.
+    // Process `a` last read the Lease before `c` joined the queue, so the cached Lease shows no waiter. Process `a`
+    // must still queue behind `c`.
     const few = gpu(a).acquire();
     await time.advance(100);
     expect(world.queue('gpu')).toHaveLength(2);
@@ -169,13 +169,14 @@ describe('a semaphore', () => {
     await time.advance(6_000);
     const before = world.requests.length;
     await world.acquireAndRelease(gpu(a).acquire());
-    // The process has dropped its cached copy of the Lease along with the watch, so it starts with a CREATE again.
+    // The process has closed the watch and dropped the cached Lease. So the next acquisition starts with a CREATE
+    // again.
     expect(world.requestsOn('gpu', before)).toEqual(['a create', 'a remove']);
     await time.settled(a.close());
     expect(a.host.timers).toBe(0);
   });
 
-  it('fails with PERMITS_DISAGREE if a live holder declares a different number of permits, but not if that holder is dead', async () => {
+  it('fails with PERMITS_DISAGREE if a live holder declares a different number of permits, but ignores a dead holder', async () => {
     const { world, time, a, b } = new World();
     await time.settled(gpu(a).acquire());
     const refused = { code: 'PERMITS_DISAGREE' };

@@ -39,7 +39,7 @@ describe('a lock server whose Pod is deleted by force', () => {
     ['before', 0, 300],
     ['after', 300, 0],
   ])(
-    'is replaced immediately if its session is deleted %s SIGTERM, even while another server is starting',
+    'is replaced immediately, even while another server is starting (session deleted %s SIGTERM)',
     async (_, collectedAfter, toldAfter) => {
       const { world, time, a } = new ServerWorld();
       const [first, second] = [world.serve('first'), world.serve('second')];
@@ -52,16 +52,16 @@ describe('a lock server whose Pod is deleted by force', () => {
       time.schedule(collectedAfter, () => deleteSessions(world, second.process));
       time.schedule(toldAfter, () => second.handOver());
       time.schedule(toldAfter + 2_000, () => second.process.crash());
-      // A newly started server waits two seconds before it takes partitions from running servers. Wait only one second,
-      // so that the fourth server is still in that delay.
+      // A new server waits two seconds before taking partitions from running servers. Advance by only one second, so
+      // that the fourth server is still waiting.
       await time.advance(1_000);
       const others = LOCKS.map((lock) => acquire(world.client(`c-${lock}`), lock));
       await time.settled(Promise.all(held.map((one) => one.release())));
       await time.settled(Promise.all(others), 200);
       expect(time.now - deletedAt).toBeLessThan(1_500);
       expect(a.eventsOf('lost')).toEqual([]);
-      // The server whose Pod was deleted must not rejoin the group of lock servers. Otherwise the other servers would
-      // assign partitions to it again.
+      // The server of the deleted Pod must not rejoin the group of lock servers. Otherwise the other servers would
+      // assign partitions to that server again.
       expect(second.process.eventsOf('member-joined')).toHaveLength(1);
     },
   );
@@ -78,13 +78,13 @@ describe('a lock server whose Pod is deleted by force', () => {
     await time.settled(Promise.all(LOCKS.map((lock) => acquire(a, lock))), 1_500);
   });
 
-  it('is replaced after one TTL if its token expires during the handover, even if a new server starts', async () => {
+  it('is replaced after one TTL if its ServiceAccount token expires during the handover, even if a new server starts', async () => {
     const { world, time, a } = new ServerWorld();
     const first = world.serve('first');
     await world.serveFor('second', 5_000);
     await time.settled(Promise.all(LOCKS.map((lock) => world.acquireAndRelease(acquire(a, lock)))));
-    // Simulate a token that expires right after the server has left the group of lock servers: reject all its requests
-    // except those for the group's Lease.
+    // Simulate a ServiceAccount token that expires right after the server has left the group of lock servers. Reject
+    // all requests of this server, except requests for the group's Lease.
     const isRefused = (request: SentRequest): boolean =>
       on('first')(request) && request.name !== `${SERVICE}.server.members`;
     world.injectEach(isRefused, { kind: 'refuse', status: 401, reason: 'Unauthorized' });

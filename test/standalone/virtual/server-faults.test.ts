@@ -17,17 +17,17 @@ import {
 import type { Pipe } from '../sim/world/connections.ts';
 
 describe('a lock server', () => {
-  it("keeps a client's locks for a TTL after its last message", async () => {
+  it("keeps a client's locks for a TTL after the client's last message", async () => {
     const { world, time, a, b } = served();
-    // Wait out the period after startup in which the server allows for clients of a previous server. Only this client's
-    // own TTL then protects its lock.
+    // After startup, a server delays grants because clients of a previous server may still hold locks. Wait until that
+    // period is over, so that only this client's own TTL protects the lock.
     await time.advance(20_000);
     const held = await time.settled(acquire(a));
     world.cutOff(a);
     await world.untilNext(held, acquire(b));
   });
 
-  it("keeps a client's locks for the longest TTL of any server that owned the partition before", async () => {
+  it("keeps a client's locks for the longest TTL among the partition's previous owners", async () => {
     const { world, time, first, a, b, held } = await withHolder({ ttl: 16 });
     const next = acquire(b);
     const second = world.serve('second', { ttl: 2 });
@@ -52,10 +52,10 @@ describe('a lock server', () => {
     await world.untilNext(held, next);
   });
 
-  it('that takes over after a crash does not grant a lock that a client of the crashed server may still hold', async () => {
+  it('after a crash takeover, does not grant a lock that a client of the crashed server may still hold', async () => {
     const { world, time, first, a, b } = served();
-    // First, move the partition to a second server while it has no clients, so that its Lease stores an empty client
-    // list.
+    // First, move the partition to a second server before any client connects. The partition's Lease then stores an
+    // empty client list.
     await time.advance(3_000);
     const second = await world.serveFor('second', 3_000);
     first.handOver();
@@ -84,7 +84,7 @@ describe('a lock server', () => {
     await world.untilNext(held, next);
   });
 
-  it('that takes over a partition does not grant a lock until its holder has reconnected or expired', async () => {
+  it('after a partition takeover, does not grant a lock until the holder has reconnected or expired', async () => {
     const { world, first, a, held, next } = await withWaiter(500);
     world.cutOff(a);
     await world.serveFor('second', 500);
@@ -92,7 +92,7 @@ describe('a lock server', () => {
     await world.untilNext(held, next);
   });
 
-  it('frees a lock if its holder reconnects and no longer lists it as held', async () => {
+  it('frees a lock if the holder reconnects without claiming that lock', async () => {
     const { world, time, connections, a, held, next } = await withWaiter(500);
     world.cutOff(a);
     world.breakAll(a);
@@ -111,7 +111,7 @@ describe('a lock server', () => {
     await time.settled(next, 5_000);
   });
 
-  it('grants no lock while it writes the client list to hand a partition over to another server', async () => {
+  it('grants no lock while writing the client list for a partition handover', async () => {
     const { world, time, first, a, b } = served();
     await world.acquireAndRelease(acquire(a));
     await world.serveFor('second', 1_500);
@@ -160,8 +160,8 @@ describe('a lock server', () => {
         return near.inFlight.some((it) => it.kind === 'text' && it.text.includes('hello'));
       });
     await time.runUntil(() => hello() !== undefined, 5_000);
-    // A `hello` message lists the locks that the client holds or waits for. Delay the first one until the client has
-    // reconnected and acquired a second lock, which that message does not list.
+    // A `hello` message lists the locks that the client holds or waits for. Delay the first `hello` until the client
+    // has reconnected and acquired a second lock. The delayed message does not list the second lock.
     hello()?.hold(8_000);
     await time.settled(other, 7_000);
     const held = await time.settled(acquire(a));
@@ -191,7 +191,7 @@ describe('a lock server', () => {
 });
 
 describe('a client of lock servers', () => {
-  it('counts the validity of a lock from when it sent a request, not from when the response arrived', async () => {
+  it("counts a lock's validity from the send time of the request, not from the arrival of the response", async () => {
     const { world, connections, time } = new ServerWorld();
     // Run the server's clock 10 % fast and the holder's clock 10 % slow. This drift uses up the 20 % of the TTL that a
     // client keeps as a safety margin.
@@ -217,18 +217,18 @@ describe('a client of lock servers', () => {
     const session = must(world.store.peek(shard)).spec?.holderIdentity ?? '';
     const { process } = session.startsWith('first') ? first : second;
     connections.apart.push([a.host, process.host]);
-    // A lock stays valid for 80 % of the server's TTL after the last heartbeat that this server answered. Wait longer
-    // than that.
+    // A lock stays valid for 80 % of the server's TTL, counted from the last acknowledged heartbeat. Wait longer than
+    // that.
     await time.advance(12_000);
     expect(held.valid).toBe(false);
   });
 
-  it('does not regain an expired hold after it reconnects', async () => {
+  it('does not regain an expired lock after reconnecting', async () => {
     const { world, time, connections, a, held } = await withHolder();
     await time.advance(1_000);
     world.cutOff(a);
-    // Wait until the client considers its lock expired. The server waits longer, so it still lists the client as the
-    // holder.
+    // Wait until the client considers the lock expired. The server's timeout is longer, so the server still lists the
+    // client as the holder.
     await time.runUntil(() => !held.valid, 12_000);
     connections.cutOff.clear();
     await time.advance(5_000);
@@ -246,7 +246,7 @@ describe('a client of lock servers', () => {
     await world.untilNext(held, next);
   });
 
-  it('keeps a lock during close() until the work under it has ended', async () => {
+  it("keeps a lock during close() until the lock's callback has ended", async () => {
     const { world, time, a, b } = served();
     let hasEnded = false;
     const working = a
@@ -270,7 +270,7 @@ describe('a client of lock servers', () => {
     expect((await time.settled(acquire(a))).valid).toBe(true);
   });
 
-  it('treats a hold as expired even if its timers have not fired', async () => {
+  it('treats a lock as expired even if the expiry timer has not fired', async () => {
     const { world, a, b, held } = await withHolder();
     a.host.pause();
     await world.untilNext(held, acquire(b));
@@ -290,11 +290,11 @@ describe('a client of lock servers', () => {
     expect(held.valid).toBe(false);
   });
 
-  it('does not use a lock that was granted and then released by force while the client was paused', async () => {
+  it('after a pause, does not use a lock that was granted and force-released during the pause', async () => {
     const { world, time, a, b, c, held: first, next: waiting } = await withWaiter(5_000);
     const next = acquire(c);
     await time.advance(1_000);
-    // Pause client `b` long enough for its grant to expire locally, but not so long that the server drops the client.
+    // Pause client `b` until its grant has expired locally. The pause is too short for the server to drop the client.
     b.host.pause();
     await time.settled(first.release());
     await take(world, a);

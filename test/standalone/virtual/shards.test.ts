@@ -12,8 +12,8 @@ class ShardTracker {
   /** For each shard, the processes that are currently working on it. */
   readonly working = new Map<number, Set<string>>();
   /**
-   * For each shard, the time at which a process last stopped working on it. Used to compute `longestIdle`, the longest
-   * time that any shard had no worker.
+   * For each shard, the time at which a process last stopped working on the shard. These times give `longestIdle`, the
+   * longest time that any shard had no worker.
    */
   readonly #idleSince = new Map<number, number>();
   longestIdle = 0;
@@ -28,8 +28,8 @@ class ShardTracker {
   }
 
   /**
-   * Starts a process that calls `run()` on the shards. When it has to give up a shard, its work takes `stopsAfter` ms
-   * to stop.
+   * Starts a process that calls `run()` on the shards. When the process gives up a shard, the shard's work takes
+   * `stopsAfter` ms to stop.
    */
   enter(name: string, stopsAfter = 20): VirtualProcess {
     const process = this.world.process(name);
@@ -92,7 +92,10 @@ class ShardTracker {
     this.died(process, shard);
   }
 
-  /** Records that a process has stopped working on a shard, or on all of them after a crash. */
+  /**
+   * Records that a process has stopped working on `shard`. Without `shard`, the process has crashed and stopped all
+   * shards.
+   */
   died(process: VirtualProcess, shard?: number): void {
     for (const [at, workers] of this.working) {
       if ((shard ?? at) !== at || !workers.delete(process.name)) continue;
@@ -114,7 +117,7 @@ async function started(count: number, ...names: readonly string[]) {
 }
 
 describe('shards', () => {
-  it('all go to the only member, which starts each of them once', async () => {
+  it('all go to the only member, which starts each shard once', async () => {
     const { world, time, floor: tracker, a } = await started(10, 'a');
     expect(tracker.loads()).toEqual({ a: 10 });
     expect(tracker.starts).toBe(10);
@@ -201,7 +204,7 @@ describe('shards', () => {
     expect(tracker.longestIdle).toBeLessThan(50);
   });
 
-  it('all get an owner quickly if members join while the first one is still starting shards', async () => {
+  it('all get an owner quickly if more members join while the first member is still starting shards', async () => {
     const { world, time } = new World();
     const tracker = new ShardTracker(world, 400);
     tracker.enter('a');
@@ -228,7 +231,7 @@ describe('shards', () => {
     }
   });
 
-  it('of a member that is paused past its TTL are taken over, and it rejoins as a new member', async () => {
+  it('of a member that is paused past its TTL are taken over, and the process rejoins as a new member', async () => {
     const { floor: tracker, a } = await started(30, 'a', 'b', 'c');
     a.host.pause();
     tracker.died(a);
@@ -253,7 +256,7 @@ describe('shards', () => {
     expect(Object.keys(tracker.loads()).sort()).toEqual(['a', 'b', 'c']);
   });
 
-  it('stay with their owner if a new member leaves before it takes them over', async () => {
+  it('stay with their owner if a new member leaves before the handover', async () => {
     const { time, floor: tracker } = await started(20, 'a');
     const b = tracker.enter('b');
     // After 600 ms, process `b` has joined the group. It has not requested any shard yet, because a new member waits
@@ -265,10 +268,10 @@ describe('shards', () => {
     expect(tracker.starts).toBe(20);
   });
 
-  it('stay with their owner until the new owner requests them, but for at most 10 s once the old owner is leaving', async () => {
+  it('stay with the old owner until the new owner requests them, but a leaving owner waits at most 10 s', async () => {
     const { world, time, floor: tracker, a } = await started(8, 'a');
     const b = world.process('b');
-    // Add a member that is assigned shards but never requests them, by joining the group directly.
+    // Join the group directly, without `run()`. This member is assigned shards but never requests them.
     await time.settled(b.groups.group('orders.members').join({ metadata: { shards: 8 } }));
     await time.advance(120_000);
     expect(tracker.loads().a).toBe(8);
@@ -317,7 +320,7 @@ describe('shards', () => {
     expect(world.store.names()).toEqual([]);
   });
 
-  it('restart if their own Lease is deleted by hand, but keep running if the Lease of the member group is deleted', async () => {
+  it("restart after their own Lease is deleted, but keep running after the group's Lease is deleted", async () => {
     const { world, time, floor: tracker } = await started(3, 'a');
     world.store.removeByHand('orders.shard-1');
     await time.advance(3_000);
@@ -363,7 +366,7 @@ describe('shards', () => {
     expect(begun.sort()).toEqual([0, 1]);
   });
 
-  it('stop when their work closes the client', async () => {
+  it('stop when a shard callback closes the client', async () => {
     const { world, time, a } = new World();
     const running = a.shards.shards('orders', { count: 2 }).run(async ({ shard, signal }) => {
       if (shard === 0) await a.close();
@@ -407,7 +410,7 @@ describe('shards', () => {
     expect(await rejection(shards.run(() => undefined))).toMatchObject({ code: 'CLOSED' });
   });
 
-  it('reject a name that would make the longest shard name too long', () => {
+  it("reject a base name that makes a shard's lock name too long", () => {
     const a = new World().process('a');
     expect(() => a.shards.shards('x'.repeat(1_016), { count: 10 })).not.toThrow();
     expect(() => a.shards.shards('y'.repeat(1_016), { count: 11 })).toThrow(/1,?024/);
