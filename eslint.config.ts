@@ -1,7 +1,9 @@
 import { defineConfig, type Config } from 'eslint/config';
 import tseslint from 'typescript-eslint';
 
-/** The folders of `src`, as in `src/README.md`. Each may import only from those before it. */
+/**
+ * The folders of `src`, as in `src/README.md`. A folder may import only from folders that come earlier in this list.
+ */
 const LAYERS = [
   'util',
   'protocol',
@@ -99,8 +101,8 @@ export default defineConfig(
   },
   {
     files: ['src/**/*.ts'],
-    // The excluded folders hold standalone programs. The rest is library code, which users also run in tests under
-    // jsdom.
+    // The excluded folders contain standalone programs. All other folders contain library code, which must also work in
+    // users' tests under jsdom.
     ignores: [
       'src/{admin,cli,cli-runtime,dashboard,operator,sidecar,supervisor}/**',
       'src/util/errors.ts',

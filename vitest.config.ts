@@ -4,7 +4,7 @@ import { defineConfig } from 'vitest/config';
 import { COMMITS, RELEASES } from './test/release/compatibility/releases.ts';
 import { embeddedConnectionPath } from './test/integration/embedded/connection.ts';
 
-/** These files change or depend on process-wide state, so each gets its own process. */
+/** These files change or depend on process-wide state, so each file runs in its own process. */
 const ISOLATED = [
   'test/standalone/unit/{api-warnings,exec-plugin,failed-work,nestjs*,proxy,run-application}.test.ts',
   'test/standalone/unit/{signals,spies,telemetry,test-cluster,unknown-options,unread-work}.test.ts',
@@ -14,7 +14,7 @@ const ISOLATED = [
 /** These files need a program besides Node. */
 const EXTERNAL = 'test/**/*.external.test.ts';
 
-/** These files depend on real time, so no other test runs beside them. */
+/** These files depend on real time, so no other test runs concurrently with them. */
 const TIMING = 'test/**/*.timing.test.ts';
 
 /** These files take too long for `npm test`. */
@@ -28,7 +28,10 @@ const SLOW = [
 
 const CHAOS = 'test/cluster/chaos/*.test.ts';
 
-/** These timeouts only end tests that hang: a busy machine may need ten times as long as an idle one. */
+/**
+ * These timeouts exist only to end tests that hang. They are long, because a busy machine can be ten times slower than
+ * an idle machine.
+ */
 const timeouts = {
   testTimeout: 300_000,
   hookTimeout: 300_000,
@@ -36,7 +39,7 @@ const timeouts = {
 };
 
 /**
- * Lets Node.js load the sources instead of Vite. That is a third faster, but supports neither decorators nor module
+ * Loads the sources with Node.js instead of Vite. Node.js is a third faster, but supports neither decorators nor module
  * mocks.
  */
 const native = { experimental: { viteModuleRunner: false, nodeLoader: false } };
@@ -45,9 +48,9 @@ const native = { experimental: { viteModuleRunner: false, nodeLoader: false } };
 const cpuBound = { maxWorkers: '100%' };
 
 /**
- * Settings for test files that mostly wait for servers and programs. They can run in parallel, because each test has
- * its own namespace. A test that measures, restarts or configures a whole server starts its own server. Isolation is
- * off, because loading the modules takes a second per file.
+ * Settings for test files that mostly wait for servers and programs. These files can run in parallel, because each test
+ * has its own namespace. A test that measures, restarts or configures a whole server starts its own server. Vitest's
+ * isolation is off, because loading the modules takes a second per file.
  */
 const ioBound = {
   isolate: false,
@@ -67,7 +70,8 @@ const onEmbeddedServer = {
 
 const onRealServer = { globalSetup: ['harness/cluster/shared.ts'], ...native, ...timeouts };
 
-// Tests start hundreds of Node programs, which would otherwise spend most of their CPU time on compiling.
+// Share a compile cache. Tests start hundreds of Node.js programs, which would otherwise spend most of their CPU time
+// on compiling.
 process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, 'node_modules/.cache/compiled');
 
 export default defineConfig({

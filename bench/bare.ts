@@ -12,8 +12,8 @@ const file = (name: string): string =>
   readFileSync(`/var/run/secrets/kubernetes.io/serviceaccount/${name}`, 'utf8');
 
 /**
- * The cheapest way to call the API server with the Node.js HTTP client: it sends a prepared body over a keep-alive
- * connection, and reads the response without parsing it.
+ * A minimal API server client on top of the Node.js HTTP client, used as a baseline. It sends a prepared body over a
+ * keep-alive connection, and does not parse the response.
  */
 export class BareClient {
   readonly collection: string;
@@ -92,7 +92,7 @@ export function queued(number: number): Record<string, string> {
   return { [`${QUEUE_PREFIX}c01dbe77-${String(number)}`]: formatEntry({ ...entry, seen }) };
 }
 
-/** Returns the body of the PUT with which the holder hands this lock over to the first waiter. */
+/** Returns the body of the PUT request that hands this lock over to the first waiter. */
 export function handover({ metadata: { managedFields: _, ...metadata }, ...rest }: Lease): string {
   const record = parseRecord({ ...rest, metadata });
   const settlement = settle(record, () => false, record.holders[0]?.id);

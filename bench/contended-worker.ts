@@ -9,8 +9,8 @@ const bare = new BareClient();
 const minimal = new BareClient();
 
 /**
- * A baseline that sends only the API requests that a contended lock cannot avoid. It has no conflicts or sessions, and
- * does not parse watch events.
+ * A baseline that sends only the unavoidable API requests of a contended lock. The baseline has no write conflicts and
+ * no sessions, and does not parse watch events.
  */
 serve({
   async watch([name, processes]: [string, number]) {

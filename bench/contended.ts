@@ -7,7 +7,10 @@ const maxProcesses = 32;
 const warmUpMilliseconds = 3_000;
 const windowMilliseconds = 8_000;
 
-/** Measures one lock that 2, 8 and 32 processes request continuously, each holding it for 5 ms. */
+/**
+ * Measures one contended lock with 2, 8 and 32 processes. Each process repeatedly acquires the lock and holds it for 5
+ * ms.
+ */
 export async function measure(): Promise<Figure[]> {
   await using site = await Site.open();
   const workers = await Promise.all(
@@ -24,7 +27,8 @@ export async function measure(): Promise<Figure[]> {
     const before = await site.cluster.countRequests();
     const turns = await contend(workers.slice(0, count));
     const sent = (await site.cluster.countRequests()).since(before);
-    // Each acquisition joins the queue with one PATCH, so this ratio is the number of conflicts per acquisition.
+    // Each acquisition sends one PATCH to join the queue. So PUT conflicts divided by PATCH requests gives the
+    // conflicts per acquisition.
     const conflicts =
       sent.total({ resource: 'leases', verb: 'PUT', code: '409' }) /
       sent.total({ resource: 'leases', verb: 'PATCH', code: '200' });
@@ -73,7 +77,7 @@ function window(): [from: number, until: number] {
   return [from, from + windowMilliseconds];
 }
 
-/** Lets the workers compete for one lock, and returns how often each acquired it during the measurement. */
+/** Lets the workers compete for one lock, and returns each worker's number of acquisitions during the measurement. */
 async function contend(workers: readonly Worker[]): Promise<number[]> {
   const contest = ['mutex', ...window()];
   return Promise.all(workers.map((worker) => worker.call<number>('contend', contest)));

@@ -6,15 +6,21 @@ import type { Line } from '../harness/pods/pod-logs.ts';
 import type { World } from '../harness/pods/world.ts';
 
 const root = join(import.meta.dirname, '..');
-/** The TTL for every compared system that detects a dead holder by expiry. It is client-go's default. */
+/**
+ * The TTL for all compared systems that use expiry to detect a dead holder. The value is client-go's default lease
+ * duration.
+ */
 export const ttlMilliseconds = 15_000;
 
-/** One of the lock implementations that the benchmark compares. It runs in a Pod that acquires a lock and keeps it. */
+/**
+ * One of the lock implementations that the benchmark compares. Each implementation runs in a Pod, which acquires a lock
+ * and never releases it.
+ */
 export interface Contender {
   readonly name: string;
-  /** Returns the spec of a Pod that requests the lock with this name. */
+  /** Returns the spec of a Pod that requests the named lock. */
   podSpec(lock: string): object;
-  /** Translates a log line to a `waiting` event, or to a `holds` event with time and PID. */
+  /** Parses a log line into an event: `waiting`, or `holds` with the time and the PID. */
   parseLine(line: Line): Line;
 }
 

@@ -12,7 +12,7 @@ type Players = readonly [Player, Player, Player];
  */
 type Contest = (players: Players) => Promise<number[]>;
 
-/** The scenarios by name, each with the third-party systems that offer an equivalent primitive. */
+/** Maps each name to a scenario, and to the third-party systems that can run the same scenario. */
 export type Contests = Readonly<
   Record<string, readonly [about: string, contest: Contest, ...peers: Rival[]]>
 >;
@@ -24,8 +24,8 @@ const cyclesInATurn = 10;
 const addsInATurn = 20;
 
 /**
- * The pause in which the waiters send their requests. It is random, so that the release does not always fall on the
- * same point in a waiter's polling interval.
+ * The pause before the holder releases, so that the waiters can send their requests. The pause is random, to avoid
+ * synchronizing with a waiter's polling interval.
  */
 const waitMilliseconds = (): number => 80 + Math.random() * 40;
 
@@ -43,15 +43,17 @@ export function cycle(primitive: string): Contest {
 }
 
 interface Handover {
-  /** The number of processes that hold the primitive. One of them releases it. Default: 1. */
+  /**
+   * The number of processes that hold the primitive. Only one of these processes releases the primitive. Default: 1.
+   */
   readonly holders?: number;
   /** The number of processes that wait. Default: 1. */
   readonly waiters?: number;
-  /** The primitive that the waiters request. Default: the one that is held. */
+  /** The primitive that the waiters request. Default: the same primitive as the holders have. */
   readonly wanted?: string;
 }
 
-/** Measures the time from a release in one process until all waiters continue. */
+/** Measures the time from when one process releases the primitive until all waiters continue. */
 export function handover(held: string, options: Handover = {}): Contest {
   const { holders = 1, waiters = 1, wanted = held } = options;
   return async (players) => {
@@ -91,8 +93,8 @@ export function concurrentIncrements(processes: number): Contest {
 }
 
 /**
- * Runs the scenarios with three processes per system, and compares leasehold's median time with that of each other
- * system.
+ * Runs the scenarios with three processes per system. Compares the median time of leasehold with the median time of
+ * each third-party system.
  */
 export async function compare(contests: Contests, teams: Teams): Promise<Figure[]> {
   const samples: { name: string; contestant: Contestant; times: number[] }[] = [];

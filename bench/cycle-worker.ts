@@ -21,8 +21,8 @@ const variants = {
     await bare.send('DELETE', `${bare.collection}/bare`);
   },
   /**
-   * A baseline with only the requests that a safe lock needs. The timeout keeps a delayed request from hanging, and the
-   * preconditions keep a delayed DELETE from removing another holder's lock.
+   * A baseline that sends only the requests that a safe lock needs. The timeout limits how long a request can be
+   * delayed. The preconditions stop a delayed DELETE from removing another holder's lock.
    */
   async least(): Promise<void> {
     const created = await minimal.send('POST', `${bare.collection}?timeout=5s`, body);
@@ -41,7 +41,7 @@ serve({
   async cycles(count: number) {
     const times: Record<Variant, number[]> = { ours: [], bare: [], least: [] };
     for (let turn = -50; turn < count; turn += 1) {
-      // Alternate the order, so that no implementation always runs after the same other one.
+      // Alternate the order, so that an implementation does not always have the same predecessor.
       for (const name of turn % 2 === 0
         ? names
         : [...names.slice(0, 1), ...names.slice(1).reverse()]) {

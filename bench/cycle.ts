@@ -3,12 +3,13 @@ import type { Figure } from './report.ts';
 import { Site } from './site.ts';
 import { median } from '../harness/util/statistics.ts';
 
-/** The benchmark runs `rounds` rounds, and acquires and releases the lock `cycles` times in each. */
+/** The benchmark runs `rounds` rounds. Each round acquires and releases the lock `cycles` times. */
 const rounds = 5;
 const cycles = 400;
 
 /**
- * Compares an uncontended acquire and release with a plain CREATE and DELETE of a Lease. One process runs both in turn.
+ * Compares the time to acquire and release an uncontended lock with the time to create and delete a plain Lease. One
+ * process alternates between the two operations.
  */
 export async function measure(): Promise<Figure[]> {
   await using site = await Site.open();

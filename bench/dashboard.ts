@@ -61,7 +61,10 @@ export async function measure(): Promise<Figure[]> {
   }
 }
 
-/** Lets each client acquire a lock once, and returns copies of those Leases as templates for generating more locks. */
+/**
+ * Lets each client acquire a lock once, and returns copies of the resulting Leases. The copies are templates for
+ * generating more locks.
+ */
 async function sampleLeases(holders: readonly Leasehold[], store: Store): Promise<Lease[]> {
   const samples: Lease[] = [];
   for (const holder of holders) {

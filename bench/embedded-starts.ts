@@ -1,4 +1,7 @@
-/** Starts embedded API servers sequentially. embedded.ts strips the types from this file before it runs it. */
+/**
+ * A program that starts embedded API servers sequentially. embedded.ts strips the TypeScript types from this program
+ * before running it.
+ */
 import { once } from 'node:events';
 import { get } from 'node:https';
 import type { IncomingMessage } from 'node:http';

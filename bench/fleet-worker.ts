@@ -1,7 +1,10 @@
 import { connect, type Held, type Leasehold } from '../src/index.ts';
 import { serve } from '../harness/process/worker.ts';
 
-/** How many clients work at the same time. More would compete for this process's CPU, which real Pods do not share. */
+/**
+ * The number of clients that work at the same time. More clients would compete for the CPU of this one process, unlike
+ * clients in real Pods.
+ */
 const concurrency = 8;
 const service = process.env.LEASEHOLD_BENCH_SERVER;
 const clients: Leasehold[] = [];

@@ -18,15 +18,19 @@ const clients = Number(count);
 const maxClientsPerApiServer = 4_000;
 /** Long enough for an idle session to be deleted, which happens after one to two minutes. */
 const idleSeconds = 125;
-/** Long enough for the holders to open their watches, which they do after holding a lock for one second. */
+/**
+ * How long to wait until the holders have opened their watches. A holder opens its watch after holding a lock for one
+ * second.
+ */
 const settleSeconds = 3;
 /**
- * The duration of the lock server measurement. In this time, each client renews its session four times and reopens each
- * of its watches once.
+ * The duration of the lock server measurement. In this time, each client renews its session four times, and reopens
+ * each watch once.
  */
 const lockServerSeconds = 1_200;
 /**
- * etcd keeps up to ten minutes of history: every five minutes, the API server compacts what is older than five minutes.
+ * etcd keeps up to ten minutes of history. Every five minutes, the API server compacts the revisions that are older
+ * than five minutes.
  */
 const etcdHistorySeconds = 600;
 
@@ -65,8 +69,9 @@ const scenarios: Record<string, (fleet: Fleet) => Promise<Figure[]>> = {
 
 /**
  * Measures the load that thousands of clients put on API servers and etcd. Each client has its own session and
- * connections, but the clients share a few processes to save memory. `npm run bench -- fleet 10000 hourly served`
- * selects the number of clients and the scenarios.
+ * connections. The clients share a few processes to save memory.
+ *
+ * Arguments select the number of clients and the scenarios, as in `npm run bench -- fleet 10000 hourly served`.
  */
 export async function measure(): Promise<Figure[]> {
   const names = wanted.length > 0 ? wanted : Object.keys(scenarios);
@@ -129,7 +134,7 @@ class Fleet {
     );
   }
 
-  /** Starts all clients at once, and measures the time until each holds a lock. */
+  /** Starts all clients at once, and measures the time until every client holds a lock. */
   async hold(name: string, ttl: string, environment?: Record<string, string>): Promise<Figure> {
     const start = performance.now();
     await this.open(ttl, environment);
@@ -201,7 +206,8 @@ class Fleet {
       apiServer: total(({ apiServer }) => apiServer),
       memory: total(({ memory }) => memory),
       watches: total(({ watches }) => watches),
-      // Every API server's figures include the same etcd, so take the average instead of the sum.
+      // All API servers share one etcd, so each result includes the same etcd usage. Take the average instead of the
+      // sum.
       etcd: total(({ etcd }) => etcd) / uses.length,
       file: total(({ file }) => file) / uses.length,
     };

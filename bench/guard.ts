@@ -13,15 +13,18 @@ import { median } from '../harness/util/statistics.ts';
  */
 const given = process.argv.slice(3).filter((word) => word !== '--before-1.36');
 const crowds = given.length > 0 ? given.map(Number) : [0, 5_000];
-/** Whether to install the admission policies for Kubernetes versions before 1.36, which make writes to locks slow. */
+/**
+ * Whether to install the admission policies for Kubernetes versions before 1.36. Those policies slow down writes to
+ * lock Leases.
+ */
 const isOld = process.argv.includes('--before-1.36');
 const turns = isOld ? 30 : 400;
 const warmUp = isOld ? 5 : 50;
 const creators = 32;
 
 /**
- * Measures the guard's overhead by alternating the same writes in a guarded and an unguarded namespace: a session
- * renewal, a waiter joining the queue, and a handover.
+ * Measures the overhead of the guard (the admission policies). Sends the same writes alternately to a guarded and an
+ * unguarded namespace. The writes renew a session, add a waiter to the queue, and hand over a lock.
  */
 export async function measure(): Promise<Figure[]> {
   const stop = await setup();

@@ -37,7 +37,10 @@ serve({
     return start;
   },
 
-  /** Creates the lock Leases for the baselines without the library, and returns their resourceVersions. */
+  /**
+   * Creates the lock Leases for the baselines, which do not use the library. Returns the resourceVersions of the
+   * Leases.
+   */
   async createBare(names: string[]) {
     const versions: string[] = [];
     for (const name of names) {
@@ -67,7 +70,7 @@ serve({
     return start;
   },
 
-  /** Sends the same PUT as the library does for a handover, but with a body that was serialized in advance. */
+  /** Hands the lock over with the same PUT request as the library. The request body is serialized in advance. */
   putLeast(name: string) {
     const start = monotonic();
     void minimal.send('PUT', `${bare.collection}/${name}?timeout=5s`, puts.get(name)?.least ?? '');

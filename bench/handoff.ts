@@ -10,15 +10,16 @@ const gapMilliseconds = 20;
 /** Maps each compared implementation to the worker function that hands the lock over. */
 const releases = { ours: 'release', bare: 'putBare', least: 'putLeast' };
 type Variant = keyof typeof releases;
-/** The order alternates, so that no implementation always runs after the same other one. */
+/** The order alternates, so that an implementation does not always have the same predecessor. */
 const orders: readonly (readonly Variant[])[] = [
   ['ours', 'bare', 'least'],
   ['ours', 'least', 'bare'],
 ];
 
 /**
- * Measures the time from `release` in one process until `acquire` resolves in another, for locks whose waiters have
- * waited for half a minute. The baseline is a bare PUT in one process and its watch event in the other.
+ * Measures the handover time: from `release()` in one process until `acquire()` resolves in another process. Each
+ * waiter has already waited for half a minute. The baseline uses no library: it measures the time from a PUT until the
+ * other process receives the watch event.
  */
 export async function measure(): Promise<Figure[]> {
   await using site = await Site.open();
@@ -31,7 +32,8 @@ export async function measure(): Promise<Figure[]> {
     const names = namesOf(way);
     const versions = await holder.call<string[]>('createBare', names);
     await waiter.call('watchBare', { names, versions });
-    // A real holder also watches the Lease. Otherwise it would have to read the Lease to find the waiters.
+    // Let the holder watch the Lease too, as a real holder does. Without a watch, a holder would need an extra read to
+    // find the waiters.
     if (way === 'least') await holder.call('watchBare', { names, versions });
   }
   await waiter.call('wait', namesOf('ours'));

@@ -2,10 +2,10 @@ import { monotonic } from '../harness/util/statistics.ts';
 import { serve } from '../harness/process/worker.ts';
 
 /**
- * Serves the benchmark's calls in a worker process: `hold` acquires a lock and keeps it, `wait` queues for a lock, and
- * `granted` returns the time of the grant.
+ * Serves the benchmark's remote calls in a worker process. `hold` acquires and keeps a lock. `wait` joins the queue of
+ * a lock. `granted` returns the time of the grant.
  *
- * @param lock - acquires the lock with this name
+ * @param lock - acquires the named lock
  */
 export function serveLocks(
   lock: (name: string) => Promise<unknown>,

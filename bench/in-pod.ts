@@ -5,7 +5,7 @@
  */
 import type { PathOrFileDescriptor } from 'node:fs';
 
-// Avoid `import`: it would load Node.js modules that the measured process may not need, and distort the result.
+// Do not use `import` here. It would load extra Node.js modules into the measured process, and so distort the result.
 const fs = process.getBuiltinModule('node:fs');
 const { syncBuiltinESMExports } = process.getBuiltinModule('node:module');
 const mounted = '/var/run/secrets/kubernetes.io/serviceaccount';

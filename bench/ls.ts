@@ -64,7 +64,7 @@ async function list(cluster: ClusterAccess, namespace: string): Promise<Run> {
   return { seconds, mebibytes: Number(memory) / 1_024 };
 }
 
-/** Creates the Leases: half are sessions, and half are locks, each held by one of the sessions. */
+/** Creates the Leases: half are sessions, and half are locks. Each lock is held by one of the sessions. */
 async function fill(cluster: ClusterAccess, namespace: string): Promise<void> {
   const path = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`;
   const now = new Date().toISOString().replace('Z', '000Z');

@@ -1,6 +1,6 @@
 import type { Worker } from '../harness/process/worker.ts';
 
-/** A group of servers, some of which a benchmark kills repeatedly. */
+/** A group of servers in which a benchmark repeatedly kills some members. */
 export interface KillableGroup {
   /** Starts a client process that continuously takes locks from these servers; see `steady.ts`. */
   worker(): Worker | Promise<Worker>;

@@ -22,8 +22,8 @@ import { median, monotonic } from '../harness/util/statistics.ts';
 
 const program = join(import.meta.dirname, '../dist/cli/main.js');
 /**
- * The heap limits that the operator has in the Helm chart. There, Node.js derives the old space size from the Pod's
- * memory limit.
+ * The operator's heap limits under the Helm chart. In a Pod, Node.js derives the old space size from the memory limit.
+ * Here the size must be set explicitly.
  */
 const nodeOptions = '--max-semi-space-size=4 --max-old-space-size=256';
 const idleMilliseconds = 60_000;
@@ -33,8 +33,8 @@ const massPods = 100;
 const timeoutMilliseconds = 120_000;
 
 /**
- * Measures the resource usage and the reclaim latency of the built `leasehold operator`, with 5,000 sessions, 10,000
- * locks and 1,000 Pods on the embedded API server.
+ * Measures the resource usage of the built `leasehold operator`, and how fast it releases the locks of exited
+ * containers. Uses 5,000 sessions, 10,000 locks and 1,000 Pods on the embedded API server.
  */
 export async function measure(): Promise<Figure[]> {
   build();
@@ -140,8 +140,8 @@ export async function measure(): Promise<Figure[]> {
 }
 
 /**
- * Reports these Pods' containers as exited, and returns the milliseconds until all their sessions and locks are
- * reclaimed.
+ * Marks the containers of these Pods as exited. Returns the milliseconds until the operator has reclaimed all sessions
+ * and locks of these Pods.
  */
 async function reclaimed(server: ApiServer, pods: readonly number[]): Promise<number> {
   const { store } = server.handler;

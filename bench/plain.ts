@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { stripTypeScriptTypes } from 'node:module';
 import { join } from 'node:path';
 
-// These helpers strip the types before a measured process starts. If the process ran TypeScript, Node's type stripping
+// These helpers strip the TypeScript types before a measured process starts. Stripping the types inside that process
 // would add 40 MiB to its memory.
 
 /** The Node.js arguments that make a process behave as if it ran in a Pod; see in-pod.ts. */
@@ -11,7 +11,7 @@ export function preloadArguments(): string[] {
   return ['--import', `data:text/javascript;base64,${preload}`];
 }
 
-/** The Node.js arguments that run a program of this directory with its types already stripped. */
+/** Returns the Node.js arguments that run a program from this directory as plain JavaScript. */
 export function stripped(file: string): string[] {
   return ['--input-type=module', '--eval', javaScript(file)];
 }

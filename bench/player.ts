@@ -2,7 +2,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { monotonic } from '../harness/util/statistics.ts';
 import { serve } from '../harness/process/worker.ts';
 
-/** A primitive that a process acquires and releases. For a counter, `acquire` increments it. */
+/**
+ * A synchronization primitive that a process acquires and releases. If the primitive is a counter, `acquire` increments
+ * the counter.
+ */
 export interface Primitive {
   acquire(): Promise<unknown>;
   release?(): Promise<unknown>;
@@ -12,7 +15,8 @@ export interface Primitive {
 export type Span = readonly [start: number, end: number];
 
 /**
- * A worker process that runs operations of leasehold or of a third-party system on request, and reports their duration.
+ * A worker process that runs operations on request and reports how long they took. It uses either leasehold or a
+ * third-party system.
  */
 export interface Player {
   call(action: keyof Primitive, what: Repetition): Promise<Span>;

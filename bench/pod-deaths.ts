@@ -19,7 +19,7 @@ import { median, quantile } from '../harness/util/statistics.ts';
 import { Succession, type Failover } from './succession.ts';
 
 /**
- * Measures the failover after a process under `leasehold run` is killed. For comparison, each round also kills two
+ * Kills a holder that runs under `leasehold run`, and measures the failover. For comparison, each round also kills two
  * holders of a PostgreSQL advisory lock: one on the host and one in a Pod.
  *
  * @param host - the address at which Pods reach this machine
@@ -71,7 +71,7 @@ export async function supervisedDeaths(
   ];
 }
 
-/** Measures the failovers that rely on a TTL, because nothing reports the holder's death. */
+/** Measures the failovers in which nothing reports the holder's death, so the waiters must wait for the TTL. */
 export async function slowDeaths(world: World, redis: Server, deaths: number): Promise<Figure[]> {
   if (deaths === 0) return [];
   const kinds = [alone(world), await clientGo(world), peer(world, 'redlock', redis)];
@@ -94,8 +94,8 @@ export async function slowDeaths(world: World, redis: Server, deaths: number): P
 }
 
 /**
- * Measures how fast the operator frees the lock of a killed container that has no supervisor. Measures the same for the
- * Lease of a client-go leader.
+ * Kills a container that has no supervisor, and measures how fast the operator releases the container's lock. Repeats
+ * the measurement with the Lease of a client-go leader.
  */
 export async function reclaimedDeaths(world: World, deaths: number): Promise<Figure[]> {
   if (deaths === 0) return [];
@@ -107,8 +107,8 @@ export async function reclaimedDeaths(world: World, deaths: number): Promise<Fig
   for (let death = 0; death < deaths; death += 1) {
     await withPods(world, kinds, `end-${String(death)}`, async ([own, other]) => {
       if (!own || !other) throw new Error('two kinds are needed');
-      // Measure client-go first. Meanwhile leasehold's sessions reach the age of a few seconds that the operator
-      // requires.
+      // Measure client-go first, so that leasehold's sessions can age. The operator only revokes sessions that started
+      // a few seconds before the container exited.
       await optIn(world, other.lock);
       theirs.push(await reclaim(world, kubelet, other));
       ours.push(await reclaim(world, kubelet, own));
@@ -122,7 +122,7 @@ export async function reclaimedDeaths(world: World, deaths: number): Promise<Fig
 }
 
 interface Reclaim extends Failover {
-  /** The time at which the Pod watch delivered the kubelet's report that the container had exited. */
+  /** The time at which the Pod watch showed that the container had exited. */
   readonly reportedAt: number;
 }
 
@@ -159,7 +159,7 @@ function figuresOf(name: string, who: string, deaths: readonly Reclaim[]): Figur
   ];
 }
 
-/** Adds the label that allows the operator to release a Lease that belongs to another library. */
+/** Labels a Lease of another library, so that the operator may release that Lease. */
 async function optIn(world: World, lease: string): Promise<void> {
   const path = `${world.path('/apis/coordination.k8s.io/v1', 'leases')}/${lease}`;
   const labels = { 'leasehold.dev/reclaim': 'enabled' };

@@ -32,10 +32,10 @@ interface Counts {
 }
 
 /**
- * Measures recovery and handover with real Pods on a real node. All holders are killed in the same way. It compares
- * `leasehold run` with PostgreSQL's advisory lock, unsupervised leasehold with client-go and redlock, and leasehold
- * with client-go under the operator. It also measures the time without a leader in a rolling update, and the impact of
- * a lock server's death.
+ * Measures recovery and handover with real Pods on a real node. All holders are killed in the same way. There are three
+ * comparisons: `leasehold run` with PostgreSQL's advisory lock, unsupervised leasehold with client-go and redlock, and
+ * leasehold with client-go under the operator. The benchmark also measures the time without a leader in a rolling
+ * update, and the impact of a lock server's death.
  *
  * `npm run bench -- pods --supervised 20 --slow 3 --reclaimed 6 --updates 3 --servers 20` sets the repetitions. 0 skips
  * a scenario.
@@ -99,7 +99,7 @@ async function deaths(host: string, counts: Counts): Promise<Figure[]> {
     return [
       ...(await supervisedDeaths(world, postgres, host, counts.supervised)),
       ...(await slowDeaths(world, { host, port: redis.port }, counts.slow)),
-      // This scenario runs last, because the operator stays installed.
+      // This scenario runs last, because it installs the operator and does not uninstall it.
       ...(await reclaimedDeaths(world, counts.reclaimed)),
     ];
   } finally {

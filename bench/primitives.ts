@@ -12,7 +12,7 @@ import { Site } from './site.ts';
 import { startTeams } from './teams.ts';
 
 const contests: Contests = {
-  // A baseline without any lock library, which shows how long each system's server takes.
+  // A baseline without any lock library. It shows the latency of each system's server alone.
   bare: ['create and delete a record', cycle('bare'), 'curator', 'redis', 'postgres'],
   mutex: ['acquire and release', cycle('mutex'), 'curator', 'redis', 'postgres'],
   mutexNext: ['handover to the next process', handover('mutex'), 'curator', 'redis', 'postgres'],

@@ -14,9 +14,9 @@ export function processorTimeOf(pid: number | undefined): number {
 }
 
 /**
- * Finds the host PID of a process in a container on the local node, so that a benchmark can kill it from the host.
- * Killing it with `kubectl exec` would start another program in the container, and that program's exit would disturb
- * the measured failover.
+ * Finds the host PID of a container process on the local node. A benchmark can then kill the process from the host.
+ * `kubectl exec` is not suitable: it starts another program in the container, and that program's exit would disturb the
+ * measured failover.
  *
  * @param containerId - the ID that the kubelet reports
  * @param pid - the PID inside the container

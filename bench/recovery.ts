@@ -16,9 +16,9 @@ const slowDeaths = 3;
 const ttlMilliseconds = 15_000;
 
 /**
- * Measures the time from SIGKILL of the holder until the next holder starts. Alternates leasehold under `leasehold run`
- * with PostgreSQL's advisory lock, whose server sees the connection close. Also measures the systems that wait for a
- * TTL: leasehold without supervisor and operator, client-go, and redlock.
+ * Kills the holder with SIGKILL, and measures the time until the next holder starts. Alternates between `leasehold run`
+ * and PostgreSQL's advisory lock. PostgreSQL detects the death through the closed connection. Also measures three
+ * systems that wait for a TTL: client-go, redlock, and leasehold with neither supervisor nor operator.
  */
 export async function measure(): Promise<Figure[]> {
   checkPeers('postgres', 'redis');

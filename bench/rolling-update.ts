@@ -8,8 +8,8 @@ import { median, sum } from '../harness/util/statistics.ts';
 
 const probeMilliseconds = 50;
 /**
- * How long the old Pods run before the update. A candidate gets a head start in the election if it is less than half as
- * old as the last leader. For all new Pods to qualify, this time must exceed twice the duration of the update.
+ * How long the old Pods run before the update. The election favours candidates that are less than half as old as the
+ * last leader. All new Pods should be favoured, so this time must exceed twice the duration of the update.
  */
 const settledMilliseconds = 20_000;
 
@@ -17,18 +17,18 @@ const settledMilliseconds = 20_000;
 export interface Update {
   /** For each outgoing leader, the time from the end of its work until its Lease was free. */
   readonly releases: readonly number[];
-  /** For each outgoing leader, the time from the release until the next leader started to work. */
+  /** For each outgoing leader, the time from when it released the Lease until the next leader started to work. */
   readonly successions: readonly number[];
   /** The total time without a leader. */
   readonly leaderless: number;
-  /** The median latency of a bare write from this process to the API server during the update. */
+  /** The median latency of a ConfigMap PATCH during the update. It shows how fast the API server handles writes. */
   readonly write: number;
 }
 
 /**
  * Performs a rolling update of three replicas that elect a leader.
  *
- * @param isOperated - whether an operator labels the leader, so that the leader is replaced last
+ * @param isOperated - whether an operator labels the leader's Pod, so that the update replaces that Pod last
  */
 export async function rollingUpdate(world: World, isOperated: boolean): Promise<Update> {
   if (isOperated) await installOperator(world, '--set', 'operator.leaderLabel=true');

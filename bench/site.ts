@@ -10,8 +10,8 @@ const serviceAccount = 'bench';
 const verbs = ['get', 'watch', 'create', 'update', 'patch', 'delete'];
 
 /**
- * The environment of a benchmark: a real API server with a namespace and a service account. Uses the cluster of
- * `npm run cluster` if its environment variable is set, and otherwise starts one.
+ * The environment of a benchmark: a real API server with a namespace and a service account. If the environment variable
+ * from `npm run cluster` is set, that cluster is used. Otherwise a new cluster is started.
  */
 export class Site implements AsyncDisposable {
   readonly cluster: ClusterAccess;

@@ -14,7 +14,10 @@ const writesOfALock = 1_000;
 const waiters = [0, 10, 100];
 const pods = { uid: '7a5d6e7c-3b0f-4b4e-9d2a-5f1c8e6b9a10', name: 'billing-7d9f8c6b5-x2kq4' };
 
-/** The bytes that sessions and locks take in etcd. `test/cluster/api/requests.test.ts` counts the requests. */
+/**
+ * Measures how many bytes sessions and locks use in etcd. For the number of requests, see
+ * `test/cluster/api/requests.test.ts`.
+ */
 export async function measure(): Promise<Figure[]> {
   // Use a dedicated cluster, so that etcd's metrics cover only this benchmark.
   await using cluster = await startCluster();
@@ -112,7 +115,7 @@ async function storage(
   const before = await serverUsage(cluster);
   let next = 0;
   const worker = async (): Promise<void> => {
-    // Each writer updates its own Leases, so that no write conflicts.
+    // Each writer updates its own Leases, to avoid write conflicts.
     const own = next++;
     for (let at = own; at < writes; at += concurrency) await write(at);
   };

@@ -1,4 +1,7 @@
-/** An idle client that acquires many locks on command. start.ts strips the types from this file before it runs it. */
+/**
+ * An idle client that acquires many locks on command. start.ts strips the TypeScript types from this program before
+ * running it.
+ */
 import { once } from 'node:events';
 import type * as library from '../src/index.ts';
 

@@ -21,7 +21,7 @@ const processes = 5;
 const heldLocks = 1_000;
 /** Time for a process to finish its startup work before its memory is measured. */
 const settleMilliseconds = 3_000;
-/** Time after which a released lock has no state left in the process. */
+/** How long to wait until the process has discarded all state of a released lock. */
 const lingerMilliseconds = 7_000;
 
 /** Measures the load time, memory and connections that the built package adds to a process. */
@@ -156,7 +156,10 @@ function readLink(file: string): string {
 
 type Timed = () => Promise<number>;
 
-/** Returns the median milliseconds of `ours` and of `theirs`. They alternate, so that both run under the same load. */
+/**
+ * Returns the median milliseconds of `ours` and of `theirs`. The two functions run alternately, so that both run under
+ * the same load.
+ */
 async function compared(ours: Timed, theirs: Timed): Promise<readonly [number, number]> {
   const times: (readonly [number, number])[] = [];
   for (let count = 0; count < runs; count += 1) times.push([await ours(), await theirs()]);

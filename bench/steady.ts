@@ -16,9 +16,9 @@ interface Hold {
 
 /** The statistics since the previous report. */
 export interface SteadyReport {
-  /** The longest time that acquiring or releasing a free lock took, in milliseconds. */
+  /** The longest time to acquire or to release an uncontended lock, in milliseconds. */
   readonly longest: number;
-  /** How many of the locks that the process holds throughout the benchmark were lost. */
+  /** The number of lost locks, among the locks that the process holds for the whole benchmark. */
   readonly lost: number;
   /** The number of calls that had to be retried. */
   readonly failed: number;
@@ -35,8 +35,8 @@ function names(prefix: string): string[] {
 }
 
 /**
- * Called in the worker: 16 callers continuously acquire and release one uncontended lock each, while the process holds
- * 16 other locks.
+ * Runs a constant load in the worker process. Each of 16 callers repeatedly acquires and releases its own uncontended
+ * lock. The process also holds 16 other locks permanently.
  *
  * @param acquire - acquires a lock without a timeout
  */
@@ -45,7 +45,7 @@ export function steady(
   stop: () => Promise<unknown>,
 ): void {
   const kept = new Map<string, Hold>();
-  /** Maps each caller's lock name to the time at which its latest successful acquisition started. */
+  /** Maps each caller's lock name to the start time of the latest successful acquisition. */
   const requestedAt = new Map<string, number>();
   let working: Promise<unknown> = Promise.resolve();
   let isOver = false;
@@ -71,7 +71,8 @@ export function steady(
       const held = await retry(() => acquire(name));
       longest = Math.max(longest, monotonic() - start);
       requestedAt.set(name, start);
-      // Time the release too: if the server dies now, the caller waits here instead of in the next acquire.
+      // Measure `release()` too. If the server dies now, the caller is blocked in `release()` and not in the next
+      // `acquire()`.
       const releasedAt = monotonic();
       await retry(() => held.release());
       longest = Math.max(longest, monotonic() - releasedAt);
@@ -85,7 +86,7 @@ export function steady(
       working = Promise.all(names('taken').map(work));
     },
     /**
-     * Resolves when every caller has started and completed a new acquisition, which shows that all locks work again.
+     * Resolves when every caller has completed an acquisition that started after this call. All locks then work again.
      */
     async granted() {
       const start = monotonic();

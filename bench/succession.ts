@@ -14,7 +14,7 @@ const pauseMilliseconds = 2_000;
 
 /** A group of Pods that use the same lock implementation. One Pod holds the lock, and the others wait. */
 export class Succession implements AsyncDisposable {
-  /** The name of the lock. Pods of the leasehold test application ignore it and use a fixed name. */
+  /** The name of the lock. The leasehold test application ignores this field and uses a fixed lock name. */
   readonly lock: string;
   readonly #world: World;
   readonly #contender: Contender;
@@ -91,7 +91,7 @@ export interface Failover {
   readonly killedAt: number;
   /** When the next holder acquired the lock. */
   readonly grantedAt: number;
-  /** Whether the next holder was the killed Pod's restarted container. */
+  /** Whether the killed Pod acquired the lock again after its container restarted. */
   readonly isSamePod: boolean;
 }
 

@@ -1,4 +1,7 @@
-/** Holds a lock until it is killed. supervised.ts strips the types from this file before it runs it. */
+/**
+ * A program that holds a lock until the program is killed. supervised.ts strips the TypeScript types from this program
+ * before running it.
+ */
 import type * as library from '../src/index.ts';
 
 const { connect } = (await import(process.env.LEASEHOLD_BUILD ?? '')) as typeof library;

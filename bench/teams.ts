@@ -8,8 +8,8 @@ import { startClient } from './peers/peer-worker.ts';
 type Start = () => Player | Promise<Player>;
 
 /**
- * One function per third-party system. It starts the system's server, and returns a function that starts a client
- * process.
+ * One start function per third-party system. Each function starts the system's server, and returns a factory for client
+ * processes.
  */
 const starts = {
   async redis(cleanup: AsyncDisposableStack): Promise<Start> {
@@ -62,7 +62,7 @@ export async function startTeams(
       const count = Math.min(concurrency, size - team.length);
       const more = await Promise.all(Array.from({ length: count }, async () => start()));
       team.push(...more);
-      // Acquire and release once in each process, so that it is connected before the measurement.
+      // Acquire and release a lock once in each process, so that all processes are connected before the measurement.
       for (const player of more) {
         await player.call('acquire', ['mutex', 1]);
         await player.call('release', ['mutex', 1]);

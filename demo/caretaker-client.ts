@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import type { FromCaretaker, ToCaretaker } from './messages.ts';
 
 /**
- * A handle to the cleanup process (`caretaker.ts`), which owns the demo's temporary directory and cleans up if the demo
- * is killed.
+ * A handle to the cleanup process (`caretaker.ts`). That process owns the demo's temporary directory, and cleans up if
+ * the demo is killed.
  */
 export class CaretakerClient implements AsyncDisposable {
   /** The temporary directory for the demo's files. */

@@ -6,11 +6,11 @@ import type { FromCaretaker, ToCaretaker } from './messages.ts';
 import { RESTORE } from './screen-codes.ts';
 
 /**
- * The process that cleans up if the demo is killed. It kills the workers, because a frozen worker would never notice
- * that the demo is gone. It also removes the temporary directory and restores the terminal.
+ * The process that cleans up if the demo is killed. This process kills the workers, because a frozen worker would never
+ * notice that the demo is gone. It also removes the temporary directory and restores the terminal.
  *
- * It detects the demo's exit when the operating system closes the IPC channel. It runs in its own Unix session, so
- * signals to the demo's process group or terminal do not reach it.
+ * When the demo exits, the operating system closes the IPC channel, which triggers the cleanup. This process runs in
+ * its own Unix session, so it does not receive signals for the demo's process group or terminal.
  *
  * If this process and the demo are killed at once, the workers exit when their own IPC channels close. The directory
  * then remains, and a frozen worker remains until it receives SIGCONT.

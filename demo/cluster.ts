@@ -35,7 +35,7 @@ export class Cluster implements AsyncDisposable {
     return clusterOf(this.#server);
   }
 
-  /** Creates a running Pod, and returns a kubeconfig with the token that a kubelet would mount in it. */
+  /** Creates a running Pod, and returns a kubeconfig with the Pod's service account token. */
   async createPod(name: string): Promise<string> {
     this.#request('POST', PODS, {
       metadata: { name, labels: { app: 'leasehold-demo' } },
@@ -64,7 +64,7 @@ export class Cluster implements AsyncDisposable {
   /**
    * Calls the listener whenever a Pod is deleted.
    *
-   * @param listener - `gone` is true for a forced deletion, after which the Pod's token is invalid
+   * @param listener - `gone` is true for a forced deletion, which invalidates the Pod's token
    */
   onPodDeletion(listener: (name: string, gone: boolean) => void): void {
     this.#server.handler.store.subscribe(({ type, storage, object }) => {
@@ -74,7 +74,7 @@ export class Cluster implements AsyncDisposable {
     });
   }
 
-  /** Reads a lock's Lease, and returns the Pod names of the holder and of the waiters in queue order. */
+  /** Reads the Lease of a lock. Returns the holder's Pod name, and the waiters' Pod names in queue order. */
   lock(name: string): { readonly holder: string | undefined; readonly queue: readonly string[] } {
     const lease = this.#lease(name);
     // The user may have edited the Lease so that it cannot be parsed.

@@ -31,9 +31,7 @@ const MAX_EVENTS = 50;
 
 export interface Options {
   readonly seconds: number;
-  /**
-   * Whether the demo ignores its time limit once the user has opened the web page, and runs until it is interrupted.
-   */
+  /** If true, opening the web page disables the time limit. The demo then runs until it is interrupted. */
   readonly staysOpenForPage: boolean;
   readonly seed: number;
 }
@@ -56,7 +54,8 @@ export async function runDemo(options: DemoOptions, show: Show): Promise<Stats> 
   await using cluster = await Cluster.start(caretaker.directory);
   const demo = new Demo(options, show, cluster, caretaker);
   const { folder } = options;
-  // Point the dashboard's commands at the demo cluster. They must not reach the cluster in the user's own kubeconfig.
+  // Point the dashboard's commands at the demo cluster. These commands must never reach the cluster in the user's own
+  // kubeconfig.
   setInvocation({ connection: { kubeconfig: cluster.kubeconfig } });
   await using dashboard = await serveDashboard(cluster.open(), { panel: demo.player, folder });
   return await demo.run(dashboard.address);
@@ -139,8 +138,8 @@ class Demo implements FaultTarget, WorkersObserver {
   }
 
   /**
-   * Reports a worker's progress to the code that injects faults: the scheduler, or the manual controls once the user
-   * has pressed a button.
+   * Reports a worker's progress to the code that injects faults. That is the fault scheduler at first, and the manual
+   * controls after the user has pressed a button.
    */
   #offer(step: WorkerStep): void {
     if (this.player.begun.aborted) this.player.at(step);
@@ -248,7 +247,8 @@ class Demo implements FaultTarget, WorkersObserver {
   }
 
   /**
-   * Records whether a worker held the lock or was the leader, according to the Leases, when it was killed or frozen.
+   * Records the roles of a worker that was just killed or frozen: lock holder, leader or both. The roles are read from
+   * the Leases.
    */
   #interrupt(worker: string, how: Interruption['how'], at: number): ResourceName[] {
     const roles: ResourceName[] = [];

@@ -5,8 +5,8 @@ import type { Board } from './board.ts';
 import type { ObservedOperation } from './history.ts';
 
 /**
- * A point in a worker's progress at which a fault can be injected: a request to a resource, or the pause after a
- * release.
+ * A point in a worker's loop at which a fault can be injected. The worker either sends a request to a resource, or
+ * pauses after releasing the lock.
  */
 export type WorkerStep =
   | { readonly worker: string; readonly kind: 'rest' }
@@ -21,17 +21,18 @@ export interface FaultTarget {
   thaw(worker: string): void;
   leader(): string | undefined;
   /**
-   * Kills the named lock server, or any running one. Resolves when all locks of the lock servers can be acquired again.
+   * Kills the named lock server, or any running server if no name is given. Resolves when all locks on the lock servers
+   * are available again.
    */
   killServer(name?: string): Promise<void>;
-  /** Whether this worker was killed or frozen, and others have taken over everything that it held. */
+  /** Whether this worker was killed or frozen, and other workers have since taken over its lock and leadership. */
   isRecovered(worker: string): boolean;
   board(): Board;
 }
 
 type Fault = 'kill-holder' | 'freeze-holder' | 'kill-leader' | 'kill-server';
 
-/** The demo first injects each kind of fault once, in this order. After that it picks faults at random. */
+/** The demo first injects each kind of fault once, in this order. Later faults are picked at random. */
 const INITIAL_FAULTS: readonly Fault[] = [
   'kill-holder',
   'freeze-holder',
@@ -44,17 +45,17 @@ const FAULT_WEIGHTS: readonly (readonly [Fault, number])[] = [
   ['kill-leader', 1],
   ['kill-server', 1],
 ];
-/** How many writes by other workers happen before a frozen holder is resumed. */
+/** A frozen holder is resumed after other workers have made this many writes. */
 const MISSED_WRITES = 3;
 /**
- * How long to wait for a resumed worker's stale write to be rejected. That write never comes if the user has killed the
- * frozen worker.
+ * How long to wait until the resource rejects a resumed worker's stale write. The timeout is needed because the user
+ * may kill the frozen worker, which then never writes.
  */
 const REFUSED_WITHIN_MS = 5_000;
 
 /**
- * Decides when to kill or freeze a worker. It reacts to the worker's progress instead of using timers, so each fault
- * hits at the intended moment.
+ * Decides when to kill or freeze a worker. The scheduler reacts to the worker's progress instead of using timers, so
+ * each fault occurs at the intended moment.
  */
 export class FaultScheduler {
   readonly #target: FaultTarget;
@@ -70,8 +71,8 @@ export class FaultScheduler {
   }
 
   /**
-   * Reports a worker's progress, and may inject a fault. Call it before responding to the worker, so that a frozen
-   * worker stops exactly at this point.
+   * Reports a worker's progress, and may inject a fault. Call this method before responding to the worker, so that a
+   * frozen worker stops exactly at this step.
    */
   at(step: WorkerStep): void {
     this.#onStep?.(step);
@@ -98,7 +99,8 @@ export class FaultScheduler {
       return;
     }
     if (fault === 'kill-leader') {
-      // Kill the leader only while it neither holds nor waits for the lock, to show one failure at a time.
+      // Kill the leader only while it is not holding or waiting for the lock. The demo then shows one failure at a
+      // time.
       const leader = await this.#next(signal, (step) => {
         if (step.kind !== 'rest' || step.worker !== target.leader()) return false;
         target.kill(step.worker);
@@ -129,7 +131,7 @@ export class FaultScheduler {
     await Promise.race([refused, pause(REFUSED_WITHIN_MS, undefined, { signal })]);
   }
 
-  /** Waits for the next step that matches the predicate, and resolves with its worker. */
+  /** Waits for the next step that matches the predicate, and resolves with the name of that step's worker. */
   #next(signal: AbortSignal, predicate: (step: WorkerStep) => boolean): Promise<string> {
     const matched = new Promise<string>((resolve) => {
       this.#onStep = (step) => {

@@ -1,6 +1,6 @@
 import type { Operation, ResourceName } from './messages.ts';
 
-/** An operation as a protected resource saw it. Times are milliseconds on the demo's own clock. */
+/** An operation that a protected resource has received. Times are milliseconds on the demo's own clock. */
 export interface ObservedOperation extends Pick<
   Operation,
   'resource' | 'kind' | 'fence' | 'valid'
@@ -21,8 +21,8 @@ export interface Turn {
 
 interface OpenTurn extends Turn {
   /**
-   * The time of the holder's latest operation, from which the next handover is measured. Set only if that operation was
-   * an accepted write while other workers were waiting.
+   * The start time for measuring the next handover. It is the time of the holder's latest operation. Set only if that
+   * operation was an accepted write while other workers were waiting.
    */
   handedOverAt: number | undefined;
 }
@@ -33,7 +33,7 @@ export interface Interruption {
   readonly worker: string;
   readonly resource: ResourceName;
   readonly at: number;
-  /** The time until the next holder's first operation. Undefined until there is one. */
+  /** The time from the fault until the next holder's first operation. Undefined until that operation arrives. */
   recoveredMs: number | undefined;
 }
 
@@ -56,8 +56,8 @@ export interface Stats {
 }
 
 /**
- * A log of the operations that the protected resources received. The demo's statistics come only from this log, so they
- * would reveal a lock that does not work.
+ * A log of the operations that the protected resources received. The demo's statistics come only from this log, and not
+ * from the lock itself. So a broken lock would show up in the statistics.
  */
 export class History {
   readonly #handoversMs: number[] = [];
@@ -76,7 +76,7 @@ export class History {
     if (turn && this.#isOverlap(turn, operation)) {
       this.#overlapping.add(`${resource} ${worker} ${String(fence)}`);
     }
-    // Treat every operation as the holder's last one. If another operation follows, it overwrites this value.
+    // Any operation may be the holder's last, so always record the time. The next operation overwrites this value.
     const handedOverAt = kind === 'write' && accepted && contended && valid ? at : undefined;
     if (turn && (fence < turn.fence || (fence === turn.fence && worker === turn.worker))) {
       if (accepted) turn.handedOverAt = handedOverAt;
@@ -126,8 +126,8 @@ export class History {
   }
 
   /**
-   * Whether the operation shows two holders at once: an earlier holder still considers its lock valid, or two workers
-   * have the same fencing token.
+   * Whether the operation shows two holders at once. That is the case if an earlier holder still considers its lock
+   * valid, or if two workers have the same fencing token.
    */
   #isOverlap(turn: Turn, { fence, valid, worker }: ObservedOperation): boolean {
     if (fence === turn.fence) return worker !== turn.worker;

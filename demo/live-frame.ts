@@ -148,7 +148,8 @@ function ordersRow({ orders: { turns, servers } }: Board): Row {
 }
 
 /**
- * Shows the latest events that fit. Holder changes are omitted: they are too fast to read, and the header shows them.
+ * Renders the latest events that fit on the screen. Changes of the holder are omitted, because they are too frequent to
+ * read. The header shows the current holder instead.
  */
 function eventRows(events: readonly TimedEvent[], maxRows: number): Row[] {
   const notable = events.filter(({ event }) => isNotable(event));
@@ -184,7 +185,7 @@ function wrapped(command: string, columns: number): string[] {
   const pieces: string[] = [];
   let rest = command;
   while (rest.length > columns && columns > 2) {
-    // Do not break before a space, which the backslash would appear to escape.
+    // Do not break the line before a space. The backslash would look like an escape for that space.
     const end = rest[columns - 1] === ' ' ? columns - 2 : columns - 1;
     pieces.push(`${rest.slice(0, end)}\\`);
     rest = rest.slice(end);

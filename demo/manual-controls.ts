@@ -37,8 +37,8 @@ export class ManualControls implements PanelSource {
   }
 
   /**
-   * Returns how long to delay the response to a holder. While the web page is open, each holder keeps the lock longer
-   * so that the user can follow. There is no delay while a requested fault is pending.
+   * Returns how long to delay the response to a holder. While the web page is open, the delay slows the handovers so
+   * that the user can follow them. There is no delay while the user waits for a requested fault.
    */
   delayOf({ resource, kind }: Operation): number {
     const isBeginning = resource === 'account' && kind === 'open';
@@ -73,13 +73,14 @@ export class ManualControls implements PanelSource {
     this.#begun.abort();
     if (isServer) void this.#stage.killServer(name);
     else if (how === 'thaw') this.#stage.thaw(name);
-    // Kill a frozen worker immediately. Other workers are killed at their next write, which a frozen one never reaches.
+    // Kill a frozen worker immediately. A kill normally waits for the worker's next write, but a frozen worker never
+    // writes.
     else if (how === 'kill' && worker?.state === 'frozen') this.#stage.kill(name);
     else if (worker?.state === 'running') this.#chosen.set(name, how === 'kill' ? how : 'freeze');
     return {};
   }
 
-  /** Kills or freezes a selected worker when it holds the lock and is about to write. */
+  /** Kills or freezes a selected worker at the moment when the worker holds the lock and is about to write. */
   at(step: WorkerStep): void {
     const fault = this.#chosen.get(step.worker);
     if (!fault || !isBetweenReadAndWrite(step)) return;
@@ -96,7 +97,7 @@ export class ManualControls implements PanelSource {
     this.#events = [{ at: Date.now(), ...line }, ...this.#events].slice(0, MAX_LINES);
   }
 
-  /** Makes the panel show its final state from now on. Call it before the workers shut down. */
+  /** Makes the panel show its final state from now on. Call this method before the workers shut down. */
   end(): void {
     this.#last = { ...this.#panel(), hint: 'The demo has ended. “npm run demo” starts it again.' };
   }

@@ -9,8 +9,8 @@ export type Order = `order-${number}`;
 export type ResourceName = 'account' | 'leader' | Order;
 
 /**
- * A holder's request to a protected resource. `open` is its first request after it gets the lock. `read` and `write`
- * form a read-modify-write, which no other holder may interleave with.
+ * A holder's request to a protected resource. A holder sends `open` first, right after acquiring the lock. `read` and
+ * `write` form a read-modify-write. No other holder may access the resource between these two requests.
  */
 export interface Operation {
   readonly type: 'operation';
@@ -33,8 +33,8 @@ export interface OperationResult {
 }
 
 /**
- * `ready`: the process has loaded. `rest`: the worker has released the lock and pauses before it queues again.
- * `order-lost`: the worker has lost the lock of an order.
+ * A progress report of a child process. `ready`: the process has loaded. `rest`: the worker has released the lock, and
+ * pauses before joining the queue again. `order-lost`: the worker has lost the lock of an order.
  */
 interface Progress {
   readonly type: 'ready' | 'rest' | 'order-lost';
@@ -56,7 +56,7 @@ export interface ToCaretaker {
   readonly pid: number;
 }
 
-/** The message in which the cleanup process reports the temporary directory that it created. */
+/** The message from the cleanup process, with the path of the temporary directory. */
 export interface FromCaretaker {
   readonly directory: string;
 }

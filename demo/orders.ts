@@ -11,8 +11,8 @@ export const ORDERS: readonly Order[] = [
   'order-6',
 ];
 /**
- * How often each order must be locked after a server crash to count as recovered. Once is not enough, because the first
- * grant may date from before the crash.
+ * After a server crash, an order counts as recovered when it has been locked this many times. One time is not enough,
+ * because the first grant may date from before the crash.
  */
 const TURNS_TO_RECOVER = 2;
 
@@ -22,7 +22,9 @@ export interface Recovery {
   readonly lost: number;
 }
 
-/** Counts how often the workers acquire and lose the locks of the simulated orders, which the lock servers manage. */
+/**
+ * Counts how often the workers acquire and lose the locks of the simulated orders. These locks are on the lock servers.
+ */
 export class Orders {
   #turns = 0;
   #lost = 0;

@@ -10,16 +10,16 @@ import { counted, durationText, type DemoEvent } from './events.ts';
 
 export type WorkerFault = 'kill' | 'freeze';
 
-/** The state of the buttons with which the user kills and freezes workers on the web page. */
+/** The state of the web page's buttons for killing and freezing workers. */
 export interface ManualState {
   /** The workers to kill or freeze the next time they hold the lock. */
   readonly chosen: ReadonlyMap<string, WorkerFault>;
-  /** Fencing tokens with which workers were about to write when they were frozen. */
+  /** Maps each frozen worker to the fencing token of its pending write. */
   readonly frozenWith: ReadonlyMap<string, bigint>;
   readonly happened: readonly PanelEvent[];
   /** The newest event in the list. */
   readonly latest: DemoEvent | undefined;
-  /** Whether the user has taken over, so that the demo no longer injects faults itself. */
+  /** Whether the user injects the faults manually. If true, the demo injects no automatic faults. */
   readonly isManual: boolean;
 }
 

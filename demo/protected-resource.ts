@@ -1,9 +1,9 @@
 import type { OperationResult, Operation } from './messages.ts';
 
 /**
- * The resource that the lock protects: a number that only one process at a time may change. It remembers the highest
- * fencing token that it has seen, and rejects requests with lower ones. A real resource needs nothing more for fencing.
- * Reads also update the token: once a holder has read the value, earlier holders can no longer write.
+ * The resource that the lock protects: a number that only one process at a time may change. The resource remembers the
+ * highest fencing token so far, and rejects requests with a lower token. A real resource needs nothing more for
+ * fencing. Reads also update the token: once a holder has read the value, earlier holders can no longer write.
  */
 export class ProtectedResource {
   #highestFence = 0n;

@@ -90,8 +90,8 @@ async function main(): Promise<number> {
 }
 
 /**
- * Returns a signal that aborts on SIGINT, SIGTERM or SIGHUP, or when stdout is closed. A second Ctrl-C does not force
- * an exit, because `npm` forwards the first one and so delivers it twice. The shutdown is fast anyway.
+ * Returns a signal that aborts on SIGINT, SIGTERM or SIGHUP, or when stdout is closed. A second SIGINT does not force
+ * an exit, because `npm` forwards SIGINT, so one Ctrl-C arrives twice. The shutdown is fast anyway.
  */
 function shutdownSignal(): AbortSignal {
   const ending = new AbortController();

@@ -6,8 +6,9 @@ import type { OperationResult, Operation, Order, ToWorker } from './messages.ts'
 import { ORDERS } from './orders.ts';
 
 /**
- * A worker process of the demo. It repeatedly acquires the lock `account`, campaigns in the election `leader`, and
- * locks simulated orders through the lock servers. As in a real Pod, its identity comes from its service account token.
+ * A worker process of the demo. The worker repeatedly acquires the lock `account`, and campaigns in the election
+ * `leader`. It also locks simulated orders through the lock servers. As in a real Pod, the worker's identity comes from
+ * its service account token.
  */
 
 const REPORT_EVERY_MS = 1_000;
@@ -43,8 +44,9 @@ class Resource {
   }
 
   /**
-   * Increments the value in two steps. The process may be paused between them for any length of time. Checking the lock
-   * here would not help, because the pause may come after the check. Only the fencing token protects the write.
+   * Increments the value with a read and a write. The process may be paused between the two requests for any length of
+   * time. Checking the lock here would not help, because the pause may come after the check. Only the fencing token
+   * protects the write.
    */
   async increment(claim: Held | Leadership, resource: Operation['resource']): Promise<void> {
     const value = await this.request(claim, { resource, kind: 'read' });

@@ -9,7 +9,10 @@ import type { FromWorker, WorkerProcess } from './messages.ts';
 
 /** Roughly how long a cluster takes to replace a Pod. */
 const REPLACED_AFTER_MS = 1_000;
-/** How long a dead worker's Pod is kept. By then its session is no longer needed. */
+/**
+ * How long a dead worker's Pod is kept. Deleting the Pod also deletes the worker's session, which is no longer needed
+ * by then.
+ */
 const POD_COLLECTED_AFTER_MS = 15_000;
 const FINISH_WITHIN_MS = 1_500;
 
@@ -73,7 +76,8 @@ export class Workers implements AsyncDisposable {
     const loaded = Promise.withResolvers<undefined>();
     const onLoaded = (): void => loaded.resolve(undefined);
     const supervise = async (slot: number): Promise<void> => {
-      // Start the first worker alone: it is ready sooner, and fills the compile cache for the others.
+      // Start the first worker before the others. Without competition for the CPU it is ready sooner, and it fills the
+      // shared compile cache.
       if (slot > 0) await loaded.promise;
       await this.#supervise(slot, onLoaded).finally(onLoaded);
     };

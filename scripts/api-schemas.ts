@@ -47,8 +47,8 @@ type Message = ReadonlyMap<string, Field>;
 const packages = new Map<string, Map<string, Message>>();
 
 /**
- * Returns a function that looks up a field's protobuf number in generated.proto. For a field of an embedded Go struct,
- * it also returns the number of the field that embeds the struct.
+ * Returns a function that looks up a field's protobuf number in generated.proto. If the field belongs to an embedded Go
+ * struct, the function also returns the field number of that struct.
  */
 function fieldNumberLookup(definition: string): (name: string) => Json {
   const [, root = '', path = '', message = ''] =

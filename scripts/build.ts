@@ -42,8 +42,8 @@ const commands = {
 };
 
 /**
- * The folders of `src` that get their own output file, in dependency order. V8 keeps the memory that it needed to parse
- * the largest file, so smaller files save an application 1.5 MiB compared with a single bundle.
+ * The folders of `src` that get their own output file, in dependency order. V8 does not free the memory that it used to
+ * parse the largest file. Compared with a single bundle, smaller files therefore save 1.5 MiB in each application.
  */
 const chunkGroups = [
   'util',
@@ -101,7 +101,7 @@ async function bundle(
     plugins: [withoutUndici, withoutRequire],
     platform: 'node',
     // Do not bundle NestJS or OpenTelemetry: spans, metrics and decorators only work with the application's own copy.
-    // The exception is the import in `prom-client`, which needs a bundled copy.
+    // The one exception is `prom-client`, which gets a bundled copy of OpenTelemetry.
     external: (id, importer) =>
       isNest(id) || (id === '@opentelemetry/api' && importer?.includes('prom-client') !== true),
     transform: { target: 'node22' },
@@ -117,8 +117,8 @@ async function bundle(
     minifyInternalExports: false,
     sourcemap: true,
     sourcemapExcludeSources: true,
-    // Put chunks next to the entry points, because their code spawns programs such as `supervise.js` from its own
-    // directory.
+    // Put chunks next to the entry points. Code in a chunk spawns programs such as `supervise.js`, and looks for them
+    // in the chunk's directory.
     chunkFileNames: '[name].js',
     codeSplitting: { groups },
   });
@@ -168,13 +168,15 @@ function manifestIn(folder: string): Manifest {
   return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest;
 }
 
-/** Returns the lines of a file that are long enough to be distinctive, for detecting copied code. */
+/** Returns the long lines of a file. Long lines are distinctive, so they can identify copied code. */
 function longLines(file: string): string[] {
   const lines = readFileSync(file, 'utf8').split('\n');
   return lines.map((line) => line.trim()).filter((line) => line.length > 30);
 }
 
-/** Finds the dependencies whose code is inlined into a package's files, as `jsep` is in `jsonpath-plus`. */
+/**
+ * Finds the dependencies that a package has inlined into its own files. For example, `jsonpath-plus` inlines `jsep`.
+ */
 function copiedInto(folder: string, files: readonly string[]): string[] {
   const lines = new Set(files.flatMap(longLines));
   return Object.keys(manifestIn(folder).dependencies ?? {})
@@ -230,8 +232,8 @@ const chunks = [
 exportDefault();
 writeLicences(chunks);
 writeFileSync(join(directory, 'package.json'), '{ "type": "commonjs" }\n');
-// Make the commands executable, so that `npx leasehold` works in this checkout. npm does that only for installed
-// packages.
+// Make the commands executable, so that `npx leasehold` works in this checkout. npm sets the executable bit only for
+// installed packages.
 for (const name of ['main', 'kubectl-plugin', 'kubectl-complete']) {
   chmodSync(join(directory, `cli/${name}.js`), 0o755);
 }

@@ -1,6 +1,6 @@
 /**
- * Checks that everything the docs refer to exists: linked files and headings, paths, npm scripts and modules. Also
- * checks the docs/ pages that source code mentions, and that the index links to every page of docs/.
+ * Checks the references in the docs: linked files and headings, paths, npm scripts and modules must exist. Every docs/
+ * page that the source code mentions must exist too. The index must link to every page of docs/.
  */
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
@@ -22,7 +22,7 @@ const { scripts, files } = JSON.parse(readFileSync('package.json', 'utf8')) as {
   files: string[];
 };
 /**
- * The files in the npm package. A page in the package may link only to these. npm always includes README.md and
+ * The files in the npm package. A page in the package may link only to these files. npm always includes README.md and
  * LICENSE.
  */
 const packed = new Set(

@@ -1,6 +1,6 @@
 /**
- * Reports the runtimes and base images of this project that reach their end of life within three months. This is an
- * error in CI. Elsewhere it is only a warning, so that an old release can still be checked.
+ * Reports the project's runtimes and base images that reach their end of life within three months. In CI, such a
+ * finding is an error. Elsewhere it is only a warning, so that the checks still pass on an old version of leasehold.
  *
  * Run `node scripts/check-support.ts [DATE]`. DATE, such as 2028-01-31, replaces the current date.
  */
@@ -10,9 +10,9 @@ interface Use {
   readonly file: string;
   /** Matches the version in the file, as its first capture group. */
   readonly pattern: RegExp;
-  /** The product name, such as `Node`. Together with the version, it selects the entry in support.json. */
+  /** The product name, such as `Node`. The name and the version together select the entry in support.json. */
   readonly product: string;
-  /** How many months before the end of life to report it. Default: 3. */
+  /** The product is reported this many months before its end of life. Default: 3. */
   readonly months?: number;
 }
 
@@ -22,13 +22,13 @@ const DEBIAN_OF_NODE = /NODE_IMAGE=\S+node:\d+-([a-z]+)/;
 const USES: readonly Use[] = [
   { file: 'Dockerfile', pattern: NODE_IMAGE, product: 'Node' },
   { file: 'Dockerfile', pattern: DEBIAN_OF_NODE, product: 'Debian' },
-  // Use Debian's end of life for distroless images. They are supported for a year after the next Debian release, which
-  // is about the same.
+  // Use Debian's end of life for distroless images. Distroless support ends a year after the next Debian version
+  // appears, which is about the same date.
   { file: 'Dockerfile', pattern: /BASE_IMAGE=\S+-debian(\d+)/, product: 'Debian' },
   { file: 'examples/Dockerfile', pattern: NODE_IMAGE, product: 'Node' },
   { file: 'examples/Dockerfile', pattern: DEBIAN_OF_NODE, product: 'Debian' },
   { file: 'package.json', pattern: /^ {4}"node": "\^(\d+)/m, product: 'Node' },
-  // Do not report the minimum Node.js version early, because users may need it until its end of life.
+  // Report the minimum Node.js version only at its end of life, because users may need that version until then.
   { file: 'package.json', pattern: /^ {4}"node": ">=(\d+)/m, product: 'Node', months: 0 },
   {
     file: 'harness/cluster/go.mod',

@@ -1,6 +1,6 @@
 /**
- * Records three workers that share a lock while one is killed and one is frozen, and draws the recording as the
- * animation in the README.
+ * Generates the animation in the README. Records three workers that share a lock, kills one worker, freezes another,
+ * and draws the recording.
  *
  * Run it with `npm run picture`.
  */

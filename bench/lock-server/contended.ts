@@ -10,7 +10,7 @@ const rounds = 4;
 const leadMilliseconds = 500;
 const windowMilliseconds = 4_000;
 
-/** Measures one lock that 32 processes request continuously, each holding it for 5 ms. */
+/** Measures one contended lock with 32 processes. Each process repeatedly acquires the lock and holds it for 5 ms. */
 export async function contended(site: Site): Promise<Figure[]> {
   await using cleanup = new AsyncDisposableStack();
   const servers = cleanup.use(await Servers.start(site, 'contended', 2));

@@ -112,7 +112,7 @@ function resident(pid: number): number {
   return memoryOf(pid) * 2 ** 20;
 }
 
-/** Measures the rate of Lease requests while the clients only hold their locks. */
+/** Measures the rate of Lease requests while the clients hold their locks and do nothing else. */
 async function requestsASecond({ cluster }: Site): Promise<number> {
   const before = await cluster.countRequests();
   const start = performance.now();

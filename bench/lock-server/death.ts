@@ -8,7 +8,7 @@ import { Servers } from './servers.ts';
 
 const deaths = 25;
 
-/** Measures the time from SIGKILL of a holder under `leasehold run` until the next process holds the lock. */
+/** Kills a holder that runs under `leasehold run`, and measures the time until the next process holds the lock. */
 export async function death(site: Site): Promise<Figure[]> {
   await using servers = await Servers.start(site, 'death', 2);
   await using postgres = await startPostgres();

@@ -11,13 +11,13 @@ import { Servers } from './servers.ts';
 
 const deaths = 20;
 const replicas = 3;
-/**
- * The pause before each kill. It is random, so that the kills do not always fall on the same point between two
- * heartbeats.
- */
+/** The pause before each kill. The pause is random, to avoid synchronizing with the heartbeat interval. */
 const settledMilliseconds = (): number => 1_000 + Math.random() * 1_000;
 
-/** Measures the failover when a server process is killed, as by the OOM killer, and its supervisor restarts it. */
+/**
+ * Measures the failover after SIGKILL of a server process, as in an OOM kill. The supervisor survives and restarts the
+ * server.
+ */
 export async function killed(site: Site): Promise<Figure[]> {
   await using servers = await Servers.start(site, 'killed', replicas);
   const group = killableGroupOf(servers, 1, (server) => servers.crash(server));
@@ -38,8 +38,8 @@ export async function vanished(site: Site): Promise<Figure[]> {
 }
 
 /**
- * The delay before new servers are started. They then listen about 3 s after the kill, like Pods whose image is already
- * on the node.
+ * The delay before new servers are started. With this delay, the new servers listen about 3 s after the kill. A Pod
+ * needs a similar time if its image is already on the node.
  */
 const outageMilliseconds = 1_500;
 
@@ -90,7 +90,8 @@ function killableGroupOf(
       return Promise.resolve();
     },
     async restore() {
-      // Replace each killed server and its supervisor, because a supervisor delays restarts after repeated crashes.
+      // Replace the supervisor together with each killed server, because a supervisor delays restarts after repeated
+      // crashes.
       await Promise.all(victims.map((victim) => servers.end(victim)));
       while (servers.processes.length < replicas) await servers.add();
       await servers.untilReady();
@@ -98,7 +99,9 @@ function killableGroupOf(
   };
 }
 
-/** Kills servers repeatedly, and reports how long callers waited for free locks and how many held locks were lost. */
+/**
+ * Kills servers repeatedly. Reports how long callers waited for uncontended locks, and how many held locks were lost.
+ */
 async function measureFailovers(
   name: string,
   what: string,

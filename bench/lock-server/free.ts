@@ -19,8 +19,8 @@ interface Samples {
 }
 
 /**
- * Measures uncontended locks, with one caller and with 100 concurrent callers. Compares one Redis with one lock server
- * and with two lock servers. Applications should run at least two.
+ * Measures uncontended locks, with one caller and with 100 concurrent callers. Compares three setups: one Redis, one
+ * lock server, and two lock servers. Two lock servers are the recommended minimum.
  */
 export async function free(site: Site): Promise<Figure[]> {
   await using single = await Servers.start(site, 'free', 1);
@@ -73,7 +73,7 @@ export async function free(site: Site): Promise<Figure[]> {
   ];
 }
 
-/** Starts a baseline client that only sends the lock messages, and servers that only respond to them. */
+/** Starts a baseline client and servers that exchange lock messages but have no locking logic. */
 async function plainClient(site: Site, servers: number): Promise<Worker> {
   const start = (): Promise<Worker> => site.worker('lock-server/plain-worker.ts');
   const client = await start();

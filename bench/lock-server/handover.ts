@@ -4,7 +4,7 @@ import type { Site } from '../site.ts';
 import { startTeams, rivals } from '../teams.ts';
 import { Servers } from './servers.ts';
 
-/** Measures the time from a release until the waiting process holds the lock. */
+/** Measures the time from when the holder releases a lock until the waiting process holds the lock. */
 export async function handovers(site: Site): Promise<Figure[]> {
   await using cleanup = new AsyncDisposableStack();
   const servers = cleanup.use(await Servers.start(site, 'handover', 2));

@@ -15,8 +15,8 @@ const replicas = 3;
 const pollMilliseconds = 500;
 const timeoutMilliseconds = 120_000;
 /**
- * The pause before each kill. The test application logs its wait times once per second, so a longer pause keeps earlier
- * waits out of the next measurement.
+ * The pause before each kill. The test application logs its wait times once per second. The pause exceeds one second,
+ * so that wait times from before the pause do not count in the next measurement.
  */
 const settledMilliseconds = (): number => 1_500 + Math.random() * 1_000;
 
@@ -29,7 +29,7 @@ interface Death {
 }
 
 /**
- * The ways to kill a server. Each is used only once per Pod, because the supervisor and the kubelet delay restarts
+ * The ways to kill a server. Each way is used only once per Pod, because the supervisor and the kubelet delay restarts
  * after repeated exits.
  */
 const deaths: readonly Death[] = [
@@ -57,7 +57,10 @@ const deaths: readonly Death[] = [
   },
 ];
 
-/** Kills one of three lock servers while the operator runs and three Pods take hundreds of locks per second. */
+/**
+ * Measures the effect of killing one of three lock servers. The operator is installed, and three Pods acquire hundreds
+ * of locks per second.
+ */
 export async function serverDeaths(world: World, rounds: number): Promise<Figure[]> {
   await beginOrders(world);
   const waits = deaths.map((): number[] => []);

@@ -37,7 +37,7 @@ export async function measure(): Promise<Figure[]> {
     return { name, load: scenario[0], peers: scenario[1] };
   });
   checkPeers(...chosen.flatMap(({ peers }) => peers));
-  // Build before starting the API server, which would close idle connections during the build.
+  // Build before starting the API server. Otherwise the API server would close our idle connections during the build.
   build();
   await using site = await Site.open();
   const figures: Figure[] = [];

@@ -5,7 +5,7 @@ type Pair = (name: string) => Promise<void>;
 
 const callers = 100;
 
-/** Runs acquire-release pairs sequentially, and returns the duration of each in milliseconds. */
+/** Acquires and releases a lock `pairs` times in sequence. Returns the duration of each cycle in milliseconds. */
 export async function oneByOne(pair: Pair, pairs: number): Promise<number[]> {
   const times: number[] = [];
   for (let order = 0; order < pairs; order += 1) {
@@ -17,7 +17,8 @@ export async function oneByOne(pair: Pair, pairs: number): Promise<number[]> {
 }
 
 /**
- * Runs 100 concurrent callers that each acquire and release their own locks, and returns the total locks per second.
+ * Runs 100 concurrent callers, and returns the total number of acquisitions per second. Each caller acquires and
+ * releases its own locks.
  */
 export async function crowd(pair: Pair, milliseconds: number): Promise<number> {
   const start = monotonic();

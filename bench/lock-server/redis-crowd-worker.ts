@@ -5,7 +5,7 @@ import { serve } from '../../harness/process/worker.ts';
 
 const ttlMilliseconds = 600_000;
 const clients: Redis[] = [];
-/** The random value of each held lock, which a real holder would need for the release. */
+/** The random value of each held lock. A real holder must store this value to release the lock later. */
 const held = new Map<string, string>();
 
 serve({

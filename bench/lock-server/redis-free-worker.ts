@@ -9,7 +9,9 @@ declare module 'ioredis' {
   }
 }
 
-/** The release script from the Redis documentation. It keeps a former holder from releasing the next holder's lock. */
+/**
+ * The unlock script from the Redis documentation. It prevents a former holder from releasing the next holder's lock.
+ */
 const free = `if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) else return 0 end`;
 const ttlMilliseconds = 30_000;
 

@@ -17,7 +17,8 @@ export async function replaced(site: Site): Promise<Figure[]> {
   const client = await servers.worker('steady-worker.ts');
   await client.call('begin');
   await sleep(settledMilliseconds);
-  // Discard these results: the first request for each partition waits for a write to the API server.
+  // Discard the warm-up results. The first request for each partition is slow, because the lock server must first write
+  // to the API server.
   await client.call('told');
   await sleep(settledMilliseconds);
   const quiet = await client.call<SteadyReport>('told');

@@ -39,7 +39,7 @@ export class Servers implements AsyncDisposable {
     return { LEASEHOLD_BENCH_SERVER: this.#name };
   }
 
-  /** Starts a worker from this directory that uses these servers, in its own simulated Pod. */
+  /** Starts a worker script from this directory in its own simulated Pod. The worker uses these lock servers. */
   async worker(file: string): Promise<Worker> {
     const worker = await this.#site.worker(join('lock-server', file), this.environment);
     this.#workers.push(worker);
@@ -76,7 +76,7 @@ export class Servers implements AsyncDisposable {
     throw new Error(`the lock server has ended: ${output}`);
   }
 
-  /** Waits until every server is ready, which means that it owns and serves its share of the locks. */
+  /** Waits until every server is ready. A server is ready when it owns and serves its share of the locks. */
   async untilReady(): Promise<void> {
     for (const port of this.#running.values()) {
       await eventually(
@@ -102,15 +102,15 @@ export class Servers implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    // Stop the workers first, because without servers their waiting calls would never end.
+    // Stop the workers first. If the servers stopped first, the workers' pending lock calls would never return.
     await Promise.all(this.#workers.map((worker) => worker.stop()));
     await Promise.all(this.processes.map((server) => this.end(server)));
   }
 }
 
 /**
- * Returns the PIDs of a supervisor's server processes. Skips the first child, which is the watchdog that
- * `SupervisedProcess` adds.
+ * Returns the PIDs of a supervisor's server processes. Skips the supervisor's first child, because that child is the
+ * watchdog of `SupervisedProcess`.
  */
 function serversOf({ pid }: SupervisedProcess): number[] {
   return childrenOf(pid).slice(1);

@@ -27,7 +27,7 @@ async function redlock(): Promise<void> {
   const client = new Redlock([new Redis(port, host)], { retryCount: -1 });
   log('waiting');
   let held = await client.acquire([name], ttl);
-  // Extend the lock as often as leasehold renews a session.
+  // Extend the lock at the same interval at which leasehold renews a session.
   setInterval(() => {
     void held.extend(ttl).then((extended) => {
       held = extended;

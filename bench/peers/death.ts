@@ -4,7 +4,7 @@ import type { Worker } from '../../harness/process/worker.ts';
 import type { PeerServer } from '../../harness/databases/peer-server.ts';
 import { startClient } from './peer-worker.ts';
 
-/** The pause before the kill, in which the waiter sends its lock request. */
+/** The pause before the holder is killed. The waiter sends its lock request during this pause. */
 const gapMilliseconds = 100;
 
 /** Kills the holder of a lock in a third-party system, and returns the milliseconds until the waiter holds the lock. */
@@ -24,7 +24,7 @@ export async function peerDeath(
   return took;
 }
 
-/** Kills the holder, and returns how many milliseconds later the waiter had its lock. */
+/** Kills the holder, and returns the milliseconds until the waiter acquires the lock. */
 export async function untilGranted(waiter: Worker, name: string, holder: number): Promise<number> {
   await sleep(gapMilliseconds);
   const granted = waiter.call<number>('granted', name);

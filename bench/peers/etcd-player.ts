@@ -2,7 +2,7 @@ import { connect } from 'node:http2';
 import { play } from '../player.ts';
 import { call, field, secondField } from './etcd-client.ts';
 
-/** The TTL of the etcd lease that owns the locks, in seconds. It outlasts the benchmark. */
+/** The TTL in seconds of the etcd lease that owns the locks. The TTL is longer than the whole benchmark. */
 const ttl = 3_600;
 
 const session = connect(`http://127.0.0.1:${process.env.PEER_PORT ?? ''}`);

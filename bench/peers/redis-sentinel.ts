@@ -11,8 +11,8 @@ import { peerWorker } from './peer-worker.ts';
 const NAME = 'mymaster';
 
 /**
- * A Redis master with two replicas and three Sentinels. The benchmark kills the master. The servers use default
- * settings, and the Sentinels use those of the tutorial in the Redis documentation.
+ * A Redis master with two replicas and three Sentinels. The benchmark kills the master. The Redis servers use default
+ * settings. The Sentinels use the settings from the tutorial in the Redis documentation.
  */
 export class RedisSentinel implements KillableGroup, AsyncDisposable {
   readonly #servers: readonly PeerServer[];

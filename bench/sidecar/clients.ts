@@ -16,8 +16,8 @@ const ROUNDS = 30;
 const WARM_UP_ROUNDS = 30;
 
 /**
- * The two places where the sidecar can keep a lock. The lock server is faster, so a client library's overhead is most
- * visible there.
+ * The two backends in which the sidecar can store a lock. The lock server is the faster backend, so it shows a client
+ * library's overhead most clearly.
  */
 const BACKENDS = [
   { name: 'server', path: `/servers/${SERVICE}`, what: 'on a lock server', cycles: 200 },
@@ -25,8 +25,8 @@ const BACKENDS = [
 ] as const;
 
 /**
- * Measures an uncontended acquire and release with each client library. The baseline sends the same two requests with
- * the language's standard HTTP client.
+ * Measures the time to acquire and release an uncontended lock with each client library. The baseline sends the same
+ * two requests with the language's standard HTTP client.
  */
 export async function measureClients(site: Site): Promise<Figure[]> {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'leasehold-drivers-'));
@@ -50,8 +50,8 @@ export async function measureClients(site: Site): Promise<Figure[]> {
 }
 
 /**
- * Returns the median milliseconds of an acquire and release, with the client library and with plain HTTP. The two
- * alternate, so that both run under the same load.
+ * Returns the median milliseconds to acquire and release a lock, with the client library and with plain HTTP. The two
+ * variants alternate, so that both run under the same load.
  */
 async function compare(driver: Driver, cycles: number): Promise<{ client: number; http: number }> {
   const times = { client: [] as number[], http: [] as number[] };

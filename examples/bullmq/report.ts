@@ -5,8 +5,8 @@ import type { Held } from 'leasehold';
 const TAKES_MS = Number(process.env.TAKES_MS ?? 700);
 
 /**
- * Stores a value unless a later holder of the lock has stored one. Fencing tokens are compared by length and then as
- * text, because they are too large for Lua's floating-point numbers.
+ * Stores a value, unless a later lock holder has already stored a value. Fencing tokens are too large for Lua's
+ * floating-point numbers, so they are compared by length and then as text.
  */
 const STORE = `
   local fence, last = ARGV[1], redis.call('hget', KEYS[1], 'fence') or ''

@@ -1,6 +1,6 @@
 /**
- * NOT TO BE COPIED: every request that finds the entry missing or expired computes it, all at the same time. This is
- * called a cache stampede, or a dogpile.
+ * NOT TO BE COPIED: if the entry is missing or expired, all concurrent requests compute the value at the same time.
+ * This is called a cache stampede, or a dogpile.
  */
 import { connectToRedis, makeReport, serve } from './service.ts';
 

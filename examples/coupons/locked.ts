@@ -1,6 +1,6 @@
 /**
- * NOT TO BE COPIED: a lock without a fencing token. It oversells if a process is paused for longer than the lock's TTL
- * between its read and its write.
+ * NOT TO BE COPIED: a lock without a fencing token. A process may be paused between its read and its write. If the
+ * pause exceeds the lock's TTL, the shop sells too many coupons.
  */
 import { charge } from './payment.ts';
 import { openShop, serveBuyers } from './shop.ts';

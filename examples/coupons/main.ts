@@ -9,8 +9,8 @@ import { TooLateError, openShop, serveBuyers } from './shop.ts';
 const LOOK = 'update coupons.sale set fence = $1 where fence <= $1 returning coupons_left';
 
 /**
- * Checks whether the buyer already has a coupon. It runs as a separate statement after the fencing token is stored, so
- * it sees all writes of earlier holders.
+ * Checks whether the buyer already has a coupon. This query is a separate statement that runs after the fencing token
+ * is stored. The query therefore sees all writes of earlier holders.
  */
 const HAS_ONE = 'select from coupons.sold where buyer = $1';
 

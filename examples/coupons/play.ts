@@ -31,7 +31,7 @@ async function round(
   const first = await stage.worker('shop-1', { ...options, fault });
   await first.printed(/^charges /);
   const others = await Promise.all(OTHERS.map((name) => stage.worker(name, options)));
-  // A frozen shop still holds the lock, so the other shops finish only after they have taken the lock over.
+  // A frozen shop still holds the lock. The other shops must take the lock over before they can finish.
   await Promise.all(others.map(({ finished }) => finished));
   if (fault) first.signal('SIGCONT');
   await first.finished;

@@ -44,8 +44,7 @@ export async function serveBuyers(
     await Promise.all(Array.from({ length: CONCURRENCY }, serve));
     console.log(`has sold ${String(sold)}`);
   } finally {
-    // This also runs after SIGTERM, which makes the calls that wait for the lock fail. `close()` lets the current sale
-    // finish.
+    // SIGTERM also leads here, because it makes all waiting lock calls fail. `close()` lets the current sale finish.
     await shop.leasehold.close();
     await shop.database.end();
   }

@@ -9,7 +9,7 @@ import { isMigrated, migrate } from './migrate.ts';
 
 const database = new Pool({
   connectionString: process.env.DATABASE_URL,
-  // Limits how long a replica that is frozen inside a transaction can block the others.
+  // A replica that freezes inside a transaction blocks the other replicas. This timeout ends such a transaction.
   idle_in_transaction_session_timeout: 10_000,
 });
 // The server closed an idle connection. Without a listener, this event would crash the process.

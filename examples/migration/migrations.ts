@@ -3,8 +3,8 @@ import type { PoolClient } from 'pg';
 interface Migration {
   readonly name: string;
   /**
-   * Runs in a transaction, and is repeated in new transactions until it resolves with true. Long migrations work in
-   * batches, so that a crash loses only the current batch.
+   * Runs one batch of the migration in a transaction. The method is called again in a new transaction until it resolves
+   * with true. A crash therefore loses only the current batch.
    */
   run(client: PoolClient): Promise<boolean>;
 }

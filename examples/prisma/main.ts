@@ -1,9 +1,9 @@
-/** One replica of an application with Prisma. The first one migrates the database, and the others wait for it. */
+/** One replica of an application with Prisma. The first replica migrates the database while the other replicas wait. */
 import { createServer } from 'node:http';
 import { connect } from 'leasehold';
 import { isMigrated, migrate } from './migrate.ts';
 
-// A restart of a replica that is up to date needs no lock.
+// A restart needs no lock if the database is up to date.
 if (!(await isMigrated())) {
   const leasehold = await connect({ releaseOnSignals: true });
   console.log('waits for its turn');

@@ -14,8 +14,8 @@ export interface Report extends Totals {
 const DAY = process.env.DAY ?? '24 hours';
 
 /**
- * Lists the days that need a report. It starts after the last report or, if there is none, on the day of the first
- * sale.
+ * Lists the days that need a report. The list starts after the last report. If no report exists, the list starts on the
+ * day of the first sale.
  */
 const WITHOUT_REPORT = `
   select generate_series(

@@ -1,6 +1,6 @@
 /**
- * Simulates a side effect outside of the database. It may run twice: once in an owner that dies or loses the shard, and
- * again in the next owner. A real courier would deduplicate by order number.
+ * Simulates a side effect outside of the database. If a consumer dies or loses its shard, the shard's next owner may
+ * repeat the side effect. A real courier would deduplicate by order number.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 

@@ -75,8 +75,8 @@ async function senderOf(client: Client, order: string): Promise<string> {
 }
 
 /**
- * Waits until all orders are sent. Then prints whether each was sent once, and whether each customer's orders were sent
- * in sequence.
+ * Waits until all orders are sent. Then prints whether each order was sent once, and whether each customer's orders
+ * were sent in sequence.
  */
 async function printSummary(client: Client): Promise<void> {
   const { rows } = await client.query<Record<'open' | 'orders' | 'parcels' | 'early', number>>(

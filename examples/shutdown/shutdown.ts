@@ -23,8 +23,8 @@ export function shutDownOnSignals(
 ): void {
   const stop = (): void => {
     console.log('accepts no more requests');
-    // Close each keep-alive connection once its last request has finished. Otherwise it would delay the shutdown by a
-    // minute.
+    // Close each keep-alive connection after its last request. An idle connection would otherwise delay the shutdown by
+    // a minute.
     setInterval(() => server.closeIdleConnections(), CLOSE_IDLE_MS);
     void shutDown(leasehold, stopServer());
   };

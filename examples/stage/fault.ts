@@ -1,6 +1,6 @@
 /**
- * Preloaded into an example process to inject a fault. Freezes or kills the process right after it first prints a given
- * text. This simulates a long GC pause, a VM migration or an OOM kill, at the same point in every run.
+ * Preloaded into an example process to inject a fault. The first time the process prints a given text, the process is
+ * frozen or killed. This simulates a long GC pause, a VM migration or an OOM kill, at the same point in every run.
  */
 const { FAULT_AFTER = '', FAULT_SIGNAL = 'SIGKILL' } = process.env;
 const write = process.stdout.write.bind(process.stdout) as (...args: unknown[]) => boolean;

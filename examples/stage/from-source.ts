@@ -1,6 +1,6 @@
 /**
- * Preloaded into an example that runs from a clone, where the package `leasehold` is neither installed nor built.
- * Resolves that package to the source code, and sets a TTL that suits the demonstration.
+ * Preloaded into an example that runs from a Git clone. In a clone, the package `leasehold` is neither installed nor
+ * built, so this script resolves the package name to the source code. It also sets a TTL that suits the demonstration.
  */
 import { registerHooks } from 'node:module';
 import { connect as connectTo, type ConnectOptions, type Leasehold } from '../../src/index.ts';

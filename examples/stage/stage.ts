@@ -5,8 +5,8 @@ import { ApiServer } from '../../src/testing/index.ts';
 import { Worker, type WorkerOptions } from './worker.ts';
 
 /**
- * The TTL of a process that the example kills or freezes. It is short, because the example waits for it to expire.
- * Increase it on a busy machine.
+ * The TTL of a process that the example kills or freezes. The TTL is short, because the example waits for the expiry.
+ * Increase the TTL on a busy machine.
  */
 const { SHORT_TTL = '3s' } = process.env;
 /** TTL of all other processes. It equals the default, so that a busy machine does not cause an expiry. */
@@ -37,7 +37,8 @@ export class Stage implements AsyncDisposable {
   static async start(): Promise<Stage> {
     await using stack = new AsyncDisposableStack();
     const directory = await mkdtemp(join(tmpdir(), 'leasehold-example-'));
-    // Retry, because a lock server whose supervisor was killed keeps writing to the directory until it exits.
+    // Retry the removal. If its supervisor was killed, a lock server keeps writing to the directory until the server
+    // exits.
     stack.defer(() => rm(directory, { recursive: true, force: true, maxRetries: 20 }));
     const { KUBECONFIG: given = '' } = process.env;
     const server =

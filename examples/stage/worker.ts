@@ -50,7 +50,7 @@ export class Worker implements AsyncDisposable {
   /**
    * Starts a process of the example.
    *
-   * @param directory - is removed if the current process is killed
+   * @param directory - a directory to remove if the calling process is killed
    */
   static async start(name: string, directory: string, options: WorkerOptions): Promise<Worker> {
     const { program, words: args = [], environment, fault, onLine = () => undefined } = options;

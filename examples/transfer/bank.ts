@@ -16,7 +16,9 @@ export interface Entry {
   readonly transfer: string;
 }
 
-/** Another process has acquired the account's lock in the meantime. Earlier writes stay in effect. */
+/**
+ * A write was rejected, because another process has since acquired the account's lock. Earlier writes stay in effect.
+ */
 export class TooLateError extends Error {}
 
 const AT_A_TIME = 20;
@@ -29,8 +31,8 @@ const OPEN = `
 const ENTER = 'update account set fence = $2 where name = $1 and fence <= $2 returning balance';
 
 /**
- * Debits the account and updates the transfer's state atomically. Does nothing unless the caller's fencing token is the
- * stored one.
+ * Debits the account and updates the transfer's state atomically. Does nothing unless the caller's fencing token equals
+ * the stored token.
  */
 const DEBIT = `
   with debited as (

@@ -9,7 +9,7 @@ const north = new Pool({ connectionString: process.env.NORTH_URL });
 const south = new Pool({ connectionString: process.env.SOUTH_URL });
 const databaseOf = (account: string): Pool => (account.startsWith('north/') ? north : south);
 
-/** Claims a transfer, so that no two processes work on the same one. */
+/** Claims a transfer, so that no two processes work on the same transfer. */
 const TAKE = `update transfer set state = 'done' where id = $1 and state = 'asked'`;
 const DEBIT = 'update account set balance = balance - $2 where name = $1 and balance >= $2';
 const REFUSE = `update transfer set state = 'refused' where id = $1`;

@@ -26,7 +26,8 @@ export const APIS: readonly Api[] = selectedLanguages().flatMap((language) => [
 ]);
 
 /**
- * A program that reads commands from stdin and calls a client library. `test/clients/README.md` describes the protocol.
+ * A test program that reads commands from stdin and calls a client library. `test/clients/README.md` describes the
+ * protocol.
  */
 export class Driver implements AsyncDisposable {
   readonly program: Program;
@@ -51,7 +52,7 @@ export class Driver implements AsyncDisposable {
     return new Driver(path, [mode, ...api.args], env);
   }
 
-  /** Sends a command to the driver, and resolves with the response even if that reports an error. */
+  /** Sends a command to the driver, and resolves with the response. An error response does not reject the promise. */
   call(command: string, args: Arguments = {}): Promise<Response> {
     this.#sequence += 1;
     const sequence = String(this.#sequence);
@@ -93,7 +94,7 @@ export function fenceOf({ fence = '' }: Response): bigint {
 
 let names = 0;
 
-/** A name for a lock or a handle that no other scenario uses. */
+/** Returns a unique name for a lock or a handle, so that test scenarios do not collide. */
 export function unique(prefix: string): string {
   names += 1;
   return `${prefix}-${String(names)}`;

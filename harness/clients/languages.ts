@@ -17,8 +17,8 @@ export function selectedLanguages(): Language[] {
 }
 
 /**
- * Installs the client library for a language outside of the checkout, and builds the test program (driver) that calls
- * it.
+ * Installs a language's client library outside of the checkout. Then builds the driver, a test program that calls the
+ * library.
  *
  * @returns the path of the driver, which is `directory/language/driver`
  */
@@ -29,7 +29,7 @@ export async function buildDriver(language: Language, directory: string): Promis
   return join(target, 'driver');
 }
 
-/** Runs a script in the folder of a language. Its output is only shown if it fails. */
+/** Runs a script in the folder of a language. The output is shown only if the script fails. */
 export async function runScript(
   language: Language,
   script: 'build.sh' | 'check.sh',

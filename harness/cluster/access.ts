@@ -59,7 +59,10 @@ export class ClusterAccess extends ApiClient {
     return this.connection.tokenKubeconfigPath;
   }
 
-  /** Returns the text of a kubeconfig. The default user is the admin, with a client certificate if there is one. */
+  /**
+   * Returns the text of a kubeconfig. The default user is the admin, who uses a client certificate if the cluster
+   * provides one.
+   */
   kubeconfig(user: KubeconfigUser = this.#admin()): string {
     return renderKubeconfig(this.url, this.ca, user);
   }
@@ -75,7 +78,8 @@ export class ClusterAccess extends ApiClient {
 
   /**
    * Counts the requests that the server has handled since it started. The server counts a request shortly after the
-   * response, and a watch only when it ends. Callers should therefore poll until they see the expected number.
+   * response, and counts a watch only when the watch ends. Callers should therefore poll until they see the expected
+   * number.
    */
   async countRequests(): Promise<RequestCounts> {
     return RequestCounts.parse(await this.metrics());
@@ -88,9 +92,8 @@ export class ClusterAccess extends ApiClient {
   }
 
   /**
-   * Deletes a namespace and its contents. No controller manager runs here, so this method does the work of the
-   * namespace controller: it empties the namespace, then removes the finalizer. The embedded API server does both by
-   * itself.
+   * Deletes a namespace and its contents. No namespace controller runs here, so this method empties the namespace and
+   * then removes the finalizer. The embedded API server performs both steps by itself.
    */
   async deleteNamespace(name: string): Promise<void> {
     const path = `/api/v1/namespaces/${name}`;
@@ -107,8 +110,8 @@ export class ClusterAccess extends ApiClient {
   }
 
   /**
-   * Creates a Pod, and its ServiceAccount if that is missing. There is no kubelet: the Pod is assigned to a node by
-   * name and stays Pending forever.
+   * Creates a Pod, and also its ServiceAccount if the account does not exist. The Pod has a node name, but no kubelet
+   * runs, so the Pod stays Pending forever.
    */
   async createPod(
     namespace: string,
@@ -126,7 +129,7 @@ export class ClusterAccess extends ApiClient {
     return { uid: metadata.uid };
   }
 
-  /** A token of the ServiceAccount bound to the Pod, like the one the kubelet would mount into it. */
+  /** Returns a ServiceAccount token that is bound to the Pod, like the token that the kubelet mounts. */
   async podToken(namespace: string, serviceAccount: string, podName: string): Promise<string> {
     const path = `/api/v1/namespaces/${namespace}/serviceaccounts/${serviceAccount}/token`;
     const { status } = await this.expect<{ status: { token: string } }>('POST', path, {

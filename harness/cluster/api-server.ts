@@ -15,7 +15,7 @@ export interface ApiServerOptions {
   readonly binary: string;
   /** The base name of the log file. */
   readonly name: string;
-  /** Holds the files that `server.ts` writes: certificates, keys and the token file. */
+  /** The directory in which `server.ts` writes the certificates, the keys and the token file. */
   readonly directory: string;
   readonly etcdEndpoint: string;
   readonly port: number;

@@ -30,8 +30,8 @@ export async function applicationUser(
 const files = new Map<string, Promise<string>>();
 
 /**
- * Returns the path of a kubeconfig for `applicationUser`, created once per namespace. The embedded API server allows
- * everything, so there the admin's kubeconfig is returned.
+ * Returns the path of a kubeconfig for `applicationUser`. The file is created once per namespace. The embedded API
+ * server allows everything, so on that server this function returns the admin's kubeconfig.
  */
 export function applicationKubeconfig(cluster: ClusterAccess, namespace: string): Promise<string> {
   if (!cluster.connection.adminCertificate) return Promise.resolve(cluster.kubeconfigPath);

@@ -14,10 +14,10 @@ const apiServerModule = import.meta.dirname;
 const etcdModule = join(import.meta.dirname, 'etcd');
 
 /**
- * Finds kube-apiserver and etcd in the directory KUBEBUILDER_ASSETS, or else in the cache. If they are missing from the
- * cache, builds them with Go.
+ * Finds kube-apiserver and etcd in the directory KUBEBUILDER_ASSETS, or else in the cache. If the binaries are missing
+ * from the cache, builds them with Go.
  *
- * @throws ClusterUnavailableError if they can be neither found nor built.
+ * @throws ClusterUnavailableError if the binaries can be neither found nor built.
  */
 export async function findBinaries(): Promise<Binaries> {
   const assets = process.env.KUBEBUILDER_ASSETS;
@@ -44,8 +44,8 @@ export async function findEtcd(): Promise<string> {
 }
 
 /**
- * Finds or builds the Go program that runs client-go's leader election. It is rebuilt when its source or its Go module
- * changes.
+ * Finds or builds the Go program that runs client-go's leader election. A change to the source or to the Go module
+ * causes a rebuild.
  */
 export async function findElector(): Promise<string> {
   const hash = createHash('sha256');
@@ -116,7 +116,7 @@ export async function pinnedVersion(directory: string, module: string): Promise<
   throw new Error(`${join(directory, 'go.mod')} does not require ${module}`);
 }
 
-/** The linker flag that sets the version which a Kubernetes program reports. */
+/** Returns the linker flag that sets the reported version of a Kubernetes program. */
 export function versionFlag(version: string): string {
   return `-X k8s.io/component-base/version.gitVersion=v${version}`;
 }

@@ -23,7 +23,7 @@ export interface KeyPair {
 // Use ECDSA, because generating a P-256 key takes a millisecond, and an RSA key up to half a second.
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 const lifetimeMilliseconds = 365 * 24 * 3600 * 1000;
-// A client whose clock is a little behind must not find the certificate "not yet valid".
+// Backdate the certificates. Otherwise a client with a slow clock would reject them as not yet valid.
 const backdateMilliseconds = 3600 * 1000;
 
 export const LOOPBACK_NAMES = ['localhost', '127.0.0.1'] as const;
@@ -61,8 +61,8 @@ export async function createServingCertificate(
 }
 
 /**
- * Creates a client certificate. The API server reads the user from its common name (CN) and the groups from its
- * organizations (O).
+ * Creates a client certificate. The API server reads the user from the certificate's common name (CN), and the groups
+ * from the organizations (O).
  */
 export async function createClientCertificate(
   authority: KeyPair,

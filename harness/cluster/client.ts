@@ -40,7 +40,8 @@ export class ApiRequestError extends Error {
 }
 
 /**
- * This timeout only ends a test that hangs. It is long because many test files may share one server on a busy machine.
+ * This timeout exists only to end a test that hangs. The timeout is long, because many test files may share one server
+ * on a busy machine.
  */
 const defaultTimeoutMilliseconds = 60_000;
 
@@ -102,7 +103,7 @@ export class ApiClient {
 
   /**
    * Opens a watch and resolves once the server has responded, so that no later change is missed. The iterable ends when
-   * the server closes the watch. Abort the signal to close it from the client side.
+   * the server closes the watch. Abort the signal to close the watch from the client side.
    */
   async watch<ApiObject = unknown>(
     path: string,
@@ -127,7 +128,10 @@ export class ApiClient {
     this.#agent.destroy();
   }
 
-  /** Resolves with the response before its body is read. A request body that is a string is sent unchanged. */
+  /**
+   * Sends a request, and resolves with the response without reading the response body. A string is sent unchanged as
+   * the request body.
+   */
   async open(
     method: Method,
     path: string,

@@ -39,7 +39,7 @@ export class Etcd {
   }
 
   async start(): Promise<void> {
-    // The peer URL and the advertised URL of a single member are never dialed, but they must be valid URLs.
+    // Nothing connects to the peer URL or the advertised URL of a single member, but etcd requires valid URLs.
     const unused = 'http://127.0.0.1:1';
     this.#process = await SupervisedProcess.start({
       command: this.#binary,
@@ -61,8 +61,8 @@ export class Etcd {
   }
 
   /**
-   * Starts a new etcd at this revision. etcd has no flag for that, but it continues from the revision of its last
-   * compaction, so this method overwrites that revision in the database file.
+   * Starts a new etcd at the given revision. etcd has no flag for the initial revision, but it continues from the
+   * revision of its last compaction. So this method overwrites the compaction revision in the database file.
    */
   async startAt(revision: bigint): Promise<void> {
     await this.start();

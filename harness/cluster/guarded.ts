@@ -24,7 +24,7 @@ const RULE = {
 export type LeaseResponse = ApiResponse<Lease & { message?: string }>;
 
 /**
- * A Pod in the guarded namespace. Tests send requests with its token, to act as an attacker or as a user of the
+ * A Pod in the guarded namespace. Tests send requests with the Pod's token, to act as an attacker or as a user of the
  * library.
  */
 export interface Pod {
@@ -48,8 +48,9 @@ export interface Pod {
 export const ENFORCED = { 'leasehold.dev/guard': 'enforced' } as const;
 
 /**
- * A namespace of the shared cluster in which the guard covers all Leases, or only labelled elections. The policies are
- * installed as a user would install them. They are never removed, because they affect only labelled objects.
+ * A namespace of the shared cluster that the guard protects. The guard covers either all Leases or only labelled
+ * elections. The admission policies are installed as a user would install them. The policies are never removed, because
+ * they affect only labelled objects.
  */
 export class Guarded implements AsyncDisposable {
   readonly cluster: ClusterAccess;
@@ -76,7 +77,7 @@ export class Guarded implements AsyncDisposable {
     labelled: 'namespace' | 'leases' = 'namespace',
   ): Promise<Guarded> {
     // If several directories define the same object, apply only the last definition. Otherwise a test could run while
-    // the API server still enforces an earlier one.
+    // the API server still enforces an earlier definition.
     const manifests = new Map(
       manifestsOf(...directories.map((name) => `deploy/${name}/*.yaml`)).map((manifest) => [
         `${COLLECTIONS[manifest.kind] ?? ''}/${manifest.metadata.name}`,
@@ -122,7 +123,7 @@ export class Guarded implements AsyncDisposable {
     await cluster.grant(namespace, subject, [{ ...RULE, verbs }]);
   }
 
-  /** Labels a namespace, by default the guarded one. */
+  /** Adds labels to a namespace. Default: the guarded namespace. */
   async label(labels: object, namespace = this.namespace): Promise<void> {
     const path = `/api/v1/namespaces/${namespace}`;
     await this.cluster.expect('PATCH', path, { metadata: { labels } });

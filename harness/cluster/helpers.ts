@@ -106,7 +106,10 @@ export async function inBatches<T, R>(
 /** The Lease requests that the API server has counted. */
 export interface LeaseRequests {
   readonly counts: RequestCounts;
-  /** An upper bound on the Lease reads that the API server caused itself. It renews its own Lease every ten seconds. */
+  /**
+   * An upper bound on the Lease reads that come from the API server itself. The API server renews its own Lease every
+   * ten seconds.
+   */
   readonly readsOfServer: number;
 }
 

@@ -14,7 +14,7 @@ export interface PolicyRule {
 
 const rbacGroup = 'rbac.authorization.k8s.io';
 
-/** Grants `rules` to `subject` in one namespace. Resolves when the authorizer applies them. */
+/** Grants `rules` to `subject` in one namespace. Resolves when the permissions are effective. */
 export async function grant(
   client: ApiClient,
   namespace: string,

@@ -7,8 +7,8 @@ import { WebSocketServer, type WebSocket } from 'ws';
 const PATH = /^\/api\/v1\/namespaces\/([^/]+)\/pods\/([^/]+)\/portforward\?ports=(\d+)$/;
 const [DATA, ERROR] = [0, 1];
 /**
- * The sizes in bytes of the chunks into which data is split. They are irregular, so that some chunks end inside a
- * WebSocket frame header.
+ * The chunk sizes in bytes for splitting data. The sizes are irregular, so that some chunks end inside a WebSocket
+ * frame header.
  */
 const CHUNK_SIZES = [1, 2, 5, 1, 300, 3, 1_000, 7];
 
@@ -38,8 +38,8 @@ export class PortForwarding {
       const rejection =
         this.refuse(request) ??
         (pod === '' ? { status: 400, message: url } : undefined) ??
-        // Like the API server, reject any Accept header that names a media type, because an upgraded connection has
-        // none.
+        // Like the API server, reject an Accept header with a specific media type. An upgraded connection has no media
+        // type.
         (headers.accept === '*/*' ? undefined : { status: 406, message: 'Not Acceptable' });
       if (rejection) {
         respond(socket, rejection);
@@ -65,8 +65,7 @@ export class PortForwarding {
   #forward(client: WebSocket, name: string): void {
     const number = Buffer.alloc(2);
     number.writeUInt16LE(Number(name.split(':')[1]));
-    // Start with an empty message, to test that clients ignore it. It lacks the channel number that other messages
-    // start with.
+    // Send an empty message first, to test that clients ignore it. All other messages start with a channel number.
     client.send(Buffer.alloc(0));
     send(client, DATA, number);
     send(client, ERROR, number);

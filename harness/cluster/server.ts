@@ -59,12 +59,12 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   });
   cleanup.use(cluster);
   await cluster.apiServers[0].start();
-  // Startup has succeeded, so cancel the deferred cleanup. `Cluster.stop()` does it later.
+  // Startup has succeeded, so cancel the deferred cleanup. `Cluster.stop()` cleans up later.
   cleanup.move();
   return cluster;
 }
 
-/** A cluster that this process has started, so tests may inject faults into it. */
+/** A cluster that this process has started. The cluster is not shared, so tests may inject faults. */
 export class Cluster extends ClusterAccess {
   /** Contains all files of the cluster, including its logs. */
   readonly directory: string;

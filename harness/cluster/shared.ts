@@ -14,15 +14,15 @@ export const sharedClusterVariable = 'LEASEHOLD_TEST_CLUSTER';
 export const isEmbedded = process.env.LEASEHOLD_TEST_SERVER === 'embedded';
 
 /**
- * The first resourceVersion of the shared cluster. On etcd it has 19 digits, to test large versions. The embedded API
- * server, other storage such as kine, and tests that start their own cluster cover small versions.
+ * The first resourceVersion of the shared cluster. On etcd the value has 19 digits, to test large versions. Small
+ * versions are tested elsewhere: on the embedded API server, on other storage such as kine, and on dedicated clusters.
  */
 export const sharedInitialVersion =
   isEmbedded || process.env.LEASEHOLD_TEST_STORAGE !== undefined ? undefined : LARGE_VERSION;
 
 /**
- * Starts one cluster for the whole test run, as vitest's `globalSetup`. If LEASEHOLD_TEST_CLUSTER is already set, as
- * with `npm run cluster`, the tests use that cluster and do not stop it.
+ * Starts one cluster for the whole test run, as vitest's `globalSetup`. LEASEHOLD_TEST_CLUSTER may already name a
+ * cluster, as with `npm run cluster`. The tests then use that cluster and leave it running.
  */
 export default async function setup(): Promise<() => Promise<void>> {
   if (process.env[sharedClusterVariable] !== undefined) {

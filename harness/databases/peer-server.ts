@@ -6,7 +6,7 @@ import { SupervisedProcess } from '../process/process.ts';
 
 const startTimeoutMilliseconds = 60_000;
 
-/** A third-party server that runs for one benchmark. Its data directory is removed when it is disposed of. */
+/** A third-party server that runs for one benchmark. Disposing of the server removes its data directory. */
 export class PeerServer implements AsyncDisposable {
   readonly port: number;
   readonly #directory: string;

@@ -4,7 +4,7 @@ import { delimiter, join } from 'node:path';
 /** The directory in which Debian installs the PostgreSQL server programs. */
 export const POSTGRES_VERSIONS = '/usr/lib/postgresql';
 
-/** The systems that benchmarks compare with leasehold: their Debian packages, and a check that they are installed. */
+/** The third-party systems that the benchmarks use. Each entry has the Debian packages and an installation check. */
 const PEERS = {
   redis: ['redis-server', () => isInPath('redis-server')],
   postgres: ['postgresql', () => existsSync(POSTGRES_VERSIONS)],
@@ -14,7 +14,7 @@ const PEERS = {
 export type Peer = keyof typeof PEERS;
 
 /**
- * Checks that the programs are installed. Call it before starting anything.
+ * Checks that the third-party programs are installed. Call this function before starting any process.
  *
  * @throws Error that names the packages to install
  */

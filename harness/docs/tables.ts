@@ -4,7 +4,7 @@ export function readPage(page: string): string {
   return readFileSync(page, 'utf8');
 }
 
-/** Returns the rows of all Markdown tables on the page whose first column has this heading. */
+/** Finds all Markdown tables on the page that have `heading` as their first column heading, and returns their rows. */
 export function rows(page: string, heading: string): string[][] {
   const tables = readPage(page).match(new RegExp(`^\\| ${heading} +\\|(?:.*\\n\\|)*.*`, 'gm'));
   if (!tables) throw new Error(`${page} has no table of ${heading}`);

@@ -27,7 +27,7 @@ export async function findHelm(): Promise<string> {
 /**
  * Runs Helm in the project's directory and resolves with its stdout.
  *
- * @param input - Helm's stdin, which it reads as the file `-`
+ * @param input - the text for Helm's stdin, which the file name `-` refers to
  * @throws Error with Helm's stderr if Helm fails
  */
 export async function runHelm(
@@ -46,7 +46,7 @@ export async function runHelm(
   return (await running).stdout;
 }
 
-/** Renders the chart as release `leasehold` in namespace `leasehold`, with these Helm options. */
+/** Renders the chart with these Helm options. The Helm release and the namespace are both named `leasehold`. */
 export function render(...options: readonly string[]): Promise<Manifest[]> {
   return renderFile('', ...options);
 }
@@ -59,7 +59,7 @@ export async function renderFile(
   return template('leasehold', chart, ['-n', 'leasehold', '-f', '-', ...options], values);
 }
 
-/** Renders any chart under this release name, with these Helm options. */
+/** Renders any chart with this Helm release name and these Helm options. */
 export async function template(
   release: string,
   path: string,

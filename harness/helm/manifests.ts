@@ -3,7 +3,10 @@ import type { PolicyRule } from '../cluster/objects.ts';
 /** Helm options that enable every feature and set every value that appears in a manifest. */
 export const EVERYTHING = ['-f', 'test/cluster/chart/everything.yaml'];
 
-/** Helm options that set the free-form values, which the chart passes through unchanged or leaves to the user. */
+/**
+ * Helm options that set the free-form values. These values appear unchanged in the manifests, or change whole parts of
+ * the manifests.
+ */
 export const FREE_FORM_VALUES = ['-f', 'test/cluster/chart/free.yaml'];
 
 /** Helm options for lock servers, both with default values and with every value set. */

@@ -29,7 +29,8 @@ export async function findBuilder(): Promise<Builder> {
 }
 
 /**
- * Finds a builder other than Docker. This is also needed where the Docker daemon responds but cannot run containers.
+ * Finds a builder other than Docker. Such a builder is also needed if the Docker daemon responds but cannot run
+ * containers.
  *
  * @throws ClusterUnavailableError if no such builder is installed
  */

@@ -23,8 +23,8 @@ export async function buildProjectImage(builder: Builder, tag: string): Promise<
 }
 
 /**
- * Builds an image with Python, Java and the test programs for the client libraries, at `/drivers/LANGUAGE/driver`. It
- * uses the same Node.js base image as the project's image, so call `buildProjectImage` first.
+ * Builds an image with Python, Java and the test programs for the client libraries. The programs are at
+ * `/drivers/LANGUAGE/driver`. Call `buildProjectImage` first, because both images use the same Node.js base image.
  */
 export async function buildClientsImage(builder: Builder, tag: string): Promise<void> {
   await using context = await mkdtempDisposable(join(tmpdir(), 'leasehold-clients-image-'));

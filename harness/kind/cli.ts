@@ -9,8 +9,8 @@ import { buildProjectImage } from '../image/project.ts';
 import { STATE_DIRECTORY, deleteCluster, ensureCluster, loadImage, requireTools } from './kind.ts';
 
 /**
- * The tag is not `latest`, because Kubernetes would then try to pull the image instead of using the one loaded into
- * kind.
+ * The tag is not `latest`. With `latest`, Kubernetes would try to pull the image, and ignore the image that was loaded
+ * into kind.
  */
 const IMAGE = 'leasehold.test/leasehold:dev';
 

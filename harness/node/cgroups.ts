@@ -65,7 +65,7 @@ async function hierarchies(): Promise<string[]> {
   return entries.filter((entry) => entry.isDirectory()).map(({ name }) => join(cgroupRoot, name));
 }
 
-/** Removes the cgroups that a killed run has left behind. */
+/** Removes leftover cgroups from earlier test runs that were killed. */
 async function removeAbandoned(parents: readonly string[]): Promise<void> {
   for (const parent of parents) {
     for (const name of await readdir(parent)) {

@@ -8,8 +8,8 @@ import { runCommand } from './command.ts';
 export const PAUSE_IMAGE = 'leasehold.test/pause:1';
 
 /**
- * Writes an image with one static program as an archive that containerd can import. The format is simple enough that a
- * node needs no image builder.
+ * Writes an image archive that containerd can import. The image contains one static program. The archive format is
+ * simple, so no image builder is needed.
  */
 export async function writePauseImage(program: string, archive: string): Promise<void> {
   await using temporary = await mkdtempDisposable(join(tmpdir(), 'leasehold-pause-'));

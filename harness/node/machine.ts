@@ -17,8 +17,9 @@ const kernelSettings: Readonly<Record<string, string>> = {
   'kernel/keys/root_maxbytes': '25000000',
 };
 
-// The script that runs as PID 1 of the node. It mounts a private tmpfs over each system directory that the node writes
-// to. It then ignores SIGCHLD, a setting that survives `exec`, so that the kernel reaps the orphans of containers.
+// The script that runs as PID 1 of the node. The script mounts a private tmpfs over each system directory that the node
+// writes to. It then ignores SIGCHLD, so that the kernel reaps the orphaned processes of containers. An ignored signal
+// stays ignored after `exec`.
 const initScript = `
 set -e
 hostname "$1"
@@ -39,8 +40,8 @@ export interface EnterOptions {
 }
 
 /**
- * The PID, mount, network and UTS namespaces that act as a node's machine. When PID 1 exits, the kernel kills all
- * processes in the namespace, which also removes the mounts and network devices.
+ * The PID, mount, network and UTS namespaces that simulate a node's machine. When PID 1 exits, the kernel kills all
+ * processes in the PID namespace. The mounts and network devices then disappear too.
  */
 export class Machine {
   /** The machine's IP address, reachable from the host and from the machine's own processes. */
@@ -84,7 +85,10 @@ export class Machine {
     }
   }
 
-  /** The command prefix that runs a program in the machine's network namespace, but in none of its other namespaces. */
+  /**
+   * The command prefix that runs a program in the machine's network namespace only. The program keeps the host's other
+   * namespaces.
+   */
   get networkPrefix(): readonly string[] {
     return ['nsenter', `--net=/proc/${String(this.#init)}/ns/net`, '--'];
   }
@@ -117,8 +121,8 @@ export class Machine {
   /** Stops the machine and all processes in it. */
   async end(): Promise<void> {
     await this.#unshare.end();
-    // Kill the `nsenter` processes explicitly. After its child was stopped and continued, `nsenter` may stay stopped
-    // and would never exit.
+    // Kill the `nsenter` processes explicitly. `nsenter` stops itself when its child is stopped, and may stay stopped
+    // after the child continues. It would then never exit.
     await Promise.all(this.#inside.map((nsenter) => nsenter.end()));
   }
 
@@ -127,7 +131,7 @@ export class Machine {
   }
 }
 
-/** A process inside the machine, which is a child of the `nsenter` that started it. */
+/** A process inside the machine. Its parent is an `nsenter` process. */
 export class MachineProcess {
   readonly #nsenter: SupervisedProcess;
 
@@ -140,8 +144,8 @@ export class MachineProcess {
   }
 
   /**
-   * The PIDs to signal in order to stop or continue the process. They include `nsenter`, which stops itself when its
-   * child stops.
+   * Returns the PIDs that must receive SIGSTOP or SIGCONT to stop or continue the process. The list includes `nsenter`,
+   * because `nsenter` stops itself when its child stops.
    */
   async processIds(): Promise<number[]> {
     return [await childWithin(this.#nsenter.pid), this.#nsenter.pid];

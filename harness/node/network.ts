@@ -3,7 +3,8 @@ import { networkInterfaces } from 'node:os';
 import { runCommand } from './command.ts';
 
 /**
- * Connects the network namespace of a process to ours with a veth pair, which is removed with that namespace.
+ * Connects the network namespace of a process to the host's namespace with a veth pair. The pair disappears together
+ * with the namespace of the process.
  *
  * @returns the IP address on the process's side
  */
@@ -26,8 +27,8 @@ export async function connectTo(pid: number): Promise<string> {
 }
 
 /**
- * Picks two adjacent addresses that this host does not use, so that several nodes can run at once. They are from the
- * range reserved for network benchmarks (RFC 2544).
+ * Picks two adjacent addresses that this host does not use, so that several nodes can run at once. The addresses come
+ * from the range for network benchmarks (RFC 2544).
  */
 function freeAddresses(): readonly [string, string] {
   const used = Object.values(networkInterfaces()).flatMap((all) => all ?? []);

@@ -73,7 +73,7 @@ async function firstWith(
   return undefined;
 }
 
-/** Checks access to cgroups and kernel settings, which even root lacks in an unprivileged container. */
+/** Checks access to cgroups and kernel settings. In an unprivileged container, even root has no such access. */
 async function checkMayMount(): Promise<void> {
   try {
     await access('/sys/fs/cgroup', constants.W_OK);

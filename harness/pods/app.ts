@@ -42,8 +42,8 @@ const leasehold = await connect({
     if (!('server' in more && FREQUENT.has(type))) log(type, more);
   },
 });
-// Listen only after connecting, because this port serves the readiness probe. A rolling update then does not stop old
-// Pods before new ones can lead. The response is the Pod's name.
+// Listen only after connecting, because this port serves the readiness probe. A rolling update therefore keeps the old
+// Pods until the new Pods are able to lead. The response is the Pod's name.
 createServer((_, response) => response.end(hostname())).listen(8080);
 log('connected');
 
@@ -114,7 +114,7 @@ async function hold(): Promise<void> {
   const held = await leasehold.lock(process.env.LOCK ?? 'work').acquire();
   const { fence } = held;
   log('holds', { fence });
-  // Read the time before `valid`: if the lock is valid afterwards, it was also valid at the logged time.
+  // Read the time first and `valid` second. A lock that is valid at the second read was also valid at the logged time.
   const logTimer = setInterval(
     () => log('still', { at: Date.now(), fence, valid: held.valid }),
     1_000,
@@ -158,7 +158,8 @@ async function share(): Promise<void> {
 }
 
 /**
- * Polls for the job's next run like the Python, Go and Java programs do, so that every language gets some of the runs.
+ * Polls for the job's next run in the same way as the Python, Go and Java programs. Every language then gets some of
+ * the runs.
  */
 async function shareJob(ending: AbortSignal): Promise<void> {
   const job = leasehold.job('shared-job', { every: '2s', atMost: '30s' });
@@ -180,11 +181,14 @@ async function orders(): Promise<void> {
   // The client closes itself on SIGTERM.
   process.once('SIGTERM', () => ending.abort());
   /**
-   * One item per acquisition of the lock that all Pods compete for: the fencing token, the start time and the end time.
+   * The acquisitions of the contended lock that all Pods share. Each item has the fencing token, the start time and the
+   * end time.
    */
   let holds: [bigint, number, number][] = [];
   let counts = { requests: 0, failed: 0, slowestMs: 0 };
-  /** The request time of each uncontended lock that has not been released yet. */
+  /**
+   * Maps each uncontended lock to the time at which it was requested. An entry is removed when the lock is released.
+   */
   const waiting = new Map<string, number>();
   const lock = async (name: string, work?: (fence: bigint) => Promise<void>): Promise<void> => {
     const requestedAt = performance.now();
@@ -210,8 +214,8 @@ async function orders(): Promise<void> {
     counts = { requests: 0, failed: 0, slowestMs: 0 };
     holds = [];
   };
-  // This first acquisition opens the connection. The lock is never released, so that a `lost` event shows if a server
-  // failure affects held locks.
+  // This first acquisition opens the connection. The lock is never released, because it tests whether held locks
+  // survive a server failure. A loss is logged as a `lost` event.
   await server.lock(`kept ${hostname()}`).acquire();
   log('locks');
   const logTimer = setInterval(logLocked, 1_000);

@@ -1,4 +1,7 @@
-/** Points Helm at the cluster of a kubeconfig. Drops variables such as HELM_KUBEAPISERVER, which would override it. */
+/**
+ * Returns an environment in which Helm uses this kubeconfig. Removes variables such as HELM_KUBEAPISERVER, because they
+ * would override the kubeconfig.
+ */
 export function helmEnvironment(kubeconfig: string): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('HELM_'));
   return { ...Object.fromEntries(inherited), KUBECONFIG: kubeconfig };

@@ -5,7 +5,7 @@ import type { World } from './world.ts';
 /** The Deployment of the lock servers. */
 export const SERVERS = 'leasehold-server-orders';
 
-/** Runs lock servers with the operator, and three Pods that take hundreds of locks a second from them. */
+/** Starts the lock servers, the operator and three client Pods. The Pods acquire hundreds of locks per second. */
 export async function beginOrders(world: World, ...values: readonly string[]): Promise<void> {
   const servers = ['lockServers[0].name=orders', ...values].join();
   await installOperator(world, '--set', servers);
@@ -19,9 +19,9 @@ export function serverPods(world: World): Promise<string[]> {
 }
 
 /**
- * Returns the longest time that the test application waited for an uncontended lock. Call it after a lock server has
- * died. It first waits until all locks requested within the next second are granted. Those requests cover every
- * partition, including those of the dead server.
+ * Returns the longest time that the test application waited for an uncontended lock. Call this function after a lock
+ * server has died. It first waits until all lock requests of the next second are granted. Those requests cover every
+ * partition, including the partitions of the dead server.
  *
  * @param from - Unix time in milliseconds; earlier waits are ignored
  * @returns the longest wait, in milliseconds

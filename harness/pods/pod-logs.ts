@@ -2,7 +2,9 @@ import { type ApiClient, ApiRequestError } from '../cluster/client.ts';
 
 const maxWaitMilliseconds = 150_000;
 
-/** A log line of a container. Lines of the test application also have their JSON fields. */
+/**
+ * A log line of a container. If the line comes from the test application, the object also has the parsed JSON fields.
+ */
 export interface Line {
   readonly pod: string;
   readonly text: string;
@@ -25,10 +27,11 @@ export interface Line {
   readonly failed?: number;
   readonly failedTwice?: number;
   readonly slowestMs?: number;
-  /** Age of the oldest request for an uncontended lock that has not been released yet. */
+  /** The age of the oldest unfinished request for an uncontended lock. A request finishes when its lock is released. */
   readonly waitingMs?: number;
   /**
-   * One item per acquisition of the lock that all Pods compete for: the fencing token, the start time and the end time.
+   * The acquisitions of the contended lock that all Pods share. Each item has the fencing token, the start time and the
+   * end time.
    */
   readonly holds?: readonly (readonly [fence: string, from: number, until: number])[];
 }

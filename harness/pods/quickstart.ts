@@ -1,6 +1,6 @@
 /**
- * The steps that `npm run kind` performs after loading the image. They work on any cluster, so the end-to-end tests
- * cover them.
+ * The steps that `npm run kind` performs after loading the image. These steps work on any cluster, so the end-to-end
+ * tests can run them too.
  */
 import { cp, mkdtempDisposable, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -24,7 +24,8 @@ const TIMEOUT = '4m';
 /** Installs or upgrades the chart and examples/leader-service, and waits until their Pods are ready. */
 export async function deployExample(target: Target): Promise<void> {
   const { kubeconfig, kubectl, helm, image, namespace } = target;
-  // A rebuilt image keeps its tag, so only this annotation makes the Deployments replace their Pods.
+  // A rebuilt image keeps its tag, so the Deployments would not replace their Pods. An annotation with this timestamp
+  // forces a rollout.
   const deployedAt = new Date().toISOString();
   process.stderr.write(`Installing the chart in namespace ${namespace} ...\n`);
   await runWithOutput(
@@ -32,12 +33,13 @@ export async function deployExample(target: Target): Promise<void> {
     [
       ...['upgrade', '--install', namespace, chart, '--namespace', namespace, '--create-namespace'],
       ...imageFlags(image),
-      // Limit the operator to this namespace. Otherwise it would race with the operators that other tests install.
+      // Limit the operator to this namespace, so that it does not race with the operators of other tests.
       ...['--set', `operator.namespaces={${namespace}},operator.leaderLabel=true`],
       ...['--set-string', `operator.podAnnotations.deployed-at=${deployedAt}`],
       ...['--wait', '--timeout', TIMEOUT],
     ],
-    // Hide the chart's notes: their commands name no context, so they would reach the user's current cluster.
+    // Hide the chart's notes. The commands in the notes have no kubectl context, so they would run against the user's
+    // current cluster.
     { cwd: root, env: helmEnvironment(kubeconfig), stdio: ['ignore', 'ignore', 'inherit'] },
   );
 
@@ -59,7 +61,10 @@ export async function deployExample(target: Target): Promise<void> {
   ]);
 }
 
-/** Mounts the example's source into leasehold's own image, which saves building a second one. */
+/**
+ * Returns a kustomization that mounts the example's source into leasehold's own image. The example then needs no image
+ * of its own.
+ */
 function kustomization({ image, namespace }: Target, deployedAt: string): object {
   const volumeMounts = [{ name: 'source', mountPath: '/app/examples/leader-service' }];
   const template = {
@@ -93,8 +98,8 @@ function kustomization({ image, namespace }: Target, deployedAt: string): object
 }
 
 /**
- * Returns shell commands that the user can try on the example. Each command names the kubectl context, so it cannot
- * reach another cluster if the user has not set KUBECONFIG.
+ * Returns shell commands that the user can try on the example. Each command specifies the kubectl context. A command
+ * therefore cannot reach another cluster, even if the user has not set KUBECONFIG.
  *
  * @param pluginDirectory - where to write a script that starts the kubectl plugin of this checkout
  */
@@ -102,7 +107,7 @@ export async function suggestCommands(
   { kubeconfig, kubectl, namespace }: Target,
   pluginDirectory: string,
 ): Promise<string> {
-  // The `node` in the user's PATH may be too old, so the plugin runs on the one that npm scripts use.
+  // The `node` in the user's PATH may be too old, so the plugin uses the same Node.js binary as the npm scripts.
   const plugin = [process.execPath, join(root, 'src/cli/kubectl-plugin.ts')].map(shellQuote);
   const script = `#!/bin/sh\nexec ${plugin.join(' ')} "$@"\n`;
   await writeFile(join(pluginDirectory, 'kubectl-leasehold'), script, { mode: 0o755 });

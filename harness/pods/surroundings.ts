@@ -12,15 +12,15 @@ export interface E2eEnvironment {
   readonly kubectl: string;
   /** The path of Helm. Default: the pinned version, built with Go. */
   readonly helm?: string;
-  /** The leasehold image. The nodes must have it or be able to pull it. */
+  /** The leasehold image. It must be present on the nodes or in a reachable registry. */
   readonly image: string;
-  /** An image with Python. The nodes must have it or be able to pull it. */
+  /** An image with Python. It must be present on the nodes or in a reachable registry. */
   readonly python: string;
   /** An image with the test programs for the Python, Go and Java clients. Only the local test node has it. */
   readonly clients?: string;
   /** Set only for the local node, whose kubelet and log files the tests can access directly. */
   readonly node?: {
-    /** The PIDs to stop and continue together in order to freeze the kubelet. */
+    /** The PIDs that must all receive SIGSTOP to freeze the kubelet, and SIGCONT to resume it. */
     readonly kubelet: readonly number[];
     readonly podLogs: string;
   };

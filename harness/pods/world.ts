@@ -26,7 +26,7 @@ interface PodStatus {
   };
 }
 
-/** A namespace of a cluster with nodes, and the Pods that a test runs in it. */
+/** A test's namespace in a cluster with real nodes, and the Pods in that namespace. */
 export class World {
   readonly client: ApiClient;
   readonly namespace: string;
@@ -190,8 +190,8 @@ export class World {
   }
 
   /**
-   * Kills the program that `leasehold` supervises in a Pod, and returns the time of the kill. PID 1 is an init process,
-   * the supervisor is its child, and the program is its grandchild.
+   * Kills the supervised program in a Pod, and returns the time of the kill. The process tree is: init (PID 1), then
+   * the `leasehold` supervisor, then the program.
    */
   async killSupervised(pod: string): Promise<number> {
     return this.#runInPod(
@@ -212,8 +212,8 @@ export class World {
 
   /**
    * Waits until the sessions of a Pod are a few seconds old. The kubelet reports a container's exit time in whole
-   * seconds. If a session started in that same second, the operator cannot tell whether it belongs to the exited
-   * container.
+   * seconds. A session from that same second could belong to the exited container or to its replacement, and the
+   * operator cannot tell which.
    */
   async untilSessionsAreOld(pod: string): Promise<void> {
     const { metadata } = await this.pod(pod);
@@ -230,7 +230,7 @@ export class World {
 
   /**
    * Kills the whole container of a Pod, and returns the time of the kill. Calls `untilSessionsAreOld` first. PID 1
-   * ignores SIGKILL from inside the container, so this kills all other processes, which makes PID 1 exit.
+   * ignores SIGKILL from inside the container. So this method kills all other processes, and PID 1 then exits.
    */
   async killContainer(pod: string): Promise<number> {
     await this.untilSessionsAreOld(pod);

@@ -8,7 +8,7 @@ const MAX_STDERR_LENGTH = 4_000;
 
 /** How a child process exited. */
 export interface ChildExit {
-  /** The time of the kill, or otherwise the time at which the exit was noticed. */
+  /** The time of the kill. If the child was not killed, the time at which the parent noticed the exit. */
   readonly at: number;
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
@@ -35,7 +35,10 @@ export class Child<Incoming, Outgoing extends object> {
   readonly ready: Promise<void>;
   /** The spawned process: the program itself, or the supervisor that runs it. */
   readonly #child: ChildProcess;
-  /** The PID of a supervised program, known once it is ready. Until then, signals go to the supervisor. */
+  /**
+   * The PID of a supervised program. The PID is unknown until the program is ready, so earlier signals go to the
+   * supervisor.
+   */
   #supervisedPid: number | undefined;
   #killedAt: number | undefined;
   #frozen = false;
@@ -126,15 +129,17 @@ export class Child<Incoming, Outgoing extends object> {
 }
 
 /**
- * Builds the command line that runs the program under a supervisor. A supervisor passes on only stdin, stdout and
- * stderr, so stdin serves as the IPC channel. NODE_CHANNEL_FD is hidden from the supervisor, which would otherwise
- * consume the messages itself.
+ * Builds the command line that runs the program under a supervisor. A supervisor forwards only stdin, stdout and
+ * stderr, so stdin serves as the IPC channel. NODE_CHANNEL_FD is unset for the supervisor, so that the supervisor does
+ * not consume the IPC messages.
  */
 function supervised(supervisor: readonly string[], program: readonly string[]): string[] {
   return ['env', '-u', 'NODE_CHANNEL_FD', ...supervisor, 'env', 'NODE_CHANNEL_FD=0', ...program];
 }
 
-/** Kills a supervisor and its children, and removes the directories in which the children registered their sessions. */
+/**
+ * Kills a supervisor and its children. Also removes the directories in which the children registered their sessions.
+ */
 export async function killTogether(
   supervisor: ChildProcess,
   started: readonly number[],
@@ -144,13 +149,13 @@ export async function killTogether(
   supervisor.kill('SIGKILL');
   for (const pid of started) signal(pid, 'SIGKILL');
   await gone;
-  // The supervisor was killed, so it cannot clean up itself.
+  // A killed supervisor cannot remove these directories, so remove them here.
   for (const directory of announced) rmSync(directory, { recursive: true, force: true });
 }
 
 /**
- * Returns the directory in which a process registers its sessions for its supervisor. The directory is on a tmpfs, and
- * remains if both processes are killed.
+ * Returns the directory in which a process registers its sessions with the supervisor. The directory is on a tmpfs.
+ * Nothing removes it if the process and the supervisor are both killed.
  */
 function announcementsOf(pid: number): string | undefined {
   try {

@@ -1,8 +1,8 @@
 import { createServer } from 'node:net';
 import { randomInt } from 'node:crypto';
 
-// These ports are below the ephemeral range (32768 and up on Linux), so an outgoing connection cannot take the port
-// while the API server is down for a restart.
+// These ports are below the ephemeral range (32768 and up on Linux). An outgoing connection therefore cannot take the
+// API server's port during a restart.
 const firstPort = 20_000;
 const lastPort = 30_000;
 

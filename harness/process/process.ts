@@ -3,9 +3,10 @@ import { once } from 'node:events';
 import { open, readFile } from 'node:fs/promises';
 import { ClusterProcessError } from '../cluster/errors.ts';
 
-// This script forks a watchdog and then execs the program, so the PID, the signals and the exit status are the
-// program's own. The watchdog reads from a pipe that only this Node.js process holds open. If the pipe closes before a
-// line arrives, Node.js has died, and the watchdog kills the program and removes its directory.
+// This script forks a watchdog and then execs the program. The program therefore keeps the script's PID, receives
+// signals directly and sets the exit status. The watchdog reads from a pipe that only this Node.js process holds open.
+// If the pipe closes before a line arrives, Node.js has died. The watchdog then kills the program and removes the
+// program's directory.
 const superviseScript = `
 directory=$1; shift
 (
@@ -27,7 +28,7 @@ export interface ProcessOptions {
   readonly directory?: string;
 }
 
-/** A child process that never outlives this one. */
+/** A child process that never outlives this Node.js process. */
 export class SupervisedProcess {
   readonly child: ChildProcess;
   readonly exited: Promise<void>;
@@ -114,7 +115,10 @@ export class SupervisedProcess {
 
 const pollMilliseconds = 25;
 
-/** Stops the watchdog after the program has exited, so that it cannot kill a later process with the same PID. */
+/**
+ * Stops the watchdog after the program has exited. Otherwise the watchdog could kill a later process that reuses the
+ * PID.
+ */
 function releaseWatchdog(child: ChildProcess): void {
   const pipe = child.stdio[3];
   if (pipe !== null && pipe !== undefined && 'end' in pipe) {

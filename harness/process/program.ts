@@ -58,8 +58,9 @@ export class Program {
   }
 
   /**
-   * Runs Node.js under `script`, which allocates a pseudo-terminal and forwards stdin to it. The shell that `script`
-   * starts execs the program, because some shells would exit with 130 on Ctrl-C regardless of the program's exit code.
+   * Runs Node.js in a pseudo-terminal, using the `script` program, which forwards stdin to the terminal. `script`
+   * starts a shell, and the shell execs Node.js. Without `exec`, some shells would exit with 130 on Ctrl-C and hide the
+   * real exit code.
    */
   static spawnInTerminal(
     args: readonly string[],
@@ -80,7 +81,7 @@ export class Program {
     );
   }
 
-  /** Kills all running programs, so that those left by a failed test do not slow down later tests. */
+  /** Kills all running programs, so that leftovers from a failed test do not slow down later tests. */
   static endAll(): void {
     for (const child of Program.#running) killTree(child);
   }
@@ -120,9 +121,7 @@ export class Program {
     return this.finished;
   }
 
-  /**
-   * Writes a line to stdin, which lets a program that waits for input continue. Resolves when the program has ended.
-   */
+  /** Writes a line to stdin, to unblock a program that waits for input. Resolves when the program has ended. */
   goOn(): Promise<Finished> {
     this.write('go on\n');
     return this.finished;
@@ -169,7 +168,10 @@ export function childrenOf(pid: number): number[] {
     .filter(isAlive);
 }
 
-/** Returns the first child process. Throws rather than return 0, because signalling PID 0 would hit the test runner. */
+/**
+ * Returns the PID of the first child process, and throws if there is no child. Returning 0 would be dangerous, because
+ * a signal to PID 0 would reach the test runner.
+ */
 export function childOf(pid: number): number {
   const [child] = childrenOf(pid);
   if (child === undefined) throw new Error(`process ${String(pid)} has no child`);
@@ -191,8 +193,8 @@ export async function eventually<T>(
 }
 
 /**
- * Kills a process and its descendants. An orphaned descendant would keep the output pipes open; the child of a lock
- * server does so for most of its TTL.
+ * Kills a process and its descendants, because an orphaned descendant would keep the output pipes open. For example,
+ * the child of a lock server keeps running for most of the TTL.
  */
 function killTree(child: ChildProcess): void {
   const descendants = child.pid === undefined ? [] : descendantsOf(child.pid);

@@ -8,7 +8,7 @@ interface DocumentedValue {
 }
 
 /**
- * Extracts the descriptions from `values.yaml`. A comment describes the key below it, including all nested keys.
+ * Extracts the descriptions from `values.yaml`. A comment describes the next key, including all nested keys.
  *
  * @throws Error if a value has no comment
  */
@@ -71,9 +71,9 @@ function describe(schema: Schema | undefined, values: string): void {
  * Writes a table of values and their descriptions into the chart's README. Adjacent keys with the same default and
  * description share a row.
  *
- * @param table - the table's name in the HTML comments that enclose it
- * @param chart - the text of `values.yaml`. A key that is identical under `operator` there gets no row, and is only
- *   named below the table.
+ * @param table - the table's name in the README's marker comments
+ * @param chart - the text of `values.yaml`. If `operator` has an identical key in this text, the key gets no row. Such
+ *   keys are listed below the table.
  */
 export function withValues(readme: string, table: string, values: string, chart = '{}'): string {
   const beginning = `<!-- ${table}: written by npm run chart -->`;

@@ -14,7 +14,7 @@ const HEADER = '# Written by `npm run chart` from charts/leasehold.\n';
 /** Labels that would be wrong in manifests that Helm does not manage. */
 const HELM_LABELS = /^ +(helm\.sh\/chart|app\.kubernetes\.io\/managed-by): .*\n/gm;
 
-/** Helm arguments that render the chart without the objects that only `helm test` and `helm uninstall` need. */
+/** Helm arguments that render the chart. They omit the objects for `helm test` and `helm uninstall`. */
 const RENDER = [
   ...['template', 'leasehold', '-n', NAMESPACE],
   ...['--set', 'test=false,rbac.keep=false'],

@@ -20,7 +20,7 @@ interface Condition {
 /**
  * Adapts `deploy/guard/locks.yaml` to API servers that support MutatingAdmissionPolicies. The policy
  * `leasehold-guard-settle` is expensive, because it reads all sessions of the namespace. In the adapted version, a
- * mutating policy labels the writes that need this check, and only those are checked.
+ * mutating policy labels the Lease if a write needs this check. The expensive policy then matches only labelled Leases.
  */
 export function markedGuard(locks: string): string {
   const objects = loadAll(locks) as Policy[];
@@ -45,7 +45,8 @@ export function markedGuard(locks: string): string {
 }
 
 /**
- * A policy that adds the label to writes that `leasehold-guard-settle` must check, and removes it on the next write.
+ * Builds the mutating policy. If `leasehold-guard-settle` must check a write, the policy adds the label to the Lease.
+ * Otherwise the policy removes the label.
  */
 function marker({ spec }: Policy): object[] {
   const conditions = (spec.matchConditions as Condition[]).map(({ expression }) => expression);

@@ -1,7 +1,7 @@
 import { dump, load } from 'js-yaml';
 import { format } from 'prettier';
 
-/** The only kustomize patch for the sidecar that is written by hand. The others are generated from it. */
+/** The only hand-written kustomize patch for the sidecar. The other patches are generated from this file. */
 export const SIDECAR_PATCH = 'deploy/sidecar/opt-in/container.yaml';
 const HOST_NETWORK_VARIABLES = ['LEASEHOLD_POD_IP', 'LEASEHOLD_HOST_IP'];
 
@@ -17,15 +17,15 @@ interface Patch {
 }
 
 /**
- * Generates the other kustomize patches for the sidecar, keyed by file path. The copies are needed because kustomize
- * cannot apply one patch at two paths in an object, and one component cannot read the files of another.
+ * Generates the other kustomize patches for the sidecar, keyed by file path. Two limits of kustomize make these copies
+ * necessary. A patch cannot apply at two paths in an object, and a component cannot read another component's files.
  *
  * @param source - the text of {@link SIDECAR_PATCH}
  */
 export async function sidecarPatches(source: string): Promise<Map<string, string>> {
   const [optIn] = (load(source) as Patch).spec.template.spec.initContainers;
-  // `deploy/sidecar` also patches workloads that have not opted in, so it must tolerate more. Their Pods may run as
-  // root, and may use hostNetwork without sending the Pod's UID in sidecar URLs.
+  // `deploy/sidecar` also patches workloads that have not opted in, so its container makes fewer assumptions. Such a
+  // Pod may run as root. It may also use hostNetwork without putting the Pod's UID in sidecar URLs.
   const lenient = {
     ...optIn,
     env: optIn.env.filter(({ name }) => !HOST_NETWORK_VARIABLES.includes(name)),

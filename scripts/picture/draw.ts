@@ -46,7 +46,10 @@ ${[...rows.flatMap(({ bars }) => bars), cover, ...rows.flatMap(({ marks }) => ma
 }
 
 interface Row {
-  /** Elements that appear gradually from left to right, as a rectangle that covers them slides away. */
+  /**
+   * Elements that appear gradually from left to right. A rectangle covers these elements at first, and then slides
+   * away.
+   */
   readonly bars: readonly string[];
   /** Elements that appear all at once. */
   readonly marks: readonly string[];

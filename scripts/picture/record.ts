@@ -10,7 +10,7 @@ const WORKERS = ['A', 'B', 'C'] as const;
 const TURN_MS = 3_000;
 /** Long enough for a worker to join the queue, so that the workers wait in the order of their names. */
 const BETWEEN_WAITERS_MS = 300;
-/** How long the frozen worker stays frozen after another worker has acquired its lock. */
+/** How long the frozen worker stays frozen after another worker has taken over the lock. */
 const ASLEEP_MS = 1_500;
 const AFTERWARDS_MS = 2_300;
 /** Timeout for each step. Only a program that hangs takes longer. */
@@ -18,8 +18,8 @@ const STEP_TIMEOUT_MS = 300_000;
 
 const SIGNALS = { killed: 'SIGKILL', frozen: 'SIGSTOP', woken: 'SIGCONT' } as const;
 /**
- * The built CLI, as in production. From the sources, the supervisor would react more slowly, because it loads many
- * modules when the worker dies.
+ * The built CLI, as in production. A supervisor that runs from the sources reacts more slowly, because it must load
+ * many modules when the worker dies.
  */
 const LEASEHOLD = new URL('../../dist/cli/main.js', import.meta.url).pathname;
 
@@ -47,7 +47,8 @@ export async function record(): Promise<Run> {
   database.injectFault('A', 'killed');
   await database.next('holds');
   await pause(TURN_MS);
-  // Freeze the worker before it receives the response to its read, so that it writes after it resumes.
+  // Freeze the worker before the response to its read request arrives. The worker then sends its write only after being
+  // resumed.
   database.moments.once('read', () => database.injectFault('B', 'frozen'));
   await database.next('holds');
   await pause(ASLEEP_MS);
@@ -119,7 +120,7 @@ class Database implements AsyncDisposable {
 
   #respond(worker: string, operation: string, value: string, response: ServerResponse): void {
     if (operation === 'ready') {
-      // Hold the response back until `begin` is called.
+      // Delay the response until `begin` is called.
       this.#workers.set(worker, { pid: Number(value), ready: response });
       this.moments.emit('ready');
       return;
@@ -130,7 +131,8 @@ class Database implements AsyncDisposable {
     if (operation === 'holds') this.#record(worker, 'holds');
     if (isLate) {
       this.#record(worker, 'refused');
-      // Forget the worker, so that the cleanup does not kill its PID. The worker exits now, and the PID may be reused.
+      // Forget the worker, because it exits now and its PID may be reused. The cleanup could otherwise kill an
+      // unrelated process.
       this.#workers.delete(worker);
     }
     this.moments.emit(isLate ? 'refused' : operation);

@@ -23,12 +23,15 @@ export interface Span {
 
 /** The history of one worker. */
 interface WorkerHistory {
-  /** When the worker was killed or stopped after a rejected write. Otherwise the end of the run. */
+  /**
+   * The time at which the worker was killed, or exited after a rejected write. For all other workers, the end of the
+   * run.
+   */
   readonly end: number;
   readonly isKilled: boolean;
   /**
-   * The intervals in which the worker held the lock. `turn` numbers the grants from 1, and is shown instead of the long
-   * fencing token.
+   * The intervals in which the worker held the lock. `turn` is the sequence number of the grant, starting at 1. The
+   * picture shows `turn` instead of the long fencing token.
    */
   readonly holds: readonly (Span & { readonly turn: number })[];
   readonly freezes: readonly Span[];
@@ -68,7 +71,7 @@ interface Caption {
 /** The captions say "at once" for a failover that takes at most this long. */
 const IMMEDIATE_MS = 100;
 
-/** Describes the run in short captions. Each is shown until the next one starts. */
+/** Describes the run in short captions. Each caption is shown until the next caption starts. */
 export function captionsOf({ workers, events }: Run): Caption[] {
   const captions: Caption[] = [];
   for (const [index, event] of events.entries()) {

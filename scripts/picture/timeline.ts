@@ -24,7 +24,10 @@ export class Timeline {
     return Math.round(x * 10) / 10;
   }
 
-  /** Returns the CSS class for an element that is visible from `from` until `until`, by default until the loop ends. */
+  /**
+   * Returns the CSS class for an element that is visible between the times `from` and `until`. `until` defaults to the
+   * end of the animation.
+   */
   show(from: number, until = this.#loop): string {
     const name = `show-${String(this.#shown.length + 1)}`;
     const hidden = `0%, ${this.#percent(from)} { opacity: 0 }`;

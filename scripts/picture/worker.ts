@@ -20,8 +20,8 @@ await send('ready', process.pid);
 const held = await leasehold.lock('prices').acquire();
 await send('holds', held.fence);
 while (held.valid) {
-  // The worker may freeze after the validity check, between read and write. Then only the database can reject the
-  // write.
+  // The worker may freeze between the read and the write, after checking that its lock is valid. In that case only the
+  // database can stop the stale write.
   await send('read', held.fence);
   if (!(await send('write', held.fence))) break;
   await pause(PAUSE_MS);

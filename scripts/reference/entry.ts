@@ -76,7 +76,7 @@ export class Describer {
         const isStatic = (ts.getCombinedModifierFlags(member) & ts.ModifierFlags.Static) !== 0;
         const signature = `${isStatic ? 'static ' : ''}${name}${this.#signature(member)}`;
         const text = comment(member);
-        // A method with one short paragraph, optionally followed by its errors, gets no heading of its own.
+        // A short method description gets no heading. Short means one short paragraph, plus an optional list of errors.
         const [, ...others] = text.split('\n\n');
         const isBrief = text.length < 300 && others.every((part) => part.startsWith('Errors: '));
         headings.set(full, isBrief ? owner : full);
@@ -119,7 +119,7 @@ export class Describer {
     return declaration.type.getText().replace(/(\/\*.*?\*\/|\s)+/gs, ' ');
   }
 
-  /** Returns the project's own types that the declaration refers to, but that the package does not export. */
+  /** Returns the unexported project types that the declaration refers to. */
   #hiddenTypes(node: ts.Node): ts.Declaration[] {
     const found = new Set<ts.Declaration>();
     const visit = (child: ts.Node): void => {
@@ -167,8 +167,8 @@ function isHidden(member: ts.ClassElement | ts.TypeElement): boolean {
 }
 
 /**
- * Returns the members of a union type with more than ten members, and otherwise nothing. The reference does not
- * describe them, because the union's comment links to a page that does.
+ * Returns the members of a union type if there are more than ten, and otherwise an empty list. The reference omits
+ * these members, because the union's comment links to a page that describes them.
  */
 function longUnionMembers(declaration: ts.Declaration): readonly ts.TypeNode[] {
   const type = ts.isTypeAliasDeclaration(declaration) ? declaration.type : undefined;

@@ -17,17 +17,18 @@ export interface Requirement {
 }
 
 /**
- * Registers a test only if it applies to this server, platform or language. Otherwise the test does not appear in
- * reports, not even as skipped. Vitest rejects a file without tests: if no test of a file applies, exclude the file in
- * `vitest.config.ts`.
+ * Registers a test only if `applies` is true, for example on a certain server or platform. An unregistered test does
+ * not appear in reports, not even as skipped.
+ *
+ * Vitest rejects a file without tests. If no test of a file applies, exclude the file in `vitest.config.ts`.
  */
 export function onlyIf(applies: boolean): Registrar {
   return applies ? { test, describe } : { test: () => undefined, describe: () => undefined };
 }
 
 /**
- * Registers a test that has prerequisites besides Node.js. If one is missing, the test is skipped with a message that
- * names the prerequisite. In CI, the test fails instead.
+ * Registers a test that has prerequisites besides Node.js. If a prerequisite is missing, the test is skipped with a
+ * message that names the prerequisite. In CI, the test fails instead.
  */
 export function needs(...requirements: readonly Requirement[]): Registrar {
   const missing = requirements.filter(({ isMet }) => !isMet).map(({ description }) => description);
@@ -46,7 +47,7 @@ export function needs(...requirements: readonly Requirement[]): Registrar {
 }
 
 /**
- * Returns the requirement that a program or directory is installed.
+ * Returns a test requirement: the given program or directory must be installed.
  *
  * @param file - a name in the PATH, or an absolute path
  */

@@ -14,8 +14,8 @@ import { Program, type Finished } from '../../harness/process/program.ts';
 const APPLICATION_COMMANDS = new Set(['elect', 'exec', 'run', 'sidecar']);
 
 /**
- * Flags that give each command long timeouts, so that nothing expires on a busy machine. They are omitted if the test
- * passes one of them itself.
+ * Default flags with long timeouts for each command, so that nothing expires on a busy machine. If a test passes any of
+ * a command's flags itself, none of these defaults are added.
  */
 const LONG_DURATIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   exec: { '--ttl': LONG_TTL },
@@ -38,7 +38,7 @@ async function createFixture() {
   const application = { KUBECONFIG: await applicationKubeconfig(cluster, namespace) };
   let files = 0;
 
-  /** Starts a command in the fixture's namespace, unless the arguments name another one. */
+  /** Starts a CLI command in the fixture's namespace, unless the arguments select another namespace. */
   const start = (...args: readonly string[]): Program => {
     const [command = '', ...rest] = args;
     const user = APPLICATION_COMMANDS.has(command) ? application : environment;
@@ -80,7 +80,7 @@ async function createFixture() {
       return kubeconfigFile(cluster, `${namespace}.${name}`, user);
     },
 
-    /** Creates a Pod in the namespace whose ServiceAccount has these permissions. */
+    /** Creates a Pod in the namespace, and grants these permissions to the Pod's ServiceAccount. */
     async pod(
       name: string,
       serviceAccount: string,

@@ -5,7 +5,10 @@ import type { AddressInfo } from 'node:net';
 import type { ClusterAccess } from '../../harness/cluster/access.ts';
 import { PortForwarding } from '../../harness/cluster/port-forwarding.ts';
 
-/** A proxy that simulates access from outside a cluster, where Pods can only be reached through the API server. */
+/**
+ * A proxy that simulates access from outside a cluster. From outside, clients can reach Pods only through the API
+ * server.
+ */
 export interface ClusterProxy extends AsyncDisposable {
   readonly url: string;
   readonly forwarding: PortForwarding;

@@ -5,7 +5,10 @@ import { FAILS, outcomeOf, on, sleep } from './world/helpers.ts';
 import { locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
-/** Returns a callback that keeps running for `stopDelayMs` after its signal aborts, and then returns the time. */
+/**
+ * Returns a callback that is slow to stop. After its signal aborts, the callback sleeps for `stopDelayMs` and then
+ * returns the current time.
+ */
 function slowToStop(world: World, stopDelayMs: number) {
   return async ({ signal }: { signal: AbortSignal }): Promise<number> => {
     await firstAbort(signal);
@@ -82,7 +85,7 @@ describe('close() of a client', () => {
     await world.closeAll(a);
   });
 
-  it('keeps the lock of the callback that called close() until that callback has returned', async () => {
+  it('when called from a callback, keeps the lock of that callback until the callback returns', async () => {
     const { world, time, a, b } = new World();
     let endedAt = Number.POSITIVE_INFINITY;
     const working = a.lock('x').run(async () => {
@@ -116,14 +119,14 @@ describe('close() of a client', () => {
       while (begun.size < 2) await time.advance(1_000);
       const closing = Promise.all([a.close(), b.close()]);
       await time.settled(Promise.all([closing, ...works, ...others]), 20_000);
-      // Only the Leases of elections and jobs remain, because they outlive their processes.
+      // The Leases of elections and jobs outlive their processes. All other Leases must be gone.
       expect(world.store.names().filter((name) => !/^(e|job)-/.test(name))).toEqual([]);
       expect([a.host.timers, b.host.timers]).toEqual([0, 0]);
     },
   );
 
   it.each(Object.entries(RUNNERS))(
-    'does not deadlock when called from an abort listener that the run() callback of %s awaits',
+    'does not deadlock if the run() callback of %s waits for an abort listener that calls close()',
     async (_, run) => {
       const { time, a } = new World();
       const begun: AbortSignal[] = [];
@@ -140,7 +143,7 @@ describe('close() of a client', () => {
   );
 
   it.each(['exclusive', 'shared'] as const)(
-    'does not release a lock (%s) under a running callback, even if the grant coincides with close()',
+    'keeps a lock (%s) until the callback returns, even if the lock is granted during close()',
     async (mode) => {
       for (let steps = 0; steps < 15; steps += 1) {
         const { world, time, a, b } = new World();
@@ -153,7 +156,8 @@ describe('close() of a client', () => {
           running -= 1;
         });
         const ended = outcomeOf(working);
-        // The release hands the lock to run() in the same process. Its callback starts a few microtasks later.
+        // This call hands the lock over to the waiting run() in the same process. The callback of run() starts a few
+        // microtasks later.
         void before.release();
         for (let step = 0; step < steps; step += 1) await Promise.resolve();
         const closing = a.close();
@@ -165,7 +169,7 @@ describe('close() of a client', () => {
     },
   );
 
-  it('called from a callback does not wait for another callback that keeps running after it lost its lock', async () => {
+  it('when called from a callback, does not wait for other callbacks that have lost their locks', async () => {
     const { world, time, a } = new World();
     void a.lock('x').run(() => new Promise(() => undefined));
     const working = a.lock('y').run(() => sleep(world, 3_000).then(() => a.close()));
@@ -176,7 +180,7 @@ describe('close() of a client', () => {
   });
 
   it.each(['several locks', 'a lock in which another is downgraded'])(
-    'does not deadlock after a lock is lost, when called from the run() callback of %s',
+    'does not deadlock when called after a lock loss from the run() callback of %s',
     async (kind) => {
       const { world, time, a } = new World();
       const closing = async (): Promise<void> => {
@@ -198,7 +202,7 @@ describe('close() of a client', () => {
     },
   );
 
-  it('called from a callback waits for another callback that is busy closing a second client', async () => {
+  it('when called from a callback, waits for other callbacks, even while they close a second client', async () => {
     const { world, time, a, b } = new World();
     const last = b.lock('z').run(() => sleep(world, 3_000));
     await time.advance(100);
@@ -216,7 +220,7 @@ describe('close() of a client', () => {
     await time.settled(Promise.all([last, other, a.close()]));
   });
 
-  it('called from a callback of a different client resolves only after the locks are released', async () => {
+  it('when called from a callback of a different client, resolves only after the locks are released', async () => {
     const { world, time, a, b } = new World();
     const working = a.lock('x').run(async () => {
       const other = b.lock('y').run(slowToStop(world, 3_000));
@@ -228,7 +232,7 @@ describe('close() of a client', () => {
     await time.settled(working, 5_000);
   });
 
-  it('aborts the callbacks of locks immediately, without waiting until the shards are handed over', async () => {
+  it('aborts lock callbacks immediately, without waiting for the handover of shards', async () => {
     const { world, time, a, b } = new World();
     for (const process of [a, b]) {
       const running = process.shards.shards('orders', { count: 4 }).run(async ({ signal }) => {

@@ -44,7 +44,7 @@ describe('the sidecar endpoint /elections', () => {
     expect(await a.request('POST /elections/x?wait=20s')).toMatchObject({ status: 503 });
   });
 
-  test('lets a leader that was asked to resign keep leading until it sends DELETE', async () => {
+  test('after a request to resign, lets the leader continue until the leader sends DELETE', async () => {
     await a.request('POST /elections/x?id=a');
     const next = b.send('POST /elections/x?wait=5m');
     const lease = cluster.handler.store.get('leases', 'default/x') as Lease;
@@ -77,21 +77,21 @@ describe('the sidecar endpoint /elections', () => {
     expect(statuses).toEqual([423, 423, 423, 200]);
   });
 
-  test('makes GET /leader respond with 409 while it is used for the same election', async () => {
+  test('blocks /leader for the same election: GET /leader responds with 409', async () => {
     await a.request('POST /elections/x?id=a');
     expect(await a.request('GET /leader/x')).toMatchObject({ status: 409 });
   });
 });
 
 describe('the sidecar endpoint /leader', () => {
-  test('elects the first Pod that sends a request, and reports that leader to other Pods without delay', async () => {
+  test('elects the Pod that sends the first request, and immediately reports that leader to other Pods', async () => {
     expect(await a.request('GET /leader/x')).toEqual({ status: 200, name: 'a' });
     const from = b.now;
     expect(await b.request('GET /leader/x')).toEqual({ status: 503, name: 'a' });
     expect(b.now).toBe(from);
   });
 
-  test('takes over from a leader that died long ago before it responds to the first request', async () => {
+  test('replaces a long-dead leader before responding to the first request', async () => {
     await a.request('GET /leader/x');
     a.process.crash();
     await cluster.advance('1m');
@@ -106,7 +106,7 @@ describe('the sidecar endpoint /leader', () => {
   });
 
   test.each([1, 3, 5])(
-    'reports a leader every minute if %i Pods each poll once a minute',
+    'given %i Pods that each poll once a minute, responds with 200 to at least one Pod per minute',
     async (count) => {
       const pods = Array.from(
         { length: count },
@@ -123,7 +123,7 @@ describe('the sidecar endpoint /leader', () => {
     },
   );
 
-  test('keeps leadership that it wins between two polls of the application until the next poll', async () => {
+  test('keeps a newly won leadership until the application polls again', async () => {
     const other = cluster.process('other').leasehold.election('x');
     const term = await cluster.settled(other.acquire());
     expect(await a.request('GET /leader/x')).toMatchObject({ status: 503 });

@@ -20,8 +20,8 @@ function lastRun(): LastRun | undefined {
   return parseSchedule(cluster.handler.store.get('leases', 'default/x') as Lease).last;
 }
 
-describe('a tick of a job that is started through the sidecar', () => {
-  test('runs only once across sidecars and processes that use the library', async () => {
+describe('a job tick that an application starts through the sidecar', () => {
+  test('runs only once, even if several sidecars and a library client compete', async () => {
     const node = cluster.process('node').leasehold.job('x', { every: '1h', atMost: '1m' });
     const responses = await cluster.settled(
       Promise.all([a, a, b].map((pod, id) => pod.send(`${START}&id=${String(id)}`))),
@@ -48,7 +48,7 @@ describe('a tick of a job that is started through the sidecar', () => {
     });
   });
 
-  test('does not run again after the Pod that ran it has crashed', async () => {
+  test('does not run again if its Pod crashes during the run', async () => {
     await a.request(START);
     a.process.crash();
     await cluster.advance('2m');
@@ -76,8 +76,8 @@ describe('a tick of a job that is started through the sidecar', () => {
   });
 });
 
-describe('a job run that is started through the sidecar', () => {
-  test('lasts as long as the application renews it, but no longer than atMost', async () => {
+describe('a job run that an application starts through the sidecar', () => {
+  test('continues while the application sends renewals, but ends after atMost', async () => {
     await a.request(`${START}&id=a`);
     for (let second = 5; second < 60; second += 5) {
       await cluster.advance('5s');
@@ -89,7 +89,7 @@ describe('a job run that is started through the sidecar', () => {
     expect(lastRun()?.outcome).toBe('timed-out');
   });
 
-  test('fails if it is not renewed, and the next run starts only after a safety delay', async () => {
+  test('fails without renewals, and the next run starts only after a safety delay', async () => {
     const start = 'POST /jobs/x?every=1s&atMost=1m';
     await a.request(`${start}&id=a&hold=8s`);
     await cluster.advance('9s');
@@ -100,7 +100,7 @@ describe('a job run that is started through the sidecar', () => {
     expect(await b.request(start)).toMatchObject({ status: 200 });
   });
 
-  test('is never reported as valid beyond the start of the next run, even if the sidecar cannot reach the API server', async () => {
+  test('loses its validity before the next run starts, even if the sidecar cannot reach the API server', async () => {
     const start = 'POST /jobs/x?every=1s&atMost=1h';
     const { heldFor = 0 } = await a.request(`${start}&id=a&hold=10m`);
     const from = b.now;

@@ -16,7 +16,7 @@ const ID = '9f86d081884c7d659a2feaa0c55ad015';
 
 describe('a DELETE request to the sidecar', () => {
   test.each(['/locks/x', '/elections/x', '/jobs/x'])(
-    'cancels a POST with the same id that arrives after it: %s',
+    'also cancels a later POST with the same id: %s',
     async (base) => {
       const options = base === '/jobs/x' ? '&every=1h&atMost=1m' : '';
       expect(await a.request(`DELETE ${base}/${ID}`)).toMatchObject({ status: 200 });
@@ -25,7 +25,7 @@ describe('a DELETE request to the sidecar', () => {
     },
   );
 
-  test('that cancels a waiting POST also cancels a late retry of that POST', async () => {
+  test('cancels a waiting POST, and also a late retry of that POST', async () => {
     await b.request('POST /locks/x?id=b');
     const waiting = a.send(`POST /locks/x?id=${ID}`);
     await a.request(`DELETE /locks/x/${ID}`);
@@ -34,13 +34,13 @@ describe('a DELETE request to the sidecar', () => {
     expect(await a.request(`POST /locks/x?id=${ID}`)).toMatchObject({ status: 410 });
   });
 
-  test('no longer cancels a POST with the same id that arrives 30 s later', async () => {
+  test('does not cancel a POST with the same id 30 s later', async () => {
     await a.request(`DELETE /locks/x/${ID}`);
     await cluster.advance('30s');
     expect(await a.request(`POST /locks/x?id=${ID}`)).toMatchObject({ status: 200 });
   });
 
-  test('that follows a rejected POST does not cancel the next POST with the same id', async () => {
+  test('after a rejected POST, does not cancel the next POST with the same id', async () => {
     await b.request('POST /locks/x?id=b');
     expect(await a.request(`POST /locks/x?id=${ID}&wait=0`)).toMatchObject({ status: 423 });
     await a.request(`DELETE /locks/x/${ID}`);
@@ -48,7 +48,7 @@ describe('a DELETE request to the sidecar', () => {
     expect(await a.request(`POST /locks/x?id=${ID}&wait=0`)).toMatchObject({ status: 200 });
   });
 
-  test('does not cancel a later POST if their id is a fixed name instead of a random value', async () => {
+  test('does not cancel a later POST with the same id if the id does not look random', async () => {
     await a.request('DELETE /locks/x/nightly');
     expect(await a.request('POST /locks/x?id=nightly')).toMatchObject({ status: 200 });
   });
@@ -56,7 +56,7 @@ describe('a DELETE request to the sidecar', () => {
 
 describe('a request id', () => {
   test.each(['nightly', 'a', '1', 'worker-1', 'nightly_report-2024', 'invoices2'])(
-    'that does not look random works, with one warning: %s',
+    'is accepted with one warning if it does not look random: %s',
     async (id) => {
       const { fence } = await a.request(`POST /locks/x?id=${id}`);
       expect(await a.request(`POST /locks/x?id=${id}`)).toMatchObject({ status: 200, fence });
@@ -70,7 +70,7 @@ describe('a request id', () => {
     '3b241101-e2bb-4255-8caf-4136c566a962',
     'QWKZRTBNMXCVLPDFGHJSAEIOUY',
     'VkStG-XRz_jdHiB-myTxa',
-  ])('that looks random causes no warning: %s', async (id) => {
+  ])('causes no warning if it looks random: %s', async (id) => {
     expect(await a.request(`POST /locks/x?id=${id}`)).toMatchObject({ status: 200 });
     expect(a.log).toEqual([]);
   });
@@ -125,7 +125,7 @@ describe.each(['', '/servers/orders'])('a lock at the sidecar endpoint %s/locks'
     expect(await b.request(`POST ${lock}?wait=2s`)).toMatchObject({ status: 200 });
   });
 
-  test('passes a release request on to its holder', async () => {
+  test('notifies the holder when another Pod requests a release', async () => {
     const ask = `POST ${prefix}/release-requests/x?reason=deployment`;
     expect(await b.request(ask)).toMatchObject({ status: 200, holders: 0 });
     await a.request(`POST ${lock}?id=a`);
@@ -178,7 +178,7 @@ test('a lock stays taken for its lockDelay after the sidecar has died', async ()
   expect(await b.request('POST /locks/x?wait=70s')).toMatchObject({ status: 423 });
 });
 
-test('a lockDelay is rejected for a lock server, which does not support it', async () => {
+test('the lockDelay option is rejected for a lock on a lock server', async () => {
   expect(await a.request('POST /servers/orders/locks/x?lockDelay=1m')).toMatchObject({
     status: 400,
   });

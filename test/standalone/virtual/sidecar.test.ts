@@ -63,8 +63,8 @@ async function responseOf(
   }
 }
 
-describe('the period for which a sidecar response guarantees the lock (heldFor)', () => {
-  test('expires before another process gets the lock, if the sidecar freezes after responding', async () => {
+describe('the validity period (heldFor) in a sidecar response', () => {
+  test('ends before another process gets the lock, even if the sidecar freezes', async () => {
     const { until } = await call('POST /locks/x?id=a&hold=10m');
     pod.pause();
     const next = await cluster.settled(other.leasehold.lock('x').acquire());
@@ -75,7 +75,7 @@ describe('the period for which a sidecar response guarantees the lock (heldFor)'
     expect(await call('GET /locks/x/a')).toMatchObject({ status: 410, code: 'LOST' });
   });
 
-  test('is measured from when the request was sent, including the time spent waiting', async () => {
+  test('starts at the time of the request plus the reported wait time', async () => {
     const held = await other.leasehold.lock('x').acquire();
     const pending = call('POST /locks/x?id=a&wait=1m');
     await cluster.advance('40s');
@@ -87,7 +87,7 @@ describe('the period for which a sidecar response guarantees the lock (heldFor)'
     expect(until - now()).toBeLessThanOrEqual(heldFor * 1_000);
   });
 
-  test('never exceeds the requested hold duration, and is not shortened by a renewal that requests less', async () => {
+  test('never exceeds the requested hold duration, and does not shrink after a renewal with a shorter duration', async () => {
     const { until, heldFor } = await call('POST /locks/x?id=a&hold=9s');
     expect(heldFor).toBe(9);
     await cluster.advance('1s');
@@ -116,7 +116,7 @@ describe('an application that holds a lock through the sidecar', () => {
     expect(await call('POST /locks/x?id=a')).toMatchObject({ status: 410, code: 'EXPIRED' });
   });
 
-  test('keeps the lock while it renews, and a renewal without a duration reuses the previous duration', async () => {
+  test('keeps the lock by renewing, and a renewal without a duration reuses the previous duration', async () => {
     const { fence } = await call('POST /locks/x?id=a&hold=1s');
     expect(await call('PUT /locks/x/a?hold=20s')).toMatchObject({ status: 200, fence });
     for (let turn = 0; turn < 10; turn += 1) {
@@ -127,7 +127,7 @@ describe('an application that holds a lock through the sidecar', () => {
 });
 
 describe('a lost connection between the application and the sidecar', () => {
-  test("keeps the application's place in the queue if it reconnects with the same id", async () => {
+  test('does not cost the application its queue position if the application reconnects with the same id', async () => {
     const held = await other.leasehold.lock('x').acquire();
     const cut = new AbortController();
     const first = call('POST /locks/x?id=a', cut.signal);
@@ -162,7 +162,7 @@ describe('a lost connection between the application and the sidecar', () => {
     expect(await call('POST /locks/x?id=a')).toMatchObject({ status: 200 });
   });
 
-  test('makes the sidecar release a lock whose grant it could not deliver to the application', async () => {
+  test('makes the sidecar release a lock that is granted after the disconnect', async () => {
     const held = await other.leasehold.lock('x').acquire();
     const cut = new AbortController();
     const pending = call('POST /locks/x?id=a&hold=10m', cut.signal);
@@ -176,7 +176,7 @@ describe('a lost connection between the application and the sidecar', () => {
   });
 });
 
-describe('a release through the sidecar', () => {
+describe('a DELETE request that releases a lock through the sidecar', () => {
   test('is harmless when it arrives late or twice', async () => {
     expect(await call('DELETE /locks/x/a')).toMatchObject({ status: 200 });
     await call('POST /locks/x?id=a');
@@ -189,7 +189,7 @@ describe('a release through the sidecar', () => {
     expect(await call('DELETE /locks/y/b')).toMatchObject({ status: 409 });
   });
 
-  test('cancels a request with the same id that still waits for the lock', async () => {
+  test('cancels a waiting POST with the same id', async () => {
     await call('POST /locks/x?id=a');
     const waiting = call('POST /locks/x?id=b');
     expect(await call('GET /locks/x/b')).toMatchObject({ status: 423 });
@@ -209,7 +209,7 @@ describe('a long poll on a held lock', () => {
     expect(await call('PUT /locks/x/a')).toMatchObject({ status: 410, code: 'LOST' });
   });
 
-  test('returns early for a release request, but the next poll does not return early for the same request', async () => {
+  test('returns early only once for each request to release the lock', async () => {
     await call('POST /locks/x?id=a&hold=10m');
     const longPoll = call('GET /locks/x/a?wait=10m');
     await cluster.settled(other.leasehold.lock('x').requestRelease({ reason: 'a deployment' }));
@@ -224,7 +224,7 @@ describe('a long poll on a held lock', () => {
 });
 
 describe('a sidecar that shuts down', () => {
-  test('grants no new locks, and keeps held locks for as long as it has guaranteed them', async () => {
+  test('grants no new locks, and keeps each held lock until the reported validity ends', async () => {
     await call('POST /locks/x?id=a&hold=10m');
     await call('POST /locks/y?id=b');
     const waiting = call('POST /locks/x?id=c');
@@ -253,7 +253,7 @@ test('a request id cannot be reused for another lock or mode', async () => {
   expect(await call('POST /locks/x?wait=0')).toMatchObject({ status: 423, code: 'TIMEOUT' });
 });
 
-test('a lock on a lock server is separate from the Lease lock of the same name', async () => {
+test('a lock on a lock server is independent of a Lease-based lock with the same name', async () => {
   cluster.server('orders');
   await call('POST /locks/x?id=a');
   const asked = await cluster.settled(call('POST /servers/orders/locks/x?id=b'));
@@ -262,7 +262,7 @@ test('a lock on a lock server is separate from the Lease lock of the same name',
   expect(await call('GET /servers/orders/locks/x/a')).toMatchObject({ status: 409 });
 });
 
-test('a wait that times out during an API server outage gets 503, not 423', async () => {
+test('a lock request gets 503, not 423, if it times out during an API server outage', async () => {
   await call('POST /locks/x?id=a');
   pod.disconnect();
   await cluster.advance('1m');
@@ -270,7 +270,7 @@ test('a wait that times out during an API server outage gets 503, not 423', asyn
   expect(asked).toMatchObject({ status: 503, code: 'API_UNREACHABLE' });
 });
 
-test('the sidecar responds with 429 if 1,000 locks are already held or awaited through it', async () => {
+test('the sidecar responds with 429 at its limit of 1,000 held or awaited locks', async () => {
   await Promise.all(
     Array.from({ length: 1_000 }, (_, n) => call(`POST /locks/x?mode=read&id=${String(n)}`)),
   );
@@ -292,12 +292,12 @@ test("elections that failed to start do not count towards the sidecar's limit on
 });
 
 test.each([1, 2, 3, 4, 5, 6, 7, 8])(
-  'no two applications are guaranteed the same lock at once under random requests and faults: seed %i',
+  'under random requests and faults, a lock is never valid for two applications at once: seed %i',
   async (seed) => {
     const random = seeded(seed);
     const pods = [pod, cluster.process('second')];
     const sidecars = [sidecar, new Sidecar(pods[1]?.leasehold ?? pod.leasehold, () => undefined)];
-    /** Maps each request id to the time until which the sidecar has guaranteed it the lock. */
+    /** Maps each request id to the end of its lock's validity, as reported by the sidecar. */
     const guaranteedUntil = new Map<string, number>();
     const known = new Map<string, Sidecar>();
     let grants = 0;

@@ -4,7 +4,7 @@ import { FAULTS, must, on } from './world/helpers.ts';
 import { SupervisedWorld } from './world/supervised.ts';
 
 describe('a supervised leader', () => {
-  it('registers its term with the supervisor until the term ends', async () => {
+  it('keeps its term registered with the supervisor until the term ends', async () => {
     const { a, notebook, time } = new SupervisedWorld();
     const term = await time.settled(candidateOf(a).lead());
     expect([...notebook.terms.values()]).toMatchObject([
@@ -39,7 +39,7 @@ describe('a supervised leader', () => {
     },
   );
 
-  it('has its Lease released even if its CREATE was still in flight when it died', async () => {
+  it('has its Lease released, even if the leader dies during the CREATE request', async () => {
     const { world, time } = new SupervisedWorld();
     world.injectEach(on('a', 'create'), { kind: 'late', after: 1_000, lands: 60 });
     void candidateOf(world.a).lead();
@@ -49,7 +49,7 @@ describe('a supervised leader', () => {
     expect(must(world.store.peek('controller')).spec?.holderIdentity).toBe('');
   });
 
-  it('is replaced at once when it dies, even if it had retried its CREATE and the retry got a conflict', async () => {
+  it('is replaced at once after its death, even if a retry of its CREATE request got a conflict', async () => {
     const { world, time } = new SupervisedWorld();
     let creates = 0;
     world.inject(({ process, verb }) => {
@@ -68,7 +68,7 @@ describe('a supervised leader', () => {
     expect(next.fence).toBeGreaterThan(first.fence);
   });
 
-  it('that dies does not cause the release of a later term, even if that term has the same identity', async () => {
+  it('after its death, the supervisor does not release a later term with the same identity', async () => {
     const { world, time } = new SupervisedWorld();
     await time.settled(candidateOf(world.a).lead());
     const lease = must(world.store.peek('controller'));
@@ -82,7 +82,7 @@ describe('a supervised leader', () => {
   });
 
   it.each(FAULTS)(
-    'is replaced when it dies, even if a request of the supervisor suffers the fault %o',
+    'is replaced after its death, even if a supervisor request fails with %o',
     async (fault) => {
       for (const verb of ['get', 'replace'] as const) {
         const { world, time } = new SupervisedWorld();

@@ -4,7 +4,7 @@ import { contended, locked } from './world/locked.ts';
 import { SupervisedWorld } from './world/supervised.ts';
 
 describe('a supervised process', () => {
-  it('registers its session and each lock acquisition with the supervisor until they end', async () => {
+  it('registers its session and lock acquisitions with the supervisor, and unregisters each when it ends', async () => {
     const { a, notebook, time, held } = await locked({ world: new SupervisedWorld() });
     expect(notebook.read()).toMatchObject([{ ttl: 15, attempts: [{ lock: 'x' }] }]);
     await time.settled(held.release());
@@ -28,7 +28,7 @@ describe('a process that dies under a supervisor', () => {
     expect(sessionsIn(world)).toEqual([sessionOf(world, 'b').metadata.name]);
   });
 
-  it('has its lock handed over in one request, based on the last copy of the Lease that the process saw', async () => {
+  it('has its lock handed over in one request, because the supervisor uses the cached Lease of the process', async () => {
     const { world, time } = await locked({ world: new SupervisedWorld() });
     await time.advance(1_500);
     const waiting = world.process('b').acquire('x');
@@ -52,7 +52,7 @@ describe('a process that dies under a supervisor', () => {
     await time.settled(waiting, 5);
   });
 
-  it('does not affect a lock that was deleted and then acquired by another process', async () => {
+  it('does not affect the new holder if the Lease of the lock was deleted and recreated', async () => {
     const { world, time, a } = await locked({ world: new SupervisedWorld() });
     await time.advance(1_500);
     a.crash();
@@ -75,7 +75,7 @@ describe('a process that dies under a supervisor', () => {
     },
   );
 
-  it('does not affect a lock that it had released, even if the watch cache is stale', async () => {
+  it('does not affect the next holder of an already released lock, even if the watch cache is stale', async () => {
     const { world, time, held, waiting } = await contended(50, { world: new SupervisedWorld() });
     world.cacheLag = 1;
     void held.release();
@@ -100,22 +100,22 @@ describe('a process that dies under a supervisor', () => {
   });
 
   it.each(FAULTS)(
-    'has its session revoked even if a request of the supervisor suffers the fault %o',
+    'has its session revoked even if a supervisor request fails with %o',
     async (fault) => {
       for (const verb of ['patch', 'get', 'replace'] as const) {
         const { world, time, waiting } = await contended(50, { world: new SupervisedWorld() });
         world.injectOnce(on('supervisor', verb), fault);
         await time.settled(world.die());
         await time.settled(waiting, 100);
-        // The supervisor normally deletes the session. If the waiter removed the dead holder first, the supervisor does
-        // not find the holder's entry, and leaves the session revoked instead.
+        // The supervisor normally deletes the session. But the waiter may remove the dead holder first. The supervisor
+        // then does not find the holder's entry, so it revokes the session without deleting it.
         const left = sessionsIn(world).filter((name) => name.startsWith('a-'));
         for (const name of left) expect(world.store.peek(name)?.spec?.holderIdentity).toBe('');
       }
     },
   );
 
-  it('does not get its session back through a renewal that was in flight when it died', async () => {
+  it('has its session removed permanently, even if a delayed renewal arrives later', async () => {
     const { world, time } = await locked({ world: new SupervisedWorld() });
     world.injectOnce(on('a', 'replace'), { kind: 'slow', there: 2_000, back: 1 });
     await time.runUntil(
@@ -129,7 +129,7 @@ describe('a process that dies under a supervisor', () => {
     expect(world.store.names()).toEqual([]);
   });
 
-  it('has its lock released even if the CREATE of that lock was still in flight when it died', async () => {
+  it('has its lock released, even if the process dies during the CREATE request for that lock', async () => {
     const { world, time, a } = new SupervisedWorld();
     await time.settled(a.acquire('y'));
     world.injectOnce(on('a', 'create', 'x'), { kind: 'slow', there: 30, back: 1 });
@@ -140,7 +140,7 @@ describe('a process that dies under a supervisor', () => {
   });
 
   it.each(['create', 'patch'] as const)(
-    'leaves a revoked session behind, so that its delayed %s request does not block the lock for a TTL',
+    'keeps a revoked session, so that a delayed %s request cannot block the lock for a TTL',
     async (verb) => {
       const { world, time, a, b, c } = new SupervisedWorld();
       await time.settled(a.acquire('y'));
@@ -150,7 +150,8 @@ describe('a process that dies under a supervisor', () => {
       await time.runUntil(() => world.requests.some(on('a', verb, 'x')), 1_000, 'on its way');
       await time.settled(world.die());
       await time.advance(5_000);
-      // The delayed request has added the dead process to the lock. That entry stays until a waiter removes it.
+      // The delayed request has added an entry for the dead process to the lock's Lease. That entry stays until a
+      // waiter removes it.
       expect([...world.holders('x'), ...world.queue('x')].some((id) => id.endsWith('-2'))).toBe(
         true,
       );

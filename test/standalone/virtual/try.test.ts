@@ -19,7 +19,7 @@ const kinds: [string, Try][] = [
 const UNREACHABLE = { code: 'API_UNREACHABLE' };
 
 describe.each(kinds)('tryAcquire of %s', (_, tryAcquire) => {
-  it('rejects immediately on abort, and releases a grant that arrives later', async () => {
+  it('rejects immediately on abort, and releases the lock if it is granted later', async () => {
     const { world, time, a, b } = new World();
     world.injectOnce(on('a', 'create', 'x'), { kind: 'slow', there: 100, back: 3_000 });
     const stop = new AbortController();
@@ -49,7 +49,7 @@ describe.each(kinds)('tryAcquire of %s', (_, tryAcquire) => {
     await time.settled(b.acquire('x'), TTL);
   });
 
-  it('returns undefined if the session expired before the response arrived, and another process can then take the lock', async () => {
+  it('returns undefined and does not block the lock if the session expires during the request', async () => {
     const { world, time, a, b } = new World();
     // Create the session first.
     await world.acquireAndRelease(a.acquire('y'));
@@ -58,8 +58,8 @@ describe.each(kinds)('tryAcquire of %s', (_, tryAcquire) => {
     await time.advance(15);
     await world.pauseFor(a, 2 * TTL);
     expect(await time.settled(trying, TTL)).toBeUndefined();
-    // This call starts a new session, which revokes the lost session. Other processes can trust a revocation
-    // immediately, whereas after a deletion they would have to wait for one more TTL.
+    // This call starts a new session, which revokes the lost session. Other processes trust a revocation immediately.
+    // If the session were deleted instead, they would have to wait for one more TTL.
     await time.settled(a.acquire('y'), TTL);
     await time.advance(TTL / 2);
     await time.settled(b.acquire('x'), 3_000);
@@ -67,7 +67,7 @@ describe.each(kinds)('tryAcquire of %s', (_, tryAcquire) => {
 });
 
 describe.each(kinds.slice(1))('tryAcquire of %s with existing holders', (_, tryAcquire) => {
-  it('fails with API_UNREACHABLE if another holder is allowed but the write fails', async () => {
+  it('fails with API_UNREACHABLE if there is room for another holder but the write fails', async () => {
     const { world, time, a, b } = new World();
     const other = await time.settled(tryAcquire(b));
     const stop = world.injectEach(on('a', 'replace', 'x'), FAILS);

@@ -7,7 +7,7 @@ import { TestProcess } from '../../../src/testing/test-process.ts';
 import { LEASES, TestApiServer } from '../unit/api-server-fixture.ts';
 import { TTL, collected, rejection } from './world/helpers.ts';
 
-/** A held lock or a leadership, which another process waits for. */
+/** A lock or a leadership that one process holds while another process waits. */
 interface Held {
   release(): Promise<unknown>;
 }
@@ -95,9 +95,10 @@ describe.each<[WatchDialect, Limits]>([
   ['no-watch-progress', BY_WATCH],
   // A proxy buffers all watch events, so clients find changes only by polling.
   ['held-back', { release: 5_000, news: 5_000, death: 2 * TTL, quiet: 240 }],
-  // A proxy forwards only the initial watch events. Observers cannot detect that, and poll once per minute.
+  // A proxy forwards only the initial events of each watch. Observers cannot detect that later events are missing, so
+  // they find changes only by polling once per minute.
   ['begun', { release: 5_000, news: 60_000, death: 2 * TTL, quiet: 240 }],
-])('on an API server whose watches behave as %s', (dialect, limits) => {
+])('on an API server with the watch behaviour "%s"', (dialect, limits) => {
   let first: TestProcess;
   let next: TestProcess;
 
@@ -135,7 +136,7 @@ describe.each<[WatchDialect, Limits]>([
     expect(isTaken).toBe(false);
   });
 
-  it('a job continues after the death of the process that ran it', async () => {
+  it('another process continues a job if the process that runs the job dies', async () => {
     const options = { every: '10s', atMost: '10m', catchUp: 'last' } as const;
     const running = Promise.withResolvers<undefined>();
     void first.leasehold.once('x', options).run(() => {
@@ -147,11 +148,12 @@ describe.each<[WatchDialect, Limits]>([
     void next.leasehold.once('x', options).run(() => taken.resolve(undefined));
     await served.time.advance(30_000);
     first.crash();
-    // A process that polls instead of watching starts to wait for the TTL only when the last renewal is two TTLs old.
+    // Without a working watch, a process polls. It starts its TTL countdown only when the last renewal is two TTLs old,
+    // so the takeover is slow.
     expect(await timeOf(taken.promise)).toBeLessThanOrEqual(5 * TTL);
   });
 
-  it('locks that stay held cause only session renewals and occasional polls', async () => {
+  it('long-held locks cause no requests except session renewals and occasional polls', async () => {
     const names = Array.from({ length: 20 }, (_, index) => `quiet-${String(index)}`);
     await served.time.settled(
       Promise.all(names.map((name) => first.leasehold.lock(name).acquire())),
@@ -167,7 +169,7 @@ describe.each<[WatchDialect, Limits]>([
     expect(requests - before).toBeLessThan(limits.quiet);
   });
 
-  it('a group reports joins, leaves and deaths', async () => {
+  it('a group reports when members join, leave or die', async () => {
     const group = next.leasehold.group('x');
     await served.time.settled(group.join());
     const third = process('third');
@@ -186,7 +188,7 @@ describe.each<[WatchDialect, Limits]>([
     expect(seen.at(-1)).toBe(1);
   });
 
-  it('a group is observed as empty after a member whose session was deleted has left', async () => {
+  it("a group is reported as empty after its only member leaves, even if the member's session was deleted", async () => {
     const group = next.leasehold.group('x');
     const membership = await served.time.settled(group.join());
     const [member] = await served.time.settled(group.members());
@@ -196,7 +198,7 @@ describe.each<[WatchDialect, Limits]>([
     expect((await served.time.settled(group.observe().next())).value?.members).toEqual([]);
   });
 
-  it('shards of a dead process go to the others', async () => {
+  it('the shards of a dead process move to the remaining processes', async () => {
     const working = new Map<string, Set<number>>();
     const run = ({ name, leasehold }: TestProcess): void => {
       const own = new Set<number>();
@@ -237,7 +239,7 @@ describe.each<[WatchDialect, Limits]>([
     expect(next.events).toEqual(reported);
   });
 
-  it('observers survive API server restarts during which all requests are denied', async () => {
+  it('observers keep working after API server restarts that temporarily deny all requests', async () => {
     await served.time.settled(lead(first.leasehold));
     await served.time.settled(first.leasehold.group('g').join());
     const { leasehold } = next;

@@ -70,7 +70,7 @@ export function deleteSessions(world: World, { name }: VirtualProcess): void {
   }
 }
 
-/** Consumes `values` in the background. Returns an array to which `read(value)` is appended for each value. */
+/** Iterates over `values` in the background, and appends `read(value)` to the returned array for each value. */
 export function collected<T, R>(values: AsyncIterable<T>, read: (value: T) => R): R[] {
   const seen: R[] = [];
   void (async () => {

@@ -9,13 +9,13 @@ import { World } from './world.ts';
 export const SERVICE = 'orders';
 export const LOCK = 'order-17';
 /**
- * The name of the Lease for the partition that contains `LOCK`. The partition's owner stores state there for the next
- * owner.
+ * The name of the Lease for the partition that contains `LOCK`. The server that owns the partition stores state in this
+ * Lease for the next owner.
  */
 export const PARTITION = `${SERVICE}.server.partition-${String(partitionOf(LOCK))}`;
 /**
- * A server that shuts down hands its partitions over one by one. The partition that contains `LOCK` is due after this
- * delay.
+ * The delay from the start of a server's shutdown until the handover of the partition that contains `LOCK`. A server
+ * hands its partitions over one by one.
  */
 export const HANDOVER_DELAY_MS = partitionOf(LOCK) * STAGGER_MS;
 const PARTITION_ANNOTATION = 'leasehold.dev/partition';
@@ -46,9 +46,7 @@ export class ServerWorld extends World {
     return server;
   }
 
-  /**
-   * Creates a client with a session TTL of 60 s, which is longer than any period for which a server guarantees a lock.
-   */
+  /** Creates a client with a session TTL of 60 s. The session then outlasts any lock validity that a server grants. */
   client(name: string, options: ProcessOptions = {}): VirtualProcess {
     return this.process(name, { ttl: 60, ...options });
   }
@@ -76,8 +74,8 @@ export class ServerWorld extends World {
   }
 
   /**
-   * The annotation in the `PARTITION` Lease that holds the state for the next owner. Setting it simulates a manual
-   * edit.
+   * The annotation of the `PARTITION` Lease in which a server stores state for the partition's next owner. The setter
+   * simulates a manual edit.
    */
   get partitionState(): string {
     return must(this.store.peek(PARTITION)).metadata.annotations?.[PARTITION_ANNOTATION] ?? '';
@@ -87,7 +85,7 @@ export class ServerWorld extends World {
     this.store.editByHand(PARTITION, { annotations: { [PARTITION_ANNOTATION]: text } });
   }
 
-  /** Removes the client list from the partition state, as if the owner did not store one. */
+  /** Removes the client list from the partition's annotation, as if the owning server had stored no list. */
   removeList(): void {
     this.partitionState = this.partitionState.replace(/ clients=\S*/, '');
   }
@@ -123,7 +121,7 @@ export async function withHolder(options: ProcessOptions = {}) {
   return Object.assign(world, { held: await world.time.settled(acquire(world.a)) });
 }
 
-/** Sets up a server, with client `a` holding the lock and client `b` having waited for `waitedFor` milliseconds. */
+/** Sets up a server and two clients: `a` holds the lock, and `b` has waited for `waitedFor` milliseconds. */
 export async function withWaiter(waitedFor: number, options: ProcessOptions = {}) {
   const world = await withHolder(options);
   const next = acquire(world.b);

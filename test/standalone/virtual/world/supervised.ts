@@ -21,7 +21,7 @@ export class SupervisedWorld extends World {
     this.process('a', { announcer: this.notebook });
   }
 
-  /** Crashes `a`, and lets the supervisor release the locks that `a` had registered with it. */
+  /** Crashes process `a`, and lets the supervisor release the registered locks of `a`. */
   async die(): Promise<Reclaimed[]> {
     this.a.crash();
     const casContext = { api: this.#api, clock: this.#host };
@@ -29,7 +29,7 @@ export class SupervisedWorld extends World {
     return Promise.all(this.notebook.read().map((one) => reclaim(casContext, one, signal)));
   }
 
-  /** Crashes `a`, and lets the supervisor release the election Leases that `a` had registered with it. */
+  /** Crashes process `a`, and lets the supervisor release the registered election Leases of `a`. */
   async dieLeading(): Promise<boolean[]> {
     this.a.crash();
     const casContext = { api: this.#api, clock: this.#host };

@@ -37,7 +37,8 @@ export class World extends SimulatedWorld {
   }
 
   /**
-   * Injects faults into requests. The test fails if no request gets a fault, because it would then have tested nothing.
+   * Injects faults into requests. If no request gets a fault, the test fails, because it has not tested any fault
+   * handling.
    */
   override inject(choose: (request: SentRequest) => Fault | undefined): () => void {
     let wasHit = false;
