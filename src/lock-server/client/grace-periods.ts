@@ -9,7 +9,7 @@ interface GracePeriod {
 /**
  * Delays the release of a lock that this process has lost. The lock server may still consider the lock held. The delay
  * (grace period) gives the aborted work time to stop before another process gets the lock. The grace period ends when
- * the `run()` callback returns, or when the server could have expired the lock anyway.
+ * the `run()` callback has finished, or when the server could have expired the lock anyway.
  */
 export class GracePeriods {
   readonly #clock: Clock;

@@ -23,6 +23,7 @@ export type ResolveAttempt = (held: Held | undefined) => void;
  *     waits --granted--> granted --validity is confirmed--> holds
  *     waits, granted --canceled--> leaves          holds --released, or taken by the server--> leaves
  *     holds --expired, or the session is lost--> stops --its grace period ends--> leaves
+ *     stops --the session ends (the grace period may continue)--> over
  *     leaves --the server confirms the release, or a hello that omits the attempt--> over
  */
 export class LockAttempt extends ProcessHold {

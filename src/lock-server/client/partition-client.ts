@@ -24,8 +24,9 @@ const TRY_TIMEOUT_MS = 5_000;
 
 const CLOSE_TIMEOUT_MS = 1_000;
 /**
- * The Map of attempts is rebuilt after about this many deletions. V8 retains the deleted entries of a long-lived Map
- * until a full garbage collection. Without the rebuild, those entries would cost a busy client a fifth of its time.
+ * The Map of attempts is rebuilt once its deletions exceed its size by this number. V8 retains the deleted entries of a
+ * long-lived Map until a full garbage collection. Without the rebuild, copying those entries would cost a busy client a
+ * fifth of its time.
  */
 const REBUILD_MAP_AFTER = 64;
 
@@ -97,8 +98,8 @@ export class PartitionClient {
   }
 
   /**
-   * The time at which the held locks expire, by the clock of this process. Each confirmation from the server extends
-   * this time.
+   * Until when this process may rely on the held locks, by its own clock. Each confirmation from the server extends
+   * this time, but never beyond the validity of the session.
    */
   get validUntil(): number {
     return Math.min(this.#validUntil, this.service.sessionValidUntil);
@@ -301,7 +302,8 @@ export class PartitionClient {
    * keep waiting, and the next session requests their locks again.
    *
    * @param isRevoked - whether the session was revoked. Other processes may then already treat the session as dead. A
-   *   grace period (time for the work to stop) would protect nothing, and is skipped
+   *   grace period (time for the work to stop) would protect nothing, and is skipped. A lock held on behalf of another
+   *   program keeps its grace period
    * @returns resolves when the grace periods of the lost locks have ended
    */
   endSession(reason: string, isRevoked: boolean): Promise<void> {
@@ -340,7 +342,8 @@ export class PartitionClient {
     // downgrade creates a new `Hold` object.
     await this.#closeHolds(reason);
     // End the grace period of each lost lock that has no running `run()` callback. `close()` releases such locks
-    // immediately, because there is no work to wait for.
+    // immediately, whether they are lost or not. A lock held on behalf of another program keeps its grace period,
+    // because that program may still be working.
     this.#gracePeriods.endWhere((hold) => !hold.isWorkRunning && !hold.isDelegated);
     await this.#gracePeriods.ended();
   }

@@ -72,7 +72,7 @@ export class ServerConnection {
     return this.ttl > 0 && this.#channel !== undefined;
   }
 
-  /** Sends a message. Messages of the same event loop turn are batched, up to {@link FLUSH_THRESHOLD}. */
+  /** Sends a message. Messages are batched until the next tick, up to {@link FLUSH_THRESHOLD}. */
   send(message: FromClient): void {
     if (!this.#channel) return;
     if (this.#out === '') onNextTick(this.#flush);
@@ -81,8 +81,8 @@ export class ServerConnection {
   }
 
   /**
-   * Sends a heartbeat. The response lists the partitions that the server still owns, and extends the validity of this
-   * client's locks in them.
+   * Sends a heartbeat. The response lists the partitions that the server still owns and that this client is attached
+   * to. The response extends the validity of this client's locks only in those partitions.
    */
   sendHeartbeat(): void {
     this.#lastHeartbeat += 1;

@@ -29,8 +29,8 @@ import { OutageReporter } from './outage-reporter.ts';
 /** How long `close()` waits for the servers to confirm that the last locks were released. */
 const CLOSE_TIMEOUT_MS = 1_000;
 /**
- * How long admin commands wait for a lock server. `ALL_FAILED_TIMEOUT_MS` applies instead if all connections have
- * failed.
+ * How long `reach()` and `query()` wait for a partition to have a reachable owner. In `reach()`,
+ * `ALL_FAILED_TIMEOUT_MS` applies instead if all connections have failed.
  */
 const REACH_TIMEOUT_MS = 4_000;
 const ALL_FAILED_TIMEOUT_MS = 1_500;
@@ -115,7 +115,7 @@ export class Service {
   readonly #endpoints: Endpoints;
   /** Once set, new lock requests are rejected. */
   #isClosed = false;
-  /** Aborted during `close()`, once all locks are released. This closes the connections. */
+  /** Aborted during `close()`, once all releases are confirmed or have timed out. This closes the connections. */
   readonly #closing = new AbortController();
   /**
    * The pending {@link #leave} calls. Each call disconnects an ended session from the servers, while the next session

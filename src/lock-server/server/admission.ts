@@ -16,7 +16,7 @@ export type PartitionMessage = Exclude<
  * list to learn who may hold locks.
  */
 export interface ClientListStore {
-  /** The client list that the Lease contained when this server took over the partition. */
+  /** The client list in the Lease right after this server's takeover write. */
   readonly names: ClientList;
   /**
    * Replaces the stored client list, and retries until the write is confirmed. Never rejects.
@@ -35,8 +35,8 @@ export interface AdmissionOptions {
   readonly awaited: Iterable<string> | undefined;
   /**
    * After this many ms without a lock request, a client counts as inactive ("quiet"). The partition's Lease then lists
-   * only the client's current locks, instead of "any lock". The actual interval grows if inactive clients often become
-   * active again.
+   * only the client's current locks, instead of "any lock". This is the minimum interval. The interval doubles at a
+   * check if an inactive client has become active again, and halves otherwise.
    */
   readonly quietAfterMs: number;
   readonly connections: Iterable<Connection>;
@@ -62,9 +62,9 @@ const MAX_BUFFERED_MESSAGES = 2 * MAX_LOCKS_PER_CLIENT;
 const MAX_BATCH_SIZE = 512;
 
 /**
- * Delays a client's lock requests until the client is registered. A client is registered once the client list in the
- * partition's Lease contains it. If this server crashes, the next owner of the partition needs that list to know who
- * may hold locks. Until the registration, all messages of the client for this partition are buffered in order.
+ * Delays a client's lock requests until the client is registered. A client is registered once the partition's Lease
+ * lists the client with "any lock". If this server crashes, the next owner of the partition needs that list to know who
+ * may hold locks. The client's later messages for this partition are buffered behind the delayed request, in order.
  */
 export class Admission {
   readonly #options: AdmissionOptions;
@@ -73,8 +73,8 @@ export class Admission {
   readonly #stopped = new AbortController();
   #wroteAt = -Infinity;
   /**
-   * When the server last checked for clients that have stopped requesting locks. Undefined right after this server has
-   * taken over the partition: no check runs until the previous owner's clients have reported their locks.
+   * When the server last checked for clients that have stopped requesting locks. Undefined during the recovery after a
+   * takeover. No check may run then, because some clients have not reported their locks yet.
    */
   #checkedAt: number | undefined;
   #checkInterval: number;
@@ -167,16 +167,15 @@ export class Admission {
     }
     let isCancelled = false;
     this.#cancelNext = () => void (isCancelled = true);
-    // Defer the write to the end of this event loop turn, so that one write covers all clients that arrive during the
-    // turn.
+    // Defer the write to the next tick, so that one write covers all clients that are added until then.
     onNextTick(() => {
       if (!isCancelled) void this.#write();
     });
   }
 
   /**
-   * Finds the clients that have requested no lock since the last check. Changes their entries in the client list from
-   * "any lock" to their current locks.
+   * Finds the clients that have requested no lock since the last check. For a limited number of those clients, changes
+   * the entry in the client list from "any lock" to the client's current locks.
    */
   readonly #checkQuietClients = (): void => {
     const { clock, number, quietAfterMs, connections, locksOf } = this.#options;

@@ -28,7 +28,8 @@ const MAX_QUIET_PER_CHECK = 10;
  *
  * A client may get new locks only if it is registered, which means that its list entry says "any lock". While a write
  * is in flight, both the old and the new list must have that entry, because the write may take effect at any time. The
- * entry of an inactive ("quiet") client names only the client's current locks.
+ * entry of an inactive ("quiet") client names only the client's current locks. If the Lease has no list and no list is
+ * being written, every client counts as registered.
  */
 export class ClientRegistry {
   /** The clients to include in the next write of the client list. */
@@ -113,7 +114,7 @@ export class ClientRegistry {
     return wasPremature;
   }
 
-  /** Removes a client from the list. Call it only when the client no longer relies on any lock. */
+  /** Removes a client from the list. The client must rely on no lock, and the server must have forgotten the client. */
   forget(client: string): void {
     this.#waiting.delete(client);
     if (this.#unlist(client)) this.#hasShrunk = true;

@@ -40,7 +40,7 @@ export class Connection implements ChannelListener {
   attached = 0;
   /**
    * Bit mask of the partitions in which this client is active and registered. Active means that it has recently
-   * requested a lock on this connection. Registered means that the partition's Lease lists the client.
+   * requested a lock on this connection. Registered means that it may get any lock without a Lease write.
    */
   registered = 0;
   /**
@@ -111,7 +111,7 @@ export class Connection implements ChannelListener {
   };
 
   /**
-   * Sends a message. Messages of the same event loop turn are batched, up to {@link FLUSH_THRESHOLD}.
+   * Sends a message. Messages are batched until the next tick, up to {@link FLUSH_THRESHOLD}.
    *
    * @param partitionMask - the partitions that this server must still own when the message is written
    */

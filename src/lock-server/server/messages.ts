@@ -2,7 +2,7 @@ import type { Mode } from '../../protocol/mode.ts';
 
 /**
  * The wire protocol between clients and lock servers: one JSON array per line. `docs/server-protocol.md` explains the
- * order of messages. After the message type comes the partition number, then the request id.
+ * order of messages. A message about one lock starts with its type, the partition number and the request id.
  */
 
 /** The protocol version. Servers reject clients that use another version. */
@@ -39,7 +39,7 @@ export type LockRequest = readonly [
  */
 export type Claim = readonly [...request: LockRequest, epoch: number, counter: number];
 
-/** An admin query from the `leasehold` command; see `queries.ts`. */
+/** A query from the `leasehold` command, the dashboard, `status()` or `requestRelease()`; see `queries.ts`. */
 export interface AdminQuery {
   readonly what: 'list' | 'lock' | 'ask' | 'take' | 'state';
   readonly [detail: string]: unknown;

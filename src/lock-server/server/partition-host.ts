@@ -24,8 +24,8 @@ const MAX_CONCURRENT_READS = 8;
 /** Number of checks for expired clients per TTL. */
 const CHECKS_PER_TTL = 8;
 /**
- * After a takeover of a partition, the previous owner's waiters keep their queue positions for this long. Live clients
- * report their locks to the new owner within this time.
+ * After a takeover of a partition, a lock stays reserved for the previous owner's waiters for at most this long. Live
+ * clients report their locks to the new owner within this time. A waiter that reports later may be overtaken.
  */
 const WAITER_RESERVATION_MS = 500;
 /**
@@ -500,8 +500,8 @@ export class LockServerHost implements ConnectionOwner {
   }
 
   /**
-   * Releases the locks of a client whose session was revoked. That is safe, because such a client no longer relies on
-   * any lock.
+   * Releases the locks of a client whose session was revoked. A revoked session counts as proof of death. If a person
+   * revokes the session of a live client, other clients may get the locks before that client notices.
    */
   #onClientDeath(session: string): void {
     const client = this.#clients.get(session);

@@ -58,8 +58,8 @@ const RETRY_DELAY_MS = 1_000;
 interface StoredTerm {
   readonly epoch: number;
   /**
-   * How long clients may rely on their locks without a heartbeat, in ms. This is the owner's client TTL, or the longer
-   * TTL of a previous owner while clients may still rely on that TTL.
+   * The longest client TTL that an owner has promised, in ms. The next owner's recovery may take this long. A handover
+   * resets the value to the owner's own client TTL, once no client can rely on a previous owner's longer TTL.
    */
   readonly ttl: number;
   /**
@@ -266,7 +266,7 @@ async function settlesWithin(
  *
  * The order matters. Once the marker exists, a missing partition Lease counts as deleted. The first owner of that
  * partition must then wait a full TTL for unknown holders. So if a CREATE is not confirmed, this function repeats all
- * CREATEs, provided that the marker is still absent.
+ * CREATEs, provided that the marker is still absent. After `CREATE_TIMEOUT_MS`, it creates the marker anyway.
  *
  * @throws LeaseholdError if the API server rejects a request
  */

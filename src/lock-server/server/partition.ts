@@ -117,7 +117,8 @@ export class Partition {
   }
 
   /**
-   * Returns the clients that hold or wait for locks, to be stored for the partition's next owner.
+   * Returns the clients that hold or wait for locks, to be stored for the partition's next owner. During a recovery,
+   * the result also has the previous owner's clients that have not reported yet.
    *
    * @returns undefined if some clients may be unknown
    */

@@ -44,7 +44,8 @@ const MAX_WATCHED_SESSIONS = 100;
 /**
  * The TTL that the server assumes when it watches a client's session Lease. The TTL is so long that, in practice, only
  * a revoked session counts as dead. A deleted or unrenewed session must not count as dead, because its client may still
- * rely on its locks. The server expires such a client only when the client's heartbeats stop.
+ * rely on its locks. The server expires such a client only when the client's heartbeats stop. This value must be longer
+ * than the clients' TTL, for which the servers have promised to keep the locks.
  */
 const WATCH_TTL_SECONDS = 3_600;
 

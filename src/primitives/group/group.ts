@@ -152,7 +152,7 @@ export class Group {
     try {
       while (!end.aborted) {
         const members = this.knownMembers;
-        // Throw if the watch has failed, because no more changes would arrive. Skip this check in the first iteration,
+        // Throw if the watch has failed, because no more changes would arrive. Skip this check until the first wakeup,
         // because `watchError` may be left over from before this call.
         if (this.watchError && wasWoken) throw this.watchError;
         if (members && members !== reported) {

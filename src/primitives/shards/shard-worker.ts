@@ -48,7 +48,7 @@ export interface ShardWorkerContext {
  * again. Otherwise a shard whose next owner never requests the lock would block the other handovers.
  */
 const WATCH_SLICE_MS = 5_000;
-/** The interval between shard starts, which limits a member to 100 starts per second. */
+/** The interval between shard starts, which limits a member to 100 starts per second. Lock servers have no limit. */
 const START_INTERVAL_MS = 10;
 /** The initial backoff before failed work is restarted. It doubles each time. */
 const FIRST_RETRY_MS = 1_000;
@@ -234,7 +234,7 @@ async function untilFreeOrOwnedByMember(
 
 /**
  * Resolves when the next owner of a shard has queued for the shard's lock, or when `signal` aborts. The current owner
- * releases the lock only after that. The lock then passes directly to the next owner, so the shard always has an owner.
+ * keeps working until then, unless `end()` is called. The lock can then pass directly to the next owner, without a gap.
  */
 async function untilNextOwnerQueues(
   { api, deps, handovers }: ShardWorkerContext,
