@@ -6,7 +6,7 @@ import type { Deps } from '../util/deps.ts';
 import { REQUEST_FIELD_MANAGER, type LeaseApi } from '../kube/lease/lease-api.ts';
 import { WatchedSession } from './watched-session.ts';
 
-/** Maximum number of cached sessions. The least recently used one is evicted first. */
+/** Maximum number of cached sessions. The least recently used one is evicted first, unless it is being watched. */
 const MAX_CACHED_SESSIONS = 2_000;
 /**
  * How long a session stays cached as dead after its lock-delay has passed. The time is limited because an etcd restore
@@ -17,9 +17,9 @@ const FORGOTTEN_AFTER_MS = 3_600_000;
 const POLL_MS = 500;
 
 /**
- * Detects and remembers which sessions of other processes are dead. A session is proven dead after it was observed for
- * a full TTL without a renewal. The observation continues across lock acquisitions, so no single caller has to wait for
- * the whole TTL.
+ * Detects and remembers which sessions of other processes are dead. A session is dead once it is revoked, or has been
+ * missing for a TTL. A TTL without a renewal only permits the revocation; see {@link WatchedSession}. Observations
+ * outlive the attempts that made them, so several short waits can add up to a TTL.
  */
 export class DeathDetector {
   readonly #api: LeaseApi;

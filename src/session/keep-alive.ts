@@ -299,8 +299,8 @@ export class KeepAlive {
   }
 
   /**
-   * Returns a `renewTime` that no earlier renewal has used. The API server does not store an unchanged Lease, so other
-   * processes would miss a renewal with the same time.
+   * Returns a `renewTime` that differs from the stored one and from those of all unconfirmed renewals. The API server
+   * does not store an unchanged Lease, so other processes would miss a renewal with the same time.
    */
   #nextRenewTime(): string {
     let wall = this.#clock.wall();

@@ -28,8 +28,8 @@ const MAX_PUBLISH_RENEWALS = 3;
 const MAX_RETRY_MS = 5_000;
 
 /**
- * Returns the timing of a session. The owner renews the session three times per TTL. After each renewal, the owner
- * relies on the session for 80 % of the TTL.
+ * Returns the timing of a session. The owner renews the session three times per TTL. The owner relies on the session
+ * for 80 % of the TTL, measured from when the last successful renewal was sent.
  */
 export function sessionTimes(ttlSeconds: number): KeepAliveTimes {
   const ttl = ttlSeconds * 1_000;
@@ -41,8 +41,8 @@ export function sessionTimes(ttlSeconds: number): KeepAliveTimes {
 type AttemptState = 'current' | 'leaving' | 'gone' | 'void';
 
 /**
- * One attempt of this process to hold a lock, to run a job or to pass a barrier. The attempt has a unique id. That id
- * is the key of the attempt's entry, an annotation on the Lease of the lock, job or barrier.
+ * One attempt of this process to hold a lock, to run a job or to pass a barrier. The attempt's id is never reused.
+ * That id identifies the attempt's entry, an annotation on the Lease of the lock, job or barrier.
  *
  *     current --leave()--> leaving
  *     current, leaving --gone()--> gone
@@ -53,7 +53,7 @@ type AttemptState = 'current' | 'leaving' | 'gone' | 'void';
  * - gone: the Lease does not contain the entry, and no request can bring the entry back.
  * - void (abandoned): the entry may still be in the Lease, or appear later. All processes ignore the entry.
  *
- * If the session is lost, the attempts keep their state, because other processes detect the dead session. If the
+ * If the session is lost, the entries stay for now, because other processes detect the dead session. If the
  * session was deleted, the attempts still remove their entries, because other processes need a TTL to detect a
  * deletion.
  */
@@ -209,7 +209,7 @@ export class Session {
     return (this.#lost.signal.reason as Loss | undefined)?.reason === 'deleted';
   }
 
-  /** Whether the session is lost because it was revoked. Other processes may take its locks immediately. */
+  /** Whether the session is lost because it was revoked. Others then wait only for the lock-delay, not for a TTL. */
   get isRevoked(): boolean {
     return (this.#lost.signal.reason as Loss | undefined)?.reason === 'taken';
   }
@@ -296,7 +296,10 @@ export class Session {
     });
   }
 
-  /** Adds an annotation to the session's Lease. Resolves when the annotation is stored, or when the session is lost. */
+  /**
+   * Adds an annotation to the session's Lease. Resolves when the annotation is stored, when the session is lost, or
+   * after `MAX_PUBLISH_RENEWALS` renewals.
+   */
   async publish(key: string, value: string): Promise<void> {
     this.#published.set(key, value);
     // A renewal that is already in flight lacks the annotation, so one try may not be enough. The tries are limited

@@ -271,7 +271,7 @@ export class Sessions {
       before = session.attempts;
       await pause(this.#deps.clock, idleTimeoutMs, this.#closing.signal);
       // Do not await between these checks and `#retire()`. Otherwise a caller could start an attempt on the session
-      // after it was found idle.
+      // after it was found idle. The checks rely on each caller of `current()` starting its attempt immediately.
       if (isAborted(this.#closing.signal) || this.#current !== session) return;
     } while (!session.idle || session.attempts !== before || this.#keepers > 0);
     this.#current = undefined;
@@ -296,7 +296,8 @@ export class Sessions {
 
   /**
    * Waits until all locks of the session are released. For a lost session, waits until the TTL is over instead. That
-   * gives the application time to stop the work that the locks protect.
+   * gives the application time to stop the work that the locks protect. `close()` ends either wait early, but for an
+   * expired session only after all work has stopped.
    */
   async #untilUnused(session: Session): Promise<void> {
     const { clock } = this.#deps;
@@ -346,8 +347,8 @@ export class Sessions {
   }
 
   /**
-   * Deletes the session. Revokes the session instead if a delayed request may still add one of the session's entries to
-   * a lock.
+   * Deletes the session. Revokes the session instead if a lock may still contain one of the session's entries, or if a
+   * delayed request may still add one.
    *
    * @param lease - the last known state of the session's Lease
    * @param isOld - whether the session has been revoked for a TTL, so that all observers have seen the revocation

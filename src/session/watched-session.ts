@@ -273,7 +273,7 @@ export class WatchedSession {
   }
 
   /**
-   * Reads the session. Returns undefined if the request fails, because it is then unknown whether the session exists.
+   * Reads the session. Returns undefined for any failure except NotFound, because the session may or may not exist.
    */
   async #read(
     signal?: AbortSignal,

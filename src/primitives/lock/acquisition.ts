@@ -98,7 +98,7 @@ function abortedError(): LeaseholdError {
  * - The record is missing: create it with this attempt as the only holder.
  * - This attempt is a holder: return the grant.
  * - This attempt is not in the record: join the queue.
- * - An entry is dead, or capacity is free: settle.
+ * - A holder is dead, or capacity is free: settle.
  * - Otherwise: wait for a change.
  */
 class Acquisition {

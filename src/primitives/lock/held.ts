@@ -138,7 +138,10 @@ export class Hold<S extends ProcessHold = ProcessHold> implements Held {
     return this.#request?.signal.aborted ?? this.#entry.isReleaseRequested;
   }
 
-  /** The acquisition attempt through which the caller holds the lock. Undefined after the lock was released or lost. */
+  /**
+   * The acquisition attempt through which the caller holds the lock. Undefined after the lock was released or lost, and
+   * for a lock on a lock server.
+   */
   get attempt(): Attempt | undefined {
     return this.#state === 'held' ? this.#entry.attempt : undefined;
   }

@@ -11,7 +11,7 @@ import { release } from './release.ts';
 
 /**
  * After holding a lock for this long, the process starts to watch the lock's Lease. The process then knows the current
- * waiters, and needs no GET to release the lock.
+ * waiters and resourceVersion, so its release usually does not conflict.
  */
 const WATCH_AFTER_MS = 1_000;
 /**
@@ -123,7 +123,7 @@ export class HolderEntry extends ProcessHold {
 
   /**
    * Whether the next caller in this process may take over the lock. The first `MAX_CONSECUTIVE_TURNS` handovers are
-   * always allowed. Further handovers are allowed only while no other process waits.
+   * always allowed. The getter then checks the queue. If no other process waits, that many more are allowed.
    */
   get mayBeHandedOver(): boolean {
     if (this.#turns < this.#queueCheckTurn) return true;
@@ -218,7 +218,7 @@ export class HolderEntry extends ProcessHold {
   /**
    * Removes this entry from the Lease if the session was deleted. Otherwise other processes would wait a full TTL for
    * the lock. Call this method only after the work of all callers has ended. Does nothing if the lock has a
-   * `lockDelay`, because the lock must stay taken for that delay.
+   * `lockDelay`. The hold did not end with an orderly release, so the delay applies.
    */
   async removeIfSessionDeleted(): Promise<void> {
     const { attempt } = this.#grant;

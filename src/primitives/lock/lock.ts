@@ -170,6 +170,9 @@ export class Lock {
   /**
    * If an enclosing `run()` call already holds this lock, returns a handle that shares the lock with that call.
    * Otherwise returns undefined.
+   *
+   * @throws LeaseholdError `REENTRANT` instead of sharing, unless `reentrant` is set; `DEADLOCK` if an enclosing call
+   *   holds the lock in the opposite mode
    */
   #outer(reentrant: boolean): Held | undefined {
     const enclosing = enclosingHolds.getStore();

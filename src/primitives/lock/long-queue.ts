@@ -27,7 +27,10 @@ export class LongQueue {
     this.#target = target;
   }
 
-  /** Defers watch events until shortly before this waiter's estimated turn. `index` is its queue position, from 0. */
+  /**
+   * Defers watch events for part of the estimated time until this waiter's turn, and for at most `MAX_EVENT_DELAY_MS`.
+   * `index` is the waiter's queue position, from 0.
+   */
   deferEvents(index: number): void {
     const now = this.#target.context.deps.clock.now();
     const last = this.#last;

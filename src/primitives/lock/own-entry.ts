@@ -9,8 +9,8 @@ import type { Attempt, LockTarget } from './context.ts';
 import { writeSettlement } from './writes.ts';
 
 /**
- * The delay before a new caller's metadata is written, after the lock has passed between callers in one process.
- * Nothing is written if the caller releases the lock sooner.
+ * The delay before changed metadata is written. The metadata changes when the lock passes between callers in one
+ * process, or when `atMost` adds an expiry. Nothing is written if the caller releases the lock sooner.
  */
 const METADATA_DELAY_MS = 1_000;
 /** A short timeout, because the metadata is only informational. */
@@ -58,7 +58,8 @@ export async function updateMetadata(
  * Updates the entry of a holder by compare-and-swap.
  *
  * @param change - returns the write to send, or true if the entry is already correct, or false to give up
- * @returns whether the change is stored; false if the Lease no longer lists the holder
+ * @returns whether the change is stored; false if `change` gives up, the signal aborts, or the Lease no longer lists
+ *   the holder
  */
 async function rewrite(
   target: LockTarget,

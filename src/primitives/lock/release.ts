@@ -99,8 +99,8 @@ export async function removeStaleEntry(
 }
 
 /**
- * The backoff for releasing a lock. Unlike the backoff of other writes, it also retries requests that the API server
- * has rejected.
+ * The backoff for releasing a lock. Unlike the backoff of other writes, it also retries after permanent rejections.
+ * Conflicts, permanent rejections and denials by the guard all count towards `MAX_REJECTIONS`.
  */
 class ReleaseBackoff implements Backoff {
   rejections = 0;

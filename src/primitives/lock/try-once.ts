@@ -25,7 +25,7 @@ const MAX_ROUNDS = 4;
 
 /**
  * Takes the lock if it is free, without joining the queue. A lock whose holder is dead counts as free, so a client that
- * never waits can still recover it. See {@link provenDeadNow} for how long that may take.
+ * never waits can still recover it. See `DeathDetector.provenDeadNow()` for how long that may take.
  *
  * @param onAttempt - called with the attempt before its first request
  */
@@ -112,8 +112,8 @@ async function tryExistingLease(
   const decide = async (lease: Lease | undefined): Promise<Decision<RoundResult>> => {
     backoff.checkProgress();
     const grant = granted();
-    // Return `again`, so that the caller tries once more. The lock may be free now, because its Lease is gone or its
-    // dead holders were removed.
+    // `hasSettled` here means that the write to remove dead entries was not confirmed. Another process may have been
+    // faster. That does not mean that the lock is taken, so return `again`.
     if (grant || !lease || hasSettled || signal?.aborted) return { result: grant ?? 'again' };
     const record = parseRecord(lease);
     const joining = directGrant(target, attempt, record);
@@ -148,8 +148,8 @@ async function tryExistingLease(
 }
 
 /**
- * Whether live holders keep the lock taken. If a holder is dead, also checks the waiters, so that the next write can
- * remove dead waiters too.
+ * Whether live holders keep the lock taken. A holder counts as live unless it is proven dead. If a holder is dead, or
+ * there is none, also checks the waiters, so that the next write can remove dead waiters too.
  */
 async function isHeldByLiveHolders(
   target: LockTarget,

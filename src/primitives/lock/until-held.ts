@@ -140,7 +140,7 @@ interface AcquireRequest {
  * has left the queue, or after `LEAVE_MS`. Otherwise the process could exit and leave its entry in the queue. That
  * entry could then be granted the lock and block it for a TTL.
  *
- * @throws LeaseholdError synchronously, if the options are invalid or an enclosing `run()` call already holds the lock
+ * @throws LeaseholdError synchronously, if the options are invalid, or if the call would wait for an enclosing `run()`
  */
 export function untilHeld(
   backend: LockBackend,

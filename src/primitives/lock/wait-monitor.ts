@@ -12,8 +12,8 @@ import type { AttemptPosition } from './attempt-position.ts';
 const OBSERVED_WAITERS = 3;
 /**
  * A waiter starts to watch the holders' sessions only after the holders have been unchanged for this long. Frequent
- * holder changes show that no dead holder blocks the lock. The delay is multiplied by the waiter's position in the
- * queue.
+ * holder changes show that no dead holder blocks the lock. The delay is a tenth of the TTL if that is shorter. Each
+ * waiter ahead in the queue adds the same delay again, up to half the TTL in total.
  */
 const OBSERVE_AFTER_MS = 1_000;
 /**
@@ -225,8 +225,8 @@ class HolderHistory {
 const histories = new WeakMap<LeaseView, HolderHistory>();
 
 /**
- * Returns the `HolderHistory` of a lock. All attempts on the lock share it, so that a series of short waits can still
- * detect a dead holder.
+ * Returns the `HolderHistory` of a lock. All attempts that use this view share the history, so that a series of short
+ * waits can still detect a dead holder.
  */
 function holderHistoryOf(view: LeaseView): HolderHistory {
   let history = histories.get(view);

@@ -45,7 +45,7 @@ function entryFields({ spec }: LockTarget, { session, data }: Attempt) {
 
 /**
  * Returns the write that makes this attempt a holder without waiting in the queue. Returns undefined if a holder or an
- * earlier waiter blocks the attempt.
+ * earlier waiter blocks the attempt. Always returns undefined in exclusive mode.
  */
 export function directGrant(
   target: LockTarget,
