@@ -45,7 +45,8 @@ export class WaitGraph {
   readonly #locks = new Map<string, ContendedLock>();
   readonly #waits: readonly SessionWait[];
   /**
-   * Maps a holder's attempt id to that holder's waits for other locks. The holder keeps its lock until those waits end.
+   * Maps a holder's attempt id to that holder's waits for other locks. The graph assumes that the holder keeps its lock
+   * until those waits end. Only the kinds `awaited` and `yields` guarantee that.
    */
   readonly #waitsByHolder = new Map<string, SessionWait[]>();
   /** The ids of the holders and waiters that cannot proceed. */
@@ -90,7 +91,10 @@ export class WaitGraph {
     return undefined;
   }
 
-  /** Yields deadlock cycles that have no wait in common. A cycle that overlaps an earlier result is skipped. */
+  /**
+   * Yields deadlock cycles that have no wait in common. A cycle that overlaps an earlier result is skipped. So every
+   * wait in a cycle is part of a result, or leads to one.
+   */
   *cycles(): Generator<Cycle, void, undefined> {
     const reported = new Set<SessionWait>();
     for (const wait of this.#waits) {

@@ -91,8 +91,8 @@ export function renewed(lease: Lease, seconds: number, now: string): Lease {
 }
 
 /**
- * Returns a copy of the Lease without a holder. A leader writes this copy to resign. If `transferTo` names a successor,
- * other leasehold candidates wait briefly before they take the Lease.
+ * Returns a copy of the Lease without a holder. The leader, a supervisor, the operator or an administrator writes this
+ * copy to end a term. If `transferTo` names a successor, other leasehold candidates wait for one retry period.
  */
 export function released(
   lease: Lease,
@@ -116,9 +116,9 @@ export function transferTarget(lease: Lease): string | undefined {
 }
 
 /**
- * Adds an annotation that says how long the departing leader had been a candidate. Only a leader that is shutting down
- * writes this annotation. Candidates compare their own age with the value, so that recently started candidates take
- * over first.
+ * Adds an annotation that says how long the departing leader had been a candidate. Only a leader that will not campaign
+ * again writes this annotation. Candidates compare their own age with the value, so that recently started candidates
+ * take over first.
  */
 export function withCandidacyAge(lease: Lease, milliseconds: number): Lease {
   const seconds = String(Math.floor(milliseconds / 1_000));
@@ -126,8 +126,8 @@ export function withCandidacyAge(lease: Lease, milliseconds: number): Lease {
 }
 
 /**
- * How long the last leader had been a candidate, in ms. Undefined unless that leader released the Lease because it was
- * shutting down.
+ * How long the last leader had been a candidate, in ms. Undefined unless that leader released the Lease and will not
+ * campaign again.
  */
 export function lastCandidacyAge(lease: Lease): number | undefined {
   const seconds = isFree(lease)

@@ -27,7 +27,7 @@ export interface Entry {
   readonly seen: bigint | undefined;
   /**
    * For a holder: the fencing token. The entry of the holder that created the Lease gets its token only with the next
-   * update of the Lease.
+   * write of a `settle()` result.
    */
   readonly fence: bigint | undefined;
   /** When the wait or hold started, as Unix time in ms by the owner's clock. For display only. */

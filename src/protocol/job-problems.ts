@@ -62,8 +62,8 @@ function endOf(run: ScheduleRecord['run'], last: LastRun | undefined): number | 
 }
 
 /**
- * Returns the end time of the first run in the current series of failures. If a single run has failed and can still be
- * retried, returns the deadline for that retry instead.
+ * Returns the end time of the first run in the current series of failures. All tries of a tick count as one failure. If
+ * only one tick has failed and can still be retried, returns the deadline for that retry instead.
  */
 function failedSince({ plan, last, earlier, pausing }: Job): number | undefined {
   if (!plan || !last) return undefined;

@@ -7,7 +7,7 @@ import { LAST_TERM_ANNOTATION, type Lease } from './lease.ts';
  * - `resigned`: the leader resigned.
  * - `asked`: the leader was asked to resign.
  * - `unhealthy`: the leader's health check failed.
- * - `stopped`: the leader's process shut down gracefully.
+ * - `stopped`: the leader ended its candidacy, for example in a graceful shutdown.
  * - `ended`: a supervisor or the operator saw that the process had exited.
  * - `forced`: an administrator released the Lease.
  * - `silent`: the leader stopped renewing, and another candidate took over.

@@ -55,7 +55,7 @@ export const WAITS_ANNOTATION = 'leasehold.dev/waits';
 export const TRANSFER_ANNOTATION = 'leasehold.dev/transfer-to';
 /**
  * An election annotation: for how many seconds the last leader had been a candidate. The leader writes this annotation
- * when it releases the Lease during shutdown.
+ * when it releases the Lease and will not campaign again.
  */
 export const CANDIDACY_AGE_ANNOTATION = 'leasehold.dev/stood';
 export const RESIGN_ANNOTATION = 'leasehold.dev/resign';

@@ -32,8 +32,8 @@ export function formatMetadata(metadata: Metadata | undefined): string | undefin
 }
 
 /**
- * Adds the key `until` to serialized metadata; see {@link formatMetadata}. The key tells when the lock will be
- * released. Returns the metadata unchanged if the key already exists or the result would be too long.
+ * Adds the key `until` to serialized metadata; see {@link formatMetadata}. The key tells when the hold ends at the
+ * latest. Returns the metadata unchanged if the key already exists or the result would be too long.
  *
  * @param until - Unix time in ms
  */
@@ -59,7 +59,7 @@ export function metadataOf({ text }: Entry): Metadata | undefined {
   }
 }
 
-/** Validates the length of the reason in a release request. */
+/** Validates the length of the reason for a release request or for pausing a job. */
 export function checkReason(reason: string): void {
   if (reason.length <= MAX_LENGTH) return;
   throw invalid(

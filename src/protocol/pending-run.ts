@@ -9,7 +9,7 @@ import {
 
 /**
  * How late a run may start after its scheduled time or manual trigger. The limit does not apply to scheduled runs of a
- * job with `catchUp: 'last'`.
+ * job with `catchUp: 'last'`, to retries, or to `tryRun()`.
  */
 export const MAX_START_DELAY_MS = 60_000;
 /**
@@ -66,7 +66,8 @@ export function firstTry(
  * A run is retried only if its stored data has a `retries` field. Jobs without retries do not store that field, and
  * neither does leasehold 0.1.0.
  *
- * @returns undefined if the run succeeded, or if no retries or no time remain
+ * @returns undefined if the run succeeded or timed out, if a pause prevents the retry, or if no retries or no time
+ *   remain
  */
 export function nextTry(record: RetryFields, plan: Plan): PendingRun | undefined {
   const { run, last } = record;
@@ -80,8 +81,8 @@ export function nextTry(record: RetryFields, plan: Plan): PendingRun | undefined
   const firstBegan = before.firstBegan ?? began;
   const ends = firstBegan + plan.atMost;
   const until = ends - MIN_TRY_MS;
-  // A failed run is retried after the backoff. A crashed run is retried at least one TTL after its start. A run with
-  // the outcome `stopped` is retried immediately.
+  // A failed run is retried after the backoff. A run with the outcome `stopped` or `lost` needs no backoff. For an
+  // unfinished run, wait one TTL from its start before checking whether its process is dead.
   const afterFailure = last?.outcome === 'failed' ? plan.backoff * 2 ** (tryNumber - 1) : 0;
   const pause = run ? run.ttl * 1_000 : afterFailure;
   const endedAt = run ? began : (last?.ended ?? began);

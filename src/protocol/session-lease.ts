@@ -72,8 +72,8 @@ export function asRevoked(lease: Lease, now: string): Lease {
 }
 
 /**
- * Returns the ids of the attempts that the session's owner has abandoned. All processes ignore the lock entries of
- * these attempts.
+ * Returns the ids of the attempts that the session's owner has abandoned. All processes treat the entries of these
+ * attempts as dead.
  */
 export function abandonedAttempts(lease: Lease): ReadonlySet<string> {
   const text = lease.metadata.annotations?.[VOID_ANNOTATION] ?? '';

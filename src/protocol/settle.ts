@@ -32,7 +32,7 @@ export type RecordChange =
 /**
  * Computes the next state of a lock. First removes the holders and waiters that are dead or leaving. Then grants the
  * lock to waiters in queue order, as long as their modes are compatible. If nobody is left, the result is to delete the
- * Lease.
+ * Lease. A Lease with a permits override or a malformed holder entry is kept.
  *
  * The function is pure, so the releasing holder, the waiters and the operator all compute the same state. Each of them
  * writes by compare-and-swap on `record.version`, so only one write succeeds.

@@ -63,8 +63,8 @@ export interface StatusEntry {
   /** The fencing token, as text. */
   readonly fence: string | null;
   /**
-   * The metadata that the process has attached. For a lock acquired with `atMost`, the key `until` tells when the lock
-   * will be released. For a leader, the key `value` contains the leader's published value.
+   * The metadata that the process has attached. For a lock acquired with `atMost`, the key `until` tells when the hold
+   * ends at the latest. For a leader, the key `value` contains the leader's published value.
    */
   readonly metadata: Metadata | null;
 }

@@ -291,8 +291,8 @@ export class Election {
   }
 
   /**
-   * Ends the term and waits for the leader's work to end. Does not wait if called from inside that work, because that
-   * would deadlock.
+   * Ends the term and waits for the leader's work to end. A call from inside that work does not wait for it, because
+   * the wait would deadlock.
    */
   async #stepDown(transferTo?: string): Promise<void> {
     if (this.#term) await this.#leaderTasks.untilClosed(this.#term.stepDown(transferTo));

@@ -25,8 +25,9 @@ export interface Leadership extends AsyncDisposable {
   readonly validFor: number;
   /**
    * Aborts when the work has to stop. The reason is `LOST` if the leadership was lost. The reason is `ABORTED` if this
-   * process resigned, or was asked to resign by `leasehold resign`. A process that was asked to resign still leads. So
-   * call {@link Leadership.resign} as soon as the work has stopped.
+   * process has resigned or is about to resign. For example, the process is unhealthy, or `leasehold resign` or a
+   * candidate of higher priority has asked it to resign. Such a process still leads. So call {@link Leadership.resign}
+   * as soon as the work has stopped.
    */
   readonly signal: AbortSignal;
   /**
@@ -74,7 +75,7 @@ export class Term implements Leadership {
   readonly #candidate: LocalCandidate;
   readonly #stop = new AbortController();
   readonly #onEnd: () => void;
-  /** The promise of the `work` callback that `Election.run()` started in this term, and its async context. */
+  /** Resolves when the `work` callback that `Election.run()` started in this term has ended. Never rejects. */
   #work: Promise<void> | undefined;
   #workContext: AsyncResource | undefined;
   #request: ResignRequest | undefined;
@@ -212,8 +213,8 @@ export class Term implements Leadership {
   }
 
   /**
-   * Handles a request to resign. The first request signals the work to stop. The latest request determines the
-   * successor.
+   * Handles a request to resign. The first request signals the work to stop. A later call from this process
+   * replaces the successor. A later request in the Lease does not.
    */
   #requestStop(request: ResignRequest): void {
     const wasRequested = this.#request !== undefined;

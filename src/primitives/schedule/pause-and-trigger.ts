@@ -84,7 +84,7 @@ export function setPaused(
 
 /**
  * Requests a single run of a job. The first process that sees the request starts the run. If an earlier request is
- * still pending, no second request is added.
+ * still pending, no second request is added: one run serves both callers.
  *
  * @param name - the name of the job's Lease
  * @returns the stored request; undefined if the job's Lease no longer exists

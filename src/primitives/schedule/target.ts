@@ -91,8 +91,8 @@ async function withClockSync(
 }
 
 /**
- * During shutdown, a process with a lost session retries writing a run's outcome for this long. A short timeout is
- * enough, because other processes treat the run of a dead session as ended anyway.
+ * After a job is stopped, a process with a lost session retries writing the run's outcome for this long. A short
+ * timeout is enough, because other processes treat the run of a dead session as ended anyway.
  */
 const TIMEOUT_WITHOUT_SESSION_MS = 1_000;
 

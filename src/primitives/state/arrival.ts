@@ -147,8 +147,8 @@ export class Arrival {
 
   async #awaitOutcome(session: Session, id: string, joined: GenerationId): Promise<PartyOutcome> {
     const monitor = new PeerMonitor(this.#context, this.#name, { id, session }, (dead) => {
-      // Another party has died, so mark the barrier as broken. Ignore errors here, because the `follow()` call below
-      // detects and reports API errors itself.
+      // Another party has died, so mark the barrier as broken. Ignore a failure of this write. If the client has closed
+      // or the Lease is unreadable, the `follow()` call below throws that error itself.
       this.#break(dead, joined).catch(() => undefined);
     });
     try {

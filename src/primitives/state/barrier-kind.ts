@@ -96,8 +96,8 @@ export function barrierKind(
     },
     recall: (note) => {
       const texts = note.split(':');
-      // The summary from `note()` stores only the number of arrived parties, not their entries. Operations depend only
-      // on that number, so placeholder entries are enough.
+      // The summary from `note()` stores only the number of arrived parties, not their entries. The result of a stored
+      // operation does not depend on the entries, so placeholders are enough.
       const size = whole(texts[6]) ?? 0;
       const placeholders = Array.from(
         { length: size },

@@ -6,12 +6,12 @@ import type { BarrierContext } from './arrival.ts';
 
 /**
  * A party starts to watch the sessions of other parties only after this delay, because most waits at a barrier end
- * sooner.
+ * sooner. The delay is at most a tenth of the TTL.
  */
 const OBSERVE_AFTER_MS = 1_000;
 /**
- * The waiting parties form a ring, and each party watches the sessions of this many successors. This detects dead
- * parties with a constant number of watches per party.
+ * The waiting parties form a ring, and each party watches the sessions of this many successors. If some parties die,
+ * a live party therefore watches at least one of them. The number of watches per party stays constant.
  */
 const WATCHED_PEERS = 2;
 

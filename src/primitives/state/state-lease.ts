@@ -36,7 +36,7 @@ export interface StateKind<State, Operation, Result> {
   apply(state: State, operation: Operation): { readonly state: State; readonly result: Result };
   /**
    * Summarizes the state as a short text without spaces. The summary is stored with each write, so that the results of
-   * its operations can be recomputed if the response is lost.
+   * its operations can be recomputed if the response is lost. It must contain everything that those results depend on.
    */
   note(state: State): string;
   /**
