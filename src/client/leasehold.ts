@@ -321,8 +321,8 @@ export class Leasehold implements AsyncDisposable {
    * callback aborts, and the callback keeps its lock until it returns. Resolves when everything is done, and never
    * rejects. See `docs/api.md`.
    *
-   * A `run()` callback may call `close()`. That call does not wait for any callback that is itself awaiting `close()`.
-   * So exit the process only after `run()` has returned.
+   * A `run()` callback may call `close()`. That call does not wait for the calling callback, nor for other callbacks
+   * that await `close()`. So exit the process only after `run()` has returned.
    */
   close(): Promise<void> {
     if (!this.#closing) {

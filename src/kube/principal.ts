@@ -5,7 +5,8 @@ const SETTLE = 'leasehold-guard/settle: ';
 /**
  * The identity of this process for the guard (the admission policy, see `docs/guard.md`): `pod:<uid>` or `user:<name>`.
  * The API server derives the identity from the credentials. A process in a Pod reads the identity from its token. Other
- * processes learn the identity from the guard's first rejection message, and have no value until then.
+ * processes learn the identity from the guard's first rejection message, and have no value until then. So they write no
+ * principal into Leases if there is no guard.
  */
 export class Principal {
   #value: string | undefined;

@@ -13,7 +13,7 @@ const SKEW_MS = 500;
 /**
  * Returns the real clock. `now()` is monotonic, and includes the time during which the machine was suspended. On Linux,
  * the uptime includes that time but the monotonic clock does not, so `now()` adds the difference. A suspend makes the
- * wall clock jump, so `now()` reads the uptime only after such a jump.
+ * wall clock jump, so `now()` reads the uptime only after such a jump. Setting the wall clock does not change `now()`.
  */
 export function systemClock(): Clock {
   let suspended = 0;

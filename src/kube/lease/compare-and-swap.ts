@@ -40,7 +40,7 @@ interface RetryLimits {
   readonly clock: Clock;
   /** How long to keep retrying, in milliseconds. The default is 30,000, or unlimited if there is a `signal`. */
   readonly timeoutMs?: number;
-  /** Once this signal has aborted, retries no longer wait for their backoff. */
+  /** Once this signal has aborted, retries no longer wait for their backoff. Ignored if there is a `signal`. */
   readonly shutdownSignal?: AbortSignal | undefined;
 }
 
@@ -60,8 +60,8 @@ const DEFAULT_TIMEOUT_MS = 30_000;
 
 /**
  * Changes one Lease by compare-and-swap. `decide` receives the last known state, and returns either one write or the
- * result of the call. Unless a write is known to have succeeded, `decide` runs again on a newer state. So no write is based
- * on a stale state, and all preconditions belong in `decide`:
+ * result of the call. Unless a write is known to have succeeded, `decide` runs again on a refreshed state. This loop
+ * never repeats a write without a new decision, so all preconditions belong in `decide`:
  *
  *     change({ view, clock, backoff }, (lease, { inDoubt }) => {
  *       // Deleted, or deleted and created again.

@@ -21,8 +21,8 @@ import { WatchError, WatchReader, type WatchedState } from './watch-reader.ts';
 
 export interface WatchListener {
   /**
-   * Called before each attempt to open the watch. The first state that the new watch reports is not older than this
-   * call.
+   * Called before each attempt to open the watch. A state that the new watch reports as `initial` is not older than
+   * this call. Events of a watch from resourceVersion 0 may be older.
    */
   opening(): void;
   /** The server has accepted the watch, but may not have reported a state yet. */
@@ -49,8 +49,8 @@ interface LeaseEnding {
 }
 
 /**
- * A watch reconnects after this long without data. The timeout is not reported as an error, because API servers do not
- * guarantee bookmarks, although they usually send one every minute.
+ * A watch with bookmarks reconnects after this long without data. The timeout is not reported as an error, because API
+ * servers do not guarantee bookmarks, although they usually send one every minute.
  */
 const IDLE_TIMEOUT_MS = 90_000;
 /** The base value of `timeoutSeconds`, after which the server ends a watch. */

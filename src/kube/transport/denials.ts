@@ -83,7 +83,7 @@ export async function isStarting(
 ): Promise<boolean> {
   const ready = await requests.request({ method: 'GET', path: '/readyz', ...limits });
   if (ready.kind === 'done') return false;
-  // A failing `/readyz` returns plain text instead of a `Status` object, so the outcome is `unknown`.
+  // `/readyz` returns plain text, so the outcome is `unknown` even if the server is ready.
   if (ready.kind === 'unknown') {
     const { status, text = '' } = ready;
     if (FAILED_CHECK.test(text)) return FAILED_STARTUP_CHECK.test(text);

@@ -25,8 +25,8 @@ type MaybeTlsSocket = Socket & { readonly secureConnecting?: boolean };
 /**
  * Sends one request with Node's HTTP client, and calls `settle` exactly once.
  *
- * A failure has `sent: false` only if the request never had an established connection. Every later failure has `sent: true`,
- * including a reset of a reused keep-alive socket, because the server may have received the request.
+ * A failure has `sent: false` only if the request never had an established connection. Every later failure has
+ * `sent: true`, including a reset of a reused keep-alive socket, because the server may have received the request.
  */
 export function sendRequest(
   endpoint: Endpoint,

@@ -10,7 +10,7 @@ export interface ClusterAccess {
   /** The URL of the API server, such as `https://10.0.0.1:443`. It may include a path. */
   readonly server: string;
   readonly namespace: string;
-  /** Where the configuration comes from, for messages: `the service account of this Pod`, or the path of a kubeconfig. */
+  /** The origin of the configuration, for messages: `the service account of this Pod`, or the path of a kubeconfig. */
   readonly source: string;
   /** The current TLS settings, read before each request. The getter returns the same object until a setting changes. */
   readonly tls: AgentOptions;

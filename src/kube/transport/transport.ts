@@ -41,7 +41,7 @@ const DEFAULT_DEADLINE_MS = 10_000;
 /**
  * The minimum remaining timeout with which a queued request is still sent. The minimum is half of the request's timeout
  * if that is less. Without a minimum, every request in a long queue would time out in flight. Each such timeout closes
- * a connection, and leaves the outcome of a write unknown.
+ * a connection, and leaves the outcome of a write unknown. The minimum applies only to the lane `requests`.
  */
 const MIN_REMAINING_MS = 1_000;
 

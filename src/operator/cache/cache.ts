@@ -35,7 +35,7 @@ export interface WatchHealth {
   lists: number;
   /** Number of times that a list or watch has failed. */
   interruptions: number;
-  /** Set by a 403 response, and cleared when the watch receives data again. */
+  /** Set by a 403 for a single namespace, and cleared when the watch receives data again. */
   isForbidden: boolean;
 }
 
@@ -70,7 +70,7 @@ export class Cache {
     });
   }
 
-  /** Whether every informer has completed its initial list. */
+  /** Whether every informer has completed its initial list. Informers of a forbidden namespace do not count. */
   get synced(): boolean {
     return this.#isSynced;
   }

@@ -31,8 +31,8 @@ export interface ObservedContainer {
   /** Whether the container may be running or may still start, because the kubelet has not reported its termination. */
   readonly mayRun: boolean;
   /**
-   * When the container last started, by the node's clock, in milliseconds since the epoch. 0 if unknown; Infinity while
-   * the container waits for a restart.
+   * When the running container started, by the node's clock, in milliseconds since the epoch. Infinity while the
+   * container waits for a restart. Otherwise 0 if the container is not running, or the time is unknown.
    */
   readonly runsSince: number;
   /** The terminations of this container that the runtime has confirmed, latest first. */
@@ -45,7 +45,7 @@ export interface ObservedPod {
   readonly name: string;
   readonly uid: string;
   readonly resourceVersion: string;
-  /** The Pod's `creationTimestamp`, which comes from the API server's clock, in milliseconds since the epoch. */
+  /** The Pod's creation time by the API server's clock, in milliseconds since the epoch, truncated to seconds. */
   readonly createdAt: number | undefined;
   /** The name of the Pod's node; empty until the Pod is scheduled. */
   readonly node: string;

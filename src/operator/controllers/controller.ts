@@ -8,8 +8,9 @@
  */
 export interface Controller<Request = never> {
   /**
-   * Calls `reconcile` for each change until the signal aborts, and resolves when the remaining work has ended. The
-   * cache is synced before this is called.
+   * Calls `reconcile` for relevant changes, or periodically, until the signal aborts. Then resolves when the remaining
+   * work has ended; only `LockController` does not wait for its writes. The cache is synced before this is called,
+   * unless the signal has already aborted.
    */
   run(signal: AbortSignal): Promise<void>;
 

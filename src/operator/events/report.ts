@@ -36,7 +36,7 @@ export type Report =
        * renewed (`by` is `silent`).
        */
       readonly proof: Proof | undefined;
-      /** The time from detecting the death to revoking the session, by the operator's clock. */
+      /** How long the revocation took, by the operator's clock. Excludes the time in the revocation queue. */
       readonly tookMs: number;
     }
   | (LockRef & {
@@ -84,7 +84,7 @@ export type Report =
        * that the process exited. `stolen`: another client removed the holder.
        */
       readonly how: 'expired' | 'ended' | 'stolen';
-      /** The field manager of the write that removed the holder; empty if unknown. */
+      /** The field manager of the write that removed the holder or revoked its session; empty if unknown. */
       readonly by: string;
       readonly session: SessionRef;
       readonly pod: PodRef | undefined;

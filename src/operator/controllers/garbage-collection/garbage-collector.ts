@@ -104,7 +104,8 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
    * Sweeps the sessions of these namespaces.
    *
    * @param namespaces - must be all watched namespaces, because sessions that are not listed are forgotten
-   * @returns false if a request failed and the sweep must be retried soon
+   * @returns false if the sweep must be retried soon, because a LIST failed or a dead session was not reclaimed. Other
+   *   failures wait for the next regular sweep
    */
   async reconcile(namespaces: Context['namespaces'], signal: AbortSignal): Promise<boolean> {
     let done = true;

@@ -38,8 +38,8 @@ const ENDED_BY_SUPERVISOR: LossCause = { how: 'ended', by: REVOKER.supervisor };
 
 /**
  * Reports notable changes of locks: grants after a long wait, lost locks, and stuck queues. The controller never writes
- * a Lease, and sends no request for a lock that was released normally. If it is unclear why a holder left a lock, the
- * controller reads the holder's session. Those reads are rate limited.
+ * a Lease, and most releases need no request. If it is unclear why a holder left a lock, the controller reads the
+ * holder's session. Those reads are rate limited.
  */
 export class LockEventController implements Controller<EndedHold> {
   readonly #context: Context;
@@ -219,9 +219,10 @@ function mayBeLost(change: EndedHold): boolean {
 }
 
 /**
- * Whether a person or another tool removed the holder. Such a removal leaves a lock with waiters but no holder.
- * leasehold never leaves that state, because it removes a holder and grants the lock in one write. `managedFields`
- * cannot identify the writer, because a write that only removes fields is not recorded there.
+ * Whether a person or another tool seems to have removed the holder. Such a removal leaves a lock with waiters but no
+ * holder. leasehold normally removes a holder and grants the lock in one write. But a release by patch can leave the
+ * same state, for example if the last two readers release at once. `managedFields` cannot identify the writer, because
+ * a write that only removes fields is not recorded there.
  */
 function isRemovedByHand({ after, isAfterGap }: EndedHold): boolean {
   if (!after || isAfterGap || after.isUnreadable) return false;
@@ -235,7 +236,7 @@ function isDeletedWhileAwaited({ before, after, isAfterGap }: EndedHold): boolea
 
 /**
  * Returns the field manager of the write that removed the holder. Undefined if a holder or waiter of the lock made that
- * write.
+ * write. Also undefined if the write only removed fields, or deleted the Lease.
  */
 function foreignWriterOf({ before, after }: EndedHold): string | undefined {
   if (!after || after.foreignWrite === before.foreignWrite) return undefined;
