@@ -14,7 +14,7 @@ interface WorkQueueOptions<Value> {
    * its queued values. Lanes run concurrently. Defaults to `String`.
    */
   readonly laneOf?: (value: Value) => string;
-  /** How often a failed value is retried before it is dropped. */
+  /** How many times a failed item is retried before it is dropped. */
   readonly maxRetries?: number;
 }
 

@@ -50,7 +50,7 @@ export class ServerConnection {
   #cancelDial: () => void = () => undefined;
   #backoffMs = FIRST_RETRY_MS;
   #lastQueryId = 0;
-  readonly #pendingQueries = new Map<number, (respond: unknown) => void>();
+  readonly #pendingQueries = new Map<number, (response: unknown) => void>();
   #isRetired = false;
   #onClosed: () => void = () => undefined;
 

@@ -35,7 +35,7 @@ const CLOSE_TIMEOUT_MS = 1_000;
 const REACH_TIMEOUT_MS = 4_000;
 const ALL_FAILED_TIMEOUT_MS = 1_500;
 /**
- * How long admin commands wait for the first connection to a lock server. It is longer, because the connection may be
+ * How long admin commands wait for the first connection to a lock server. The limit is generous, because the connection may be
  * tunneled through the API server.
  */
 const FIRST_REACH_TIMEOUT_MS = 12_000;

@@ -133,7 +133,7 @@ export class Lock {
   }
 
   /**
-   * Asks the current holders to release the lock: their `held.releaseRequested` aborts. They decide whether to do it.
+   * Asks the current holders to release the lock: their `held.releaseRequested` aborts. Each holder decides whether to release.
    * See `docs/locks.md`.
    *
    * @returns the number of holders: 0 if the lock is free

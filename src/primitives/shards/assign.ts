@@ -30,7 +30,7 @@ export function assign(members: readonly string[], count: number): readonly stri
   const maxShards = maxPerMember(ids.length, count);
   const held = ids.map((): number[] => []);
   const rankOf = (member: number, shard: number): number => ranks[member]?.[shard] ?? 0;
-  // The shards that have no member yet. `refused` holds the members that were too full to keep the shard.
+  // The shards that are not assigned yet. `refused` lists the members that could not take the shard, being at capacity.
   const unassigned = Array.from({ length: count }, (_, shard) => ({
     shard,
     refused: new Set<number>(),

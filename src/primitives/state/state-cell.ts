@@ -322,14 +322,14 @@ export class StateCell<State, Operation, Result> {
     // Add the waiting operations to the batch even if the client is closing. They are then rejected with the batch,
     // instead of waiting forever.
     batch.take(this.#waiting);
-    const isSettled = await change<boolean>(options, (lease, readWithDeadline) => {
+    const isSettled = await change<boolean>(options, (lease, { isFresh: wasRead }) => {
       const isMore = batch.take(this.#waiting);
       if (batch.isOver) return over;
-      if (isReadFirst && !readWithDeadline.isFresh) return 'read';
+      if (isReadFirst && !wasRead) return 'read';
       if (isReadFirst) this.#isShared = view.version !== version;
       isReadFirst = false;
       // A read counts as fresh only if it happened after all operations of the batch were submitted.
-      const isFresh = readWithDeadline.isFresh && !isMore;
+      const isFresh = wasRead && !isMore;
       const reading = this.#tryParse(lease, isFresh);
       if (reading === 'doubtful') return 'read';
       batch.learn(reading?.record, this.#writer, this.name.lease);

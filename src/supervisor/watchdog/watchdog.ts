@@ -96,7 +96,7 @@ function watch(): void {
 }
 
 /**
- * Whether a lock renewal may still postpone the deadline. After `leasehold exec` has asked the command to exit, this is
+ * Whether a lock renewal may still postpone the SIGKILL. After `leasehold exec` has asked the command to exit, this is
  * true only while the command's main process runs. Remaining child processes get no extra time.
  */
 function mayExtendDeadline(): boolean {

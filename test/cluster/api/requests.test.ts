@@ -160,38 +160,41 @@ describe('requests, counted by the API server', () => {
     // therefore tries to delete the Lease, and gets a conflict.
     ['with a long hold', true],
     ['with a short hold', false],
-  ])('a contended lock %s needs one write to add the waiter and one write to grant the lock', async (what, isLong) => {
-    const name = what.replaceAll(' ', '-');
-    const refusedDeletes = isLong ? 0 : 1;
-    const watchesBefore = await watches();
-    const held = await a.leasehold.lock(name).acquire();
-    const history = await watchWrites(cluster, namespace, name);
-    const { counts, readsOfServer } = await countLeaseRequests(
-      cluster,
-      async () => {
-        const waiting = b.leasehold.lock(name).acquire();
-        await history.until((types) => types.length === 1);
-        // Wait for four new watches. The test, the holder and the waiter each watch the lock. The waiter also watches
-        // the holder's session.
-        if (isLong) await until(watches, (now) => now >= watchesBefore + 4);
-        await held.release();
-        await (await waiting).release();
-        await history.until((types) => types.includes('DELETED'));
-      },
-      (seen) => count(seen, 'DELETE', '200') === 1,
-    );
-    // There are only three writes: the waiter joins the queue, the holder grants the lock to the waiter, and the waiter
-    // releases the lock.
-    expect(await history.stop()).toEqual(['MODIFIED', 'MODIFIED', 'DELETED']);
-    expect(count(counts, 'POST')).toBe(1);
-    expect(count(counts, 'POST', '409')).toBe(1);
-    expect(count(counts, 'PATCH')).toBe(1);
-    // The conflict may not occur. On a busy machine, even the short hold may last for a second. The holder then watches
-    // the lock and knows about the waiter.
-    expect(count(counts, 'DELETE', '409')).toBeLessThanOrEqual(refusedDeletes);
-    const expectedReads = refusedDeletes + readsOfServer + (await readsFor(3));
-    expect(count(counts, 'GET')).toBeLessThanOrEqual(expectedReads);
-  });
+  ])(
+    'a contended lock %s needs one write to add the waiter and one write to grant the lock',
+    async (what, isLong) => {
+      const name = what.replaceAll(' ', '-');
+      const refusedDeletes = isLong ? 0 : 1;
+      const watchesBefore = await watches();
+      const held = await a.leasehold.lock(name).acquire();
+      const history = await watchWrites(cluster, namespace, name);
+      const { counts, readsOfServer } = await countLeaseRequests(
+        cluster,
+        async () => {
+          const waiting = b.leasehold.lock(name).acquire();
+          await history.until((types) => types.length === 1);
+          // Wait for four new watches. The test, the holder and the waiter each watch the lock. The waiter also watches
+          // the holder's session.
+          if (isLong) await until(watches, (now) => now >= watchesBefore + 4);
+          await held.release();
+          await (await waiting).release();
+          await history.until((types) => types.includes('DELETED'));
+        },
+        (seen) => count(seen, 'DELETE', '200') === 1,
+      );
+      // There are only three writes: the waiter joins the queue, the holder grants the lock to the waiter, and the waiter
+      // releases the lock.
+      expect(await history.stop()).toEqual(['MODIFIED', 'MODIFIED', 'DELETED']);
+      expect(count(counts, 'POST')).toBe(1);
+      expect(count(counts, 'POST', '409')).toBe(1);
+      expect(count(counts, 'PATCH')).toBe(1);
+      // The conflict may not occur. On a busy machine, even the short hold may last for a second. The holder then watches
+      // the lock and knows about the waiter.
+      expect(count(counts, 'DELETE', '409')).toBeLessThanOrEqual(refusedDeletes);
+      const expectedReads = refusedDeletes + readsOfServer + (await readsFor(3));
+      expect(count(counts, 'GET')).toBeLessThanOrEqual(expectedReads);
+    },
+  );
 
   it('a waiting process writes only to renew its session, and makes almost no reads', async () => {
     const held = await a.leasehold.lock('idle').acquire();

@@ -24,11 +24,14 @@ export function testForwarding(start: (...command: readonly string[]) => Program
     ['SIGQUIT', 131],
     ['SIGUSR1', 138],
     ['SIGUSR2', 140],
-  ] as const)('forwards %s, and exits with %i if the signal kills the command', async (signal, code) => {
-    const program = start('sh', '-c', 'ulimit -c 0; echo up; exec sleep 1000');
-    await program.printed(/up/);
-    expect(await program.end(signal)).toMatchObject({ code, signal: null, errors: '' });
-  });
+  ] as const)(
+    'forwards %s, and exits with %i if the signal kills the command',
+    async (signal, code) => {
+      const program = start('sh', '-c', 'ulimit -c 0; echo up; exec sleep 1000');
+      await program.printed(/up/);
+      expect(await program.end(signal)).toMatchObject({ code, signal: null, errors: '' });
+    },
+  );
 
   test('exits with 127 or 126, like a shell, if the command is missing or not executable', async () => {
     expect(await start('no-such-command').finished).toMatchObject({

@@ -145,18 +145,21 @@ needs(installed('bash'), installed('curl')).describe('leasehold_run in bash', ()
     expect(await script.finished).toMatchObject({ code: 1, output: '' });
   });
 
-  needs(TERMINAL).test('forwards Ctrl-C to the command, and does not terminate the interactive shell', async () => {
-    const terminal = Program.spawn('script', ['-qefc', 'exec bash --norc -i', '/dev/null'], {
-      LEASEHOLD_URL: url,
-      HISTFILE: '/dev/null',
-      WORK: 'trap "echo interrupted; exit 7" INT; echo started; while :; do sleep 0.1; done',
-    });
-    terminal.write(`source '${CLIENT}'; leasehold_run terminal sh -c "$WORK"\n`);
-    await terminal.printed(/started/);
-    terminal.write('\x03');
-    await terminal.printed(/interrupted/);
-    await (await node.lock('terminal').acquire()).release();
-    terminal.write('exit 3\n');
-    expect((await terminal.finished).code).toBe(3);
-  });
+  needs(TERMINAL).test(
+    'forwards Ctrl-C to the command, and does not terminate the interactive shell',
+    async () => {
+      const terminal = Program.spawn('script', ['-qefc', 'exec bash --norc -i', '/dev/null'], {
+        LEASEHOLD_URL: url,
+        HISTFILE: '/dev/null',
+        WORK: 'trap "echo interrupted; exit 7" INT; echo started; while :; do sleep 0.1; done',
+      });
+      terminal.write(`source '${CLIENT}'; leasehold_run terminal sh -c "$WORK"\n`);
+      await terminal.printed(/started/);
+      terminal.write('\x03');
+      await terminal.printed(/interrupted/);
+      await (await node.lock('terminal').acquire()).release();
+      terminal.write('exit 3\n');
+      expect((await terminal.finished).code).toBe(3);
+    },
+  );
 });

@@ -23,13 +23,16 @@ const OPT_IN_SEEDS = {
 it.each([
   ...DEFAULT_SCENARIOS.map(({ name }): [string, number] => [name, SEEDS]),
   ...Object.entries(OPT_IN_SEEDS),
-])('%s: violates no invariant, and the same seed produces the same run twice', async (scenario, seeds) => {
-  const first = await run(1, scenario);
-  expect(await run(1, scenario)).toBe(first);
-  for (let seed = 2; seed <= seeds; seed += 1) {
-    expect(await run(seed, scenario)).not.toBe(first);
-  }
-});
+])(
+  '%s: violates no invariant, and the same seed produces the same run twice',
+  async (scenario, seeds) => {
+    const first = await run(1, scenario);
+    expect(await run(1, scenario)).toBe(first);
+    for (let seed = 2; seed <= seeds; seed += 1) {
+      expect(await run(seed, scenario)).not.toBe(first);
+    }
+  },
+);
 
 /** Returns a hash of the timeline of a run. */
 async function run(seed: number, scenario: string): Promise<string> {

@@ -121,12 +121,9 @@ describe('the view of a schedule', () => {
     ['overdue', [session(40)]],
     ['missing', []],
     ['blank', [session(1, '')]],
-  ] as const)(
-    "shows the state of the current run's session: %s",
-    (state, sessions) => {
-      expect(shown(running, ...sessions).view).toMatchObject({ state });
-    },
-  );
+  ] as const)("shows the state of the current run's session: %s", (state, sessions) => {
+    expect(shown(running, ...sessions).view).toMatchObject({ state });
+  });
 
   it('shows a run without a recorded end as lost after the next run has started', () => {
     const next = { ...RUN, id: '1f9a3c21-2', tick: TICK + 86_400_000 };

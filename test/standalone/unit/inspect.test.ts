@@ -133,12 +133,9 @@ describe('the view of a lock', () => {
     ['missing', []],
     ['missing', [session('s-aa', 1, { uid: 'another' })]],
     ['void', [session('s-aa', 1, { annotations: { 'leasehold.dev/void': 'aa-1' } })]],
-  ] as const)(
-    'derives the lock state "%s" from the holder\'s session Lease',
-    (state, sessions) => {
-      expect(lockView(lock('lock', held), ...sessions).state).toBe(state);
-    },
-  );
+  ] as const)('derives the lock state "%s" from the holder\'s session Lease', (state, sessions) => {
+    expect(lockView(lock('lock', held), ...sessions).state).toBe(state);
+  });
 
   it('shows the state "unreadable" for a malformed holder entry, but not for a malformed waiter entry', () => {
     const view = lockView(lock('lock', { ...held, 'holder/bb-1': 'v=0' }), session('s-aa'));
@@ -267,12 +264,9 @@ describe('the view of an election', () => {
       'of leasehold, with role state',
       lease('s', { labels: { 'leasehold.dev/role': 'state' } }, led),
     ],
-  ])(
-    'does not show a Lease of the category "%s" as an election',
-    (description, other) => {
-      expect(views(other)).toMatchObject([{ kind: 'Other', description }]);
-    },
-  );
+  ])('does not show a Lease of the category "%s" as an election', (description, other) => {
+    expect(views(other)).toMatchObject([{ kind: 'Other', description }]);
+  });
 
   it('treats a Lease with spec.strategy (coordinated leader election) as an election', () => {
     const strategy = 'OldestEmulationVersion';

@@ -62,19 +62,16 @@ describe('the garbage collector', () => {
       { waiting },
       { terminated: { reason: 'ContainerStatusUnknown' } },
     ],
-  ])(
-    '%s an unrenewed session whose container %s',
-    async (does, _, state, lastState) => {
-      const { reports } = world.leader();
-      const job = await world.podWith('left', 'job');
-      world.crash(job);
-      await world.status(job, {
-        containerStatuses: [{ ...world.containerStatus(state), lastState }],
-      });
-      await world.time.advance(3 * SWEEP_MS);
-      expect(revocations(reports)).toHaveLength(does === 'revokes' ? 1 : 0);
-    },
-  );
+  ])('%s an unrenewed session whose container %s', async (does, _, state, lastState) => {
+    const { reports } = world.leader();
+    const job = await world.podWith('left', 'job');
+    world.crash(job);
+    await world.status(job, {
+      containerStatuses: [{ ...world.containerStatus(state), lastState }],
+    });
+    await world.time.advance(3 * SWEEP_MS);
+    expect(revocations(reports)).toHaveLength(does === 'revokes' ? 1 : 0);
+  });
 
   it('revokes an unrenewed session of a terminated container, even with clock skew on the node', async () => {
     const { reports } = world.leader();

@@ -154,18 +154,13 @@ describe('a leader with a stable identity (unchanged by a container restart)', (
     ['the uid of the Pod', `controller-0_${UUID}`, UUID],
     ['the uid of the Pod in capitals', `controller-0_${UUID}`, UUID.toUpperCase()],
     ['the beginning of the uid', `controller-0_${UUID.slice(0, 8)}`, UUID],
-  ])(
-    "is detected even if the identity's random-looking suffix is %s",
-    (_, identity, uid) => {
-      const again = { ...restarted, uid };
-      // This renewal may come from the restarted process, which has the same identity. So the leader is not considered
-      // dead.
-      expect(
-        proof(held({ holder: identity, renewed: '11:30:00.900000' }), [again]),
-      ).toBeUndefined();
-      expect(proof(held({ holder: identity }), [again])).toBeDefined();
-    },
-  );
+  ])("is detected even if the identity's random-looking suffix is %s", (_, identity, uid) => {
+    const again = { ...restarted, uid };
+    // This renewal may come from the restarted process, which has the same identity. So the leader is not considered
+    // dead.
+    expect(proof(held({ holder: identity, renewed: '11:30:00.900000' }), [again])).toBeUndefined();
+    expect(proof(held({ holder: identity }), [again])).toBeDefined();
+  });
 
   it('is detected if the "unique" group of a custom holder pattern matches part of a Pod\'s name or UID', () => {
     const own = holderPatterns(['^(?<pod>.+)/(?<unique>.+)$']);

@@ -24,7 +24,7 @@ import type { OpenWatch } from './watch-connection.ts';
  */
 const CAS_INVARIANTS = new Set(['kept', 'dropped']);
 /**
- * How long two holders are allowed after an etcd restore. It covers the longest TTL, as measured by the slowest
+ * How long two processes may hold the same lock after an etcd restore. It covers the longest TTL, as measured by the slowest
  * simulated clock.
  */
 const RESTORE_MS = 10_000;

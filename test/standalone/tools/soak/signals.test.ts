@@ -16,19 +16,22 @@ const CALLS: Record<string, (client: Leasehold, signal: AbortSignal) => Promise<
   },
 };
 
-it.each(Object.entries(CALLS))("%s does not keep the caller's abort signal in memory", async (_, call) => {
-  await using server = await ApiServer.start();
-  await using client = await connectToServer(server);
-  const shutdown = new AbortController();
-  const given = await (async () => {
-    // Combine a timeout signal and a shutdown signal, as applications do. If the library passed the combined signal to
-    // `AbortSignal.any()` again, Node.js would keep that signal in memory.
-    const timeout = AbortSignal.timeout(TIMEOUT_MS);
-    const signal = AbortSignal.any([timeout, shutdown.signal]);
-    await call(client, signal).catch(() => undefined);
-    if (!timeout.aborted) await once(timeout, 'abort');
-    return new WeakRef(signal);
-  })();
-  expect(await isCollected(given)).toBe(true);
-  expect(shutdown.signal.aborted).toBe(false);
-});
+it.each(Object.entries(CALLS))(
+  "%s does not keep the caller's abort signal in memory",
+  async (_, call) => {
+    await using server = await ApiServer.start();
+    await using client = await connectToServer(server);
+    const shutdown = new AbortController();
+    const given = await (async () => {
+      // Combine a timeout signal and a shutdown signal, as applications do. If the library passed the combined signal to
+      // `AbortSignal.any()` again, Node.js would keep that signal in memory.
+      const timeout = AbortSignal.timeout(TIMEOUT_MS);
+      const signal = AbortSignal.any([timeout, shutdown.signal]);
+      await call(client, signal).catch(() => undefined);
+      if (!timeout.aborted) await once(timeout, 'abort');
+      return new WeakRef(signal);
+    })();
+    expect(await isCollected(given)).toBe(true);
+    expect(shutdown.signal.aborted).toBe(false);
+  },
+);
