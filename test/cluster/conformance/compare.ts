@@ -17,7 +17,7 @@ import type { ApiObject } from './objects.ts';
 const run = randomUUID().slice(0, 8);
 let count = 0;
 /** The storage backend of the real server, such as `kine`. The default is the newest etcd. */
-export const storage = process.env.LEASEHOLD_TEST_STORAGE;
+const storage = process.env.LEASEHOLD_TEST_STORAGE;
 
 /**
  * Runs a case on both servers, and fails if their responses differ. The check is inverted for a case that `DIFFERENCES`
