@@ -211,7 +211,7 @@ export class KeepAlive {
         this.limits(),
       );
       // Store the new resourceVersion even if `end()` was called meanwhile. The caller of `end()` needs that version to
-      // release or delete the Lease.
+      // delete or release the Lease.
       if (outcome.kind === 'done') this.#lease = outcome.body;
       // The Lease may have expired while the request was in flight. An expired Lease stays lost, even if this renewal
       // succeeded.
