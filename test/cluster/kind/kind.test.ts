@@ -110,7 +110,9 @@ test("npm run e2e -- --kind runs the suite on the kind cluster with the user's t
     helm: join(home, 'bin/helm'),
   });
   expect(await calls('imported image archive')).toHaveLength(1);
-  expect(await calls('vitest')).toEqual(['vitest run --project e2e crash']);
+  expect(await calls('vitest')).toEqual([
+    'vitest run --project e2e crash --exclude **/alive.test.ts',
+  ]);
 });
 
 test.each(['docker', 'kind', 'kubectl', 'helm'])(
