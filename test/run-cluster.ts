@@ -7,7 +7,7 @@ import { ReleasedUnavailableError, findReleased } from './release/compatibility/
 import { runProjects } from './support/run-projects.ts';
 
 process.stderr.write(`\
-These tests take about 15 minutes on two cores. The first run takes up to 20
+These tests take about 18 minutes on two cores. The first run takes up to 20
 minutes longer, because it downloads and builds:
   with Go    etcd, kube-apiserver, kubectl, a client-go elector, Helm, kind and
              Prometheus' rule engine
