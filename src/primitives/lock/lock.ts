@@ -38,7 +38,7 @@ export interface AcquireOptions {
    */
   readonly atMost?: Duration;
   /**
-   * Who wants the lock and why, such as `{ change: 'CHG-4711' }`, for `leasehold describe`. The JSON may have at most
+   * The purpose of the request, such as `{ change: 'CHG-4711' }`, for `leasehold describe`. The JSON may have at most
    * 256 characters, and a space counts as 6. If the lock passes between callers in one process, the new caller's
    * metadata is written after one second. That write costs one PUT.
    */

@@ -22,7 +22,7 @@ function adminActions(world: World) {
   const { time } = world;
   const find = (attempt?: string) => time.settled(findHolder(casContext, 'x', attempt));
   return {
-    workshop: casContext,
+    casContext,
     host,
     find,
     look: async (attempt?: string) => must((await find(attempt)).holder),
@@ -210,7 +210,7 @@ describe('force-releasing a lock', () => {
     const waiting = world.c.lock('x').acquire();
     await time.advance(100);
     b.crash();
-    await time.settled(revoke(op.workshop, await present(world, op.workshop, 'b'), true));
+    await time.settled(revoke(op.casContext, await present(world, op.casContext, 'b'), true));
     await op.release(await op.look());
     expect((await time.settled(waiting, 50)).valid).toBe(true);
   });
@@ -244,7 +244,7 @@ describe('force-releasing a lock', () => {
     expect(other.record?.holders).toHaveLength(1);
     world.store.removeByHand('x');
     world.store.create({ metadata: { name: 'x' }, spec: { holderIdentity: 'me' } });
-    const error = rejection(findHolder(op.workshop, 'x'));
+    const error = rejection(findHolder(op.casContext, 'x'));
     expect(await time.settled(error)).toMatchObject({ code: 'FOREIGN_LEASE' });
   });
 });

@@ -28,7 +28,7 @@ async function setUp(locks = ['x'], world = new World()) {
     a,
     b,
     held,
-    workshop: casContext,
+    casContext,
     list,
     session,
     name,
@@ -67,7 +67,7 @@ describe('revoke', () => {
       expect(other.valid).toBe(true);
       expect(await admin.revoke(false)).toMatchObject({ kind: 'already' });
       if (revoked.kind !== 'revoked') throw new Error(revoked.kind);
-      expect(await time.settled(deleteRevokedSession(admin.workshop, revoked.lease))).toBe(true);
+      expect(await time.settled(deleteRevokedSession(admin.casContext, revoked.lease))).toBe(true);
     },
   );
 
@@ -97,7 +97,7 @@ describe('revoke', () => {
   });
 
   it('fails at once with FORBIDDEN if the guard rejects revoking an unexpired session', async () => {
-    const { world, time, workshop: casContext, session } = await setUp();
+    const { world, time, casContext, session } = await setUp();
     world.inject(({ process }) => (process === 'op' ? guardDenial('held') : undefined));
     const error = await time.settled(rejection(revoke(casContext, session, true)), 100);
     expect(error).toEqual(failure('FORBIDDEN', /held.*the verb steal/));

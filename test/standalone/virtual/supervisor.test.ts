@@ -163,16 +163,16 @@ describe('a process that dies under a supervisor', () => {
 
   it.each([true, false])(
     'has its lock freed even if its session was deleted (recreated: %s)',
-    async (anew) => {
+    async (isRecreated) => {
       const { world, time } = await locked({ world: new SupervisedWorld() });
       const session = sessionOf(world, 'a');
       world.store.removeByHand(session.metadata.name);
       const { uid: _, resourceVersion: __, ...metadata } = session.metadata;
-      if (anew) world.store.create({ ...session, metadata });
+      if (isRecreated) world.store.create({ ...session, metadata });
       expect(await time.settled(world.die())).toEqual([{ locks: 1, passedOn: 0 }]);
       expect(world.store.peek('x')).toBeUndefined();
       expect(world.store.peek(session.metadata.name)?.spec?.holderIdentity).toBe(
-        anew ? 'a' : undefined,
+        isRecreated ? 'a' : undefined,
       );
     },
   );
