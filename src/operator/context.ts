@@ -14,6 +14,7 @@ import type { Lease } from '../protocol/lease.ts';
 import type { Clock, Random } from '../util/clock.ts';
 import type { HolderChanges } from './cache/holder-changes.ts';
 import type { LockStore } from './cache/lock-store.ts';
+import type { LockingPodStore } from './cache/locking-pod-store.ts';
 import type { PodStore } from './cache/pod-store.ts';
 import type { StuckQueues } from './cache/stuck-queues.ts';
 import type { Settler } from './controllers/locks/settler.ts';
@@ -29,11 +30,16 @@ export interface Context {
   readonly namespaces: readonly (string | undefined)[];
   readonly patterns: readonly RegExp[];
   readonly pods: PodStore;
+  readonly lockingPods: LockingPodStore;
   readonly lockStore: LockStore;
   readonly holderChanges: HolderChanges;
   readonly stuck: StuckQueues;
   readonly settler: Settler;
   readonly report: Reporter;
+}
+
+export function isWatched({ namespaces }: Pick<Context, 'namespaces'>, namespace: string): boolean {
+  return namespaces.includes(undefined) || namespaces.includes(namespace);
 }
 
 /**

@@ -12,6 +12,7 @@ import { LeaderLabelController } from './controllers/leader-labels/leader-label-
 import { LockEventController } from './controllers/lock-events/lock-event-controller.ts';
 import { LockController } from './controllers/locks/lock-controller.ts';
 import { Settler } from './controllers/locks/settler.ts';
+import { PodLockController } from './controllers/pod-locks/pod-lock-controller.ts';
 import { SessionController } from './controllers/sessions/session-controller.ts';
 import { TermController } from './controllers/terms/term-controller.ts';
 import { deduplicateDoubts, type Reporter } from './events/report.ts';
@@ -34,6 +35,8 @@ export interface ManagerOptions {
   readonly patterns?: readonly RegExp[] | undefined;
   /** Whether to label the Pods of leaders. The default is `false`. */
   readonly leaderLabel?: boolean | undefined;
+  /** Whether to take locks for Pods that have the label `leasehold.dev/lock`. The default is `false`. */
+  readonly podLocks?: boolean | undefined;
   /** The operator reports a lock whose queue has not moved for this many TTLs. 0 disables the report. */
   readonly stuckAfter: number;
 }
@@ -67,6 +70,7 @@ export class Manager {
       sessions,
       new TermController(context),
       ...(options.leaderLabel ? [new LeaderLabelController(context)] : []),
+      ...(options.podLocks ? [new PodLockController(context)] : []),
       garbageCollector,
       lockEvents,
     ];
@@ -123,7 +127,7 @@ export class Manager {
 
 function createContext(
   { requests, clock, random, patterns = holderPatterns() }: ManagerOptions,
-  { pods, locks: lockStore, holderChanges, stuck }: Cache,
+  { pods, lockingPods, locks: lockStore, holderChanges, stuck }: Cache,
   namespaces: Context['namespaces'],
   report: Reporter,
 ): Context {
@@ -142,6 +146,7 @@ function createContext(
     namespaces,
     patterns,
     pods,
+    lockingPods,
     lockStore,
     holderChanges,
     stuck,

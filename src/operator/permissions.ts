@@ -28,6 +28,12 @@ const LABEL_RULES: readonly Rule[] = [
   { group: 'discovery.k8s.io', resource: 'endpointslices', verbs: ['list'] },
 ];
 
+/**
+ * The additional permissions for Pod locks. Locks in other namespaces also need `create` on SubjectAccessReviews. That
+ * permission is optional, because it needs a ClusterRole.
+ */
+const POD_LOCK_RULES: readonly Rule[] = [core('pods', 'get', 'patch'), leases('create')];
+
 /** The permissions that the operator needs in its own namespace, for leader election. */
 const OWN_RULES = [leases('get', 'watch', 'create', 'update', 'patch')];
 
@@ -38,7 +44,7 @@ const OWN_RULES = [leases('get', 'watch', 'create', 'update', 'patch')];
  *
  * @param namespaces - the watched namespaces; all if undefined
  * @param own - the namespace of the operator's election
- * @param features - whether the operator labels the Pods of leaders
+ * @param features - the optional features that are enabled
  * @returns descriptions of the missing permissions
  * @throws LeaseholdError `FORBIDDEN` with the rules to add; `API_UNREACHABLE`, `UNAUTHORIZED`
  */
@@ -46,10 +52,17 @@ export async function checkOperatorPermissions(
   requests: Requests,
   namespaces: readonly string[] | undefined,
   own: string,
-  features: { readonly leaderLabel?: boolean | undefined } = {},
+  features: {
+    readonly leaderLabel?: boolean | undefined;
+    readonly podLocks?: boolean | undefined;
+  } = {},
 ): Promise<string[]> {
   const missingInOwn = await missingIn(requests, own, OWN_RULES);
-  const rules = features.leaderLabel ? [...RULES, ...LABEL_RULES] : RULES;
+  const rules = [
+    ...RULES,
+    ...(features.leaderLabel ? LABEL_RULES : []),
+    ...(features.podLocks ? POD_LOCK_RULES : []),
+  ];
   const missingByNamespace: string[][] = [];
   for (const namespace of namespaces ?? [undefined]) {
     missingByNamespace.push(await missingIn(requests, namespace, rules));

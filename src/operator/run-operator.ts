@@ -42,7 +42,7 @@ export async function runOperator(
   signal: AbortSignal,
 ): Promise<void> {
   const { clock, namespace } = cluster;
-  const { patterns, leaderLabel, port, stuckAfter, logger } = options;
+  const { patterns, leaderLabel, podLocks, port, stuckAfter, logger } = options;
   const namespaces = options.namespaces && [...new Set(options.namespaces)];
   const metrics = new Metrics(clock);
   const transport = new CountingTransport(cluster, metrics.countRequest);
@@ -59,7 +59,7 @@ export async function runOperator(
     report({ type: 'failed', what: 'watch all namespaces', error });
   }
   const deps = { requests: transport, clock, random: Math.random, report };
-  const manager = new Manager({ ...deps, namespaces, patterns, leaderLabel, stuckAfter });
+  const manager = new Manager({ ...deps, namespaces, patterns, leaderLabel, podLocks, stuckAfter });
   metrics.observe(manager);
   const { registry } = metrics;
   const probes = await serveProbes({ isReady: () => manager.cache.synced, registry }, port);

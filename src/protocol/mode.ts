@@ -23,7 +23,7 @@ export function mayHoldBeside(
  * lock as a semaphore, or if the numbers of permits differ.
  */
 export function contradicts(
-  wanted: { readonly mode: Mode; readonly of?: number },
+  wanted: { readonly mode: Mode; readonly of?: number | undefined },
   entry: Entry,
 ): boolean {
   if (entry.version > FORMAT_VERSION) return false;

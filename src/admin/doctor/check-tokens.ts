@@ -5,10 +5,9 @@ import { readConnection } from '../../kube/transport/keep-connected.ts';
 import { LineSplitter } from '../../kube/transport/line-splitter.ts';
 import { WatchEvent } from '../../kube/informer/watch-event.ts';
 import { LEASE_API_VERSION, parseVersion } from '../../protocol/lease.ts';
+import { FENCE_SCALE } from '../../protocol/fence.ts';
 import type { Finding } from './finding.ts';
 
-/** A fencing token is `resourceVersion * FENCE_SCALE + n`, where `n` counts handovers within one process. */
-const FENCE_SCALE = 65_536n;
 const MAX_INT64 = 2n ** 63n - 1n;
 const TIMEOUT_MS = 5_000;
 

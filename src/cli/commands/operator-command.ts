@@ -9,6 +9,7 @@ interface OperatorFlags {
   readonly namespace?: readonly string[];
   readonly electionNamespace?: string;
   readonly leaderLabel?: true;
+  readonly podLocks?: true;
   readonly holderPattern?: readonly string[];
   readonly port: string;
   readonly stuckAfter: string;
@@ -32,6 +33,9 @@ What it does (details: docs/operator.md)
   labels     With --leader-label, the Pod of a leader, and no other Pod, has the
              label leasehold.dev/leader=<election>, so that a Service can select
              it, if the Lease has the label leasehold.dev/leader-label=enabled.
+  Pod locks  With --pod-locks, a Pod with the label leasehold.dev/lock=<name>
+             and the scheduling gate leasehold.dev/lock starts only when it
+             holds that lock (docs/pod-locks.md).
   cleans up  Every five minutes it removes what dead processes have left.
   reports    It writes Events on Leases and Pods, logs (JSON lines on stdout),
              and serves /metrics, /healthz and /readyz.
@@ -39,7 +43,7 @@ What it does (details: docs/operator.md)
 If a permission is missing, it names the rule to add when it starts.
 
 Examples
-  leasehold operator
+  leasehold operator --pod-locks
   leasehold operator -n billing -n shop --election-namespace leasehold
   leasehold operator --port 0 --verbose
 
@@ -66,6 +70,7 @@ export function addOperatorCommand(program: Command): void {
       'namespace of its own election (default: that of the Pod or the context)',
     )
     .option('--leader-label', 'label the Pods of leaders, so that Services can select them')
+    .option('--pod-locks', 'take locks for Pods that have the label leasehold.dev/lock')
     .option(
       '--holder-pattern <regexp>',
       'how holders of Leases name their Pod, in addition to well-known libraries: a regular expression with a group (?<pod>...), and (?<unique>...) for a part that each process generates; may be repeated',
@@ -111,7 +116,8 @@ async function operate(flags: OperatorFlags): Promise<number> {
     pino.destination({ fd: 1, sync: true }),
   );
   const leaderLabel = flags.leaderLabel ?? false;
-  const options = { namespaces, patterns, leaderLabel, port, stuckAfter, logger };
+  const podLocks = flags.podLocks ?? false;
+  const options = { namespaces, patterns, leaderLabel, podLocks, port, stuckAfter, logger };
   await runOperator(cluster, options, signals.waiting);
   return 0;
 }

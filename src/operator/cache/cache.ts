@@ -4,13 +4,15 @@ import { collectionPath, listError } from '../../kube/lease/lease-list.ts';
 import { asLease } from '../../kube/lease/lease-shape.ts';
 import { errorOf } from '../../kube/status-error.ts';
 import { ROLE_LABEL } from '../../protocol/lease.ts';
+import { lockingPod, type LockingPod } from '../../protocol/pod-lock/locking-pod.ts';
 import { STATE_ROLE } from '../../protocol/state.ts';
 import { unlessAborted } from '../../util/abort.ts';
 import type { Context } from '../context.ts';
 import { cachedJob, type CachedJob } from './cached-job.ts';
 import { HolderChanges } from './holder-changes.ts';
 import { cachedLock, LockStore, type CachedLock } from './lock-store.ts';
-import { observedPod } from './observed-pod.ts';
+import { LockingPodStore } from './locking-pod-store.ts';
+import { observedPod, type ObservedPod } from './observed-pod.ts';
 import { PodStore } from './pod-store.ts';
 import { Store, keyOfName, type NamespacedName } from './store.ts';
 import { StuckQueues } from './stuck-queues.ts';
@@ -23,6 +25,13 @@ interface CacheOptions extends Pick<
 > {
   /** A lock's queue counts as stuck if the holders have not changed for this many TTLs. 0 disables the check. */
   readonly stuckAfter: number;
+  readonly podLocks?: boolean | undefined;
+}
+
+/** The two cached forms of a Pod. `locking` is undefined unless Pod locks are enabled. */
+interface CachedPod extends NamespacedName {
+  readonly observed: ObservedPod;
+  readonly locking: LockingPod | undefined;
 }
 
 /** Statistics of one watch, or of all watches of one resource. */
@@ -48,6 +57,7 @@ type StoreWriter<Item extends NamespacedName> = Pick<Store<Item>, 'replace' | 'u
  */
 export class Cache {
   readonly pods = new PodStore();
+  readonly lockingPods = new LockingPodStore();
   readonly locks = new LockStore();
   readonly jobs = new Store<CachedJob>();
   readonly holderChanges: HolderChanges;
@@ -82,11 +92,40 @@ export class Cache {
 
   /** Runs the informers until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    const informers = this.#options.namespaces.flatMap((namespace) => [
-      this.#runInformer('pods', namespace, observedPod, this.pods, signal),
-      this.#runInformer('leases', namespace, cachedLease, this.#leaseWriter(), signal),
+    const { namespaces, podLocks = false } = this.#options;
+    const toPod = (item: Listable): CachedPod | undefined => cachedPod(item, podLocks);
+    const toLease = (item: Listable): CachedLock | CachedJob | undefined =>
+      cachedLease(item, podLocks);
+    const informers = namespaces.flatMap((namespace) => [
+      this.#runInformer('pods', namespace, toPod, this.#podWriter(), signal),
+      this.#runInformer('leases', namespace, toLease, this.#leaseWriter(), signal),
     ]);
     await Promise.all(informers);
+  }
+
+  /** Writes each Pod to both Pod stores. */
+  #podWriter(): StoreWriter<CachedPod> {
+    const { pods, lockingPods } = this;
+    return {
+      replace: (items, namespace) => {
+        pods.replace(
+          items.map(({ observed }) => observed),
+          namespace,
+        );
+        lockingPods.replace(
+          items.flatMap(({ locking }) => locking ?? []),
+          namespace,
+        );
+      },
+      update: ({ observed, locking }) => {
+        pods.update(observed);
+        if (locking) lockingPods.update(locking);
+      },
+      delete: ({ observed, locking }) => {
+        pods.delete(observed);
+        if (locking) lockingPods.delete(locking);
+      },
+    };
   }
 
   /**
@@ -174,10 +213,17 @@ export class Cache {
   }
 }
 
-function cachedLease(item: Listable): CachedLock | CachedJob | undefined {
+function cachedPod(item: Listable, podLocks: boolean): CachedPod | undefined {
+  const observed = observedPod(item);
+  if (!observed) return undefined;
+  const { namespace, name } = observed;
+  return { namespace, name, observed, locking: podLocks ? lockingPod(item) : undefined };
+}
+
+function cachedLease(item: Listable, podLocks: boolean): CachedLock | CachedJob | undefined {
   const lease = asLease(item);
   const isState = lease.metadata.labels?.[ROLE_LABEL] === STATE_ROLE;
-  return isState ? cachedJob(lease) : cachedLock(lease);
+  return isState ? cachedJob(lease) : cachedLock(lease, podLocks);
 }
 
 function isJob(lease: CachedLock | CachedJob): lease is CachedJob {

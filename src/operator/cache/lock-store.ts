@@ -2,7 +2,8 @@ import { belongsTo } from '../../admin/repair/revoke.ts';
 import { REVOKER } from '../../kube/lease/lease-api.ts';
 import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
 import type { Lease } from '../../protocol/lease.ts';
-import { recordIn } from '../../protocol/record.ts';
+import { podOfEntry, type EntryPod } from '../../protocol/pod-lock/entry.ts';
+import { recordIn, type LockRecord } from '../../protocol/record.ts';
 import { Store } from './store.ts';
 
 /** Identifies the session that a lock entry belongs to. */
@@ -20,6 +21,8 @@ export interface CachedEntry extends Pick<Entry, CachedEntryField> {
    * never grants the lock to such an entry.
    */
   readonly isNewer: boolean;
+  /** The Pod that holds or waits by its label. Undefined for the entry of a process. */
+  readonly pod: EntryPod | undefined;
 }
 
 export interface CachedLock {
@@ -31,12 +34,15 @@ export interface CachedLock {
   readonly isUnreadable: boolean;
   /** Field manager and time of the last write that did not come from a holder or waiter. */
   readonly foreignWrite: string | undefined;
+  /** The whole record, so that a handover between Pods needs no read. It is only kept if Pod locks are enabled. */
+  readonly record: LockRecord | undefined;
 }
 
 /** Returns undefined for a Lease that is not a lock. */
-export function cachedLock(lease: Lease): CachedLock | undefined {
-  const { namespace, name, uid = '' } = lease.metadata;
-  const record = recordIn(lease);
+export function cachedLock(lease: Lease, keepsRecord = false): CachedLock | undefined {
+  const { managedFields: _, ...metadata } = lease.metadata;
+  const { namespace, name, uid = '' } = metadata;
+  const record = recordIn({ ...lease, metadata });
   if (!record || typeof namespace !== 'string' || typeof name !== 'string') return undefined;
   return {
     namespace,
@@ -46,13 +52,14 @@ export function cachedLock(lease: Lease): CachedLock | undefined {
     queue: record.queue.map(cachedEntry),
     isUnreadable: record.unreadableHolders.length > 0,
     foreignWrite: foreignWrite(lease),
+    record: keepsRecord ? record : undefined,
   };
 }
 
-function cachedEntry({ version, ...entry }: Entry): CachedEntry {
-  const { id, session, sessionUid, ttl, lockDelay, seen, since } = entry;
+function cachedEntry(entry: Entry): CachedEntry {
+  const { version, id, session, sessionUid, ttl, lockDelay, seen, since } = entry;
   const isNewer = version > FORMAT_VERSION;
-  return { id, session, sessionUid, ttl, lockDelay, seen, since, isNewer };
+  return { id, session, sessionUid, ttl, lockDelay, seen, since, isNewer, pod: podOfEntry(entry) };
 }
 
 /** The field managers that leasehold uses when it removes another process from a lock. */
@@ -68,9 +75,10 @@ function foreignWrite({ metadata }: Lease): string | undefined {
   return latest && `${latest.manager} ${latest.time}`;
 }
 
-/** The cached locks, indexed by session. */
+/** The cached locks, indexed by session and by Pod. */
 export class LockStore extends Store<CachedLock> {
-  readonly #bySession = new Map<string, Set<CachedLock>>();
+  /** By {@link sessionKey}, and by Pod uid. */
+  readonly #index = new Map<string, Set<CachedLock>>();
 
   constructor() {
     super();
@@ -81,7 +89,12 @@ export class LockStore extends Store<CachedLock> {
   }
 
   locksOf(session: SessionRef): CachedLock[] {
-    return [...(this.#bySession.get(sessionKey(session)) ?? [])];
+    return [...(this.#index.get(sessionKey(session)) ?? [])];
+  }
+
+  /** Returns the locks that the Pod holds or waits for by its label. */
+  locksOfPod(uid: string): CachedLock[] {
+    return [...(this.#index.get(uid) ?? [])];
   }
 
   /**
@@ -109,17 +122,17 @@ export class LockStore extends Store<CachedLock> {
   }
 
   #addToIndex(lock: CachedLock): void {
-    for (const session of sessionsOf(lock)) {
-      const locks = this.#bySession.get(session) ?? new Set();
-      this.#bySession.set(session, locks.add(lock));
+    for (const key of indexKeysOf(lock)) {
+      const locks = this.#index.get(key) ?? new Set();
+      this.#index.set(key, locks.add(lock));
     }
   }
 
   #removeFromIndex(lock: CachedLock): void {
-    for (const session of sessionsOf(lock)) {
-      const locks = this.#bySession.get(session);
+    for (const key of indexKeysOf(lock)) {
+      const locks = this.#index.get(key);
       locks?.delete(lock);
-      if (locks?.size === 0) this.#bySession.delete(session);
+      if (locks?.size === 0) this.#index.delete(key);
     }
   }
 }
@@ -136,8 +149,10 @@ export function sessionOf(
   return { namespace, name: session, uid: sessionUid };
 }
 
-function sessionsOf(lock: CachedLock): ReadonlySet<string> {
-  return new Set(
-    [...lock.holders, ...lock.queue].map((entry) => sessionKey(sessionOf(lock, entry))),
-  );
+function indexKeysOf(lock: CachedLock): ReadonlySet<string> {
+  const entries = [...lock.holders, ...lock.queue];
+  return new Set([
+    ...entries.map((entry) => sessionKey(sessionOf(lock, entry))),
+    ...entries.flatMap(({ pod }) => pod?.uid ?? []),
+  ]);
 }

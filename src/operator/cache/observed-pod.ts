@@ -1,5 +1,6 @@
+import { hasEnded, isObservedExit } from '../../protocol/container-state.ts';
 import { CONTAINER_ANNOTATION } from '../../protocol/lease.ts';
-import { isObject } from '../../util/json-fields.ts';
+import { list, objectAt, parseTime, text, type Json } from '../../util/lenient-json.ts';
 
 /** The label that the operator sets on a leader's Pod. Its value names the election. */
 export const LEADER_LABEL = 'leasehold.dev/leader';
@@ -66,22 +67,6 @@ export interface ObservedPod {
   readonly containers: readonly ObservedContainer[];
 }
 
-type Json = Readonly<Record<string, unknown>>;
-
-/**
- * The termination reasons that containerd, CRI-O and Docker report after they have observed the exit of a process. Any
- * other reason does not prove an exit. For example, after losing track of a container, the kubelet reports
- * `ContainerStatusUnknown`, containerd reports `Unknown`, and virtual-kubelet reports `NotFound`.
- */
-const OBSERVED_EXIT_REASONS: readonly unknown[] = [
-  'Completed',
-  'Error',
-  'OOMKilled',
-  'StartError',
-  'ContainerCannotRun',
-  'seccomp killed',
-];
-const MAX_EXIT_CODE = 255;
 const MAX_HOSTNAME_LENGTH = 63;
 
 /**
@@ -244,20 +229,6 @@ function startOfRun(status: Json): number {
   return parseTime(objectAt(state, 'running').startedAt) ?? 0;
 }
 
-function hasEnded(state: Json): boolean {
-  const terminated = objectAt(state, 'terminated');
-  return text(terminated.containerID) !== '' && isObservedExit(terminated);
-}
-
-/** Whether the container runtime observed the exit. If it did not, CRI-O reports `Error` with exit code -1. */
-function isObservedExit({ reason, exitCode }: Json): boolean {
-  return (
-    OBSERVED_EXIT_REASONS.includes(reason) &&
-    Number(exitCode) >= 0 &&
-    Number(exitCode) <= MAX_EXIT_CODE
-  );
-}
-
 function termination(terminated: Json, reportedAt: number | undefined): Termination | undefined {
   const containerID = text(terminated.containerID);
   const startedAt = parseTime(terminated.startedAt);
@@ -269,26 +240,4 @@ function termination(terminated: Json, reportedAt: number | undefined): Terminat
   }
   const exitCode = typeof terminated.exitCode === 'number' ? terminated.exitCode : undefined;
   return { containerID, startedAt, finishedAt, reportedAt, reason, exitCode };
-}
-
-/**
- * Parses a timestamp into milliseconds since the epoch. Returns undefined if it is invalid, or is Go's or Unix's zero
- * time, which means "unknown".
- */
-function parseTime(value: unknown): number | undefined {
-  const time = typeof value === 'string' ? Date.parse(value) : Number.NaN;
-  return Number.isNaN(time) || time <= 0 ? undefined : time;
-}
-
-function objectAt(value: unknown, key: string): Json {
-  const found = isObject(value) ? value[key] : undefined;
-  return isObject(found) ? found : {};
-}
-
-function list(value: unknown): Json[] {
-  return Array.isArray(value) ? value.filter(isObject) : [];
-}
-
-function text(value: unknown): string {
-  return typeof value === 'string' ? value : '';
 }

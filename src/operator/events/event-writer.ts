@@ -13,6 +13,7 @@ import { LEASE_API_VERSION } from '../../protocol/lease.ts';
 import type { Clock } from '../../util/clock.ts';
 import type { ContainerEnd } from '../proofs/death.ts';
 import { RateLimiter } from '../rate-limiter.ts';
+import { podLockNotices } from './pod-lock-notices.ts';
 import type { LockRef, PodRef, Report, StuckBehind } from './report.ts';
 
 /** Maximum number of queued Events. Further Events are dropped. */
@@ -213,7 +214,7 @@ export function noticesOf(report: Report): SubjectNotice[] {
     case 'released':
       return released(report);
     default:
-      return [];
+      return podLockNotices(report);
   }
 }
 
@@ -292,6 +293,7 @@ const STUCK_REASON_TEXTS: Readonly<Record<StuckBehind, string>> = {
   silent: 'which does not renew but was not revoked',
   blank: 'which was revoked, but its lock was not settled',
   missing: 'which does not exist',
+  pod: 'whose Pod holds the lock by its label',
   nobody: 'although nobody holds the lock',
   unreadable: 'as its holder cannot be read: see leasehold doctor',
 };

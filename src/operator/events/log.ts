@@ -75,8 +75,28 @@ function logReport(logger: EventLogger, report: Exclude<Report, { type: 'failed'
     const { namespace, lease, holder, silentMs } = report;
     const message = `Lease ${lease} names a holder that does not renew; it is left as it is`;
     logger.info({ event, namespace, lease, holder, silentMs }, message);
+  } else if (report.type === 'deleted') {
+    logger.debug({ event, ...report.session }, `deleted session ${report.session.name}`);
   } else {
-    logger.debug({ event, ...report.session }, `deleted blank session ${report.session.name}`);
+    logPodLock(logger, report);
+  }
+}
+
+function logPodLock(logger: EventLogger, report: Extract<Report, { type: `pod-${string}` }>): void {
+  const { type: event } = report;
+  const pod = `${report.pod.namespace}/${report.pod.name}`;
+  if (report.type === 'pod-notice') {
+    const { type, reason, message } = report.notice;
+    logger[type === 'Warning' ? 'warn' : 'debug']({ event, pod, reason }, message);
+    return;
+  }
+  const { namespace, lock } = report;
+  if (report.type === 'pod-ungated') {
+    const fields = { event, namespace, lock, pod, fence: String(report.fence) };
+    logger.info(fields, `Pod ${pod} holds lock ${lock}`);
+  } else {
+    const fields = { event, namespace, lock, pod, reason: report.reason };
+    logger.info(fields, `released lock ${lock} for Pod ${pod}`);
   }
 }
 

@@ -1,3 +1,4 @@
+import type { Notice } from '../../kube/kubernetes-events.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import type { CachedLock, SessionRef } from '../cache/lock-store.ts';
@@ -7,6 +8,21 @@ import type { ContainerEnd, Doubt, Proof } from '../proofs/death.ts';
 export interface PodRef {
   readonly name: string;
   readonly uid: string;
+}
+
+export interface NamespacedPod extends PodRef {
+  readonly namespace: string;
+}
+
+/**
+ * Why a Pod's hold has ended. `ended`: none of its containers runs. `unconfirmed`: the Pod is missing or in a terminal
+ * phase without the kubelet's confirmation, and its grace period has passed.
+ */
+export type PodReleaseReason = 'ended' | 'ready' | 'at-most' | 'unconfirmed';
+
+/** A Pod that takes a lock by its label. `namespace` is that of the lock. */
+interface PodLockRef extends Omit<LockRef, 'lockUid'> {
+  readonly pod: NamespacedPod;
 }
 
 export interface LockRef {
@@ -21,9 +37,11 @@ export function lockRef({ namespace, name, uid }: CachedLock): LockRef {
 
 /**
  * Why the queue of a lock does not move. The holder's session is `alive`, `silent` (not renewed), `blank` (revoked) or
- * `missing`. Or the lock has no holder (`nobody`), or the holder's annotation cannot be parsed (`unreadable`).
+ * `missing`. Or a Pod holds the lock by its label (`pod`), the lock has no holder (`nobody`), or the holder's annotation
+ * cannot be parsed (`unreadable`).
  */
-export type StuckBehind = 'alive' | 'silent' | 'blank' | 'missing' | 'nobody' | 'unreadable';
+export type StuckBehind =
+  'alive' | 'silent' | 'blank' | 'missing' | 'pod' | 'nobody' | 'unreadable';
 
 /** What the operator has done or found, for its logs, metrics and Events. */
 export type Report =
@@ -113,7 +131,21 @@ export type Report =
       readonly proof: ContainerEnd;
     }
   | { readonly type: 'deleted'; readonly session: SessionRef }
-  | { readonly type: 'failed'; readonly what: string; readonly error: unknown }
+  | (PodLockRef & {
+      readonly type: 'pod-ungated';
+      readonly fence: bigint;
+      readonly waitedMs: number;
+    })
+  | (PodLockRef & { readonly type: 'pod-released'; readonly reason: PodReleaseReason })
+  /** Why a gated Pod waits, or what is wrong with a Pod's lock. */
+  | { readonly type: 'pod-notice'; readonly pod: NamespacedPod; readonly notice: Notice }
+  | {
+      readonly type: 'failed';
+      readonly what: string;
+      readonly error: unknown;
+      /** A Pod that cannot get its lock because of the failure. */
+      readonly pod?: NamespacedPod | undefined;
+    }
   | {
       readonly type: 'orphan';
       readonly namespace: string;

@@ -5,6 +5,8 @@ import { worstProblems } from '../cache/cached-job.ts';
 import type { CachedLock } from '../cache/lock-store.ts';
 import type { Report } from '../events/report.ts';
 import type { Manager } from '../manager.ts';
+import { computed, NAMESPACE_LABELS, namespaceLabels, type Sample } from './computed.ts';
+import { observePodLocks } from './pod-lock-metrics.ts';
 
 /** Histogram buckets in seconds: from a handover within milliseconds to a lock that is held for a day. */
 const LONG_BUCKETS = [0.01, 0.1, 1, 10, 60, 600, 3_600, 86_400];
@@ -81,6 +83,17 @@ export class Metrics {
     'Labels of leaders that were set on Pods or removed.',
     { change: ['set', 'removed'] },
   );
+  readonly #podWaits = this.#histogram(
+    'leasehold_pod_lock_wait_seconds',
+    'From the creation of a Pod until the operator removed its scheduling gate.',
+    LONG_BUCKETS,
+    NAMESPACE_LABELS,
+  );
+  readonly #podReleases = this.#counter(
+    'leasehold_pod_lock_releases_total',
+    'Locks that the operator released for Pods: ended, ready, at-most or unconfirmed.',
+    { reason: ['ended', 'ready', 'at-most', 'unconfirmed'] },
+  );
   readonly #leads: Gauge;
   /** The namespaces whose histogram series have been initialized. */
   readonly #namespaces = new Set<string>();
@@ -132,7 +145,10 @@ export class Metrics {
     else if (report.type === 'doubtful') this.#doubts.inc({ why: report.why });
     else if (report.type === 'leader-label') this.#labels.inc({ change: report.change });
     else if (report.type === 'lost') this.#lost.inc({ how: report.how });
-    else if (report.type === 'settled' && report.session) {
+    else if (report.type === 'pod-released') this.#podReleases.inc({ reason: report.reason });
+    else if (report.type === 'pod-ungated') {
+      this.#podWaits.observe(namespaceLabels(report.namespace), report.waitedMs / 1_000);
+    } else if (report.type === 'settled' && report.session) {
       this.#reclaimTime.observe(report.tookMs / 1_000);
       if (report.held) this.#lost.inc({ how: 'reclaimed' });
       if (!report.held || !report.proof || report.holders.length === 0) return;
@@ -165,38 +181,11 @@ export class Metrics {
   }
 }
 
-/**
- * Two metric labels that both contain the lock's namespace. The second label is needed because Prometheus overwrites
- * `namespace` with the operator's own namespace, unless `honorLabels` is set.
- */
-const NAMESPACE_LABELS = ['namespace', 'lock_namespace'];
-
-function namespaceLabels(namespace: string): Readonly<Record<string, string>> {
-  return { namespace, lock_namespace: namespace };
-}
-
-/** A value and its labels. Values with equal labels are added up. */
-type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
-
 /** Registers the metrics whose values are computed on each scrape. */
 function observeState(registry: Registry, manager: Manager, clock: Clock): void {
   const { locks, jobs, pods, stuck, watches } = manager.cache;
-  const computed =
-    (Metric: typeof Gauge | typeof Counter) =>
-    (name: string, help: string, labelNames: string[], read: () => Iterable<Sample>): void => {
-      new Metric({
-        name,
-        help,
-        labelNames,
-        registers: [registry],
-        collect() {
-          this.reset();
-          for (const [labels, value] of read()) this.inc(labels, value);
-        },
-      });
-    };
-  const gauge = computed(Gauge);
-  const counter = computed(Counter);
+  const gauge = computed(registry, Gauge);
+  const counter = computed(registry, Counter);
   const lockGauge = (name: string, help: string, count: (lock: CachedLock) => number): void =>
     gauge(name, help, NAMESPACE_LABELS, () =>
       [...locks.all()].map((lock) => [namespaceLabels(lock.namespace), count(lock)]),
@@ -229,6 +218,7 @@ function observeState(registry: Registry, manager: Manager, clock: Clock): void 
         return [{ ...namespaceLabels(namespace), trouble: kind }, lastsMs / 1_000];
       }),
   );
+  observePodLocks(gauge, manager.cache, clock);
   gauge('leasehold_pods', 'Pods that are watched.', [], () => [[{}, pods.size]]);
   gauge(
     'leasehold_sessions',

@@ -1,6 +1,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import type { Clock } from '../../util/clock.ts';
 import type { ResignRequest } from '../../protocol/election-lease.ts';
+import { FENCE_SCALE } from '../../protocol/fence.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import type { LeaseholdEvent } from '../../util/events.ts';
 import { versionOf } from '../../protocol/lease.ts';
@@ -51,8 +52,6 @@ export interface Leadership extends AsyncDisposable {
    */
   transfer(to: string): Promise<void>;
 }
-
-const FENCE_SCALE = 65_536n;
 
 /**
  * The term of a {@link Leadership}.

@@ -1,6 +1,7 @@
 import { inBackground } from '../../util/clock.ts';
 import { isMissing } from '../../kube/outcome.ts';
 import type { Mode } from '../../protocol/mode.ts';
+import { FENCE_SCALE } from '../../protocol/fence.ts';
 import { HOLDER_PREFIX, QUEUE_PREFIX, RELEASE_PREFIX } from '../../protocol/record.ts';
 import { soon } from '../../util/soon.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
@@ -26,7 +27,6 @@ const NOTIFY_SUPERVISOR_AFTER_MS = 100;
 const MAX_CONSECUTIVE_TURNS = 16n;
 const VERIFY_RETRY_MS = 1_000;
 const MAX_TURNS = 65_535n;
-const FENCE_SCALE = 65_536n;
 const REMOVED = 'the record no longer names it as a holder: somebody deleted or edited the Lease';
 
 /**

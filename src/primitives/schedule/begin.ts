@@ -1,5 +1,6 @@
 import { unlessAborted } from '../../util/abort.ts';
 import type { PendingRun } from '../../protocol/pending-run.ts';
+import { FENCE_SCALE } from '../../protocol/fence.ts';
 import {
   entryOf,
   isSkipped,
@@ -13,12 +14,6 @@ import { readSchedule, writeOutcome, type ScheduleTarget } from './target.ts';
 import { withRun, withoutRun } from '../../protocol/schedule-writes.ts';
 import { isConflict, isMissing, type LeaseOutcome } from '../../kube/outcome.ts';
 import type { Attempt, Session } from '../../session/session.ts';
-
-/**
- * A fencing token is a resourceVersion times this factor, as for locks. The unused numbers between tokens let a future
- * version of leasehold issue several tokens per run.
- */
-const FENCE_SCALE = 65_536n;
 
 /** The result of an attempt to begin a run. */
 export type StartResult =

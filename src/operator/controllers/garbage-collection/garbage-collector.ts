@@ -1,6 +1,7 @@
 import { deleteRevokedSession, revoke } from '../../../admin/repair/revoke.ts';
 import { collectLeases, listError } from '../../../kube/lease/lease-list.ts';
 import { ROLE_LABEL, type Lease } from '../../../protocol/lease.ts';
+import { isPodSession } from '../../../protocol/pod-lock/entry.ts';
 import {
   heartbeat,
   isSessionRevoked,
@@ -25,6 +26,9 @@ const SWEEPS_PER_ORPHAN_SCAN = 12;
 /** A revoked session is deleted after this time, or after its TTL if that is longer. */
 const KEEP_REVOKED_MS = 60_000;
 
+/** The session of a Pod lock is deleted if it has had no entry for this long. */
+const KEEP_UNUSED_MS = 120_000;
+
 type SessionState = 'live' | 'silent' | 'blank';
 
 export interface SessionSweep {
@@ -46,6 +50,8 @@ interface ListedSession {
   readonly mayRun: boolean;
   /** The Lease without `managedFields`, if the session is revoked. */
   readonly blank: Lease | undefined;
+  /** The Lease without `managedFields`, if the operator created the session for a Pod lock. */
+  readonly ofPod: Lease | undefined;
   readonly suspect: Suspect | undefined;
 }
 
@@ -63,6 +69,8 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
    * `since` is when the operator first saw that renewal.
    */
   readonly #silent = new Map<string, { beat: string; since: number }>();
+  /** The sessions of Pod locks that no lock referred to in an earlier sweep, and when that sweep saw them. */
+  readonly #unused = new Map<string, number>();
   #missing: MissingSessions;
   /**
    * The longest TTL observed for each session, in milliseconds. The current TTL in the session's Lease cannot be
@@ -91,6 +99,7 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
     // Discard what this replica observed during an earlier term as leader. Another replica may have led since, so those
     // observations are outdated.
     this.#silent.clear();
+    this.#unused.clear();
     this.#missing = new MissingSessions(this.#context);
     for (let sweeps = 0; !signal.aborted;) {
       const done = await this.reconcile(namespaces, signal);
@@ -145,7 +154,9 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
       for (const listedSession of sessions) {
         if (isAborted(signal)) return false;
         const silentMs = msSinceRenewal(listedSession, serverTime);
-        if (!listedSession.blank) oldestMs = Math.max(oldestMs, silentMs);
+        if (listedSession.ofPod)
+          await this.#collectPodSession(listedSession.session, listedSession.ofPod);
+        else if (!listedSession.blank) oldestMs = Math.max(oldestMs, silentMs);
         const isReclaimed = reclaimed.has(sessionKey(listedSession.session));
         counts[await this.#collect(listedSession, silentMs, isReclaimed)] += 1;
       }
@@ -166,6 +177,7 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
    */
   #forget(present: ReadonlySet<string>): void {
     for (const key of this.#silent.keys()) if (!present.has(key)) this.#silent.delete(key);
+    for (const key of this.#unused.keys()) if (!present.has(key)) this.#unused.delete(key);
     for (const [key, { session }] of this.#ttls) {
       const isNamed = present.has(key) || this.#context.lockStore.locksOf(session).length > 0;
       if (!isNamed) this.#ttls.delete(key);
@@ -188,6 +200,7 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
       renewedAt: renewedAtServer(lease),
       mayRun: present !== undefined && !isSuspect && mayRunIn(present, lease),
       blank: isSessionRevoked(lease) ? { ...lease, metadata } : undefined,
+      ofPod: isPodSession(lease) ? { ...lease, metadata } : undefined,
       suspect: isSuspect ? { lease, pod } : undefined,
     };
   }
@@ -226,6 +239,20 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
     }
     if (blank) return 'blank';
     return silentMs > ttl ? 'silent' : 'live';
+  }
+
+  /** Deletes the session of a Pod lock if an operator has left the session behind, for example in a restart. */
+  async #collectPodSession(session: SessionRef, lease: Lease): Promise<void> {
+    const { apiOf, clock, lockStore } = this.#context;
+    const key = sessionKey(session);
+    if (lockStore.locksOf(session).length > 0) {
+      this.#unused.delete(key);
+      return;
+    }
+    const since = this.#unused.get(key) ?? clock.now();
+    this.#unused.set(key, since);
+    // If the DELETE fails, the next sweep tries again.
+    if (clock.now() - since >= KEEP_UNUSED_MS) await apiOf(session.namespace).remove(lease);
   }
 
   /**

@@ -66,13 +66,15 @@ export class LockEventController implements Controller<EndedHold> {
 
   #onGranted({ lock, entry, waitedMs = 0 }: Extract<HolderChange, { type: 'granted' }>): void {
     if (waitedMs < LONG_WAIT_MS) return;
-    const pod = this.#podNamed(lock.namespace, entry);
+    // `PodLockController` writes the Event on a Pod that holds the lock by its label.
+    const pod = entry.pod ? undefined : this.#podNamed(lock.namespace, entry);
     const { session } = entry;
     this.#context.report({ type: 'acquired', ...lockRef(lock), session, pod, waitedMs });
   }
 
   #onEnded(change: EndedHold, signal: AbortSignal): void {
     if (!mayBeLost(change) || this.#context.settler.isKnownDead(sessionOfHold(change))) return;
+    if (this.#isReleaseForPod(change)) return;
     // Reports are best effort, so drop them when the queue is full.
     if (this.#pending >= MAX_PENDING) return;
     this.#pending += 1;
@@ -81,6 +83,14 @@ export class LockEventController implements Controller<EndedHold> {
       await this.#rate.wait(signal);
       if (!signal.aborted) await this.reconcile(change);
     });
+  }
+
+  /** Whether the holder is a Pod, and its hold may have ended normally. */
+  #isReleaseForPod(change: EndedHold): boolean {
+    const { pod: owner } = change.entry;
+    if (!owner || foreignWriterOf(change) !== undefined) return false;
+    const pod = this.#context.lockingPods.get(owner.uid);
+    return !pod || pod.end !== undefined || owner.untilReady || owner.atMostSeconds !== undefined;
   }
 
   /**
@@ -107,7 +117,10 @@ export class LockEventController implements Controller<EndedHold> {
       ...cause,
       ...lockRef(before),
       session,
-      pod: lease ? ownerOf(lease) : this.#podNamed(before.namespace, change.entry),
+      pod:
+        lease && !change.entry.pod
+          ? ownerOf(lease)
+          : this.#podNamed(before.namespace, change.entry),
       holders: after?.holders ?? [],
     });
   }
@@ -164,7 +177,9 @@ export class LockEventController implements Controller<EndedHold> {
   ): Promise<boolean> {
     const [holder] = lock.holders;
     let behind: StuckBehind = lock.isUnreadable ? 'unreadable' : 'nobody';
-    if (holder) {
+    if (holder?.pod) {
+      behind = 'pod';
+    } else if (holder) {
       await this.#rate.wait(signal);
       const read = await this.#context.apiOf(lock.namespace).get(holder.session);
       if (read.kind !== 'done' && !isMissing(read)) return false;
@@ -201,7 +216,9 @@ export class LockEventController implements Controller<EndedHold> {
    * API request, and is good enough for a report. It finds nothing if the Pod's name was truncated in the session's
    * name.
    */
-  #podNamed(namespace: string, { session }: CachedEntry): PodRef | undefined {
+  #podNamed(namespace: string, { session, pod: owner }: CachedEntry): PodRef | undefined {
+    if (owner)
+      return owner.namespace === namespace ? { name: owner.name, uid: owner.uid } : undefined;
     const name = session.replace(/-[0-9a-f]{8}$/, '');
     const pod = this.#context.pods.findByName(namespace, name);
     return pod && { name: pod.name, uid: pod.uid };

@@ -1,0 +1,78 @@
+import { errorOf } from '../../../kube/status-error.ts';
+import type { WaitingPod } from '../../../protocol/pod-lock/locking-pod.ts';
+import type { Context } from '../../context.ts';
+
+/** How long the result of an access review is used. */
+export const REVIEW_TTL_MS = 60_000;
+const MAX_REVIEWS = 5_000;
+/** What the Pod would need to take the lock with the library. */
+const VERBS = ['create', 'update'];
+
+/**
+ * Checks whether a Pod may use a lock in another namespace. The operator writes the Leases for the Pod, so it must not
+ * lend its own permissions to the Pod.
+ */
+export class LockAccess {
+  readonly #context: Pick<Context, 'requests' | 'clock'>;
+  readonly #reviews = new Map<string, { readonly isAllowed: boolean; readonly at: number }>();
+
+  constructor(context: Pick<Context, 'requests' | 'clock'>) {
+    this.#context = context;
+  }
+
+  /** Returns the last known result, however old it is. Undefined if the Pod's access was never reviewed. */
+  lastResult(pod: WaitingPod): boolean | undefined {
+    return isOwnNamespace(pod) || this.#reviews.get(keyOf(pod))?.isAllowed;
+  }
+
+  /** Sends SubjectAccessReviews, unless the lock is in the Pod's namespace or a recent result is cached. */
+  async isAllowed(pod: WaitingPod): Promise<boolean> {
+    if (isOwnNamespace(pod)) return true;
+    const { clock } = this.#context;
+    const cached = this.#reviews.get(keyOf(pod));
+    if (cached && clock.now() - cached.at < REVIEW_TTL_MS) return cached.isAllowed;
+    const results = await Promise.all(VERBS.map((verb) => this.#review(pod, verb)));
+    const isAllowed = results.every(Boolean);
+    if (this.#reviews.size >= MAX_REVIEWS) this.#reviews.clear();
+    this.#reviews.set(keyOf(pod), { isAllowed, at: clock.now() });
+    return isAllowed;
+  }
+
+  async #review(
+    { namespace, serviceAccount, request }: WaitingPod,
+    verb: string,
+  ): Promise<boolean> {
+    const review = await this.#context.requests.request<{ status?: { allowed?: unknown } | null }>({
+      method: 'POST',
+      path: '/apis/authorization.k8s.io/v1/subjectaccessreviews',
+      body: {
+        apiVersion: 'authorization.k8s.io/v1',
+        kind: 'SubjectAccessReview',
+        spec: {
+          user: `system:serviceaccount:${namespace}:${serviceAccount}`,
+          groups: [
+            'system:serviceaccounts',
+            `system:serviceaccounts:${namespace}`,
+            'system:authenticated',
+          ],
+          resourceAttributes: {
+            namespace: request.namespace,
+            verb,
+            group: 'coordination.k8s.io',
+            resource: 'leases',
+          },
+        },
+      },
+    });
+    if (review.kind === 'done') return review.body.status?.allowed === true;
+    throw errorOf(review, `review the access of ServiceAccount ${namespace}/${serviceAccount}`);
+  }
+}
+
+function isOwnNamespace({ namespace, request }: WaitingPod): boolean {
+  return request.namespace === namespace;
+}
+
+function keyOf({ namespace, serviceAccount, request }: WaitingPod): string {
+  return `${namespace}/${serviceAccount} ${request.namespace}`;
+}

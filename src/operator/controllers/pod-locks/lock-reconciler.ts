@@ -1,0 +1,245 @@
+import { compareAndSwap, type CasContext } from '../../../kube/lease/compare-and-swap.ts';
+import { writeRecord } from '../../../kube/lease/write-record.ts';
+import { unlessNotFound } from '../../../kube/status-error.ts';
+import type { Entry } from '../../../protocol/entry.ts';
+import { FENCE_SCALE } from '../../../protocol/fence.ts';
+import { microTime, type Lease } from '../../../protocol/lease.ts';
+import {
+  createdLease,
+  enqueuedLease,
+  freePlaces,
+  mayEnqueue,
+  type Newcomer,
+} from '../../../protocol/pod-lock/enqueue.ts';
+import { podOfEntry } from '../../../protocol/pod-lock/entry.ts';
+import type { WaitingPod } from '../../../protocol/pod-lock/locking-pod.ts';
+import { parseRecord, type LockRecord } from '../../../protocol/record.ts';
+import { settle } from '../../../protocol/settle.ts';
+import type { DeathDetector } from '../../../session/death-detector.ts';
+import { keyOfName, type NamespacedName } from '../../cache/store.ts';
+import { failFastContext, type Context } from '../../context.ts';
+import type { NamespacedPod } from '../../events/report.ts';
+import { HoldEnds } from './hold-ends.ts';
+import { REVIEW_TTL_MS, type LockAccess } from './lock-access.ts';
+import { ungate } from './pod-api.ts';
+import type { PodSessions } from './pod-sessions.ts';
+import { ProcessObserver } from './process-observer.ts';
+import type { Arrival, WaitingPods } from './waiting-pods.ts';
+
+export interface ReconcilerDeps {
+  readonly waiting: WaitingPods;
+  readonly sessions: PodSessions;
+  readonly access: LockAccess;
+  readonly deaths: DeathDetector;
+}
+
+export interface ReconcileResult {
+  /** False if a step has failed, and must be retried with backoff. */
+  readonly isDone: boolean;
+  /** When to reconcile again, even if nothing changes; Infinity for never. */
+  readonly requeueAt: number;
+}
+
+/** Reconciles one lock with the Pods that hold or request it. `docs/protocol.md` has the rules. */
+export class LockReconciler {
+  readonly #context: Context;
+  readonly #deps: ReconcilerDeps;
+  readonly #lock: NamespacedName;
+  readonly #cas: CasContext;
+  readonly #ends: HoldEnds;
+  readonly #processes: ProcessObserver;
+  /** The latest known state of the lock; undefined if the lock has no Lease. */
+  #record: LockRecord | undefined;
+  /** The cache is behind this reconciler's own reads and writes until it has reached this resourceVersion. */
+  #minVersion: bigint | undefined;
+  #isDone = true;
+  #requeueAt = Infinity;
+
+  /** @param requeue - called when a process in the lock has died */
+  constructor(context: Context, deps: ReconcilerDeps, lock: NamespacedName, requeue: () => void) {
+    this.#context = context;
+    this.#deps = deps;
+    this.#lock = lock;
+    this.#cas = failFastContext(context.apiOf(lock.namespace), context.clock);
+    this.#ends = new HoldEnds(context);
+    this.#processes = new ProcessObserver(deps.deaths, context.clock, lock.name, requeue);
+  }
+
+  /** Whether no Pod holds or requests the lock. */
+  get isIdle(): boolean {
+    return !this.#deps.waiting.has(this.#lock) && !hasPods(this.#record);
+  }
+
+  stop(): void {
+    this.#processes.stop();
+  }
+
+  /**
+   * Releases the lock for Pods that have ended, ungates the Pods that hold it, and queues the next Pods. A handover
+   * needs only the first two steps. The watch event of each write causes another reconcile.
+   */
+  async reconcile(signal: AbortSignal): Promise<ReconcileResult> {
+    this.#isDone = true;
+    this.#requeueAt = Infinity;
+    if (!(await this.#attempt(() => this.#load()))) return { isDone: false, requeueAt: Infinity };
+    const steps = [
+      () => this.#settle(),
+      () => this.#ungateHolders(),
+      () => this.#enqueue(),
+      () => this.#ends.observe(this.#record),
+    ];
+    for (const step of steps) if (!signal.aborted) await this.#attempt(step);
+    const isAwaited = this.#deps.waiting.has(this.#lock);
+    const requeueAt = Math.min(
+      this.#requeueAt,
+      this.#ends.nextDeadline(this.#record),
+      this.#processes.observe(isAwaited ? this.#record : undefined),
+    );
+    return { isDone: this.#isDone, requeueAt };
+  }
+
+  /** Runs one step, and reports its failure in the log and in an Event on the affected Pod. */
+  async #attempt(step: () => Promise<unknown>, affected?: NamespacedPod): Promise<boolean> {
+    try {
+      await step();
+      return true;
+    } catch (error) {
+      const { namespace, name } = this.#lock;
+      const [first] = this.#deps.waiting.of(this.#lock);
+      const what = `reconcile the Pods of lock ${name} in namespace ${namespace}`;
+      this.#context.report({ type: 'failed', what, error, pod: affected ?? first?.pod });
+      this.#isDone = false;
+      return false;
+    }
+  }
+
+  async #load(): Promise<void> {
+    const cached = this.#context.lockStore.get(keyOfName(this.#lock))?.record;
+    if (this.#minVersion === undefined || (cached && cached.version >= this.#minVersion)) {
+      this.#minVersion = undefined;
+      this.#record = cached;
+      return;
+    }
+    const { name } = this.#lock;
+    const read = unlessNotFound(await this.#cas.api.get(name), `lock ${name}`);
+    this.#record = read && parseRecord(read.body);
+    if (!read && !cached) this.#minVersion = undefined;
+  }
+
+  /** Removes the Pods whose hold has ended and the dead processes, and grants the lock to the next waiters. */
+  async #settle(): Promise<void> {
+    const isOver = (entry: Entry): boolean =>
+      this.#ends.reasonFor(entry) !== undefined || this.#processes.isDead(entry);
+    await compareAndSwap(this.#cas, this.#lock.name, { lease: this.#record?.lease }, (lease) => {
+      const record = this.#read(lease);
+      const settlement = record && settle(record, isOver);
+      if (!record || !settlement || settlement.action === 'none') return { result: undefined };
+      return {
+        write: async () => (await writeRecord(this.#cas, record, settlement)).outcome,
+        done: (response) => {
+          this.#wrote(settlement.action === 'delete' ? undefined : (response as Lease));
+          for (const entry of record.holders) this.#reportIfReleased(entry);
+        },
+      };
+    });
+  }
+
+  #reportIfReleased(entry: Entry): void {
+    const [pod, reason] = [podOfEntry(entry), this.#ends.reasonFor(entry)];
+    if (!pod || !reason || this.#record?.holders.some(({ id }) => id === entry.id)) return;
+    const { namespace, name: lock } = this.#lock;
+    this.#context.report({ type: 'pod-released', namespace, lock, pod, reason });
+  }
+
+  /** The grant is recorded first, and the gate is removed second. */
+  async #ungateHolders(): Promise<void> {
+    const record = this.#record;
+    if (!record) return;
+    await Promise.all(
+      record.holders.map((entry) =>
+        this.#attempt(() => this.#ungate(entry, record), podOfEntry(entry)),
+      ),
+    );
+  }
+
+  async #ungate(entry: Entry, record: LockRecord): Promise<void> {
+    const { lockingPods, requests, clock, report } = this.#context;
+    const { namespace, name: lock } = this.#lock;
+    const pod = lockingPods.get(podOfEntry(entry)?.uid ?? '');
+    if (!pod?.isGated || pod.end !== undefined) return;
+    // Otherwise anybody who can write a Lease in any namespace could ungate the Pod.
+    if (pod.lockNamespace !== namespace) return;
+    // The entry that created the lock has no token. Like a client, use the version that shows the entry.
+    const fence = (entry.fence ?? record.version) * FENCE_SCALE;
+    const ungated = await ungate(requests, pod, fence);
+    // If the cached Pod was stale, its next watch event causes another reconcile.
+    if (!ungated) return;
+    lockingPods.updateFromResponse(ungated);
+    const waitedMs = Math.max(0, clock.wall() - pod.createdAt);
+    report({ type: 'pod-ungated', namespace, lock, pod, fence, waitedMs });
+  }
+
+  async #enqueue(): Promise<void> {
+    const newcomers: Newcomer[] = await Promise.all(
+      (await this.#nextArrivals()).map(async ({ pod, seen }) => ({
+        pod,
+        seen,
+        session: await this.#deps.sessions.sessionFor(pod),
+      })),
+    );
+    const { api, clock } = this.#cas;
+    await compareAndSwap(this.#cas, this.#lock.name, { lease: this.#record?.lease }, (lease) => {
+      const record = this.#read(lease);
+      const added = newcomers
+        .filter(({ pod }) => mayEnqueue(record, pod))
+        .slice(0, freePlaces(record));
+      const [first] = added;
+      if (!first) return { result: undefined };
+      const now = microTime(clock.wall());
+      return {
+        write: () =>
+          record
+            ? api.replace(enqueuedLease(record, added, now))
+            : api.create(createdLease(first, now)),
+        done: (response) => this.#wrote(response as Lease),
+      };
+    });
+  }
+
+  /** Returns the oldest gated Pods that have no entry, as many as the record has room for. */
+  async #nextArrivals(): Promise<Arrival[]> {
+    const arrivals: Arrival[] = [];
+    const places = freePlaces(this.#record);
+    for (const arrival of this.#deps.waiting.of(this.#lock)) {
+      if (arrivals.length === places) break;
+      const { pod } = arrival;
+      if (!mayEnqueue(this.#record, pod) || this.#isInOtherLock(pod)) continue;
+      if (await this.#deps.access.isAllowed(pod)) arrivals.push(arrival);
+      else this.#requeueAt = this.#context.clock.now() + REVIEW_TTL_MS;
+    }
+    return arrivals;
+  }
+
+  /** Whether the Pod was queued before its label was edited. It then keeps its place in the first lock. */
+  #isInOtherLock({ uid }: WaitingPod): boolean {
+    const { namespace, name } = this.#lock;
+    return this.#context.lockStore
+      .locksOfPod(uid)
+      .some((lock) => lock.namespace === namespace && lock.name !== name);
+  }
+
+  #read(lease: Lease | undefined): LockRecord | undefined {
+    if (lease !== this.#record?.lease) this.#record = lease && parseRecord(lease);
+    return this.#record;
+  }
+
+  /** @param lease - the response to a write; undefined after a DELETE */
+  #wrote(lease: Lease | undefined): void {
+    const deletedAfter = this.#record?.version ?? 0n;
+    this.#minVersion = this.#read(lease)?.version ?? deletedAfter + 1n;
+  }
+}
+
+function hasPods(record: LockRecord | undefined): boolean {
+  return [...(record?.holders ?? []), ...(record?.queue ?? [])].some(podOfEntry);
+}

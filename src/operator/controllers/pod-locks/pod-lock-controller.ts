@@ -1,0 +1,104 @@
+import type { LockingPod } from '../../../protocol/pod-lock/locking-pod.ts';
+import { DeathDetector } from '../../../session/death-detector.ts';
+import type { CachedLock } from '../../cache/lock-store.ts';
+import { keyOfName, type NamespacedName } from '../../cache/store.ts';
+import { isWatched, type Context } from '../../context.ts';
+import { WorkQueue } from '../../work-queue.ts';
+import type { Controller } from '../controller.ts';
+import { LockAccess } from './lock-access.ts';
+import { LockReconciler } from './lock-reconciler.ts';
+import { PodEvents } from './pod-events.ts';
+import { PodSessions } from './pod-sessions.ts';
+import { awaitedLock, WaitingPods } from './waiting-pods.ts';
+
+/**
+ * Takes and releases locks for Pods with the label `leasehold.dev/lock`. All state is in Pods and Leases, and every
+ * update is a compare-and-swap. So any number of replicas may run this controller, and may stop at any point.
+ */
+export class PodLockController implements Controller<NamespacedName> {
+  readonly #context: Context;
+  readonly #queue: WorkQueue<NamespacedName>;
+  readonly #waiting: WaitingPods;
+  readonly #sessions: PodSessions;
+  readonly #access: LockAccess;
+  /** By namespace. */
+  readonly #deaths = new Map<string, DeathDetector>();
+  /** One for each lock that a Pod holds or requests. */
+  readonly #reconcilers = new Map<string, LockReconciler>();
+
+  constructor(context: Context) {
+    this.#context = context;
+    const options = { keyOf: keyOfName, laneOf: keyOfName, maxRetries: Infinity };
+    this.#queue = new WorkQueue(context.clock, options);
+    this.#waiting = new WaitingPods(context.lockStore);
+    this.#sessions = new PodSessions(context);
+    this.#access = new LockAccess(context);
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const { lockingPods, lockStore } = this.#context;
+    for (const pod of lockingPods.all()) this.#onPod(undefined, pod);
+    for (const lock of lockStore.all()) this.#onLock(undefined, lock);
+    lockingPods.subscribe((before, after) => this.#onPod(before, after), signal);
+    lockStore.subscribe((before, after) => this.#onLock(before, after), signal);
+    await Promise.all([
+      this.#queue.run(signal, async (locks) => {
+        for (const lock of locks) await this.reconcile(lock, signal);
+      }),
+      this.#sessions.run(signal),
+      new PodEvents(this.#context, this.#access).run(signal),
+    ]);
+    for (const reconciler of this.#reconcilers.values()) reconciler.stop();
+    for (const deaths of this.#deaths.values()) deaths.close();
+  }
+
+  async reconcile(lock: NamespacedName, signal: AbortSignal): Promise<void> {
+    const key = keyOfName(lock);
+    const reconciler = this.#reconcilers.get(key) ?? this.#newReconciler(lock);
+    this.#reconcilers.set(key, reconciler);
+    const { isDone, requeueAt } = await reconciler.reconcile(signal);
+    this.#queue.done(lock, isDone);
+    if (isDone && reconciler.isIdle) {
+      reconciler.stop();
+      this.#reconcilers.delete(key);
+      return;
+    }
+    const delay = Math.ceil(requeueAt - this.#context.clock.now());
+    // After a failure, a deadline that has passed must not bypass the backoff.
+    if (delay < Infinity && (isDone || delay > 0)) this.#queue.addAfter(lock, Math.max(0, delay));
+  }
+
+  #onPod(before: LockingPod | undefined, after: LockingPod | undefined): void {
+    this.#waiting.changed(before, after);
+    this.#add(awaitedLock(before));
+    this.#add(awaitedLock(after));
+    const { uid = '' } = after ?? before ?? {};
+    for (const lock of this.#context.lockStore.locksOfPod(uid)) this.#add(lock);
+  }
+
+  #onLock(before: CachedLock | undefined, after: CachedLock | undefined): void {
+    const { lockingPods } = this.#context;
+    for (const lock of [before, after]) {
+      if (!lock) continue;
+      const pods = [...lock.holders, ...lock.queue].flatMap(({ pod }) => pod ?? []);
+      if (pods.length > 0 || this.#waiting.has(lock)) this.#add(lock);
+      // A Pod whose label was edited may join the new lock once it has left this one.
+      for (const { uid } of pods) this.#add(awaitedLock(lockingPods.get(uid)));
+    }
+  }
+
+  #add(lock: NamespacedName | undefined): void {
+    if (!lock || !isWatched(this.#context, lock.namespace)) return;
+    this.#queue.add({ namespace: lock.namespace, name: lock.name });
+  }
+
+  #newReconciler(lock: NamespacedName): LockReconciler {
+    const { apiOf, clock, random } = this.#context;
+    const deaths =
+      this.#deaths.get(lock.namespace) ??
+      new DeathDetector(apiOf(lock.namespace), { clock, random, observe: () => undefined });
+    this.#deaths.set(lock.namespace, deaths);
+    const deps = { waiting: this.#waiting, sessions: this.#sessions, access: this.#access, deaths };
+    return new LockReconciler(this.#context, deps, lock, () => this.#add(lock));
+  }
+}

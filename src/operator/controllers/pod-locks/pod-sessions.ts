@@ -1,0 +1,90 @@
+import { isMissing } from '../../../kube/outcome.ts';
+import { errorOf, unlessNotFound } from '../../../kube/status-error.ts';
+import { randomHex } from '../../../protocol/lease-name.ts';
+import { microTime } from '../../../protocol/lease.ts';
+import { isPodSession, newPodSession } from '../../../protocol/pod-lock/entry.ts';
+import type { WaitingPod } from '../../../protocol/pod-lock/locking-pod.ts';
+import { sessionKey, sessionOf, type SessionRef } from '../../cache/lock-store.ts';
+import type { Context } from '../../context.ts';
+import { WorkQueue } from '../../work-queue.ts';
+
+/**
+ * How long a session outlives its entry. A client may have read the entry, and is about to read the session. Version
+ * 0.1.0 would wait forever for a missing session, because the session's TTL never ends.
+ */
+const DELETE_AFTER_MS = 30_000;
+/** How long a session without an entry may be used for a retry. The garbage collector deletes older ones. */
+const REUSE_MS = 60_000;
+
+/** Creates the sessions of Pods, and deletes them after their entries have left the lock. */
+export class PodSessions {
+  readonly #context: Context;
+  readonly #deletions: WorkQueue<SessionRef>;
+  /** The sessions that were created but are not known to be in a lock, by lock namespace and Pod uid. */
+  readonly #unused = new Map<string, { readonly session: SessionRef; readonly at: number }>();
+
+  constructor(context: Context) {
+    this.#context = context;
+    this.#deletions = new WorkQueue(context.clock, {
+      keyOf: sessionKey,
+      laneOf: ({ namespace }) => namespace,
+    });
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const { lockStore } = this.#context;
+    lockStore.subscribe((before, after) => {
+      for (const { pod } of [...(after?.holders ?? []), ...(after?.queue ?? [])]) {
+        if (after && pod) this.#unused.delete(`${after.namespace}/${pod.uid}`);
+      }
+      if (!before) return;
+      for (const entry of [...before.holders, ...before.queue].filter(({ pod }) => pod)) {
+        const session = sessionOf(before, entry);
+        if (lockStore.locksOf(session).length > 0) continue;
+        this.#deletions.addAfter(session, DELETE_AFTER_MS);
+      }
+    }, signal);
+    await this.#deletions.run(signal, async (sessions) => {
+      for (const session of sessions) {
+        if (!signal.aborted) this.#deletions.done(session, await this.#delete(session));
+      }
+    });
+  }
+
+  /** Returns a session for a new entry of the Pod. */
+  async sessionFor(pod: WaitingPod): Promise<SessionRef> {
+    const { apiOf, clock, random } = this.#context;
+    const at = clock.now();
+    for (const [key, unused] of this.#unused) {
+      if (at - unused.at > REUSE_MS) this.#unused.delete(key);
+    }
+    const namespace = pod.lockNamespace;
+    const key = `${namespace}/${pod.uid}`;
+    const unused = this.#unused.get(key);
+    if (unused) return unused.session;
+    const lease = newPodSession(pod, randomHex(random), microTime(clock.wall()));
+    const created = await apiOf(namespace).create(lease);
+    if (created.kind !== 'done') throw errorOf(created, `create a session for Pod ${pod.name}`);
+    const session = { namespace, name: lease.metadata.name, uid: created.body.metadata.uid ?? '' };
+    this.#unused.set(key, { session, at });
+    return session;
+  }
+
+  /** @returns false if the deletion must be retried */
+  async #delete(session: SessionRef): Promise<boolean> {
+    const { apiOf, lockStore, report } = this.#context;
+    if (lockStore.locksOf(session).length > 0) return true;
+    const api = apiOf(session.namespace);
+    const what = `delete session ${session.name}`;
+    try {
+      const lease = unlessNotFound(await api.get(session.name), `session ${session.name}`)?.body;
+      if (lease?.metadata.uid !== session.uid || !isPodSession(lease)) return true;
+      const removed = await api.remove(lease);
+      if (removed.kind === 'done' || isMissing(removed)) return true;
+      throw errorOf(removed, what);
+    } catch (error) {
+      report({ type: 'failed', what, error });
+      return false;
+    }
+  }
+}

@@ -1,0 +1,58 @@
+import { FORMAT_VERSION, type Entry } from '../../../protocol/entry.ts';
+import { podOfEntry } from '../../../protocol/pod-lock/entry.ts';
+import type { LockRecord } from '../../../protocol/record.ts';
+import type { DeathDetector } from '../../../session/death-detector.ts';
+import { FollowedSessions } from '../../../session/followed-sessions.ts';
+import type { Clock } from '../../../util/clock.ts';
+
+/** A session is watched only after its entry has been in the record for this long. Most holds are shorter. */
+const OBSERVE_AFTER_MS = 1_000;
+
+/**
+ * Detects dead processes in one lock, on behalf of its waiting Pods. A waiting process would do that itself, but a
+ * gated Pod runs no code.
+ */
+export class ProcessObserver {
+  readonly #deaths: DeathDetector;
+  readonly #clock: Clock;
+  readonly #followed: FollowedSessions;
+  /** When each entry was first seen, by attempt id. */
+  #since = new Map<string, number>();
+
+  /** @param onDeath - called when a session has died, or has abandoned an attempt */
+  constructor(deaths: DeathDetector, clock: Clock, lock: string, onDeath: () => void) {
+    this.#deaths = deaths;
+    this.#clock = clock;
+    this.#followed = new FollowedSessions(deaths, lock, onDeath);
+  }
+
+  isDead(entry: Entry): boolean {
+    return this.#deaths.isDead(entry);
+  }
+
+  /**
+   * Watches the sessions of the processes in the record.
+   *
+   * @param record - undefined if no Pod waits
+   * @returns when to call this method again, even if nothing changes
+   */
+  observe(record: LockRecord | undefined): number {
+    const now = this.#clock.now();
+    const entries = [...(record?.holders ?? []), ...(record?.queue ?? [])].filter(
+      (entry) => entry.version <= FORMAT_VERSION && !podOfEntry(entry),
+    );
+    this.#since = new Map(entries.map(({ id }) => [id, this.#since.get(id) ?? now]));
+    const untilObserved = ({ id }: Entry): number =>
+      (this.#since.get(id) ?? now) + OBSERVE_AFTER_MS - now;
+    this.#followed.follow(entries.filter((entry) => untilObserved(entry) <= 0));
+    const delays = entries.flatMap((entry) => [
+      untilObserved(entry),
+      this.#deaths.delayLeft(entry),
+    ]);
+    return now + Math.min(...delays.filter((delay) => delay > 0));
+  }
+
+  stop(): void {
+    this.#followed.stop();
+  }
+}

@@ -1,0 +1,82 @@
+import {
+  byArrival,
+  isWaiting,
+  type LockingPod,
+  type WaitingPod,
+} from '../../../protocol/pod-lock/locking-pod.ts';
+import type { LockStore } from '../../cache/lock-store.ts';
+import { keyOfName, type NamespacedName } from '../../cache/store.ts';
+
+/** A gated Pod, and its place in line. */
+export interface Arrival extends Pick<LockingPod, 'createdAt' | 'resourceVersion'> {
+  pod: WaitingPod;
+  /** The lock's resourceVersion when the operator first saw the Pod; 0 if the lock did not exist. */
+  readonly seen: bigint;
+}
+
+interface Line {
+  /** By Pod uid, in order of arrival if `isSorted`. */
+  arrivals: Map<string, Arrival>;
+  latest: Arrival | undefined;
+  isSorted: boolean;
+}
+
+/** Returns the Lease of the lock that the Pod waits for, or undefined if the Pod does not wait. */
+export function awaitedLock(pod: LockingPod | undefined): NamespacedName | undefined {
+  if (!pod || !isWaiting(pod)) return undefined;
+  return { namespace: pod.request.namespace, name: pod.request.name.lease };
+}
+
+/** The gated Pods of each lock, in order of creation. Finding the next Pods does not depend on how many wait. */
+export class WaitingPods {
+  readonly #lockStore: LockStore;
+  readonly #lines = new Map<string, Line>();
+
+  constructor(lockStore: LockStore) {
+    this.#lockStore = lockStore;
+  }
+
+  /** Must be called for every change of a Pod. */
+  changed(before: LockingPod | undefined, after: LockingPod | undefined): void {
+    const [from, to] = [awaitedLock(before), awaitedLock(after)].map(
+      (lock) => lock && keyOfName(lock),
+    );
+    if (before && from !== undefined && from !== to) this.#remove(from, before.uid);
+    if (after && isWaiting(after) && to !== undefined) this.#add(to, after);
+  }
+
+  has(lock: NamespacedName): boolean {
+    return this.#lines.has(keyOfName(lock));
+  }
+
+  of(lock: NamespacedName): Iterable<Arrival> {
+    const line = this.#lines.get(keyOfName(lock));
+    if (line && !line.isSorted) {
+      line.arrivals = new Map([...line.arrivals].sort(([, a], [, b]) => byArrival(a, b)));
+      line.isSorted = true;
+    }
+    return line?.arrivals.values() ?? [];
+  }
+
+  #add(key: string, pod: WaitingPod): void {
+    const line = this.#lines.get(key) ?? { arrivals: new Map(), latest: undefined, isSorted: true };
+    this.#lines.set(key, line);
+    const known = line.arrivals.get(pod.uid);
+    if (known) {
+      known.pod = pod;
+      return;
+    }
+    const { createdAt, resourceVersion } = pod;
+    const seen = this.#lockStore.get(key)?.record?.version ?? 0n;
+    const arrival = { pod, createdAt, resourceVersion, seen };
+    line.arrivals.set(pod.uid, arrival);
+    if (line.latest && byArrival(arrival, line.latest) < 0) line.isSorted = false;
+    else line.latest = arrival;
+  }
+
+  #remove(key: string, uid: string): void {
+    const line = this.#lines.get(key);
+    line?.arrivals.delete(uid);
+    if (line?.arrivals.size === 0) this.#lines.delete(key);
+  }
+}

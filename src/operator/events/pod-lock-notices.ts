@@ -1,0 +1,37 @@
+import type { EventSubject, Notice } from '../../kube/kubernetes-events.ts';
+import { spanText } from '../../util/duration.ts';
+import { textOf } from '../../util/errors.ts';
+import type { NamespacedPod, PodReleaseReason, Report } from './report.ts';
+
+const RELEASE_TEXTS: Readonly<Record<PodReleaseReason, string | undefined>> = {
+  // The normal case needs no explanation.
+  ended: undefined,
+  ready: 'the Pod is ready',
+  'at-most': 'its at-most time has passed; the Pod keeps running without the lock',
+  unconfirmed: 'its grace period has passed, although the kubelet did not confirm its end',
+};
+
+/** Returns the Event about a Pod that takes a lock by its label, if the report needs one. */
+export function podLockNotices(report: Report): { subject: EventSubject; notice: Notice }[] {
+  const about = ({ namespace, name, uid }: NamespacedPod, notice: Notice) => [
+    { subject: { apiVersion: 'v1', kind: 'Pod', namespace, name, uid }, notice },
+  ];
+  if (report.type === 'pod-notice') return about(report.pod, report.notice);
+  if (report.type === 'pod-ungated') {
+    const { pod, lock, waitedMs, fence } = report;
+    const message = `acquired lock ${lock} after a wait of ${spanText(waitedMs)}, with fencing token ${String(fence)}`;
+    return about(pod, { type: 'Normal', reason: 'LockAcquired', message });
+  }
+  if (report.type === 'pod-released') {
+    const why = RELEASE_TEXTS[report.reason];
+    if (why === undefined) return [];
+    const type = report.reason === 'ready' ? 'Normal' : 'Warning';
+    const message = `released lock ${report.lock}: ${why}`;
+    return about(report.pod, { type, reason: 'LockReleased', message });
+  }
+  if (report.type === 'failed' && report.pod) {
+    const message = `the operator cannot ${report.what}, and will retry: ${textOf(report.error)}`;
+    return about(report.pod, { type: 'Warning', reason: 'LockFailed', message });
+  }
+  return [];
+}

@@ -1,0 +1,48 @@
+import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
+import type { PodLockState } from '../../protocol/pod-lock/states.ts';
+import type { Clock } from '../../util/clock.ts';
+import type { Cache } from '../cache/cache.ts';
+import { podLockOverview, type PodLockOverview } from '../cache/pod-lock-overview.ts';
+import { NAMESPACE_LABELS, namespaceLabels, type ComputedMetric } from './computed.ts';
+
+/** Registers the gauges of Pod locks. They have no series unless Pods hold or request locks. */
+export function observePodLocks(gauge: ComputedMetric, cache: Cache, clock: Clock): void {
+  const overview = (): PodLockOverview =>
+    podLockOverview(cache.locks, cache.lockingPods, clock.wall());
+  const lockGauge = (name: string, help: string, count: (lock: PodLockState) => number): void =>
+    gauge(name, help, NAMESPACE_LABELS, () =>
+      overview().locks.map((lock) => [namespaceLabels(lock.namespace), count(lock)]),
+    );
+
+  lockGauge(
+    'leasehold_pod_lock_holders',
+    'Pods that hold a lock by their label.',
+    ({ record }) => record?.holders.filter(podOfEntry).length ?? 0,
+  );
+  lockGauge(
+    'leasehold_pod_lock_waiters',
+    'Gated Pods that wait for a lock.',
+    ({ waiting }) => waiting.length,
+  );
+  gauge(
+    'leasehold_pod_lock_oldest_wait_seconds',
+    'The age of the oldest Pod that waits for a lock.',
+    NAMESPACE_LABELS,
+    () =>
+      [...Map.groupBy(overview().locks, ({ namespace }) => namespace)].map(([namespace, locks]) => {
+        const now = clock.wall();
+        const oldest = Math.min(...locks.map(({ waiting }) => waiting[0]?.createdAt ?? now));
+        return [namespaceLabels(namespace), Math.max(0, now - oldest) / 1_000];
+      }),
+  );
+  gauge(
+    'leasehold_pod_lock_problems',
+    'Pod locks that make no progress, and Pods that run without their lock, by kind of problem.',
+    [...NAMESPACE_LABELS, 'problem'],
+    () =>
+      overview().problems.map(({ problem: { kind, pod }, lock }) => [
+        { ...namespaceLabels(lock?.namespace ?? pod.namespace), problem: kind },
+        1,
+      ]),
+  );
+}

@@ -1,0 +1,81 @@
+import { attemptId } from '../entry.ts';
+import { newMetadata } from '../lease-name.ts';
+import { annotated, type Lease } from '../lease.ts';
+import { contradicts } from '../mode.ts';
+import { HOLDER_PREFIX, QUEUE_PREFIX, type LockRecord } from '../record.ts';
+import { lockSpec } from '../settle.ts';
+import { formatPodEntry, podOfEntry } from './entry.ts';
+import type { WaitingPod } from './locking-pod.ts';
+
+/** How many Pods the operator keeps in a record's queue. The other gated Pods wait outside the record. */
+const MAX_QUEUED_PODS = 8;
+/** How many Pods can hold or wait in one record. The guard allows 128 entries, so processes still find room. */
+const MAX_POD_ENTRIES = 100;
+const POSITION_DIGITS = 9;
+const SUFFIX_DIGITS = 8;
+
+/** A gated Pod that is ready to get an entry. */
+export interface Newcomer {
+  readonly pod: WaitingPod;
+  /** The lock's resourceVersion when the Pod arrived. It orders the Pod relative to waiting processes. */
+  readonly seen: bigint;
+  readonly session: { readonly name: string; readonly uid: string };
+}
+
+/** How many more Pods may get an entry in one write. A lock is created with one holder, and no waiters. */
+export function freePlaces(record: LockRecord | undefined): number {
+  if (!record) return 1;
+  const queued = record.queue.filter(podOfEntry).length;
+  const holding = record.holders.filter(podOfEntry).length;
+  return Math.max(0, Math.min(MAX_QUEUED_PODS - queued, MAX_POD_ENTRIES - queued - holding));
+}
+
+/**
+ * Whether the Pod may get an entry in this record. A Pod that disagrees with a process about the permits stays outside,
+ * because its entry would make that application's lock calls fail.
+ */
+export function mayEnqueue(record: LockRecord | undefined, pod: WaitingPod): boolean {
+  return [...(record?.holders ?? []), ...(record?.queue ?? [])].every((entry) => {
+    const owner = podOfEntry(entry);
+    return owner ? owner.uid !== pod.uid : !contradicts(pod.request, entry);
+  });
+}
+
+/** Returns a new lock with this Pod as its holder. */
+export function createdLease({ pod, session }: Newcomer, now: string): Lease {
+  const { name, namespace } = pod.request;
+  const key = HOLDER_PREFIX + podAttemptId(0, session.name);
+  const entry = formatPodEntry(pod, session, undefined, now);
+  return {
+    metadata: newMetadata('lock', name, namespace, { [key]: entry }),
+    spec: lockSpec(session.name, now),
+  };
+}
+
+/** Returns the record's Lease with these Pods in its queue, in order, behind the Pods that are already there. */
+export function enqueuedLease(
+  record: LockRecord,
+  newcomers: readonly Newcomer[],
+  now: string,
+): Lease {
+  const last = record.queue.findLast(podOfEntry);
+  let position = Number.parseInt(last?.id.slice(0, POSITION_DIGITS) ?? '', 10) || 0;
+  let seen = last?.seen ?? 0n;
+  const entries: Record<string, string> = {};
+  for (const { pod, session, ...newcomer } of newcomers) {
+    position += 1;
+    if (newcomer.seen > seen) seen = newcomer.seen;
+    const key = QUEUE_PREFIX + podAttemptId(position, session.name);
+    entries[key] = formatPodEntry(pod, session, seen, now);
+  }
+  return annotated(record.lease, entries);
+}
+
+/**
+ * The queue is sorted by `seen`, then by attempt id. Many Pods can have the same `seen`, so a Pod's attempt id starts
+ * with its position.
+ */
+function podAttemptId(position: number, session: string): string {
+  const prefix = String(position).padStart(POSITION_DIGITS, '0');
+  return attemptId(prefix + session.slice(-SUFFIX_DIGITS), 1);
+}

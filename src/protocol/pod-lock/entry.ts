@@ -1,0 +1,108 @@
+import { formatPairs, parsePairs } from '../../util/pairs.ts';
+import { FORMAT_VERSION, formatEntry, positiveInteger, type Entry } from '../entry.ts';
+import { sessionPrefix } from '../lease-name.ts';
+import { ANY_CONTAINER, CONTAINER_ANNOTATION, ROLE_LABEL, type Lease } from '../lease.ts';
+import { NEVER_EXPIRES } from '../record.ts';
+import type { LockingPod, WaitingPod } from './locking-pod.ts';
+
+/**
+ * The label of a session that the operator has created for a Pod. Its value is the Pod's uid. It differs from
+ * `leasehold.dev/pod-uid`, which would make operators revoke the session when one container terminates.
+ */
+export const LOCKING_POD_LABEL = 'leasehold.dev/locking-pod';
+
+const MAX_SESSION_PREFIX = 63;
+
+/**
+ * The Pod that an entry belongs to. The entry stores the options, so later edits of the Pod cannot shorten the hold.
+ */
+export interface EntryPod {
+  readonly namespace: string;
+  readonly name: string;
+  readonly uid: string;
+  /** The Pod's `terminationGracePeriodSeconds`. It is needed after the Pod is deleted. */
+  readonly graceSeconds: number;
+  readonly untilReady: boolean;
+  readonly atMostSeconds: number | undefined;
+}
+
+/** Returns the Pod that holds or waits by this entry. Undefined if the entry belongs to a process. */
+export function podOfEntry({
+  version,
+  text,
+}: Pick<Entry, 'version' | 'text'>): EntryPod | undefined {
+  if (version > FORMAT_VERSION || !text.includes(' pod=')) return undefined;
+  const fields = parsePairs(text);
+  const uid = fields?.get('pod');
+  const [, namespace, name] =
+    /^([a-z0-9-]+)\/([a-z0-9][a-z0-9.-]*)$/.exec(fields?.get('name') ?? '') ?? [];
+  if (!fields || !uid || !namespace || !name) return undefined;
+  return {
+    namespace,
+    name,
+    uid,
+    graceSeconds: positiveInteger(fields.get('grace')) ?? 0,
+    untilReady: fields.get('until') === 'ready',
+    atMostSeconds: positiveInteger(fields.get('atmost')),
+  };
+}
+
+/**
+ * Formats the entry of a Pod: a waiter if `seen` is set, otherwise a holder. Clients treat it like any other entry.
+ *
+ * @param now - a Kubernetes MicroTime
+ */
+export function formatPodEntry(
+  { namespace, name, uid, graceSeconds, request }: WaitingPod,
+  session: { readonly name: string; readonly uid: string },
+  seen: bigint | undefined,
+  now: string,
+): string {
+  const pairs = {
+    pod: uid,
+    name: `${namespace}/${name}`,
+    grace: Math.min(graceSeconds, NEVER_EXPIRES),
+    until: request.untilReady ? 'ready' : undefined,
+    atmost: request.atMostSeconds,
+  };
+  return formatEntry({
+    session: session.name,
+    sessionUid: session.uid,
+    ttl: NEVER_EXPIRES,
+    mode: request.mode,
+    weight: request.of === undefined ? undefined : 1,
+    of: request.of,
+    more: formatPairs(Object.entries(pairs)),
+    since: now,
+    ...(seen === undefined ? {} : { seen }),
+  });
+}
+
+/**
+ * Returns the session of a Pod. The session never expires, so the Pod's hold does not depend on the operator. The Pod
+ * does not own the session, because the session must outlive the Pod's entry.
+ *
+ * @param suffix - 8 random hex digits
+ */
+export function newPodSession(pod: LockingPod, suffix: string, now: string): Lease {
+  const prefix = sessionPrefix(pod.name.slice(0, MAX_SESSION_PREFIX));
+  return {
+    metadata: {
+      name: `${prefix}-${suffix}`,
+      namespace: pod.lockNamespace,
+      labels: { [ROLE_LABEL]: 'session', [LOCKING_POD_LABEL]: pod.uid },
+      annotations: { [CONTAINER_ANNOTATION]: ANY_CONTAINER },
+    },
+    spec: {
+      holderIdentity: pod.name,
+      leaseDurationSeconds: NEVER_EXPIRES,
+      acquireTime: now,
+      renewTime: now,
+    },
+  };
+}
+
+/** Whether the operator created this session for a Pod. Nobody renews such a session. */
+export function isPodSession({ metadata }: Lease): boolean {
+  return metadata.labels?.[LOCKING_POD_LABEL] !== undefined;
+}
