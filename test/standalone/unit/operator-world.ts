@@ -4,7 +4,7 @@ import type { Outcome } from '../../../src/kube/outcome.ts';
 import type { KubeRequest } from '../../../src/kube/transport/transport.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { DELETION_COST, LEADER_LABEL } from '../../../src/operator/cache/observed-pod.ts';
-import { Manager } from '../../../src/operator/manager.ts';
+import { Manager, type ManagerOptions } from '../../../src/operator/manager.ts';
 import type { Report } from '../../../src/operator/events/report.ts';
 import { ApiHandler } from '../../../src/testing/api-server/handler.ts';
 import { DirectRequests } from '../../../src/testing/virtual/direct-requests.ts';
@@ -14,6 +14,8 @@ import { VirtualTime } from '../../../src/testing/virtual/time.ts';
 const NAMESPACE = 'default';
 const LEASES = `/apis/coordination.k8s.io/v1/namespaces/${NAMESPACE}/leases`;
 const TTL_SECONDS = 15;
+
+type OperatorFeatures = Partial<Pick<ManagerOptions, 'leaderLabel' | 'podLocks' | 'namespaces'>>;
 
 /** A Pod with a process that uses locks. The test plays the role of its kubelet. */
 export type TestPod = ReturnType<OperatorWorld['process']>;
@@ -54,7 +56,7 @@ export class OperatorWorld {
       spec: { nodeName: 'node', containers: [{ name: 'main', image: 'x' }] },
     };
     const path = `/api/v1/namespaces/${NAMESPACE}/pods`;
-    const created = await this.#request<{ metadata: { uid: string } }>({
+    const created = await this.request<{ metadata: { uid: string } }>({
       method: 'POST',
       path,
       body,
@@ -121,11 +123,11 @@ export class OperatorWorld {
   }
 
   async status({ name }: TestPod, status: object): Promise<void> {
-    await this.#patch(`/api/v1/namespaces/${NAMESPACE}/pods/${name}/status`, { status });
+    await this.patch(`/api/v1/namespaces/${NAMESPACE}/pods/${name}/status`, { status });
   }
 
   async createLease(lease: object): Promise<void> {
-    await this.#request({ method: 'POST', path: LEASES, body: lease });
+    await this.request({ method: 'POST', path: LEASES, body: lease });
   }
 
   /** Creates a lock with these entries directly, without a client. */
@@ -140,38 +142,38 @@ export class OperatorWorld {
    * @param manager - the field manager of the write
    */
   async patchLease(name: string, patch: object, manager = 'leasehold'): Promise<void> {
-    await this.#patch(`${LEASES}/${name}`, patch, manager);
+    await this.patch(`${LEASES}/${name}`, patch, manager);
   }
 
   async deleteLease(name: string): Promise<void> {
-    await this.#request({ method: 'DELETE', path: `${LEASES}/${name}` });
+    await this.request({ method: 'DELETE', path: `${LEASES}/${name}` });
   }
 
   async deletePod({ name }: TestPod): Promise<void> {
     const path = `/api/v1/namespaces/${NAMESPACE}/pods/${name}`;
-    await this.#request({ method: 'DELETE', path, body: { gracePeriodSeconds: 0 } });
+    await this.request({ method: 'DELETE', path, body: { gracePeriodSeconds: 0 } });
   }
 
   /** Changes labels or annotations of a Pod by hand. */
   async editPod(name: string, metadata: object): Promise<void> {
-    await this.#patch(`/api/v1/namespaces/${NAMESPACE}/pods/${name}`, { metadata }, 'kubectl');
+    await this.patch(`/api/v1/namespaces/${NAMESPACE}/pods/${name}`, { metadata }, 'kubectl');
   }
 
   async createService(name: string, selector: Readonly<Record<string, string>>): Promise<void> {
     const body = { metadata: { name }, spec: { selector, ports: [{ port: 80 }] } };
-    await this.#request({ method: 'POST', path: `/api/v1/namespaces/${NAMESPACE}/services`, body });
+    await this.request({ method: 'POST', path: `/api/v1/namespaces/${NAMESPACE}/services`, body });
   }
 
   async labelNamespace(labels: Readonly<Record<string, string>>): Promise<void> {
-    await this.#patch(`/api/v1/namespaces/${NAMESPACE}`, { metadata: { labels } });
+    await this.patch(`/api/v1/namespaces/${NAMESPACE}`, { metadata: { labels } });
   }
 
-  async #patch(path: string, body: object, fieldManager = 'admin'): Promise<void> {
+  async patch(path: string, body: object, fieldManager = 'admin'): Promise<void> {
     const contentType = 'application/merge-patch+json';
-    await this.#request({ method: 'PATCH', path, query: { fieldManager }, body, contentType });
+    await this.request({ method: 'PATCH', path, query: { fieldManager }, body, contentType });
   }
 
-  async #request<T>(request: KubeRequest): Promise<T> {
+  async request<T>(request: KubeRequest): Promise<T> {
     const response = await this.#admin.request<T>(request);
     if (response.kind !== 'done') throw new Error(JSON.stringify(response));
     return response.body;
@@ -217,7 +219,7 @@ export class OperatorWorld {
     return session?.spec?.holderIdentity === '';
   }
 
-  operator(options: { leaderLabel?: boolean; namespaces?: readonly string[] } = {}) {
+  operator(options: OperatorFeatures = {}) {
     const host = new VirtualHost(this.time);
     const token = this.handler.tokens.ofUser('operator', ['system:masters']);
     const requests = new DirectRequests(this.handler, host, token);
@@ -258,7 +260,7 @@ export class OperatorWorld {
   }
 
   /** Starts an operator replica that is the leader from the beginning. */
-  leader(options: { leaderLabel?: boolean } = {}): TestOperator {
+  leader(options: OperatorFeatures = {}): TestOperator {
     const operator = this.operator(options);
     operator.lead();
     return operator;

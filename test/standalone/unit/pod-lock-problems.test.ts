@@ -1,0 +1,169 @@
+import { describe, expect, test } from 'vitest';
+import { formatPodEntry } from '../../../src/protocol/pod-lock/entry.ts';
+import {
+  lockingPod,
+  type LockingPod,
+  type WaitingPod,
+} from '../../../src/protocol/pod-lock/locking-pod.ts';
+import { lockProblems } from '../../../src/protocol/pod-lock/problems.ts';
+import { parseRequest } from '../../../src/protocol/pod-lock/request.ts';
+import { podLockStates } from '../../../src/protocol/pod-lock/states.ts';
+import { parseRecord } from '../../../src/protocol/record.ts';
+
+const CREATED = '2026-01-01T00:00:00Z';
+const LABEL = { 'leasehold.dev/lock': 'database' };
+const GATED = { schedulingGates: [{ name: 'leasehold.dev/lock' }] };
+
+function pod(name: string, parts: { metadata?: object; spec?: object; status?: object } = {}) {
+  const metadata = {
+    name,
+    namespace: 'shop',
+    uid: name,
+    creationTimestamp: CREATED,
+    labels: LABEL,
+  };
+  const spec = parts.spec ?? { nodeName: 'node-1' };
+  const status = parts.status ?? { phase: 'Running' };
+  return lockingPod({ metadata: { ...metadata, ...parts.metadata }, spec, status }) as WaitingPod;
+}
+
+/** The kinds of problems of a lock with these holders, this many seconds after all Pods were created. */
+function problems(holders: WaitingPod[], others: LockingPod[], seconds: number, more = {}) {
+  const entries = holders.map((holder, index): [string, string] => [
+    `holder.leasehold.dev/a-${String(index)}`,
+    formatPodEntry(holder, { name: 's', uid: 'u' }, undefined, CREATED),
+  ]);
+  const annotations = { ...Object.fromEntries(entries), ...more };
+  const metadata = { name: 'database', namespace: 'shop', annotations };
+  const records = holders.length > 0 ? [parseRecord({ metadata })] : [];
+  const pods = new Map([...holders, ...others].map((one) => [one.uid, one]));
+  const states = podLockStates(records, { all: () => pods.values(), get: (uid) => pods.get(uid) });
+  const now = Date.parse(CREATED) + seconds * 1_000;
+  return states.flatMap((state) => lockProblems(state, now)).map(({ kind }) => kind);
+}
+
+function replica(revision: string, more: object = {}) {
+  const ownerReferences = [{ kind: 'ReplicaSet', name: `web-${revision}` }];
+  return { labels: { ...LABEL, 'pod-template-hash': revision }, ownerReferences, ...more };
+}
+
+describe('the problems of a Pod lock', () => {
+  const waiter = pod('waiter', { spec: GATED, status: {} });
+
+  test('a long wait behind a running holder is no problem', () => {
+    expect(problems([pod('holder')], [waiter], 86_400)).toEqual([]);
+  });
+
+  test.each([
+    ['not-processed', 30, { spec: GATED }],
+    ['holder-unschedulable', 30, { spec: { schedulingGates: [{ name: 'kueue' }] } }],
+    [
+      'holder-unschedulable',
+      30,
+      { spec: {}, status: { conditions: [{ type: 'PodScheduled', reason: 'Unschedulable' }] } },
+    ],
+    ['holder-not-ready', 300, { status: { phase: 'Pending' } }],
+    ['holder-not-ready', 300, { metadata: { annotations: { 'leasehold.dev/until': 'ready' } } }],
+    ['holder-node-lost', 30, { metadata: { deletionTimestamp: CREATED } }],
+  ])('%s is reported after %d s for the holder %j', (kind, seconds, parts) => {
+    const holder = pod('holder', parts);
+    expect(problems([holder], [waiter], seconds - 1)).toEqual([]);
+    expect(problems([holder], [waiter], seconds)).toEqual([kind]);
+  });
+
+  test('a gated Pod that no operator has queued is reported', () => {
+    expect(problems([], [waiter], 29)).toEqual([]);
+    expect(problems([], [waiter], 30)).toEqual(['not-processed']);
+  });
+
+  test('a process that waits for the lock of its own Pod is reported', () => {
+    const entry = (uid: string) => ({
+      'queue.leasehold.dev/b-1': `v=1 session=s uid=u ttl=15 mode=exclusive principal=pod:${uid} seen=1`,
+    });
+    expect(problems([pod('holder')], [], 0, entry('holder'))).toEqual(['waits-for-itself']);
+    expect(problems([pod('holder')], [], 0, entry('other'))).toEqual([]);
+  });
+
+  test('a rolling update is a deadlock only if the old Pod holds the lock for life and is not terminating', () => {
+    const next = pod('new', { metadata: replica('b'), spec: GATED });
+    const behind = (metadata: object) => problems([pod('old', { metadata })], [next], 60);
+    expect(behind(replica('a'))).toEqual(['rollout-deadlock']);
+    expect(behind(replica('b'))).toEqual([]);
+    expect(behind(replica('a', { deletionTimestamp: '2026-01-01T00:01:30Z' }))).toEqual([]);
+    expect(behind(replica('a', { annotations: { 'leasehold.dev/at-most': '5m' } }))).toEqual([]);
+  });
+});
+
+describe('the options of a Pod lock', () => {
+  const parse = (options: Record<string, string>) =>
+    parseRequest(
+      'shop',
+      LABEL,
+      Object.fromEntries(
+        Object.entries(options).map(([key, value]) => [`leasehold.dev/${key}`, value]),
+      ),
+    );
+
+  test.each([
+    [{}, { namespace: 'shop', mode: 'exclusive', untilReady: false, atMostSeconds: undefined }],
+    [{ permits: '3' }, { mode: 'permit', of: 3 }],
+    [
+      { mode: 'read', until: 'ready' },
+      { mode: 'shared', untilReady: true },
+    ],
+    [
+      { 'at-most': '596h', 'lock-namespace': 'backups' },
+      { atMostSeconds: 2_145_600, namespace: 'backups' },
+    ],
+  ])('%j are accepted', (options, request) => {
+    expect(parse(options)).toMatchObject(request);
+  });
+
+  test.each([
+    { permits: '0' },
+    { permits: '1.5' },
+    { permits: '1000001' },
+    { permits: '2', mode: 'read' },
+    { mode: 'shared' },
+    { until: '' },
+    { 'at-most': '600' },
+    { 'at-most': '597h' },
+    { 'lock-namespace': '../other' },
+  ])('%j are rejected', (options) => {
+    expect(parse(options as never)).toHaveProperty('invalid');
+  });
+});
+
+describe('the end of a Pod', () => {
+  const exited = (exitCode: number, reason = 'Error') => ({
+    terminated: { containerID: 'containerd://1', exitCode, reason },
+  });
+  const managedFields = [
+    { fieldsV1: { 'f:status': { 'f:phase': {}, 'f:containerStatuses': {} } } },
+  ];
+
+  test.each([
+    ['proven', 'all containers have exited', exited(0, 'Completed'), exited(1)],
+    ['proven', 'the init container has failed', exited(1), { waiting: {} }],
+    ['unproven', 'the main container may have started', exited(0, 'Completed'), { waiting: {} }],
+    [
+      'unproven',
+      'the kubelet has lost a container',
+      exited(0, 'Completed'),
+      exited(137, 'ContainerStatusUnknown'),
+    ],
+    ['unproven', 'an init container still runs', { running: {} }, exited(1)],
+  ])('is %s if %s', (end, _, init, main) => {
+    const spec = {
+      nodeName: 'node-1',
+      initContainers: [{ name: 'init' }],
+      containers: [{ name: 'main' }],
+    };
+    const status = {
+      phase: 'Failed',
+      initContainerStatuses: [{ name: 'init', state: init }],
+      containerStatuses: [{ name: 'main', state: main }],
+    };
+    expect(pod('job', { metadata: { managedFields }, spec, status }).end).toBe(end);
+  });
+});

@@ -1,0 +1,229 @@
+import { beforeEach, describe, expect, test } from 'vitest';
+import { noResponse } from '../../../src/kube/outcome.ts';
+import type { KubeRequest } from '../../../src/kube/transport/transport.ts';
+import { electionLease, intercept, type TestOperator } from '../unit/operator-world.ts';
+import { GRACE_MS, noticesAbout, PodLockWorld } from './pod-lock-world.ts';
+
+let world: PodLockWorld;
+
+beforeEach(() => {
+  world = new PodLockWorld();
+});
+
+const isUngating = ({ method, path }: KubeRequest) => method === 'PATCH' && path.includes('/pods/');
+
+/** Holds back the operator's matching requests. The returned function delivers them. */
+function holdBack({ requests }: TestOperator, matches: (request: KubeRequest) => boolean) {
+  const { promise, resolve } = Promise.withResolvers<undefined>();
+  intercept(requests, async (request, send) => {
+    if (matches(request)) await promise;
+    return send();
+  });
+  return async () => {
+    resolve(undefined);
+    await world.idle();
+  };
+}
+
+/** Starts an operator whose watch of Pods never connects. It knows only the Pods that existed at its start. */
+async function operateWithStalePods(): Promise<TestOperator> {
+  const operator = world.operator({ podLocks: true });
+  const openWatch = operator.requests.openWatch.bind(operator.requests);
+  operator.requests.openWatch = (path, ...rest) =>
+    path.endsWith('/pods') ? new Promise(() => undefined) : openWatch(path, ...rest);
+  operator.lead();
+  await world.idle();
+  return operator;
+}
+
+describe('Pod locks when operators fail', () => {
+  test('holders keep their locks without an operator, and the next operator continues', async () => {
+    const operator = await world.operate();
+    await world.holderAndNext();
+    operator.stop();
+    const lock = world.process('app', '').leasehold.lock('database');
+    const timedOut = expect(lock.acquire({ timeout: '10m' })).rejects.toMatchObject({
+      code: 'TIMEOUT',
+    });
+    await world.time.advance(601_000);
+    await timedOut;
+    await world.exit('holder');
+    expect(world.ungated()).toEqual([]);
+    await world.operate();
+    expect(world.ungated()).toEqual(['next']);
+  });
+
+  test('an operator without Pod locks leaves holders and their sessions alone', async () => {
+    const operator = await world.operate();
+    await world.holderAndNext();
+    operator.stop();
+    world.leader();
+    await world.exit('holder', 'Running');
+    await world.time.advance(3_600_000);
+    expect(world.entries()).toEqual(['holder', 'next']);
+    expect(world.leases('session')).toHaveLength(2);
+  });
+
+  test('two operators queue each Pod once, and the unused sessions are collected', async () => {
+    await world.operate();
+    await world.operate();
+    for (const name of ['a', 'b', 'c']) await world.gated(name);
+    expect(world.entries()).toEqual(['a', 'b', 'c']);
+    expect(world.ungated()).toEqual(['a']);
+    await world.time.advance(700_000);
+    expect(world.leases('session')).toHaveLength(3);
+  });
+
+  test('a Pod stays gated until its grant is recorded', async () => {
+    const operator = await world.operate();
+    await world.holderAndNext();
+    const deliver = holdBack(operator, ({ method }) => method === 'PUT');
+    await world.exit('holder');
+    expect(world.ungated()).toEqual([]);
+    await deliver();
+    expect(world.ungated()).toEqual(['next']);
+  });
+
+  test('a late patch does not ungate a new Pod of the same name', async () => {
+    const deliver = holdBack(await world.operate(), isUngating);
+    await world.gated('web-0');
+    await world.remove('web-0');
+    await world.gated('other');
+    await world.operate();
+    await world.gated('web-0');
+    await world.time.advance(GRACE_MS + 1_000);
+    await deliver();
+    expect(world.ungated()).toEqual(['other']);
+  });
+
+  test('writes whose responses are lost are not applied twice', async () => {
+    const operator = await world.operate();
+    let writes = 0;
+    intercept(operator.requests, async (request, send) => {
+      const outcome = await send();
+      if (request.method === 'GET') return outcome;
+      writes += 1;
+      return writes % 3 === 0 ? noResponse(new Error('reset')) : outcome;
+    });
+    for (const name of ['a', 'b', 'c']) await world.gated(name);
+    for (const [index, name] of ['a', 'b', 'c'].entries()) {
+      await world.time.advance(30_000);
+      expect(world.entries()).toEqual(['a', 'b', 'c'].slice(index));
+      expect(world.ungated()).toEqual([name]);
+      await world.start(name);
+      await world.exit(name);
+    }
+  });
+
+  test('an operator whose cache lacks a Pod does not take it for deleted', async () => {
+    await operateWithStalePods();
+    await world.operate();
+    await world.holderAndNext();
+    await world.time.advance(3 * GRACE_MS);
+    expect(world.entries()).toEqual(['holder', 'next']);
+  });
+
+  test('a Pod that was deleted during a gap in the watch keeps its lock for the grace period', async () => {
+    const operator = await world.operate();
+    await world.gated('holder');
+    await world.gated('next');
+    operator.host.pause();
+    operator.requests.close();
+    await world.start('holder');
+    await world.remove('holder');
+    // The relist shows that the Pod is gone. Its last known state has no node.
+    const { lockingPods } = operator.operator.cache;
+    lockingPods.replace([world.podNamed('next')], undefined);
+    operator.host.resume();
+    await world.time.advance(GRACE_MS - 1_000);
+    expect(world.ungated()).toEqual([]);
+    await world.time.advance(2_000);
+    expect(world.ungated()).toEqual(['next']);
+  });
+
+  test('a new operator waits for the grace period of a holder that was deleted meanwhile', async () => {
+    const operator = await world.operate();
+    await world.gated('holder', {}, { terminationGracePeriodSeconds: 120 });
+    await world.gated('next');
+    await world.start('holder');
+    operator.stop();
+    await world.remove('holder');
+    await world.operate();
+    await world.time.advance(129_000);
+    expect(world.ungated()).toEqual([]);
+    await world.time.advance(2_000);
+    expect(world.ungated()).toEqual(['next']);
+  });
+
+  test("a Pod whose lock name belongs to another program's Lease stays gated, and the failure names it", async () => {
+    const operator = await world.operate();
+    await world.createLease(electionLease('database', 'somebody'));
+    await world.gated('job');
+    await world.time.advance(60_000);
+    expect(world.ungated()).toEqual([]);
+    expect(world.lease('database')?.spec?.holderIdentity).toBe('somebody');
+    expect(world.leases('session')).toHaveLength(1);
+    expect(operator.reports).toContainEqual(
+      expect.objectContaining({
+        type: 'failed',
+        pod: expect.objectContaining({ name: 'job' }) as unknown,
+      }),
+    );
+  });
+});
+
+describe('a Pod lock in another namespace', () => {
+  const elsewhere = { 'lock-namespace': 'backups' };
+
+  beforeEach(async () => {
+    const body = { metadata: { name: 'backups' } };
+    await world.request({ method: 'POST', path: '/api/v1/namespaces', body });
+  });
+
+  test("is granted only once the Pod's ServiceAccount may write Leases there", async () => {
+    const operator = await world.operate();
+    let allowed = false;
+    intercept(operator.requests, (request, send) =>
+      request.path.endsWith('/subjectaccessreviews')
+        ? Promise.resolve({
+            kind: 'done',
+            body: { status: { allowed } } as never,
+            serverTime: undefined,
+          })
+        : send(),
+    );
+    await world.gated('job', elsewhere);
+    await world.time.advance(3_000);
+    expect(world.ungated()).toEqual([]);
+    expect(noticesAbout(operator, 'job')).toEqual([
+      expect.stringMatching(/^LockForbidden: .*ServiceAccount default may not/),
+    ]);
+    allowed = true;
+    await world.time.advance(60_000);
+    expect(world.ungated()).toEqual(['job']);
+    expect(world.leases('lock').map(({ metadata }) => metadata.namespace)).toEqual(['backups']);
+  });
+
+  test('is explained if the operator does not watch that namespace', async () => {
+    const operator = await world.operate(['default']);
+    await world.gated('job', elsewhere);
+    await world.time.advance(3_000);
+    expect(noticesAbout(operator, 'job')).toEqual([expect.stringMatching(/does not watch/)]);
+  });
+
+  test('does not ungate a Pod that has not requested that namespace', async () => {
+    await world.operate();
+    await world.holderAndNext();
+    const { uid } = world.podNamed('next');
+    const entry = `v=1 session=s uid=u ttl=15 mode=exclusive pod=${uid} name=default/next`;
+    const metadata = {
+      name: 'database',
+      labels: { 'leasehold.dev/role': 'lock' },
+      annotations: { 'holder.leasehold.dev/a-1': entry },
+    };
+    const path = '/apis/coordination.k8s.io/v1/namespaces/backups/leases';
+    await world.request({ method: 'POST', path, body: { metadata } });
+    await world.time.advance(5_000);
+    expect(world.ungated()).toEqual(['holder']);
+  });
+});
