@@ -54,7 +54,7 @@ export function requestProblem(pod: LockingPod): PodLockProblem | undefined {
     kind: 'invalid-request',
     pod,
     message: `Pod ${pod.name} cannot start, because ${pod.invalid}`,
-    remedy: 'correct the Pod and its template',
+    remedy: 'correct the Pod template, and replace the Pod',
   };
 }
 

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { noResponse } from '../../../src/kube/outcome.ts';
 import type { KubeRequest } from '../../../src/kube/transport/transport.ts';
 import { electionLease, intercept, type TestOperator } from '../unit/operator-world.ts';
-import { GRACE_MS, noticesAbout, PodLockWorld } from './pod-lock-world.ts';
+import { GATE, GRACE_MS, noticesAbout, PodLockWorld } from './pod-lock-world.ts';
 
 let world: PodLockWorld;
 
@@ -202,6 +202,30 @@ describe('a Pod lock in another namespace', () => {
     await world.time.advance(60_000);
     expect(world.ungated()).toEqual(['job']);
     expect(world.leases('lock').map(({ metadata }) => metadata.namespace)).toEqual(['backups']);
+  });
+
+  test('does not block other Pods if the operator may not review access', async () => {
+    const operator = await world.operate();
+    const forbidden = {
+      status: 403,
+      reason: 'Forbidden',
+      message: '',
+      causes: [],
+      retryAfter: undefined,
+    };
+    intercept(operator.requests, (request, send) =>
+      request.path.endsWith('/subjectaccessreviews')
+        ? Promise.resolve({ kind: 'refused', ...forbidden })
+        : send(),
+    );
+    await world.gated('job', elsewhere);
+    const metadata = { name: 'local', labels: { 'leasehold.dev/lock': 'database' } };
+    const spec = { schedulingGates: [GATE], containers: [{ name: 'main', image: 'x' }] };
+    const path = '/api/v1/namespaces/backups/pods';
+    await world.request({ method: 'POST', path, body: { metadata, spec } });
+    await world.time.advance(3_000);
+    expect(world.ungated()).toEqual(['local']);
+    expect(noticesAbout(operator, 'job')).toEqual([expect.stringMatching(/SubjectAccessReviews/)]);
   });
 
   test('is explained if the operator does not watch that namespace', async () => {

@@ -8,21 +8,24 @@ const MAX_REVIEWS = 5_000;
 /** What the Pod would need to take the lock with the library. */
 const VERBS = ['create', 'update'];
 
+/** `unreviewable` means that the operator itself may not create SubjectAccessReviews. */
+type Verdict = 'allowed' | 'denied' | 'unreviewable';
+
 /**
  * Checks whether a Pod may use a lock in another namespace. The operator writes the Leases for the Pod, so it must not
  * lend its own permissions to the Pod.
  */
 export class LockAccess {
   readonly #context: Pick<Context, 'requests' | 'clock'>;
-  readonly #reviews = new Map<string, { readonly isAllowed: boolean; readonly at: number }>();
+  readonly #reviews = new Map<string, { readonly verdict: Verdict; readonly at: number }>();
 
   constructor(context: Pick<Context, 'requests' | 'clock'>) {
     this.#context = context;
   }
 
   /** Returns the last known result, however old it is. Undefined if the Pod's access was never reviewed. */
-  lastResult(pod: WaitingPod): boolean | undefined {
-    return isOwnNamespace(pod) || this.#reviews.get(keyOf(pod))?.isAllowed;
+  lastVerdict(pod: WaitingPod): Verdict | undefined {
+    return isOwnNamespace(pod) ? 'allowed' : this.#reviews.get(keyOf(pod))?.verdict;
   }
 
   /** Sends SubjectAccessReviews, unless the lock is in the Pod's namespace or a recent result is cached. */
@@ -30,18 +33,18 @@ export class LockAccess {
     if (isOwnNamespace(pod)) return true;
     const { clock } = this.#context;
     const cached = this.#reviews.get(keyOf(pod));
-    if (cached && clock.now() - cached.at < REVIEW_TTL_MS) return cached.isAllowed;
+    if (cached && clock.now() - cached.at < REVIEW_TTL_MS) return cached.verdict === 'allowed';
     const results = await Promise.all(VERBS.map((verb) => this.#review(pod, verb)));
-    const isAllowed = results.every(Boolean);
+    const verdict = results.find((result) => result !== 'allowed') ?? 'allowed';
     if (this.#reviews.size >= MAX_REVIEWS) this.#reviews.clear();
-    this.#reviews.set(keyOf(pod), { isAllowed, at: clock.now() });
-    return isAllowed;
+    this.#reviews.set(keyOf(pod), { verdict, at: clock.now() });
+    return verdict === 'allowed';
   }
 
   async #review(
     { namespace, serviceAccount, request }: WaitingPod,
     verb: string,
-  ): Promise<boolean> {
+  ): Promise<Verdict> {
     const review = await this.#context.requests.request<{ status?: { allowed?: unknown } | null }>({
       method: 'POST',
       path: '/apis/authorization.k8s.io/v1/subjectaccessreviews',
@@ -64,7 +67,9 @@ export class LockAccess {
         },
       },
     });
-    if (review.kind === 'done') return review.body.status?.allowed === true;
+    if (review.kind === 'done') return review.body.status?.allowed === true ? 'allowed' : 'denied';
+    // Do not throw for a missing permission, because this Pod would then block all Pods behind it.
+    if (review.kind === 'refused' && review.status === 403) return 'unreviewable';
     throw errorOf(review, `review the access of ServiceAccount ${namespace}/${serviceAccount}`);
   }
 }

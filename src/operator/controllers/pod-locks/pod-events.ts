@@ -109,15 +109,20 @@ export class PodEvents {
       const message = `cannot use ${name}, because the operator does not watch that namespace. To fix: add it to the operator's namespaces`;
       return warning('LockForbidden', message);
     }
-    const isAllowed = this.#access.lastResult(pod);
-    if (isAllowed === false) {
+    const verdict = this.#access.lastVerdict(pod);
+    if (verdict === 'unreviewable') {
+      const message = `cannot use ${name}, because the operator may not check the Pod's access. To fix: allow the operator to create SubjectAccessReviews`;
+      return warning('LockForbidden', message);
+    }
+    if (verdict === 'denied') {
       const message = `cannot use ${name}, because ServiceAccount ${pod.serviceAccount} may not create and update Leases there. To fix: bind it to a Role that allows this`;
       return warning('LockForbidden', message);
     }
     // The Pod is about to get the free lock.
     if (!lock.record) return undefined;
     // Do not show the holders in another namespace before the Pod's access is confirmed.
-    const message = isAllowed ? `waiting for ${name}, ${holders}` : `waiting for ${name}`;
+    const message =
+      verdict === 'allowed' ? `waiting for ${name}, ${holders}` : `waiting for ${name}`;
     return { type: 'Normal', reason: 'WaitingForLock', message };
   }
 }
