@@ -133,7 +133,7 @@ function notStarted(
     kind: 'holder-not-ready',
     pod,
     message: `${holds}, but ${pod.phase === 'Pending' ? 'has not started' : 'is not ready'} after ${spanText(STARTUP_MS)}`,
-    remedy: `check the Pod's Events and logs, and delete it; ${AT_MOST_ANNOTATION} limits such holds`,
+    remedy: `check the Pod's Events and logs, or delete the Pod; ${AT_MOST_ANNOTATION} limits such holds`,
   };
 }
 

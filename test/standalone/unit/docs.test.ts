@@ -29,8 +29,16 @@ describe('the docs', () => {
   it('list every reason of a Kubernetes Event', () => {
     const source = readPage('src/operator/events/event-writer.ts');
     const reasons = source.matchAll(/(?:normal|warning)\('(\w+)'/g);
-    const documented = rows('docs/operator.md', 'reason').map(([, reason]) => unquoted(reason));
-    expect(new Set(documented)).toEqual(new Set([...reasons].map(([, reason]) => reason)));
+    // In these files, only reasons are string literals of several capitalized words.
+    const ofPodLocks = ['events/pod-lock-notices', 'controllers/pod-locks/pod-events'].flatMap(
+      (file) => [...readPage(`src/operator/${file}.ts`).matchAll(/'((?:[A-Z][a-z]+){2,})'/g)],
+    );
+    const documented = rows('docs/operator.md', 'reason').flatMap(([, cell = '']) =>
+      cell.split(', ').map(unquoted),
+    );
+    expect(new Set(documented)).toEqual(
+      new Set([...reasons, ...ofPodLocks].map(([, reason]) => reason)),
+    );
   });
 
   it('list every rule of the admission policies in deploy/guard', () => {
