@@ -130,7 +130,7 @@ describe('the options of a Pod lock', () => {
     { 'at-most': '597h' },
     { 'lock-namespace': '../other' },
   ])('%j are rejected', (options) => {
-    expect(parse(options as never)).toHaveProperty('invalid');
+    expect(parse(options)).toHaveProperty('invalid');
   });
 });
 

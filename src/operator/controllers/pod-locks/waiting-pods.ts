@@ -59,7 +59,11 @@ export class WaitingPods {
   }
 
   #add(key: string, pod: WaitingPod): void {
-    const line = this.#lines.get(key) ?? { arrivals: new Map(), latest: undefined, isSorted: true };
+    const line: Line = this.#lines.get(key) ?? {
+      arrivals: new Map(),
+      latest: undefined,
+      isSorted: true,
+    };
     this.#lines.set(key, line);
     const known = line.arrivals.get(pod.uid);
     if (known) {
