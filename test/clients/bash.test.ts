@@ -49,7 +49,7 @@ describe.concurrent('leasehold_run in bash', () => {
     await (await next).release();
   });
 
-  it('keeps the lock for a running command after a signal kills the calling script', async () => {
+  it('keeps the lock while the command runs, even if a signal kills the calling script', async () => {
     // The command reads until its stdin is closed. That happens only after the script has exited.
     await runInBash(sidecar.url, 'orphan', 'sh', '-c', 'kill -USR1 $PPID; read _').finished;
     expect((await cluster.node.lock('orphan').status()).held).toBe(true);

@@ -88,7 +88,7 @@ describe('the CLI prints a one-line error', () => {
     expectError(await fixture().run(...words.with(1, 'unused')), 66, /\bunused\b/);
   });
 
-  test('except for revoke of a session without a spec, which counts as already revoked', async () => {
+  test('revoke: prints no error for a session Lease without a spec, which counts as already revoked', async () => {
     const labels = { 'leasehold.dev/role': 'session' };
     await fixture().create({ metadata: { name: 'half-session', labels } });
     const { code, errors } = await fixture().run('revoke', 'half-session', '--yes');

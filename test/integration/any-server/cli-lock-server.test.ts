@@ -97,7 +97,7 @@ describe('the locks of a lock server', () => {
     });
   });
 
-  test('appear in the hint for a lock that is not found in Leases, and vice versa', async () => {
+  test('are suggested if a lock is not found in Leases, and Leases are suggested if it is not found on the server', async () => {
     const { namespace } = fixture();
     const hints = async (...words: string[]): Promise<string[]> => {
       const { code, errors } = await served(() => true, ...words);
@@ -135,7 +135,7 @@ describe('the locks of a lock server', () => {
     },
   );
 
-  test('for internal coordination appear in `watch` only with --kind all', async () => {
+  test('that the servers use internally appear in `watch` only with --kind all', async () => {
     const watch = async (...words: string[]): Promise<Program> => {
       const program = fixture().start('watch', ...words);
       await program.printedToStderr(/watching namespace/);

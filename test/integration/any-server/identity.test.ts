@@ -10,7 +10,7 @@ import { leaseNames, readLease } from '../../../harness/cluster/helpers.ts';
 const fixture = useFixture();
 
 describe('connect()', () => {
-  it("derives the identity from a Pod-bound token, and makes the Pod own its session only in the Pod's namespace", async () => {
+  it("derives the identity from a Pod-bound token, and sets the Pod as the session's owner only in the Pod's namespace", async () => {
     const { cluster, namespace } = fixture();
     const { uid, kubeconfig } = await fixture().pod('billing-x2kq4', 'billing', applicationRules());
     const other = await cluster.createNamespace();

@@ -40,7 +40,7 @@ it.each([
   ['releaseOnSigterm', 'SIGTERM'],
   ['true', 'SIGUSR2'],
 ] as const)(
-  'given the signal option %s, three copies of leasehold in one process release all locks on %s',
+  'three copies of leasehold in one process, each with the option %s, release all locks on %s',
   async (option, signal) => {
     const program = Program.spawn(process.execPath, [PROGRAM, option, ...copies], {
       KUBECONFIG: directory('kubeconfig'),

@@ -19,18 +19,15 @@ describe('the identity of a client', () => {
     ['https://[fd00::1]', 'is the owner', true],
     ['https://kubernetes.default.svc', 'is the owner', true],
     ['https://10.0.0.1', 'is not the owner, because it is in another cluster', false],
-  ])(
-    'comes from the POD_* variables; given the API server %s, the Pod %s',
-    (server, _, isOwner) => {
-      const pod = { POD_NAME: 'p', POD_UID: 'u', POD_NAMESPACE: 'billing' };
-      const env = { ...pod, KUBERNETES_SERVICE_HOST: 'fd00::1', KUBERNETES_SERVICE_PORT: '443' };
-      const identity = identityOf(env, undefined, { ...elsewhere, access: { server } }, undefined);
-      expect(identity).toEqual({
-        name: 'p',
-        owner: isOwner ? { apiVersion: 'v1', kind: 'Pod', name: 'p', uid: 'u' } : undefined,
-      });
-    },
-  );
+  ])('comes from the POD_* variables (API server %s: the Pod %s)', (server, _, isOwner) => {
+    const pod = { POD_NAME: 'p', POD_UID: 'u', POD_NAMESPACE: 'billing' };
+    const env = { ...pod, KUBERNETES_SERVICE_HOST: 'fd00::1', KUBERNETES_SERVICE_PORT: '443' };
+    const identity = identityOf(env, undefined, { ...elsewhere, access: { server } }, undefined);
+    expect(identity).toEqual({
+      name: 'p',
+      owner: isOwner ? { apiVersion: 'v1', kind: 'Pod', name: 'p', uid: 'u' } : undefined,
+    });
+  });
 
   it('is the hostname and pid outside a cluster, and the hostname alone in a Pod', () => {
     const nameIn = (env: NodeJS.ProcessEnv) =>
@@ -40,7 +37,7 @@ describe('the identity of a client', () => {
   });
 
   it.each([undefined, 'Bearer opaque', 'Basic eA==', 'Bearer a.b.c', bearer({ sub: 'me' })])(
-    'has no Pod claims given the authorization header %s',
+    'is not derived from the authorization header %s, which is not a Pod-bound token',
     (authorization) => {
       expect(podClaims(authorization)).toBeUndefined();
     },

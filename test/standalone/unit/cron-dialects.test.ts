@@ -79,7 +79,10 @@ describe('a cron expression', () => {
     ['0 0 10 ? * MON-FRI', false],
     ['0 0 10 * * 2-6', false],
     ['0 10 ? * 2-6', false],
-  ])('%s has weekday numbers that Quartz would read differently: %s', (cron, isDoubtful) => {
-    expect(hasAmbiguousWeekdays(cron)).toBe(isDoubtful);
-  });
+  ])(
+    'is checked for weekday numbers that mean other days in Quartz (%s: %s)',
+    (cron, isDoubtful) => {
+      expect(hasAmbiguousWeekdays(cron)).toBe(isDoubtful);
+    },
+  );
 });

@@ -45,7 +45,7 @@ function waits(task: number, name: string, keeps: readonly string[]): SessionWai
 }
 
 describe('deadlock detection', () => {
-  it('finds no cycle within one process if the locks cannot be attributed to individual tasks', () => {
+  it('reports no cycle within one process if it is unknown which task holds each lock', () => {
     const locks = [
       lock('x', [entry(1, 'x', { mode: 'shared' })], [entry(1, 'x', EXCLUSIVE)]),
       lock('y', [entry(2, 'y', EXCLUSIVE)], [entry(1, 'y', EXCLUSIVE)]),

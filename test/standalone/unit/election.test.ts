@@ -84,7 +84,7 @@ describe('an election Lease in the format of client-go', () => {
     expect([stated(7), stated(null), stated(0), stated(-5)]).toEqual([7_000, 15_000, 1_000, 1_000]);
   });
 
-  it('is acquired first by the transfer target; without a target, candidates much newer than the last leader go first', () => {
+  it('delays a takeover so that the transfer target goes first, or else a candidate much newer than the last leader', () => {
     const free = released(held, T1, 'resigned');
     const wait = (lease: Lease, stood: number): number =>
       takeoverDelay(lease, { identity: 'pod-1_ab12', stood, retryPeriod: 2_000 });
@@ -148,7 +148,7 @@ function writtenByOtherLibrary(lease: Lease, spec: Lease['spec']): Lease {
 }
 
 describe("the record of the previous leader's term", () => {
-  it('ends at the last renewal if the leader stopped renewing', () => {
+  it('uses the last renewal as the end time if the leader stopped renewing', () => {
     const ended = Date.parse(T1);
     const silent = { leader: 'a', since: Date.parse(T0), ended, reason: 'silent' };
     expect(

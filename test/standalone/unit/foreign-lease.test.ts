@@ -26,7 +26,7 @@ describe('a Lease that is not a lock', () => {
     expect(refusal({}, { strategy: 'OldestEmulationVersion' })).toContain('of Kubernetes uses it');
   });
 
-  it('is never the subject of a message that advises deleting it', () => {
+  it('must not be deleted, so no message in the source code suggests deleting it', () => {
     // Messages must not advise deleting such a Lease, because another program may depend on it. For example, the Lease
     // may store a job's last run or the holder of a lock.
     const advice = /(?:or|and|then) delete (?:it|(?:that|the) lease)\b/i;

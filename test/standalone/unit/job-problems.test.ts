@@ -66,7 +66,7 @@ it.each<[RunOutcome, boolean]>([
   ['timed-out', true],
   ['lost', true],
 ])(
-  'given a last run with the outcome "%s", whether the job is reported as failing is %s',
+  'the outcome of the last run decides whether a job is reported as failing (%s: %s)',
   (outcome, isFailing) => {
     const earlier = [ended(10, 'failed'), ended(0, 'done')];
     const found = problems(22, { last: ended(20, outcome), earlier });

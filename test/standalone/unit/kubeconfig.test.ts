@@ -137,7 +137,7 @@ describe('a kubeconfig', () => {
     await expect(first).rejects.toThrow(/failed with SIGTERM;/);
   });
 
-  it('on reload, ignores a changed current-context, and ignores credentials for a changed server URL', async () => {
+  it('keeps its original context on reload, and ignores new credentials if the server URL has changed', async () => {
     const credentials = await access('', 'token: one');
     const other = files.read('config').replace('token: one', 'token: two');
     files.write('config', other.replace('10.0.0.1', '10.0.0.2'));

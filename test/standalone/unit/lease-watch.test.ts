@@ -157,7 +157,7 @@ describe('a lagging watch', () => {
     expect(recorded.all).toEqual(['GET', 'GET']);
   });
 
-  it('after a DELETED event, has its next ADDED event checked by a GET, and ignored on a 404', async () => {
+  it('cannot bring back a deleted Lease with a stale ADDED event', async () => {
     const sendEvent = stubWatch();
     recorded.stubs.push(missing, missing);
     const seen: boolean[] = [];

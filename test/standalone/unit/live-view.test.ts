@@ -184,7 +184,7 @@ describe('a live view', () => {
   });
 });
 
-it('a filtered listing reports no missing session if the holder shuts down between the two LIST requests', async () => {
+it('a filtered list omits a lock whose holder shuts down between the two LIST requests', async () => {
   const { time, host, holder, requests } = await setUp();
   const slow: Requests = {
     ...requests,

@@ -75,7 +75,7 @@ describe('an expired login', () => {
     expectLoginHint(await failureOf(transport));
   });
 
-  it('is retried after one second on every expiry, because each successful login resets the backoff', async () => {
+  it('recovers one second after each new login, because a successful request resets the backoff', async () => {
     const { transport, logIn, logOut, advance } = await client();
     for (let hour = 0; hour < 3; hour += 1) {
       logOut();

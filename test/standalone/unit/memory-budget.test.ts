@@ -21,7 +21,7 @@ describe('the memory limit of a lock server', () => {
   );
 
   it.for([160, 256, 512, 800, 1_024, 4_096])(
-    'of %d MiB covers the memory use of the server at its socket limit',
+    'of %d MiB results in a socket limit that fits into that memory',
     (mebibytes) => {
       const { maxSockets } = new MemoryBudget(mebibytes * MIB);
       // A lock server was measured at 100 MiB when idle and at 800 MiB with 10,000 clients. So 10,000 sockets cost 700

@@ -37,13 +37,13 @@ describe("the proof that a session's process is dead", () => {
     });
   });
 
-  it('can be the lastState of a restarted container, unless the session started after the restart', () => {
+  it('uses the lastState of a restarted container only for a session that started before the restart', () => {
     expect(proof(restarted)).toMatchObject({ containerID: 'containerd://one' });
     expect(proof(restarted, session('11:30:00.000001'))).toBeUndefined();
     expect(proof(restarted, session('11:30:05.000000'))).toBeUndefined();
   });
 
-  it('given two terminated container instances, comes from the instance in which the session started', () => {
+  it('uses the container instance in which the session started, if two instances have terminated', () => {
     const state = ended('11:45:00', { containerID: TWO, startedAt: time('11:30:01') });
     const looping = withMain({ state, lastState: ended() });
     expect(proof(looping)).toMatchObject({ containerID: 'containerd://one' });

@@ -222,7 +222,7 @@ describe('the leader label', () => {
     expect(failures(reports)).toHaveLength(1);
   });
 
-  it('is retried with backoff while the Pod watch is down', async () => {
+  it('is patched with backoff after conflicts while the Pod watch is down', async () => {
     const { requests } = leading();
     const { leader } = await leaderAndStandby();
     const open = requests.openWatch.bind(requests);

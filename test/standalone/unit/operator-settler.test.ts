@@ -125,7 +125,7 @@ it('during a pending revocation, removes the session from wait queues but does n
   expect(entries()).toEqual(['holder.leasehold.dev/a-1', 'queue.leasehold.dev/c-1']);
 });
 
-it('forgets a dead session after an hour, so the session can keep locks after an etcd restore', async () => {
+it('forgets after an hour that a session was dead, because an etcd restore may revive the session', async () => {
   const create = (name: string, holderIdentity: string): Promise<unknown> =>
     world.createLease({
       metadata: { name, labels: { 'leasehold.dev/role': 'session' } },

@@ -64,7 +64,7 @@ describe('the proof that a leader is dead', () => {
     }
   });
 
-  it("given an identity with a random suffix, allows the last renewal and the container's termination to share a second", () => {
+  it("accepts a last renewal in the same second as the container's termination, if the identity has a random suffix", () => {
     expect(proof(held({ renewed: '11:30:00.900000' }))).toBeDefined();
     expect(proof(held({ renewed: '11:30:01.000000' }))).toBeUndefined();
   });
@@ -154,15 +154,20 @@ describe('a leader with a stable identity (unchanged by a container restart)', (
     ['the uid of the Pod', `controller-0_${UUID}`, UUID],
     ['the uid of the Pod in capitals', `controller-0_${UUID}`, UUID.toUpperCase()],
     ['the beginning of the uid', `controller-0_${UUID.slice(0, 8)}`, UUID],
-  ])("is detected even if the identity's random-looking suffix is %s", (_, identity, uid) => {
-    const again = { ...restarted, uid };
-    // This renewal may come from the restarted process, which has the same identity. So the leader is not considered
-    // dead.
-    expect(proof(held({ holder: identity, renewed: '11:30:00.900000' }), [again])).toBeUndefined();
-    expect(proof(held({ holder: identity }), [again])).toBeDefined();
-  });
+  ])(
+    "is recognized as stable if the identity's suffix only looks random but is %s",
+    (_, identity, uid) => {
+      const again = { ...restarted, uid };
+      // This renewal may come from the restarted process, which has the same identity. So the leader is not considered
+      // dead.
+      expect(
+        proof(held({ holder: identity, renewed: '11:30:00.900000' }), [again]),
+      ).toBeUndefined();
+      expect(proof(held({ holder: identity }), [again])).toBeDefined();
+    },
+  );
 
-  it('is detected if the "unique" group of a custom holder pattern matches part of a Pod\'s name or UID', () => {
+  it('is recognized as stable if the "unique" group of a custom holder pattern matches part of a Pod\'s name or UID', () => {
     const own = holderPatterns(['^(?<pod>.+)/(?<unique>.+)$']);
     const renewed = '11:30:00.900000';
     const unique = (text: string, ...others: ObservedPod[]): TermEnd | undefined =>
@@ -297,7 +302,7 @@ describe('a force-deleted Pod', () => {
         },
       }),
     ],
-  ])('%s is remembered even after many terminated Pods are deleted', (_, one) => {
+  ])('%s still prevents a proof of death after many terminated Pods are deleted', (_, one) => {
     index.update(successor);
     expect(proof(lease, index.known('billing'))).toBeDefined();
     vanish(index, one);
@@ -306,7 +311,7 @@ describe('a force-deleted Pod', () => {
     expect(proof(lease, index.known('billing'))).toBeUndefined();
   });
 
-  it('is still remembered by name after many other running Pods are deleted', () => {
+  it('still prevents a proof of death for its name after many other running Pods are deleted', () => {
     index.update(successor);
     vanish(index, first({ main: alive }));
     vanishMany(running('10:00:00'));

@@ -71,7 +71,7 @@ describe('a request to the sidecar', () => {
 describe('after a second sidecar has tried to use the same port, requests without a /pods/<UID> prefix', () => {
   const REQUESTS = ['GET /healthz', 'GET /leader/x', 'POST /locks/x', 'PUT /locks/x/a'];
 
-  it('can only renew locks, not acquire them, for 6 minutes if the sidecars use different namespaces', async () => {
+  it('cannot acquire locks for 6 minutes if the two sidecars use different namespaces', async () => {
     const { time, log, statuses, collide } = await serve(OWN);
     await collide({}, 'namespace other');
     time.now = 359_000;

@@ -21,7 +21,7 @@ function clientNames(count: number): readonly string[] {
 }
 
 describe('the client registry of a partition', () => {
-  it('during a write of the client list, counts a client as registered only if both the old and the new list contain it', () => {
+  it('counts a client as registered during a write only if both the old and the new client list contain the client', () => {
     const registry = registryWith('leaves', 'stays');
     registry.forget('leaves');
     expect(registry.neededWrite).toBe('order');
@@ -125,7 +125,7 @@ describe('the client registry of a partition', () => {
     expect(write(registry)).toEqual(['missing', 'new']);
   });
 
-  it('stops writing the client list after open(), and accepts every client', () => {
+  it('accepts every client and needs no more writes of the client list after open()', () => {
     const registry = registryWith('a');
     registry.add('b');
     registry.beginWrite();

@@ -72,7 +72,7 @@ describe('settle, by example', () => {
   const b = 'v=1 session=b-0b uid=ub ttl=15 mode=exclusive seen=50';
   const alive = (): boolean => false;
 
-  it('keeps the existing fence of a holder', () => {
+  it('does not change a holder entry that already has a fencing token', () => {
     const record = recordOf({ 'holder/0a-1': `${a} fence=7`, 'queue/0b-1': b });
     const settlement = settle(record, ({ id }) => id === '0b-1');
     expect(settlement).toMatchObject({ annotations: { 'queue.leasehold.dev/0b-1': null } });

@@ -49,7 +49,7 @@ describe('lock server connections', () => {
     listening.close();
   });
 
-  it('make room at the socket limit by closing the oldest unfinished TLS handshake, never an established connection', async () => {
+  it('are limited by closing the oldest unfinished TLS handshake, never an established connection', async () => {
     // Fake timers keep the client's handshake timeout from closing a connection.
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     onTestFinished(() => void vi.useRealTimers());

@@ -10,7 +10,7 @@ import { listen, transportTo } from './local-server.ts';
 
 const FROZEN_CLOCK = { now: () => 0, wall: () => 0, schedule: () => () => undefined };
 
-it('does not send a request after the wait for a free socket has used most of the timeout', async () => {
+it('does not send a request that has spent most of its timeout waiting for a free socket', async () => {
   const responses: ServerResponse[] = [];
   const arrived = Promise.withResolvers<undefined>();
   const server = createServer((_, response) => {

@@ -44,7 +44,7 @@ it('a new process waits while a restarted API server is still loading its permis
   await time.settled(acquired, 5_000);
 });
 
-it('a new process retries a 403 if only one of two API servers has just restarted', async () => {
+it('a new process retries a 403 from a just-restarted API server, even if a second API server is ready', async () => {
   const { world, time, a } = new World();
   await time.settled(a.shared.counter('x').get());
   // Only the first two CREATEs reach the restarted API server and get a 403. The readiness check and all reads succeed,
@@ -137,7 +137,7 @@ describe('an API error', () => {
     await world.time.settled(adding, 5_000);
   });
 
-  it('is reported twice if it occurs at both the start and the end of a job run', async () => {
+  it('is reported again at the end of a job run, even if it was reported at the start of that run', async () => {
     const { world, time, a } = new World();
     let began = false;
     const job = a.schedules.job('report', { every: '1m', atMost: '50s' });
@@ -270,7 +270,7 @@ describe('the error of a call that gives up', () => {
     },
   );
 
-  it('is FORBIDDEN without any retry if the call is tryAcquire()', async () => {
+  it('is FORBIDDEN for tryAcquire(), which does not retry a 403', async () => {
     const { world, a } = await rejectingWith(FORBIDDEN);
     const error = await world.time.settled(rejection(a.lock('x').tryAcquire()), 1_000);
     expect(error).toMatchObject({ code: 'FORBIDDEN' });

@@ -187,7 +187,7 @@ describe('a barrier', () => {
     expect(await time.settled(first, 100)).toEqual(['done']);
   });
 
-  it('reports the result of its own round to a paused party, even after a reset and further rounds', async () => {
+  it('gives a paused party the result of the round that the party joined, even after later rounds', async () => {
     for (const isBroken of [false, true]) {
       const { time, a, b, c, d } = new World();
       await time.settled(Promise.all([a, b, c].map((one) => phase(one).arrive())));
@@ -285,7 +285,7 @@ describe('a barrier arrival during an API outage', () => {
     },
   );
 
-  it('fails with TIMEOUT for the last party in a long outage, and can then be repeated', async () => {
+  it('fails with TIMEOUT if the outage is long, and the last party can arrive again afterwards', async () => {
     const { world, time, a, b } = new World();
     const first = outcomes([phase(a, 2).arrive()]);
     await time.advance(1_000);
@@ -323,7 +323,7 @@ describe('a barrier arrival during an API outage', () => {
     expect(await time.settled(outcomes(all), 1_000)).toEqual(['done', 'done', 'done']);
   });
 
-  it('breaks the barrier for the other parties if the arrival times out and cannot be removed from the Lease', async () => {
+  it('breaks the barrier if the timed-out party cannot remove its entry from the Lease', async () => {
     const { world, time, a, b } = new World();
     const arriving = outcomes([phase(a).arrive({ timeout: '1s' })]);
     await time.advance(500);

@@ -100,7 +100,7 @@ describe('after manual edits and restores', () => {
     await time.settled(waiting);
   });
 
-  it('given a stale holder entry from a backup, a waiter gets the lock after the live process denies holding it', async () => {
+  it('a waiter gets the lock after a live process confirms that its restored holder entry is stale', async () => {
     const { world, time, a, b } = new World();
     const kept = await time.settled(a.acquire('kept'));
     await restoreReleasedEntry(world);
@@ -153,7 +153,7 @@ describe('after manual edits and restores', () => {
     return world;
   }
 
-  it('one hour after an etcd restore undoes a revocation, the session can hold locks again', async () => {
+  it('a revoked session that an etcd restore brings back can hold locks again after one hour', async () => {
     const { world, time, a, b } = await revived();
     const again = await time.settled(a.acquire('x'));
     const next = b.acquire('x');
@@ -167,7 +167,7 @@ describe('after manual edits and restores', () => {
     await time.settled(b.acquire('x'), TTL + 3_000);
   });
 
-  it('after an etcd restore undoes a revocation, the session can run a job exclusively and pass a barrier', async () => {
+  it('a revoked session that an etcd restore brings back can run a job exclusively and pass a barrier', async () => {
     const { time, a, b } = await revived();
     const runs: string[] = [];
     const job = (process: VirtualProcess): void => {
@@ -188,7 +188,7 @@ describe('after manual edits and restores', () => {
     await time.settled(Promise.all([a.close(), b.close()]));
   });
 
-  it('after an etcd restore undoes a revocation, a waiter retries failed requests for that session with backoff', async () => {
+  it('a waiter backs off when its requests for a restored, previously revoked session fail', async () => {
     const { world, time, a, b } = await revived();
     await time.settled(a.acquire('x'));
     const session = sessionOf(world, 'a').metadata.name;
@@ -233,7 +233,7 @@ describe('after manual edits and restores', () => {
     await time.settled(world.process('e').acquire('x'), 24 * TTL);
   });
 
-  it('a waiter verifies a restored holder entry soon after reaching the front of the queue', async () => {
+  it('a stale holder entry from a backup does not block a waiter for long after earlier waiters time out', async () => {
     const { world, time, a } = new World();
     await time.settled(a.acquire('kept'));
     await restoreReleasedEntry(world);
@@ -253,7 +253,7 @@ describe('after manual edits and restores', () => {
     await time.settled(waiting, 1_000);
   });
 
-  it("a confirmation request for a future entry ID does not invalidate the process's next lock", async () => {
+  it('a process keeps a new lock even if it was asked to confirm that entry ID before the entry existed', async () => {
     const { world, time, a, b } = new World();
     await world.acquireAndRelease(a.acquire('x'));
     const { name } = sessionOf(world, 'a').metadata;
@@ -265,7 +265,7 @@ describe('after manual edits and restores', () => {
     expect(await time.settled(b.tryAcquire('x'))).toBeUndefined();
   });
 
-  it('a process that acquires a lock immediately detects its own stale entry from a restore', async () => {
+  it('acquire() succeeds within 3 s if a restore brought back a stale holder entry of the same process', async () => {
     const { world, time, a } = new World();
     const held = await restoreReleasedEntry(world);
     await time.advance(10);

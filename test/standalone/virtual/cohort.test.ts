@@ -87,7 +87,7 @@ describe('callers of one lock in the same process', () => {
     expect((await time.settled(b.acquire('x'))).fence).toBeGreaterThan(last);
   });
 
-  it('can repeatedly release the lock immediately after it is granted', async () => {
+  it('can acquire and immediately release the lock in concurrent loops', async () => {
     const { world, time, a } = new World();
     const churn = async (): Promise<void> => {
       for (let turn = 0; turn < 30; turn += 1) {
@@ -133,7 +133,7 @@ describe('callers of one lock in the same process', () => {
     await time.settled(Promise.all(writing));
   });
 
-  it('join the queue only once if acquire() races with a release() on a lost session', async () => {
+  it('send only one PATCH to join the queue when acquire() races with release() after a session loss', async () => {
     const { world, time, a, held: x } = await locked();
     const y = await time.settled(a.acquire('y'));
     const next = new Promise<Held>((resolve) => {
@@ -197,16 +197,13 @@ describe('closing a client', () => {
     ['several locks', (process) => process.locks.lockAll(['x', 'y']).acquire()],
     ['a read lock', (process) => process.lock('x', { mode: 'shared' }).acquire()],
     ['a permit', (process) => process.locks.semaphore('x', 1).acquire()],
-  ])(
-    'finishes promptly even right after requesting %s that another process holds',
-    async (_, acquire) => {
-      const { world, time, b } = await locked();
-      const waiting = rejection(acquire(b));
-      await time.settled(b.close(), 1_000);
-      expect(await time.settled(waiting)).toMatchObject({ code: 'CLOSED' });
-      expect(world.queue('x')).toEqual([]);
-    },
-  );
+  ])('finishes within a second while a request for %s is pending', async (_, acquire) => {
+    const { world, time, b } = await locked();
+    const waiting = rejection(acquire(b));
+    await time.settled(b.close(), 1_000);
+    expect(await time.settled(waiting)).toMatchObject({ code: 'CLOSED' });
+    expect(world.queue('x')).toEqual([]);
+  });
 
   it("interrupts a tryAcquire() that is waiting for a dead holder's session to expire", async () => {
     const { world, time, a, b } = await locked();

@@ -269,7 +269,7 @@ describe('an interrupted counter add', () => {
     expect(await time.settled(orders(a).add(1))).toBe(4);
   });
 
-  it('is dropped from its batch when the batch is retried', async () => {
+  it('is not retried together with the other add() calls of its batch', async () => {
     const { time, a } = await usedCounter();
     a.host.cut = true;
     const given = rejection(orders(a).add(10, { timeout: 500 }));
@@ -280,7 +280,7 @@ describe('an interrupted counter add', () => {
     expect(await time.settled(goesOn, 15_000)).toBe(4);
   });
 
-  it('with an unknown outcome cannot take effect after a later get() has returned', async () => {
+  it('never takes effect after a later get() has returned, even if the add failed with UNKNOWN_OUTCOME', async () => {
     const { world, time, a } = await usedCounter();
     // The delays (in ms) make the timed-out write reach the API server before, during or after the following `get()`.
     for (const lands of [100, 101, 102, 103, 104, 105, 110, 5_000]) {
@@ -319,7 +319,7 @@ describe('an interrupted counter add', () => {
     expect(world.requests).toEqual([]);
   });
 
-  it('on close(), completes if the write is in flight, and otherwise fails with CLOSED', async () => {
+  it('completes on close() if its write was already sent, and otherwise fails with CLOSED', async () => {
     const { world, time, a } = await usedCounter();
     world.injectOnce(on('a', 'replace', NAME), { kind: 'slow', there: 50, back: 50 });
     const first = orders(a).add(1);
@@ -345,7 +345,7 @@ describe('an interrupted counter add', () => {
     expect(await adding).toMatchObject({ code: 'UNKNOWN_OUTCOME' });
   });
 
-  it('on a permanent 403, fails with FORBIDDEN, or with UNKNOWN_OUTCOME if an earlier try may have been stored', async () => {
+  it('fails with FORBIDDEN on a 403, or with UNKNOWN_OUTCOME if an earlier write may have been stored', async () => {
     const { world, time, a } = await usedCounter();
     const stop = world.injectEach(on('a', 'replace', NAME), FORBIDDEN);
     expect(await time.settled(outcomeOf(orders(a).add(1)))).toBe('FORBIDDEN');

@@ -38,7 +38,7 @@ const reads = (process: VirtualProcess): Lock => process.lock('x', { mode: 'shar
 const warnings = (process: VirtualProcess | undefined) => process?.eventsOf('deadlock') ?? [];
 
 describe('deadlock detection', () => {
-  it.each([2, 3, 5])('fails exactly one wait in a cycle of %i processes', async (count) => {
+  it.each([2, 3, 5])('fails exactly one waiter in a cycle of %i processes', async (count) => {
     const { world } = new World();
     const ends = startLockCycle(world, Array<AcquireOptions>(count).fill(DETECT));
     const { value: results, took } = await world.timed(Promise.all(ends), 4 * TTL);
@@ -61,7 +61,7 @@ describe('deadlock detection', () => {
     expect(await Promise.all(ends)).toEqual(['CLOSED', 'CLOSED']);
   });
 
-  it('reports no deadlock if the cycle includes an acquire() that the caller might not await', async () => {
+  it('fails no waiter if the cycle includes a plain acquire(), because its caller may not be blocked', async () => {
     const { world, time, a, b } = new World();
     // Process `a` requests lock `y` while holding `x`, but does not await that request. So `a` eventually releases `x`,
     // and the cycle is not a deadlock.
@@ -165,7 +165,7 @@ describe('deadlock detection', () => {
     await time.settled(writing, TTL);
   });
 
-  it('fails no wait among readers that can share the lock', async () => {
+  it('does not fail waiting readers that can share the lock', async () => {
     const { world, time, a, b, c } = new World();
     const writing = c.lock('x').run(() => sleep(world, 5 * TTL));
     await time.advance(100);
@@ -204,7 +204,7 @@ describe('deadlock detection', () => {
     expect([a, b].flatMap(warnings)).toEqual([]);
   });
 
-  it('fails no wait if a process in the cycle has died', async () => {
+  it('does not fail a waiter if the other process in the cycle has died', async () => {
     const { world, time, a, b } = new World();
     void nested(world, a.lock('x'), a.lock('y'), DETECT);
     const ofB = nested(world, b.lock('y'), b.lock('x'), DETECT);
@@ -249,7 +249,7 @@ describe('deadlock detection', () => {
     for (const held of waiting) await world.acquireAndRelease(held);
   });
 
-  it('sends no requests for a waiter without other locks, and only a few requests otherwise', async () => {
+  it('sends no requests for a waiter that holds no lock, and only a few for a waiter that holds one', async () => {
     const { world, time, a, b } = new World();
     const y = await time.settled(b.lock('y').acquire());
     const gets = (name: string): number => world.requests.filter(on('a', 'get', name)).length;

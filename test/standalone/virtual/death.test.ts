@@ -32,7 +32,7 @@ describe('a dead lock holder', () => {
     expect(sessionsIn(world).filter((name) => name.startsWith('dead'))).toEqual([]);
   });
 
-  it('with several locks costs a waiter one TTL for the first lock, and no TTL for the other locks', async () => {
+  it('delays a waiter by one TTL in total, not by one TTL per lock', async () => {
     const { world, time } = new World();
     const [dead, b] = [world.process('dead'), world.process('b')];
     for (const lock of ['x', 'y', 'z']) await time.settled(dead.acquire(lock));
@@ -46,7 +46,7 @@ describe('a dead lock holder', () => {
     await time.settled(b.acquire('z'), 3_000);
   });
 
-  it('and 20 dead waiters together delay a live waiter by about two TTLs, not by one TTL each', async () => {
+  it('delays a live waiter by only about two TTLs, even with 20 dead waiters in the queue', async () => {
     const { world, time } = new World();
     const dead = world.process('dead');
     await time.settled(dead.acquire('x'));
@@ -63,7 +63,7 @@ describe('a dead lock holder', () => {
   });
 
   it.each(['acquire', 'tryAcquire'] as const)(
-    'whose session Lease was deleted blocks %s for one TTL',
+    "blocks %s for one TTL if the holder's session Lease was deleted",
     async (how) => {
       const { world, time, b } = await crashedHolder();
       world.store.removeByHand(sessionOf(world, 'dead').metadata.name);

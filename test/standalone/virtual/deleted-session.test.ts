@@ -111,7 +111,7 @@ describe('a process whose session was deleted', () => {
     await time.settled(waiting, 10);
   });
 
-  it('keeps a lock-server lock until the expiry time that the sidecar promised to its HTTP client', async () => {
+  it('keeps a lock on a lock server until the expiry time that the sidecar reported to the application', async () => {
     const { world, time, a, b } = new ServerWorld();
     world.serve('server');
     const acquireIt = (signal: AbortSignal) => a.server(SERVICE).lock(LOCK).acquire({ signal });

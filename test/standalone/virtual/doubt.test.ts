@@ -4,7 +4,7 @@ import { contended, locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
 describe('a write that fails or loses its response', () => {
-  it('makes the process discard a new session that was revoked before the CREATE was confirmed', async () => {
+  it('makes the process replace a new session that was revoked while the CREATE was unconfirmed', async () => {
     const { world, time, store, a, b } = new World();
     world.injectOnce(on('a', 'create'), { kind: 'lose-answer', after: 2_000 });
     const acquiring = a.acquire('x');
@@ -84,7 +84,7 @@ describe('a write that fails or loses its response', () => {
 });
 
 describe('a lock CREATE that reaches the API server after the caller stopped waiting', () => {
-  it('is listed as abandoned in the session Lease, so other processes remove the resulting holder entry', async () => {
+  it('does not block other processes, because the session Lease marks the request as abandoned', async () => {
     const { world, time, a, b } = new World();
     world.injectOnce(on('a', 'create', 'x'), { kind: 'late', after: 20, lands: 10_000 });
     // Drop all later CREATEs of the lock.

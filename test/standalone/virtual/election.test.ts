@@ -73,7 +73,7 @@ describe('an election', () => {
     expect(a.process.host.timers).toBe(0);
   });
 
-  it('is transferred to a named successor that campaigns within one retry period', async () => {
+  it('reserves a transferred Lease for the named successor for one retry period', async () => {
     for (const named of ['c_1', 'nobody']) {
       const { world, time, b, term } = await withLeader();
       const c = candidate(world, 'c');
@@ -219,7 +219,7 @@ describe('an election', () => {
     await time.settled(winning, RENEW_DEADLINE / 2 + 500);
   });
 
-  it('counts the renew deadline from the send time of the winning write, even if the confirmation comes late', async () => {
+  it('counts the renew deadline from when the takeover write was sent, not from when it was confirmed', async () => {
     const { world, time, b, term, waiting: winning } = await contested(1_000);
     let sentAt = 0;
     world.injectOnce(on('b', 'replace'), { kind: 'lose-answer', after: 3_000 }, () => {
@@ -244,7 +244,7 @@ describe('an election', () => {
     await time.settled(next, 3_000);
   });
 
-  it('releases the Lease on close() if a delayed write of an aborted acquire() wins the election', async () => {
+  it('releases the Lease on close() if an aborted acquire() still won the election', async () => {
     const { world, time, a } = withoutLeader();
     world.injectOnce(on('a', 'create'), { kind: 'slow', there: 3_000, back: 1 });
     const stop = new AbortController();
@@ -297,7 +297,7 @@ describe('an election', () => {
   });
 
   it.each(['state', 'lock', 'session'])(
-    'does not take a %s Lease of the same name, even if it looks free or expired',
+    'does not take over a same-named Lease with the role "%s", even if that Lease looks free or expired',
     async (role) => {
       const labels = { 'leasehold.dev/role': role };
       const { world, time, a } = withoutLeader();

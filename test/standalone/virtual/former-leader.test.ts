@@ -56,7 +56,7 @@ describe('a former leader', () => {
     expect(time.now).toBeLessThan(backAt + 1_500);
   });
 
-  it('leads again immediately even if the response to its last stored renewal was lost', async () => {
+  it('leads again right after an outage, even if the response to its last renewal was lost', async () => {
     const { world, time, a, terms } = await leading('a');
     const { renewTime } = leaseOf(world).spec ?? {};
     world.injectOnce(on('a', 'replace'), { kind: 'lose-answer', after: 5_000 });

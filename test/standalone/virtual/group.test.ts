@@ -98,7 +98,7 @@ describe('a group', () => {
     expect(world.store.peek('workers')).toBeUndefined();
   });
 
-  it('costs each member one write to join, and two session watches', async () => {
+  it('costs each member one write to join, and watches on the sessions of two other members', async () => {
     const { world, time } = new World();
     const processes = Array.from({ length: 12 }, (_, index) => world.process(`p${String(index)}`));
     const memberships: Membership[] = [];
@@ -226,7 +226,7 @@ describe('a group', () => {
     expect(world.holders('workers')).toHaveLength(1);
   });
 
-  it('loses its member when the client closes, without leaking Leases, timers or watches', async () => {
+  it('removes the members of a client that closes, without leaking Leases, timers or watches', async () => {
     const { world, time, a, b } = new World();
     await time.settled(join(a));
     await time.settled(join(a));

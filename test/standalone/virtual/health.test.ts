@@ -158,7 +158,7 @@ describe('a candidate with the startup delay standFor', () => {
     expect(election.leadership).toBeDefined();
   });
 
-  it("counts the delay and the expiry of a dead leader's Lease concurrently", async () => {
+  it("waits out the startup delay and a dead leader's lease duration in parallel", async () => {
     const { world, time } = new World();
     const first = candidate(world, 'first');
     await time.settled(first.lead());

@@ -75,7 +75,7 @@ describe('a paused job', () => {
   });
 
   it.each(['lose-answer', 'lose-request'] as const)(
-    "given a race with pause(), starts a run only if the run's write was stored first: %s",
+    'starts a run that races with pause() only if the start was stored before the pause: %s',
     async (kind) => {
       const { world, time, crew } = new World();
       crew.start('a');
@@ -162,7 +162,7 @@ describe('a manually triggered job', () => {
     expect(crew.done).toHaveLength(4);
   });
 
-  it('runs exactly once if a process closes while the start of the run is unconfirmed', async () => {
+  it('runs in another process if the first process closes before its start of the run is confirmed', async () => {
     for (const kind of ['lose-answer', 'lose-request'] as const) {
       const { world, time, crew, a } = await withRunningJob(1_000, HOURLY);
       const op = adminTools(world);
@@ -197,7 +197,7 @@ describe('the caller that triggers a job', () => {
     expect(await ask(crew)).toMatchObject({ kind: 'began', run: { process: 'a' } });
   });
 
-  it('learns that no process started the run, and the request is withdrawn', async () => {
+  it('gets "not-begun" if no process starts the run, and the trigger is removed', async () => {
     const { time, crew, a } = await withRunningJob(1_000, HOURLY);
     await time.settled(a.close());
     expect(await ask(crew)).toEqual({ kind: 'not-begun' });
@@ -207,7 +207,7 @@ describe('the caller that triggers a job', () => {
     expect(crew.done).toEqual([]);
   });
 
-  it('causes only one run together with concurrent callers', async () => {
+  it('shares a single run with other callers that trigger the job at the same time', async () => {
     const { world, time, crew, a } = await withRunningJob(1_000, HOURLY);
     a.host.pause();
     const { casContext } = adminTools(world);

@@ -97,7 +97,7 @@ describe('the leader endpoint', () => {
     { leaseDuration: 15_000, renewDeadline: 14_000, retryPeriod: 2_000, rate: 1.2 },
     { leaseDuration: 5_000, renewDeadline: 3_000, retryPeriod: 2_000, rate: 1.1 },
   ])(
-    "stops confirming leadership early enough even if the next candidate's clock runs faster: %o",
+    'stops reporting itself as the leader well before a candidate with a faster clock takes over: %o',
     async ({ rate, ...times }) => {
       const { world, time } = new World();
       const a = sidecar(world, 'a', times);
@@ -162,7 +162,7 @@ describe('the name of the leader', () => {
     expect(leaderName(own, false, undefined)).toBe('');
   });
 
-  it("never equals this process's name while another process leads", () => {
+  it("differs from the local process's name whenever another process is the leader", () => {
     expect(leaderName(own, false, own)).toBe('');
     expect(leaderName(own, false, 'web-0')).toBe('');
     // The leader has the same Pod name but a different suffix. So the leader is either this container before a restart,

@@ -27,7 +27,7 @@ describe('Election.run', () => {
   });
 
   it.each(['returns', 'throws'])(
-    'given a term that expired in a blocked event loop, campaigns again after the callback %s',
+    'campaigns again if the callback blocks the event loop until the term expires, and then %s',
     async (end) => {
       const { time, process, election } = soleCandidate();
       let terms = 0;

@@ -120,7 +120,7 @@ describe('a lock with a lock-delay', () => {
     await time.settled(held.release());
   });
 
-  it("is not delayed by a leftover entry from a live process's timed-out acquire()", async () => {
+  it('does not apply the delay to an entry that a timed-out acquire() of a live process left behind', async () => {
     const { world, time, a, b } = new World();
     // The CREATE takes effect long after the attempt has timed out.
     world.injectEach(on('a', 'create', 'x'), { kind: 'late', after: 500, lands: 4_000 });

@@ -38,7 +38,7 @@ describe('a client of lock servers', () => {
     expect(a.eventsOf('released')).toMatchObject([{ confirmed: false }]);
   });
 
-  it('given 6,000 calls queued before any server runs, grants at least 5,000 and rejects the rest', async () => {
+  it('completes all of 6,000 acquire() calls made before a server starts, and at least 5,000 succeed', async () => {
     const { world, time, a: client } = new ServerWorld();
     const lock = client.server('orders').lock('a');
     let refused = 0;
@@ -131,7 +131,7 @@ describe('a client of lock servers', () => {
     expect(world.connections.openOf(client.host)[0] === before).toBe(true);
   });
 
-  it('mentions the API server in the error of tryAcquire if the API server is unreachable', async () => {
+  it('names the unreachable API server as the cause when tryAcquire() fails', async () => {
     const { time, a: client } = new ServerWorld();
     client.host.cut = true;
     const trying = client.server('orders').lock('a').tryAcquire();

@@ -164,16 +164,19 @@ describe('the list of clients in the Lease of a partition', () => {
   it.each([
     ['of another epoch, with an old list', 'v=1 epoch=7 ttl=12500 by=me clients=x:*:*'],
     ['that cannot be read', 'v=2'],
-  ])('is removed if a manual edit leaves an annotation %s', async (_, text) => {
-    const { world, time, a, b } = served();
-    await time.advance(1_000);
-    world.partitionState = text;
-    const held = await time.settled(acquire(a));
-    expect(listIn(world)).toBeUndefined();
-    world.partitionState = 'v=1 epoch=7 ttl=12500';
-    await disconnectClientAndCrashServer(world, a);
-    await world.untilNext(held, acquire(b));
-  });
+  ])(
+    "is removed after a manual edit replaces the partition's state with an annotation %s",
+    async (_, text) => {
+      const { world, time, a, b } = served();
+      await time.advance(1_000);
+      world.partitionState = text;
+      const held = await time.settled(acquire(a));
+      expect(listIn(world)).toBeUndefined();
+      world.partitionState = 'v=1 epoch=7 ttl=12500';
+      await disconnectClientAndCrashServer(world, a);
+      await world.untilNext(held, acquire(b));
+    },
+  );
 });
 
 it.each([

@@ -36,7 +36,7 @@ describe('a lock server', () => {
     expect(after.fence).toBeGreaterThan(held.fence);
   });
 
-  it('takes partitions immediately when alone, and after about two seconds when another server is running', async () => {
+  it('takes partitions immediately if it is the only server, and otherwise after about two seconds', async () => {
     const owners = (): Set<string> =>
       new Set(
         Array.from({ length: 16 }, (_, part) =>

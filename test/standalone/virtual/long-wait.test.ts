@@ -74,7 +74,7 @@ describe('a long wait', () => {
     }
   });
 
-  it('in close() produces a report that names the callbacks that ignore their abort signal', async () => {
+  it('in close() is reported after 5 s, with the names of the callbacks that are still running', async () => {
     await using cluster = new TestCluster();
     const { leasehold, events } = cluster.process('web-1');
     void leasehold.lock('x').run(neverEnds);
@@ -131,7 +131,7 @@ describe('the message of a TIMEOUT error', () => {
     await expect(cluster.settled(far)).rejects.toThrow(/2000 ms: another process holds it$/);
   });
 
-  it('hints that a small numeric timeout may have been meant as seconds', async () => {
+  it('explains that numbers are milliseconds if the timeout is a small number such as 30', async () => {
     await using cluster = new TestCluster();
     const [a, b] = [cluster.process('a').leasehold, cluster.process('b').leasehold];
     await cluster.settled(a.lock('x').acquire());

@@ -165,7 +165,7 @@ describe('the list of candidates', () => {
   });
 
   it.each(['a', 'b'])(
-    'drops the crashed candidate %s on the next join, and is deleted after the last candidate leaves',
+    'drops the crashed candidate "%s" when a new candidate joins, and is deleted once it is empty',
     async (dead) => {
       const { world, time } = new World();
       const [a, b] = [

@@ -69,7 +69,7 @@ describe('a value that a leader publishes', () => {
     expect(notes(world)['leasehold.dev/value']).toBe('v1');
   });
 
-  it('fails with LOST if it cannot be stored before the term ends', async () => {
+  it('makes publish() fail with LOST if the term ends before the value is stored', async () => {
     const { time, a, term } = await withLeader();
     a.process.host.cut = true;
     const error = await time.settled(rejection(term.publish('v1')), RENEW_DEADLINE + 100);

@@ -48,7 +48,7 @@ function listed({ partitionState }: ServerWorld): string | undefined {
 const die = (process: VirtualProcess): void => process.crash();
 
 describe('an idle client (no lock request for a while)', () => {
-  it('blocks only its own locks if it crashes together with the server', async () => {
+  it('blocks only the locks that it held if both the client and the server crash', async () => {
     const { time, other, crash } = await withIdleClient((quiet) => acquire(quiet, HELD));
     await crash(die);
     await time.settled(acquire(other, FREE), 500);
@@ -75,7 +75,7 @@ describe('an idle client (no lock request for a while)', () => {
     expect(begun.valid).toBe(true);
   });
 
-  it('stays the only holder of a lock granted during the idle period, even after a server crash', async () => {
+  it('stays the only holder after a server crash, even of a lock that was granted while the client was idle', async () => {
     const { world, time, other, begun, crash } = await withIdleClient(async (quiet, other) => {
       const held = await acquire(other, HELD);
       return { held, next: acquire(quiet, HELD) };
@@ -86,7 +86,7 @@ describe('an idle client (no lock request for a while)', () => {
     await world.untilNext(held, acquire(other, HELD));
   });
 
-  it("is listed in the partition's Lease as a possible holder of any lock before getting a new lock", async () => {
+  it("is recorded with a wildcard in the partition's client list when it acquires a new lock", async () => {
     const { world, time, quiet, other, crash } = await withIdleClient((quiet) =>
       acquire(quiet, HELD),
     );

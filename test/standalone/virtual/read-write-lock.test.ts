@@ -79,7 +79,7 @@ describe('a read-write lock', () => {
     expect(world.store.peek('x')).toBeUndefined();
   });
 
-  it('fails the tryAcquire of a writer after checking the session of only one reader', async () => {
+  it("makes a writer's tryAcquire() return undefined after reading only one reader's session", async () => {
     const { world, time } = new World();
     const readers = ['r1', 'r2', 'r3'].map((name) => reader(world.process(name)).acquire());
     await time.settled(Promise.all(readers));
@@ -243,7 +243,7 @@ describe('a read-write lock', () => {
     await time.settled(c.lock('x').acquire(), 50);
   });
 
-  it('is released after the API server rejects a downgrade, but stays held after downgrade() of a read lock', async () => {
+  it('is released if the API server rejects a downgrade, but not if downgrade() is called on a read lock', async () => {
     const { world, time, a, held: writing } = await locked();
     world.injectOnce(on('a', 'replace', 'x'), { kind: 'refuse', status: 422, reason: 'Invalid' });
     const refused = rejection(time.settled(a.downgrade('x', writing), TTL));

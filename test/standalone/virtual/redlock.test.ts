@@ -91,7 +91,7 @@ describe('a lock from acquire()', () => {
   });
 
   it.each(['disconnect', 'pause'] as const)(
-    "expires before another process can acquire the lock, after the holder's %s()",
+    'expires before another process can acquire it, given the holder fault "%s"',
     async (fault) => {
       const lock = await a.redlock.acquire(['x'], 600_000);
       await cluster.advance('60s');
@@ -243,7 +243,7 @@ describe('using()', () => {
     expect(cluster.holders('x')).toEqual([]);
   });
 
-  it('lets a routine start other work that waits for the same lock', async () => {
+  it('allows a routine to call using() for the same lock without awaiting the result', async () => {
     const { redlock } = a;
     const next = await redlock.using(['x'], 1_000, async () => {
       const later = redlock.using(['x'], 1_000, () => Promise.resolve('later'));

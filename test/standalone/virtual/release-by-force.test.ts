@@ -51,7 +51,7 @@ async function setUp({ isAwaited = false } = {}) {
 }
 
 describe('force-releasing a lock', () => {
-  it('grants the lock to the next waiter in one write, and a former holder with a watch notices immediately', async () => {
+  it("grants the lock to the next waiter in one write, and the former holder's watch detects the loss immediately", async () => {
     const { world, time, a, held, next, op, holder } = await setUp({ isAwaited: true });
     expect(holder.session).toMatchObject({ state: 'present', identity: 'a' });
     const before = world.requests.length;
@@ -188,7 +188,7 @@ describe('force-releasing a lock', () => {
     expect(held.valid).toBe(true);
   });
 
-  it("does nothing if the holder's overdue session was renewed after the user saw it", async () => {
+  it('does nothing if a seemingly dead holder renews its session before the user confirms', async () => {
     const { world, time, a } = new World();
     const held = await time.settled(a.lock('x').acquire());
     await time.advance(5_100);
@@ -234,7 +234,7 @@ describe('force-releasing a lock', () => {
     expect(world.holders('x')).toHaveLength(1);
   });
 
-  it('finds no holder for a free lock or an unknown attempt, and rejects a foreign Lease', async () => {
+  it('finds no holder for a free lock or an unknown entry ID, and rejects a Lease that is not a lock', async () => {
     const { world, time } = new World();
     const op = adminActions(world);
     expect(await op.find()).toEqual({ record: undefined, holder: undefined });

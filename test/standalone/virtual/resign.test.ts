@@ -134,7 +134,7 @@ describe('a leader that is asked to resign', () => {
     expect(a.process.eventsOf('resign-requested')).toEqual([]);
   });
 
-  it('does not pass the request on to the next leader by crashing', async () => {
+  it('can crash without causing the next leader to resign', async () => {
     const { world, time, a, b } = await withLeader();
     a.process.crash();
     requestByHand(world, 'a');
@@ -250,7 +250,7 @@ describe('the resign command', () => {
   });
 
   it.each([false, true])(
-    'reports a leader that does not resign, and whether it still renews (leader paused: %s)',
+    'reports that the leader has not resigned, and whether the leader still renews (leader paused: %s)',
     async (isAway) => {
       const { world, time, a, term } = await withLeader();
       const { act, next } = await adminActions(world);

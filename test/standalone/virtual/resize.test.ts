@@ -207,7 +207,7 @@ describe('resizing a semaphore', () => {
 });
 
 describe('the number of permits that processes declare for a semaphore', () => {
-  it('is ambiguous while two live processes disagree, but revoked sessions do not count', async () => {
+  it('cannot be determined while two processes declare different numbers, until one session is revoked', async () => {
     const { world, time, casContext, a, b } = new World();
     await world.acquire(a, 2);
     void rejection(world.waiter(b).waiting);
@@ -224,7 +224,7 @@ describe('the number of permits that processes declare for a semaphore', () => {
     expect(await world.snapshot()).toMatchObject({ stated: 2 });
   });
 
-  it('overrides a resize that was based on a different declared number', async () => {
+  it('stays the limit if an earlier resize assumed a different declared number', async () => {
     const { world, a } = new World();
     await world.readAndResize(9, 3);
     await world.acquire(a, 2);

@@ -104,7 +104,7 @@ describe('a failed job run', () => {
     expect(world.requestsOn('report', before).length).toBeLessThan(20);
   });
 
-  it('is retried by another process if its own process was stopped', async () => {
+  it('is retried by another process if the first process closed its client during the run', async () => {
     const { time, crew } = new World();
     crew.work = async (by, run) => {
       if (by !== 'a') return;
@@ -166,7 +166,7 @@ describe('a job run whose process dies', () => {
     expect(await crew.ticksAfter(9 * MINUTE)).toEqual([TICK]);
   });
 
-  it('is detected by other processes with at most two requests per TTL during the run', async () => {
+  it('is monitored by each other process with about two requests per TTL at most', async () => {
     const { world, time, crew } = new World();
     stuck(crew);
     crew.start('a', HOURLY, { ttl: 15 });

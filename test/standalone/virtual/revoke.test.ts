@@ -111,7 +111,7 @@ describe('revoke', () => {
     expect(a.eventsOf('session-lost')[0]?.reason).toBe('taken');
   });
 
-  it('does nothing if a seemingly dead session was renewed after the user saw it', async () => {
+  it('does nothing if a seemingly dead session is renewed before the user confirms', async () => {
     const { time, held, ...admin } = await setUp();
     await time.advance(6_000);
     expect(await admin.revoke(false)).toEqual({ kind: 'revived' });
@@ -132,7 +132,7 @@ describe('revoke', () => {
     expect(peek(world, name).spec?.holderIdentity).toBe('somebody');
   });
 
-  it('reports success after a lost response if the session is revoked', async () => {
+  it('reports success if the revocation was stored but the response was lost', async () => {
     const { world, ...admin } = await setUp();
     world.injectOnce(on('op', 'replace'), { kind: 'lose-answer', after: 50 });
     expect(await admin.revoke(true)).toMatchObject({ kind: 'revoked' });

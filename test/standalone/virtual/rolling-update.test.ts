@@ -67,7 +67,7 @@ describe('a leader that shuts down', () => {
     expect(electionAnnotations(leaseOf(world))).toEqual({});
   });
 
-  it('records in the Lease how many seconds it was a candidate, given a shutdown by abort signal', async () => {
+  it('stores the duration of its candidacy in the Lease when its abort signal stops it', async () => {
     const { world, time, process, election } = soleCandidate();
     const stop = new AbortController();
     const running = election.run(({ signal }) => firstAbort(signal), { signal: stop.signal });

@@ -246,7 +246,7 @@ describe('missed ticks', () => {
     expect(await crew.ticksAfter(5_000)).toEqual(['00:17:00', '00:27:00']);
   });
 
-  it('during a long run are caught up after that run, given catchUp: "last"', async () => {
+  it('are caught up by one run after a long run ends, if catchUp is "last"', async () => {
     const { world, crew } = new World();
     crew.work = async () => {
       if (crew.done.length === 1) await sleep(world, 2.5 * MINUTE);
@@ -422,7 +422,7 @@ describe('the callback of a job', () => {
     expect(crew.annotation('last')).toMatchObject({ outcome: 'stopped' });
   });
 
-  it('still delays close() of its own client after closing another client', async () => {
+  it('is awaited by close() of its own client, even if the callback has closed a different client', async () => {
     const { world, time, crew } = new World();
     const other = world.process('other');
     const a = crew.start('a');
@@ -510,7 +510,7 @@ describe("a write to a job's Lease that fails or loses its response", () => {
     },
   );
 
-  it('is repeated with a new run entry if the first entry is confirmed only after atMost has passed', async () => {
+  it('is repeated with a new attempt ID if the first write is confirmed only after atMost has passed', async () => {
     const { world, time, crew } = new World();
     const attempts: unknown[] = [];
     crew.work = () => attempts.push(crew.annotation('run')?.attempt);
@@ -540,7 +540,7 @@ describe("a write to a job's Lease that fails or loses its response", () => {
     ['is stored much later', { kind: 'late', after: 1_000, lands: 5_000 }],
     ['was stored', { kind: 'lose-answer', after: 1_000 }],
   ] as const)(
-    'lets another process run the tick of an aborted job, if the write that starts the run %s',
+    'leaves the tick to another process if the job is aborted and the write that starts the run %s',
     async (_, fault) => {
       const { world, time, crew, a } = new World();
       const stopping = new AbortController();

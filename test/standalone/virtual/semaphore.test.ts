@@ -24,7 +24,7 @@ describe('a semaphore', () => {
     expect(world.store.peek('gpu')).toBeUndefined();
   });
 
-  it('stays watched when a process at the limit of 100 watches acquires a second permit', async () => {
+  it('keeps its watch when a process that already has the maximum of 100 watches acquires a second permit', async () => {
     const { time, store, a } = new World();
     for (let lock = 0; lock < 99; lock += 1) await time.settled(a.acquire(`lock-${String(lock)}`));
     const first = await time.settled(gpu(a).acquire());
@@ -145,7 +145,7 @@ describe('a semaphore', () => {
     expect(world.holders('gpu')).toEqual([]);
   });
 
-  it('leaves no Lease if the client closes inside run or during a tryAcquire', async () => {
+  it('leaves no Lease behind if close() is called inside run() or during tryAcquire()', async () => {
     const { world, time, a, b } = new World();
     await time.settled(
       gpu(a).run(() => a.close()),

@@ -78,7 +78,7 @@ describe('a lock server whose Pod is deleted by force', () => {
     await time.settled(Promise.all(LOCKS.map((lock) => acquire(a, lock))), 1_500);
   });
 
-  it('is replaced after one TTL if its ServiceAccount token expires during the handover, even if a new server starts', async () => {
+  it('is replaced even if its ServiceAccount token expires during the handover and a new server starts', async () => {
     const { world, time, a } = new ServerWorld();
     const first = world.serve('first');
     await world.serveFor('second', 5_000);

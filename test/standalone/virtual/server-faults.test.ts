@@ -41,7 +41,7 @@ describe('a lock server', () => {
     await world.untilNext(held, next);
   });
 
-  it('does not treat a client as dead because its session is missing', async () => {
+  it("does not free a client's lock early just because the client's session Lease was deleted", async () => {
     const { world, a, held, next } = await withWaiter(1_000);
     world.cutOff(a);
     // Disconnect the client from the API server too. Otherwise it would immediately notice that its session Lease was

@@ -268,7 +268,7 @@ describe('shards', () => {
     expect(tracker.starts).toBe(20);
   });
 
-  it('stay with the old owner until the new owner requests them, but a leaving owner waits at most 10 s', async () => {
+  it('stay with their owner until the new owner requests them, or for at most 10 s if the owner is leaving', async () => {
     const { world, time, floor: tracker, a } = await started(8, 'a');
     const b = world.process('b');
     // Join the group directly, without `run()`. This member is assigned shards but never requests them.

@@ -77,7 +77,7 @@ describe('the sidecar endpoint /elections', () => {
     expect(statuses).toEqual([423, 423, 423, 200]);
   });
 
-  test('blocks /leader for the same election: GET /leader responds with 409', async () => {
+  test('makes GET /leader respond with 409 for an election that is already used through /elections', async () => {
     await a.request('POST /elections/x?id=a');
     expect(await a.request('GET /leader/x')).toMatchObject({ status: 409 });
   });
@@ -91,7 +91,7 @@ describe('the sidecar endpoint /leader', () => {
     expect(b.now).toBe(from);
   });
 
-  test('replaces a long-dead leader before responding to the first request', async () => {
+  test('takes over from a leader that died a minute ago, and reports the new leader in the first response', async () => {
     await a.request('GET /leader/x');
     a.process.crash();
     await cluster.advance('1m');

@@ -89,7 +89,7 @@ describe('a job run that an application starts through the sidecar', () => {
     expect(lastRun()?.outcome).toBe('timed-out');
   });
 
-  test('fails without renewals, and the next run starts only after a safety delay', async () => {
+  test('fails if the application stops renewing it, and the next run starts only after a short delay', async () => {
     const start = 'POST /jobs/x?every=1s&atMost=1m';
     await a.request(`${start}&id=a&hold=8s`);
     await cluster.advance('9s');

@@ -75,7 +75,7 @@ describe('the validity period (heldFor) in a sidecar response', () => {
     expect(await call('GET /locks/x/a')).toMatchObject({ status: 410, code: 'LOST' });
   });
 
-  test('starts at the time of the request plus the reported wait time', async () => {
+  test('is counted from the request time plus the reported wait time', async () => {
     const held = await other.leasehold.lock('x').acquire();
     const pending = call('POST /locks/x?id=a&wait=1m');
     await cluster.advance('40s');
@@ -209,7 +209,7 @@ describe('a long poll on a held lock', () => {
     expect(await call('PUT /locks/x/a')).toMatchObject({ status: 410, code: 'LOST' });
   });
 
-  test('returns early only once for each request to release the lock', async () => {
+  test('returns early when a release is requested, but not again for the same request', async () => {
     await call('POST /locks/x?id=a&hold=10m');
     const longPoll = call('GET /locks/x/a?wait=10m');
     await cluster.settled(other.leasehold.lock('x').requestRelease({ reason: 'a deployment' }));

@@ -115,7 +115,7 @@ describe('a process that dies under a supervisor', () => {
     },
   );
 
-  it('has its session removed permanently, even if a delayed renewal arrives later', async () => {
+  it('has its session deleted, and a delayed renewal does not recreate the session', async () => {
     const { world, time } = await locked({ world: new SupervisedWorld() });
     world.injectOnce(on('a', 'replace'), { kind: 'slow', there: 2_000, back: 1 });
     await time.runUntil(
@@ -140,7 +140,7 @@ describe('a process that dies under a supervisor', () => {
   });
 
   it.each(['create', 'patch'] as const)(
-    'keeps a revoked session, so that a delayed %s request cannot block the lock for a TTL',
+    'has its session revoked but not deleted, so that a delayed %s request cannot block the lock for a TTL',
     async (verb) => {
       const { world, time, a, b, c } = new SupervisedWorld();
       await time.settled(a.acquire('y'));
