@@ -58,9 +58,9 @@ export function addConnectionOptions(command: Command): Command {
 /**
  * Creates a client that prints its warnings to stderr. Imports the library lazily, because the import is slow.
  *
- * @param how.isSupervised - whether `leasehold run` may release this process's locks as soon as the process dies. Must
- *   be false if the locks protect a child command. Such a child outlives this process until the watchdog process kills
- *   the child.
+ * @param how.isSupervised - whether `leasehold run` may release this process's locks as soon as this process dies. Pass
+ *   false if the locks protect a child command. After this process dies, the child command keeps running until the
+ *   watchdog process kills it, so the locks must stay held.
  */
 export async function open(
   flags: ConnectionFlags,

@@ -22,9 +22,9 @@ export function withProgramName(text: string): string {
 export function isLocal(program: string, env: NodeJS.ProcessEnv): boolean {
   if (!program.includes(`${sep}node_modules${sep}`)) return false;
   const projectBin = join('node_modules', '.bin');
-  // A package manager adds `node_modules/.bin` to the PATH of the programs that it starts. The user's shell lacks that
-  // entry, so ignore the entry in that case. Without a package manager the entry counts, because a container image may
-  // set it permanently.
+  // A package manager such as npm adds `node_modules/.bin` to the PATH of the programs that it starts. The user's shell
+  // does not have that PATH entry. So ignore the entry if a package manager started this process. Otherwise trust the
+  // entry, because a container image may have set it permanently.
   const isRunByPackageManager = env.npm_config_user_agent !== undefined;
   return !(env.PATH ?? '')
     .split(delimiter)

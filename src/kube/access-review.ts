@@ -41,8 +41,8 @@ interface Review {
 /**
  * Checks whether the current user has a permission. Sends one POST, and repeats the POST to confirm a denial.
  *
- * @returns an outcome whose body says whether the user has the permission. The body is undefined if the response has no
- *   verdict. It is also undefined for a denial from an API server that is still starting, because that denial may be
+ * @returns an outcome whose body says whether the user has the permission. The body is undefined in two cases: the
+ *   response has no verdict, or an API server that is still starting has denied the permission. Such a denial may be
  *   temporary
  */
 export async function reviewAccess(

@@ -65,8 +65,9 @@ export async function openCluster(choice: OpenOptions): Promise<Cluster> {
   const namespace = choice.namespace ?? access.namespace;
   checkNamespace(namespace);
   const { kubeconfig, context, cluster, user, as, asGroup, asUid } = choice;
-  // A kubeconfig path can be passed to another process, such as the supervisor, but a `KubeConfig` object cannot.
-  // Without a path, the supervisor uses its default credentials if they are for the same API server.
+  // Another process, such as the supervisor, can be given a kubeconfig path, but not a `KubeConfig` object. If there is
+  // no path, the supervisor falls back to its default credentials. It uses those credentials only if they are for the
+  // same API server.
   const file = typeof kubeconfig === 'string' ? kubeconfig && resolve(kubeconfig) : undefined;
   return {
     access,

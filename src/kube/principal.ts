@@ -4,9 +4,11 @@ const SETTLE = 'leasehold-guard/settle: ';
 
 /**
  * The identity of this process for the guard (the admission policy, see `docs/guard.md`): `pod:<uid>` or `user:<name>`.
- * The API server derives the identity from the credentials. A process in a Pod reads the identity from its token. Other
- * processes learn the identity from the guard's first rejection message, and have no value until then. So they write no
- * principal into Leases if there is no guard.
+ * The API server derives the identity from the credentials.
+ *
+ * A process in a Pod reads the identity from its token. Any other process learns the identity when the guard first
+ * rejects one of its writes. Without a guard, such a process never learns its identity, and writes no principal into
+ * Leases.
  */
 export class Principal {
   #value: string | undefined;

@@ -31,8 +31,8 @@ type Wrapper =
   ModuleOf<ModulesContainer>['providers'] extends Map<unknown, infer One> ? One : never;
 
 /**
- * The key of a property that detects new instances. Nest injects the property into every instance that has a decorated
- * method, and the injection calls our setter.
+ * The key of a property whose setter detects new instances. Nest injects this property into every instance that has a
+ * decorated method. Nest therefore calls the setter whenever it creates such an instance.
  */
 const CREATED = Symbol('created');
 

@@ -145,8 +145,8 @@ async function runBackground(
   modules: ModulesContainer,
   { tasks }: Outermost,
 ): Promise<Background> {
-  // Use the defaults if `useFactory` fails. A test that replaces the client may not provide the configuration that
-  // `useFactory` reads.
+  // Use the default options if `useFactory` fails. `useFactory` can fail in a test that replaces the client, because
+  // such a test may omit the client's configuration.
   const given = await options.catch((): ClientOptions => ({}));
   const { background: isOn = true, stopTimeout = '20s' } = given;
   if (typeof isOn !== 'boolean') {

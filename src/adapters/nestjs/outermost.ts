@@ -14,8 +14,8 @@ export class Outermost implements OnApplicationBootstrap, OnModuleDestroy {
 
   onApplicationBootstrap(): void {
     if (this.tasks.length > 1) {
-      // Each import of the module creates its own client. One client could win an election while the decorated methods
-      // use the second client. Those methods would then never run.
+      // The module must be imported only once, because each import creates its own client. With two clients, one could
+      // win an election while the `@LeaderOnly` methods check the second client. Those methods would then never run.
       throw new LeaseholdError(
         'INVALID_ARGUMENT',
         'LeaseholdModule is imported twice: import it once, with isGlobal: true',

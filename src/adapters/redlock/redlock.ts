@@ -167,8 +167,8 @@ export class Redlock extends EventEmitter {
           const holding = new HeldResources(held, this.#client.clock, undefined, onLost);
           const lock = this.#createLock(holding, { resources, duration, settings });
           result.resolve(resultOf(() => routine(signal, { lock, extensions: 0 })));
-          // Only wait for the routine here. If the lock was lost, that error must take precedence over the routine's
-          // error. If the lock was not lost, the routine's result or error is returned below.
+          // Wait for the routine to end, but ignore its error here. If the lock was lost, the caller must get the error
+          // about the lost lock. Otherwise the `return` below passes on the routine's result or error.
           await result.promise.catch(() => undefined);
         },
       );

@@ -24,8 +24,8 @@ interface SizedColumn<Row> extends Column<Row> {
 
 const GAP = '  ';
 /**
- * A table that is too wide is narrowed in three steps: truncate names to this width, omit optional columns, and then
- * truncate names further.
+ * The width to which names are truncated first when a table is too wide. If the table is still too wide, optional
+ * columns are omitted. As a last step, names are truncated further.
  */
 const PREFERRED_NAME_WIDTH = 20;
 const MIN_NAME_WIDTH = 8;

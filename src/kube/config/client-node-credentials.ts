@@ -60,8 +60,9 @@ function viewOf(original: KubeConfigLike, config: KubeconfigContext): KubeConfig
     users: [
       { ...user, certFile: undefined, certData: undefined, keyFile: undefined, keyData: undefined },
     ],
-    // client-node 2.x caches an HTTP agent on each call. The agents of this copy lack the certificates, which are
-    // omitted above. Use a separate cache, so that the application never gets such an agent.
+    // Give this copy of the `KubeConfig` its own cache of HTTP agents. client-node 2.x adds an agent to the cache on
+    // each call. The agents of this copy have no certificates (see above), so the application must never get one from a
+    // shared cache.
     agentCache: new Map(),
   });
 }

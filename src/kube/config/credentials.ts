@@ -6,16 +6,16 @@ import type { KubeconfigContext } from './kubeconfig-context.ts';
 import { reread } from './reread.ts';
 
 /**
- * Soft limit on the number of credential plugin calls that hang at the same time. Beyond this limit, each additional
- * hanging call doubles the wait before the next call.
+ * Soft limit on concurrent calls of a credential plugin. If a call seems stuck, the plugin is called again. Once this
+ * many calls are running, the wait before the next call doubles with each running call.
  */
 const MAX_CONCURRENT_CALLS = 3;
 /** A plugin that does not return within this time is considered stuck. */
 const STUCK_AFTER_MS = 30_000;
 /**
- * The backoff before the credential plugin is called again, after a failed call or a call caused by a 401. The backoff
- * starts well below a session TTL, so that a transient failure does not cost a holder its lock. It doubles up to
- * several minutes, because some plugins open a browser tab on every call.
+ * The initial backoff before the credential plugin is called again. The backoff applies after a call has failed, or
+ * after a 401 has caused a call. It starts well below a session TTL, so that a transient failure does not make this
+ * process lose its locks. It doubles up to several minutes, because some plugins open a browser tab on every call.
  */
 const MIN_BACKOFF_MS = 1_000;
 const MAX_BACKOFF_MS = 5 * 60_000;
@@ -66,8 +66,8 @@ export function cachedCredentials(
   let calledAt = 0;
   let pending: Promise<ObtainedCredentials> | undefined;
   /**
-   * When the latest `obtain()` call ended, and whether the next call must wait for a backoff. Undefined while the
-   * latest call is running.
+   * `at` is the time at which the latest `obtain()` call ended. `backsOff` is whether the next call must wait for a
+   * backoff. Undefined while the latest call is running.
    */
   let ended: { readonly at: number; readonly backsOff: boolean } | undefined;
   /**

@@ -39,9 +39,10 @@ export function watchStream(
         isEnded = true;
         onEnd(error);
       };
-      // Batch chunks with `setImmediate()`. TLS delivers one watch event per chunk, and a batch lets the reader skip
-      // all but the latest state of a Lease. The delay also lets `onBytes` call `pause()`. Without the delay, Node's
-      // next read from the socket would resume the stream.
+      // Collect the chunks, and deliver them together in a `setImmediate()` callback. There are two reasons. First, TLS
+      // delivers one watch event per chunk, and a batch lets the reader parse only the latest state of a Lease. Second,
+      // `onBytes` may call `pause()`. A pause from inside the `data` event would not last, because Node's next read
+      // from the socket would resume the stream.
       response.on('data', (bytes: Buffer) => {
         if (arrived.push(bytes) === 1) setImmediate(deliver);
       });

@@ -111,16 +111,16 @@ export async function change<T>(
   while (!signal?.aborted) {
     const state = isStale ? undefined : view.state();
     const deciding = state ? decide(state.lease, casState) : 'read';
-    // Await the result of `decide` only if it is a promise. An `await` lets other code run before the write is sent.
-    // That code could cancel an operation that `decide` has already included in the write.
+    // Avoid an `await` if `decide` has returned synchronously. An `await` would let other code run before the write is
+    // sent. That code could cancel an operation that is already part of the write.
     const decision = deciding instanceof Promise ? await deciding : deciding;
     if (decision === 'read') {
       const read = await view.read({ signal });
       if (isAborted(signal)) return undefined;
       const isRead = read.kind === 'done' || isMissing(read);
       if (!isRead) await backOff(read, backoff.onFailure(read, 'read'));
-      // If the GET returned 404 but the cache has a Lease, the watch delivered that Lease during the GET. The Lease may
-      // be older than the 404, so it does not count as fresh.
+      // The GET may return 404 while the watch puts a Lease into the cache. That cached Lease may be older than the 404
+      // response. In that case, do not mark the cached state as fresh.
       const isKnown = read.kind === 'done' || view.state()?.lease === undefined;
       casState = { ...casState, isFresh: isRead && isKnown };
       isStale &&= !isRead;

@@ -13,7 +13,7 @@ export class Freshness {
    * be newer than that start.
    */
   #atStart: number | undefined;
-  /** `view.changes` when the last rejected write was sent. */
+  /** The cache's update counter (`view.changes`) at the time when the last rejected write was sent. */
   #atRefusal: number | undefined;
 
   constructor(view: LeaseView, atStart = view.changes) {
@@ -29,7 +29,11 @@ export class Freshness {
     return known && this.#atStart !== undefined;
   }
 
-  /** @param changes - `view.changes` when the write was sent */
+  /**
+   * Records that the API server has rejected a write. The cached Lease then counts as stale until it is updated.
+   *
+   * @param changes - the cache's update counter (`view.changes`) at the time when the write was sent
+   */
   refused(changes: number): void {
     this.#atRefusal = changes;
   }

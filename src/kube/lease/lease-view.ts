@@ -175,8 +175,9 @@ export class LeaseView {
   /**
    * Updates the cached Lease with the response to a write.
    *
-   * @param changes - the update counter ({@link changes}) before the write. If the counter is unchanged, a lower
-   *   resourceVersion in the response means that etcd was restored
+   * @param changes - the value of the cache's update counter ({@link changes}) before the write. If the cache was not
+   *   updated during the write, the response is accepted even with a lower resourceVersion. Such a version means that
+   *   etcd was restored from a backup
    */
   wrote(lease: Lease, changes?: number): void {
     // Drop `managedFields` to save memory: they make up most of a small Lease.
@@ -203,9 +204,9 @@ export class LeaseView {
 
   #accept(lease: Lease, version: bigint, force: boolean): void {
     if (version < this.#version && !force) return;
-    // Ignore a response that has the same resourceVersion as the cache. Either the response is a duplicate, or the
-    // Lease has been deleted since. But accept the response if its uid differs, because that means that etcd was
-    // restored.
+    // Ignore a response that has the same resourceVersion as the cache. Such a response is a duplicate, or shows a
+    // Lease that was deleted afterwards. The exception is a response with a different uid. That happens after an etcd
+    // restore, when resourceVersions are reused, so accept the response.
     const isOther = (): boolean =>
       force && this.state()?.lease?.metadata.uid !== lease.metadata.uid;
     if (this.#known && version === this.#version && !isOther()) return;

@@ -21,8 +21,9 @@ import { WatchError, WatchReader, type WatchedState } from './watch-reader.ts';
 
 export interface WatchListener {
   /**
-   * Called before each attempt to open the watch. A state that the new watch reports as `initial` is not older than
-   * this call. Events of a watch from resourceVersion 0 may be older.
+   * Called before each attempt to open the watch. If the new watch reports a state as `initial`, that state is at least
+   * as recent as this call. A watch that starts from resourceVersion 0 gives no such guarantee: its events may be
+   * older.
    */
   opening(): void;
   /** The server has accepted the watch, but may not have reported a state yet. */
@@ -213,9 +214,11 @@ export function watchLease(
   };
 
   /**
+   * Reads the events of one watch connection until the connection ends.
+   *
    * @param idleTimeout - returns how much longer the connection may stay idle, in milliseconds
-   * @param initial - `told` if the watch sends the initial state; otherwise the result of the initial read: `done` for
-   *   a Lease, `refused` for a 404
+   * @param initial - where the initial state comes from. `told`: the watch sends it. `done`: a GET has returned the
+   *   Lease. `refused`: a GET has returned 404
    */
   const follow = async (
     body: WatchStream,
@@ -223,8 +226,8 @@ export function watchLease(
     initial: 'told' | 'done' | 'refused',
   ): Promise<LeaseEnding> => {
     const reader = new WatchReader(name, initial === 'told');
-    // If the initial GET returned 404, there is no resourceVersion to compare events with. An event may then be older
-    // than that GET.
+    // If the initial GET returned 404, there is no resourceVersion to compare watch events with. The client then cannot
+    // tell whether an event is older than that GET.
     let mayBeOld = initial === 'refused';
     if (mayBeOld && !wasSilent) listener.nothingToReport();
     // If the previous connection hit the idle timeout, a proxy may be buffering the stream. In that case, keep polling
@@ -233,9 +236,9 @@ export function watchLease(
     wasSilent = false;
     const doubtful = (): Pick<LeaseEnding, 'mode'> =>
       reader.awaitsInitialState ? { mode: 'doubtful' } : {};
-    // The latest watch event that a GET must still verify. Such an event may be older than the initial GET, which
-    // returned 404. Only one verifying GET runs at a time, because hundreds of events may arrive at once after a
-    // process pause.
+    // After the initial GET has returned 404, a watch event may be older than that GET. Another GET must then verify
+    // the event. This variable stores the latest event that is not verified yet. Only one verifying GET runs at a time,
+    // because hundreds of events may arrive at once after a process pause.
     let unverified: WatchedState | undefined;
     const takeUnverified = (): WatchedState | undefined => {
       const state = unverified;

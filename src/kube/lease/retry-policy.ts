@@ -10,7 +10,7 @@ import { errorOf, isTemporary, retryAfterOf } from '../status-error.ts';
 
 const FIRST_RETRY_MS = 20;
 const MAX_RETRY_MS = 2_000;
-/** In `waitOrWake()`, a change of the Lease ends a longer backoff early, but not before this time. */
+/** `waitOrWake()` ends a backoff early if the Lease changes. This initial part of the backoff is never skipped. */
 const MIN_RETRY_MS = 100;
 /**
  * The range of the backoff after a conflict. The first conflict is retried immediately. Later retries wait for a random

@@ -9,8 +9,9 @@ import type { LeaseApi } from './lease-api.ts';
 interface Written {
   readonly outcome: Outcome<unknown>;
   /**
-   * The Lease that a successful PUT returned; otherwise undefined. Deleting a lock normally needs no PUT. The exception
-   * is when the guard (the admission policy) requires a PUT that removes the holders first.
+   * The Lease from the response to a successful PUT. Undefined if the PUT failed or no PUT was sent. Deleting a lock
+   * normally sends no PUT. But the guard (the admission policy) may require a PUT that removes the holders before the
+   * DELETE.
    */
   readonly lease: Lease | undefined;
 }

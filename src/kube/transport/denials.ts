@@ -39,8 +39,8 @@ export class Permissions {
    * Sends a request. Marks a 403 as possibly transient (`mayPass`) if the client had the permission before, or if the
    * API server has just started.
    *
-   * @param probe - sends a GET after a 403 for a `verb` that has never succeeded. A permitted GET shows that the server
-   *   does not deny all requests. The permission for `verb` is then really missing
+   * @param probe - sends a GET to check whether the server denies all requests. Called after a 403 if no request with
+   *   this `verb` has ever succeeded. If the server permits the GET, the permission for `verb` is really missing
    */
   async classify<T>(
     verb: string,

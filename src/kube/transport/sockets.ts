@@ -103,8 +103,8 @@ export class Sockets {
   }
 
   #rotate(tls: AgentOptions): void {
-    // Destroy the HTTP agents that were replaced at the previous change of the TLS settings. Keep an agent that still
-    // has requests in flight, unless those requests are watches, which run for a long time.
+    // Destroy the HTTP agents with outdated TLS settings. Keep an agent while it has requests in flight. Do not keep an
+    // agent for its watches, because watches run for a long time.
     const busy = this.#retired.filter(([lane, agent]) => lane !== 'watches' && isBusy(agent));
     for (const entry of this.#retired) if (!busy.includes(entry)) entry[1].destroy();
     this.#retired = [...busy, ...this.#agents];

@@ -39,9 +39,10 @@ export interface Requests {
 
 const DEFAULT_DEADLINE_MS = 10_000;
 /**
- * The minimum remaining timeout with which a queued request is still sent. The minimum is half of the request's timeout
- * if that is less. Without a minimum, every request in a long queue would time out in flight. Each such timeout closes
- * a connection, and leaves the outcome of a write unknown. The minimum applies only to the lane `requests`.
+ * A queued request is sent only if more than this much of its timeout remains. For a short timeout, half of the timeout
+ * is enough. Without this rule, every request in a long queue would be sent late and time out in flight. Each such
+ * timeout closes a connection, and leaves the outcome of a write unknown. The rule applies only to the connection pool
+ * (lane) named `requests`.
  */
 const MIN_REMAINING_MS = 1_000;
 

@@ -24,9 +24,9 @@ const TRY_TIMEOUT_MS = 5_000;
 
 const CLOSE_TIMEOUT_MS = 1_000;
 /**
- * The Map of attempts is rebuilt once its deletions exceed its size by this number. V8 retains the deleted entries of a
- * long-lived Map until a full garbage collection. Without the rebuild, copying those entries would cost a busy client a
- * fifth of its time.
+ * The Map of lock attempts is replaced by a copy after many deletions: this number plus the Map's current size. V8
+ * retains the deleted entries of a long-lived Map until a full garbage collection. Without the replacement, a busy
+ * client would spend a fifth of its time copying those entries.
  */
 const REBUILD_MAP_AFTER = 64;
 
@@ -58,8 +58,8 @@ export class PartitionClient {
    */
   #isHelloAcked = false;
   /**
-   * The locks that this client was releasing when it sent its last `hello` message (the list of its locks). The list
-   * omits these locks, so the server releases them.
+   * The lock attempts that the last `hello` message left out, because this client was already releasing them. A `hello`
+   * message lists the client's locks, and the server releases every lock that is not listed.
    */
   #omitted: readonly LockAttempt[] = [];
   #validUntil = -Infinity;
@@ -171,9 +171,9 @@ export class PartitionClient {
     if ((this.connection ?? this.#pendingConnection) && epoch < this.#epoch) return;
     if (this.clock.now() >= this.validUntil) this.#expire();
     this.#epoch = epoch;
-    // Postpone the `hello` message (the list of this client's locks) while work that used a lost lock is still
-    // stopping. If the list omitted the lost lock, the server would release the lock too early. If the list included
-    // the lost lock, a new server could take the lock from its valid holder.
+    // This process has lost a lock, and the work that used the lock is still stopping. Postpone the `hello` message,
+    // which lists this client's locks, because no list would be correct yet. Omitting the lost lock would make the
+    // server release it too early. Including the lost lock could make a new server take it from its valid holder.
     if (this.#hasStopping) {
       if (this.connection) this.detach(this.connection);
       this.#pendingConnection = connection;
@@ -301,8 +301,10 @@ export class PartitionClient {
    * Marks all held locks as lost when the session ends, and detaches from the session's connection. Waiting callers
    * keep waiting, and the next session requests their locks again.
    *
-   * @param isRevoked - whether the session was revoked. Other processes may then already treat the session as dead. A
-   *   grace period (time for the work to stop) would protect nothing, and is skipped. A lock held on behalf of another
+   * A lost lock is normally released only after a grace period, in which its work can stop.
+   *
+   * @param isRevoked - whether the session was revoked. If so, the grace periods are skipped: they protect nothing,
+   *   because other processes may already treat the session as dead. Only a lock that is held on behalf of another
    *   program keeps its grace period
    * @returns resolves when the grace periods of the lost locks have ended
    */
@@ -341,9 +343,9 @@ export class PartitionClient {
     // Close the held locks a second time. A running callback may have downgraded its lock in the meantime, and a
     // downgrade creates a new `Hold` object.
     await this.#closeHolds(reason);
-    // End the grace period of each lost lock that has no running `run()` callback. `close()` releases such locks
-    // immediately, whether they are lost or not. A lock held on behalf of another program keeps its grace period,
-    // because that program may still be working.
+    // A lost lock is normally released after a delay (grace period). Skip the delay if no `run()` callback is using the
+    // lock, because `close()` releases valid locks without a callback immediately too. Keep the delay if the lock is
+    // held on behalf of another program, because that program may still be working.
     this.#gracePeriods.endWhere((hold) => !hold.isWorkRunning && !hold.isDelegated);
     await this.#gracePeriods.ended();
   }

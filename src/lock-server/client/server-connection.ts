@@ -81,8 +81,8 @@ export class ServerConnection {
   }
 
   /**
-   * Sends a heartbeat. The response lists the partitions that the server still owns and that this client is attached
-   * to. The response extends the validity of this client's locks only in those partitions.
+   * Sends a heartbeat. The server responds with a list of partitions: those that it still owns and that this client
+   * uses on this connection. The response extends the validity of this client's locks only in the listed partitions.
    */
   sendHeartbeat(): void {
     this.#lastHeartbeat += 1;

@@ -29,8 +29,8 @@ import { OutageReporter } from './outage-reporter.ts';
 /** How long `close()` waits for the servers to confirm that the last locks were released. */
 const CLOSE_TIMEOUT_MS = 1_000;
 /**
- * How long `reach()` and `query()` wait for a partition to have a reachable owner. In `reach()`,
- * `ALL_FAILED_TIMEOUT_MS` applies instead if all connections have failed.
+ * How long `reach()` and `query()` wait until the server that owns a partition is reachable. If all connections have
+ * failed, `reach()` uses the shorter `ALL_FAILED_TIMEOUT_MS`.
  */
 const REACH_TIMEOUT_MS = 4_000;
 const ALL_FAILED_TIMEOUT_MS = 1_500;
@@ -354,9 +354,9 @@ export class Service {
         return;
       }
       if (!session) continue;
-      // Register a placeholder lock attempt that appears in no Lease. After a crash, the supervisor revokes the
-      // session, and deletes the session only if it finds all attempts in Leases. The supervisor never finds the
-      // placeholder, so it keeps the revoked session. The lock servers can then see the revocation.
+      // If this process crashes, the lock servers must be able to see that its session is revoked. So the supervisor
+      // must not delete the session's Lease. The supervisor deletes that Lease only if it finds each of the session's
+      // lock attempts in a lock's Lease. Prevent the deletion by registering a placeholder attempt that is in no Lease.
       const attempt = session.newAttempt(NO_LEASE);
       const credentials = await unlessAborted(publishCredentials(session), closing);
       if (!credentials || !session.valid) {
@@ -419,8 +419,8 @@ export class Service {
     // time to stop.
     await Promise.all(gracePeriods);
     const acknowledged = await Promise.all(connections.map((connection) => connection.end()));
-    // In two cases, no server can still have a lock of this session. Either the client never requested a lock, or it
-    // had released all locks and all connections closed cleanly.
+    // Check whether a server may still hold a lock for this session. That is impossible if the client never requested a
+    // lock. It is also impossible if the client released all its locks and all connections closed cleanly.
     if (this.#lastAttemptId === 0 || (isClean && !acknowledged.includes(false))) attempt.gone();
     else attempt.abandon('a lock server may still have holds of this session');
   }

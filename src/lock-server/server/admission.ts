@@ -34,9 +34,11 @@ export interface AdmissionOptions {
   /** The clients of the server that owned the partition before; undefined if they are unknown. */
   readonly awaited: Iterable<string> | undefined;
   /**
-   * After this many ms without a lock request, a client counts as inactive ("quiet"). The partition's Lease then lists
-   * only the client's current locks, instead of "any lock". This is the minimum interval. The interval doubles at a
-   * check if an inactive client has become active again, and halves otherwise.
+   * The minimum interval between checks for inactive ("quiet") clients, in ms. A client is inactive if it has requested
+   * no lock since the previous check. Its entry in the partition's Lease then changes from "may hold any lock" to a
+   * list of its current locks.
+   *
+   * The interval adapts at each check. It doubles if an inactive client has become active again, and halves otherwise.
    */
   readonly quietAfterMs: number;
   readonly connections: Iterable<Connection>;
@@ -45,8 +47,8 @@ export interface AdmissionOptions {
 }
 
 /**
- * Rate limit for writes that add new clients to the client list. The interval between writes is 1 ms for each client in
- * the list, up to this maximum.
+ * Writes that add new clients to the client list in the Lease are rate-limited. The interval between two writes is 1 ms
+ * per listed client. This constant is the upper limit of that interval.
  */
 const MAX_WRITE_INTERVAL_MS = 1_000;
 /** A client list with at most this many clients is written immediately when a new client must be added. */
@@ -62,9 +64,10 @@ const MAX_BUFFERED_MESSAGES = 2 * MAX_LOCKS_PER_CLIENT;
 const MAX_BATCH_SIZE = 512;
 
 /**
- * Delays a client's lock requests until the client is registered. A client is registered once the partition's Lease
- * lists the client with "any lock". If this server crashes, the next owner of the partition needs that list to know who
- * may hold locks. The client's later messages for this partition are buffered behind the delayed request, in order.
+ * Delays a client's lock requests until the client is registered. Registered means that the client list in the
+ * partition's Lease says that the client may hold any lock. If this server crashes, the partition's next owner reads
+ * that list to learn who may hold locks. While a request is delayed, the client's later messages for this partition are
+ * buffered in order.
  */
 export class Admission {
   readonly #options: AdmissionOptions;
@@ -174,8 +177,8 @@ export class Admission {
   }
 
   /**
-   * Finds the clients that have requested no lock since the last check. For a limited number of those clients, changes
-   * the entry in the client list from "any lock" to the client's current locks.
+   * Finds the clients that have requested no lock since the last check. The client list in the Lease says that these
+   * clients may hold any lock. For a limited number of them, this method lists their current locks instead.
    */
   readonly #checkQuietClients = (): void => {
     const { clock, number, quietAfterMs, connections, locksOf } = this.#options;

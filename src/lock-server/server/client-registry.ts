@@ -26,10 +26,14 @@ const MAX_QUIET_PER_CHECK = 10;
  * Tracks the client list in a partition's Lease. The list tells the partition's next owner who may hold locks, even
  * after a crash. Without a list, the next owner assumes that any client may hold any lock.
  *
- * A client may get new locks only if it is registered, which means that its list entry says "any lock". While a write
- * is in flight, both the old and the new list must have that entry, because the write may take effect at any time. The
- * entry of an inactive ("quiet") client names only the client's current locks. If the Lease has no list and no list is
- * being written, every client counts as registered.
+ * The list has two kinds of entry:
+ *
+ * - A registered client may hold any lock. Only registered clients may get new locks.
+ * - An inactive ("quiet") client may hold only the locks that its entry names.
+ *
+ * A write of the list may take effect at any time while it is in flight. During a write, a client is therefore
+ * registered only if both the old and the new list say so. If the Lease has no list and no list is being written, every
+ * client counts as registered.
  */
 export class ClientRegistry {
   /** The clients to include in the next write of the client list. */
@@ -45,16 +49,17 @@ export class ClientRegistry {
   /** Whether clients or locks were removed since the last write. */
   #hasShrunk = false;
   /**
-   * Whether this server knows every client that may hold a lock. False if the partition's Lease had no client list at
-   * the takeover, until the recovery of the previous owner's locks has ended.
+   * Whether this server knows every client that may hold a lock. The value starts as false if the partition's Lease had
+   * no client list at the takeover. It becomes true when this server stops waiting for the previous owner's clients to
+   * report their locks.
    */
   #knowsAll: boolean;
   #isOpen = false;
 
   /**
    * @param stored - the client list in the Lease right after this server took over the partition
-   * @param awaited - the clients of the previous owner, even if they did not fit into `stored`; undefined if they are
-   *   unknown
+   * @param awaited - the clients of the partition's previous owner; undefined if they are unknown. These clients are
+   *   given even if the list was too long to store in the Lease
    */
   constructor(stored: ClientList, awaited: Iterable<string> | undefined) {
     this.#stored = stored;
@@ -86,10 +91,10 @@ export class ClientRegistry {
   }
 
   /**
-   * Changes the entries of some quiet (inactive) clients from "any lock" to their current locks. Those clients must
-   * register again before they get other locks.
+   * Updates the list entries of some inactive ("quiet") clients. Each entry then names the client's current locks,
+   * instead of saying that the client may hold any lock. Those clients must register again before they get other locks.
    *
-   * @returns whether a quiet client has become active again since the last call
+   * @returns whether an inactive client has become active again since the last call
    */
   markQuietClients(
     isQuiet: (client: string) => boolean,

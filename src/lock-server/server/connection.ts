@@ -15,8 +15,8 @@ import type { Channel, ChannelListener } from './network.ts';
 const MAX_BACKLOG = 8 * 1024 * 1024;
 
 /**
- * The budget for handling one client's messages before yielding to other clients. A message costs 1 plus an amount for
- * its length, and an admin query uses the whole budget.
+ * The server yields to other clients once the handled messages of one client add up to this cost. A message costs 1,
+ * plus 1 per `CHARACTERS_PER_COST` characters. An admin query costs the whole amount.
  */
 const MAX_BATCH_COST = 512;
 const CHARACTERS_PER_COST = 100;

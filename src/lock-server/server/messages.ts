@@ -71,8 +71,8 @@ export type FromClient =
 /** A message from a partition to one of its clients. */
 export type FromPartition =
   /**
-   * Acknowledges the client's `hello` (its full state). `lost` has the request ids of locks that the client reported as
-   * held, but no longer holds.
+   * Acknowledges the client's `hello` message, which lists the client's locks. The client may have lost some of the
+   * locks that it listed as held. `lost` contains the request ids of those locks.
    */
   | readonly ['ok', partition: number, epoch: number, lost: readonly number[]]
   | readonly ['got', partition: number, id: number, epoch: number, counter: number]

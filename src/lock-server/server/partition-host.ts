@@ -30,8 +30,8 @@ const CHECKS_PER_TTL = 8;
 const WAITER_RESERVATION_MS = 500;
 /**
  * A client counts as inactive in a partition after this many TTLs without a lock request. The partition's Lease then
- * lists only the client's current locks. After a failover, the next owner waits for this client before granting those
- * locks, but not other locks.
+ * records exactly which locks the client has. If such a client is unreachable after a failover, it blocks only those
+ * locks instead of the whole partition.
  */
 const QUIET_TTLS = 2;
 /**
@@ -479,8 +479,8 @@ export class LockServerHost implements ConnectionOwner {
     const { clock, watchForDeath } = this.#options;
     let watched: (() => void)[] = [];
     const watch = (): void => {
-      // Stop all session watches, and watch only the clients that have not reported their locks yet. The number of
-      // watches is limited, so this frees watches for clients that had none.
+      // Restart the session watches, now only for the clients that have not reported their locks yet. The number of
+      // watches is limited. Stopping the unneeded watches makes room for clients that could not be watched before.
       for (const end of watched) end();
       watched = partition.awaited.map((session) =>
         watchForDeath(session, undefined, () => this.#onClientDeath(session)),

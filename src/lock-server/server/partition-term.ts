@@ -20,8 +20,8 @@ import { SERVER_ROLE, serviceNames } from './service-names.ts';
 export const PARTITION_ANNOTATION = 'leasehold.dev/partition';
 const FORMAT = 1;
 /**
- * The origin of epoch numbers. Each new owner of a partition starts a new epoch. The epoch number is the number of
- * seconds since this date, but at least the previous epoch number plus 1.
+ * The date from which epoch numbers are counted. Each new owner of a partition starts a new epoch. Its epoch number is
+ * the number of seconds since this date, or the previous epoch number plus 1 if that is higher.
  */
 const EPOCH_0 = Date.UTC(2026, 0, 1);
 /**
@@ -58,8 +58,10 @@ const RETRY_DELAY_MS = 1_000;
 interface StoredTerm {
   readonly epoch: number;
   /**
-   * The longest client TTL that an owner has promised, in ms. The next owner's recovery may take this long. A handover
-   * resets the value to the owner's own client TTL, once no client can rely on a previous owner's longer TTL.
+   * The longest TTL that clients of this partition may rely on, in ms. The next owner may have to wait this long for
+   * clients to report their locks. The value can be longer than the current owner's client TTL, because a previous
+   * owner may have used a longer TTL. Once that longer TTL has passed, a handover lowers the value to the current
+   * owner's client TTL.
    */
   readonly ttl: number;
   /**
@@ -112,8 +114,8 @@ export async function beginTerm(
       const next: StoredTerm = {
         epoch: Math.max((stored?.epoch ?? 0) + 1, epoch),
         ttl: Math.max(stored?.ttl ?? 0, ttl),
-        // Keep the previous owner's clients listed, in case this server crashes too. List them with "any lock", because
-        // the set of locks that they hold may change from now on.
+        // Keep the previous owner's clients in the list, in case this server crashes too. Record that they may hold any
+        // lock, because they may acquire other locks from now on.
         clients: stored?.clients && withAnyLock(stored.clients.keys()),
         by,
       };
@@ -186,8 +188,8 @@ class PartitionTerm implements ClientListStore {
     // contains every client that may hold a lock.
     const until = clock.now() + END_TIMEOUT_MS;
     if (!(await settlesWithin(this.#writing, END_TIMEOUT_MS, clock))) return;
-    // If a previous owner used a longer TTL, keep that TTL in the Lease while clients may still hold locks under that
-    // TTL.
+    // A previous owner may have granted locks with a longer TTL than this server uses. Keep the longer TTL in the Lease
+    // until those locks have expired.
     const mayRely = clock.now() - this.#begunAt < found.ttl;
     const last = { ...found, ttl: mayRely ? found.ttl : this.#ttl, clients };
     await this.#replace(last, { timeoutMs: until - clock.now() }).catch(() => undefined);
@@ -264,9 +266,12 @@ async function settlesWithin(
 /**
  * Creates the Leases of a new lock service: first one Lease per partition, then a marker Lease for the service.
  *
- * The order matters. Once the marker exists, a missing partition Lease counts as deleted. The first owner of that
- * partition must then wait a full TTL for unknown holders. So if a CREATE is not confirmed, this function repeats all
- * CREATEs, provided that the marker is still absent. After `CREATE_TIMEOUT_MS`, it creates the marker anyway.
+ * The marker must come last. Once the marker exists, servers assume that a missing partition Lease was deleted, and
+ * that the partition may have unknown lock holders. The partition's first owner then waits a full TTL before it grants
+ * locks.
+ *
+ * If a CREATE is not confirmed, this function therefore repeats all CREATEs while the marker is still absent. After
+ * `CREATE_TIMEOUT_MS`, it creates the marker anyway.
  *
  * @throws LeaseholdError if the API server rejects a request
  */

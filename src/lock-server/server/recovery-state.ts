@@ -30,8 +30,9 @@ export class RecoveryState {
   /** For each lock hash, how many holders and waiters of the previous owner still block new grants of that lock. */
   readonly #reservations = new Map<number, number>();
   /**
-   * How many clients may hold or await any lock, and have not reported their locks yet. The held and the awaited locks
-   * of a client count separately. While this number is above 0, no lock is granted.
+   * The number of wildcards (`*`, meaning all locks) in the list entries of clients that have not reported their locks
+   * yet. An entry can have two wildcards: one for the held locks and one for the awaited locks. While this number is
+   * above 0, no lock is granted.
    */
   #wildcardReservations = 0;
 
@@ -104,8 +105,8 @@ export function formatClients(clients: Clients): string | undefined {
     (sum, { held, waited }) => sum + (held?.size ?? 0) + (waited?.size ?? 0),
     0,
   );
-  // If there are too many locks to list, write `*` (any lock), but never for an empty set. Otherwise a client that held
-  // nothing would block all locks until the recovery ends.
+  // If there are too many locks to list, write the wildcard `*`, which means all locks. Never replace an empty set with
+  // `*`. With a wildcard, even a client that holds no lock could block all locks after a failover.
   const isWildcard = (hashes: LockHashes): boolean =>
     !hashes || (hashes.size > 0 && count > MAX_LISTED_LOCKS);
   const textOf = (hashes: LockHashes): string =>

@@ -25,9 +25,12 @@ import { beginTerm, createService, type TermContext } from './partition-term.ts'
  * The clients' TTL as a multiple of the servers' TTL. The clients' TTL is longer, so that clients keep their locks even
  * if all servers crash.
  *
- * Measured in server TTLs: a heartbeat keeps a client's locks valid for 2.4 (80% of 3), and the client sends a
- * heartbeat every 0.5. So after a crash, the locks stay valid for at least 1.9. Replacement servers need slightly more
- * than 1 to detect the crash. In the remaining time, those servers must start and the clients must reconnect.
+ * With T as the servers' TTL:
+ *
+ * - A heartbeat keeps a client's locks valid for 2.4 T, which is 80% of the clients' TTL.
+ * - The client sends a heartbeat every 0.5 T. So the locks stay valid for at least 1.9 T after a crash.
+ * - Replacement servers need slightly more than 1 T to detect the crash.
+ * - In the remaining time, those servers must start and the clients must reconnect.
  */
 const CLIENT_TTL_FACTOR = 3;
 /**
@@ -42,10 +45,11 @@ export const STAGGER_MS = 25;
 const MAX_WATCHED_SESSIONS = 100;
 
 /**
- * The TTL that the server assumes when it watches a client's session Lease. The TTL is so long that, in practice, only
- * a revoked session counts as dead. A deleted or unrenewed session must not count as dead, because its client may still
- * rely on its locks. The server expires such a client only when the client's heartbeats stop. This value must be longer
- * than the clients' TTL, for which the servers have promised to keep the locks.
+ * The TTL that the server assumes when it watches a client's session Lease. The value is very long on purpose, so that
+ * in practice the watch detects only revoked sessions. A client whose session is deleted or not renewed may still rely
+ * on its locks. The server keeps those locks until the client's heartbeats stop.
+ *
+ * The value must exceed the clients' TTL, because the servers have promised to keep locks for that long.
  */
 const WATCH_TTL_SECONDS = 3_600;
 

@@ -95,9 +95,11 @@ export function dial(
 }
 
 /**
- * Writes `text`. If `text` contains several messages, the client is busy and will probably send more soon. The socket
- * is then corked until the pending reads are handled, which saves a write. Only clients may delay writes. A server must
- * write immediately after checking that it owns the partition.
+ * Writes `text` to a client's socket, and batches the writes of a busy client. If `text` contains several messages,
+ * more will probably follow soon. The socket is then corked until the pending reads are handled, so that one write
+ * sends all messages.
+ *
+ * Servers must not use this function. A server must write immediately after checking that it owns the partition.
  */
 function writeBatched(socket: TLSSocket, text: string): void {
   if (socket.writableCorked === 0 && text.indexOf('\n') < text.length - 1) {
