@@ -32,21 +32,25 @@ export interface Reclaimed {
 const REREAD_DELAY_MS = 100;
 /** The maximum retry backoff. It is short because other processes are waiting. */
 const MAX_BACKOFF_MS = 500;
-/** How long the revocation of a dead session waits for the session's locks to be released first. */
+/**
+ * The supervisor releases a dead session's locks before it revokes the session. If releasing takes longer than this,
+ * the supervisor revokes the session without waiting further.
+ */
 const MAX_HEAD_START_MS = 50;
 
 /**
- * Releases the locks of a dead process, and revokes its session. The locks are released first, because other processes
- * are waiting for them. Each lock needs one GET and one write. The GET is skipped if the process left a copy of the
- * lock's Lease. The revocation is a merge patch without a `resourceVersion`. Any delayed renewal then fails with a
- * conflict.
+ * Releases the locks of a dead process, and revokes its session.
  *
- * A lock may lack the expected entry, because the process's request is still in flight. Such a lock is read again a
- * little later. The session is deleted if all entries were found and no entry has a lock-delay. Otherwise the session
- * stays revoked.
+ * 1. Releases the locks first, because other processes are waiting for them. Each lock needs one GET and one write. The
+ * GET is skipped if the process left a copy of the lock's Lease.
+ * 2. Revokes the session with a merge patch that has no `resourceVersion`. Any delayed renewal then fails with a
+ * conflict.
+ * 3. If a lock's Lease had no entry for the process, reads that Lease again a little later. The request that adds the
+ * entry may still have been in flight.
+ * 4. Deletes the session if all entries were found and no entry has a lock-delay. Otherwise the session stays revoked.
  *
  * @param signal - stops retries
- * @throws LeaseholdError if any step failed; the independent steps have still run
+ * @throws LeaseholdError if any step failed. The steps that do not depend on the failed step have still run
  */
 export async function reclaim(
   casContext: CasContext,

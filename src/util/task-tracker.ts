@@ -78,8 +78,9 @@ export class TaskTracker {
   }
 
   /**
-   * Waits for the promise `closed`. There is one exception: `close()` may itself be waiting for the callback that calls
-   * this method. To avoid that deadlock, the method then resolves as soon as all other callbacks have ended.
+   * Waits until the client has closed, that is, until `closed` resolves. If an application callback calls this method,
+   * `close()` may be waiting for that same callback. To avoid a deadlock in that case, the method resolves as soon as
+   * all other callbacks have ended.
    */
   untilClosed(closed: Promise<void>): Promise<void> {
     const works = currentWork.getStore() ?? [];
@@ -108,8 +109,9 @@ export class TaskTracker {
 }
 
 /**
- * Resolves deadlocked `close()` calls. A set of clients is deadlocked when every running callback of those clients is
- * waiting for one of those clients to close.
+ * Resolves the `close()` calls that are deadlocked. A callback may wait for a client to close, and each client waits
+ * for its own callbacks. So a set of clients is deadlocked if each of their running callbacks is waiting for a client
+ * in the set.
  */
 function breakDeadlocks(): void {
   const stuck = new Set([...closing].map(({ of }) => of));

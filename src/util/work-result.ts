@@ -30,8 +30,8 @@ type LazyMarker<T> = 0 extends 1 & T
  * Makes the compiler reject a callback that returns a generator. The generator's code would run only after the lock has
  * been released.
  */
-// The check uses the length of a tuple instead of testing `T` directly. That way, a generic function still compiles
-// although its `T` is not known yet.
+// Test the length of a tuple instead of testing `T` directly. A direct test would not compile inside a generic
+// function, where `T` is not known yet.
 export type Ended<T> = [...LazyMarker<T>]['length'] extends 1 ? ReadInside : unknown;
 
 /**

@@ -21,9 +21,9 @@ import type { LeaderObservation } from './observe.ts';
 import type { LocalCandidate } from './local-candidate.ts';
 
 /**
- * How often a candidate reads the Lease, in addition to watching it. The reads also keep a connection open, which makes
- * a failover faster: the write that takes the Lease needs no new connection. For that reason, the first read happens at
- * startup, and this interval is shorter than the idle timeout of connections.
+ * How often a candidate reads the Lease, in addition to watching it. The reads also keep a connection open. A failover
+ * is then faster, because the candidate can take the Lease without opening a new connection. To keep the connection
+ * open, the first read happens at startup, and this interval is shorter than the idle timeout of connections.
  */
 const POLL_MS = 45_000;
 /** The poll interval until the watch has delivered its first state. After an outage, a watch may be slow to connect. */
@@ -236,9 +236,9 @@ export class Campaign {
   }
 
   /**
-   * Tells the supervisor (the parent process) that a write to take the Lease has failed. The supervisor releases the
-   * Lease if this process dies, so it must know the current term. If an earlier write may still succeed, reports the
-   * term of that earlier write instead.
+   * Updates the supervisor (the parent process) after a write to take the Lease has failed. The supervisor must know
+   * which term to release if this process dies. If an earlier write may still take the Lease, this method reports the
+   * term of that write. Otherwise it reports that there is no term.
    */
   #onWriteFailed(acquireTime: string): void {
     const { announcer, name } = this.#candidate.context;
@@ -289,8 +289,8 @@ export class Campaign {
   }
 
   /**
-   * The default request timeout is half of `renewDeadline`. A write may take the Lease and then time out. The candidate
-   * then still has enough time to read the Lease and start leading.
+   * Returns the options for a request. The default timeout is half of `renewDeadline`, because a write may time out
+   * although it has taken the Lease. The other half gives the candidate time to read the Lease and start leading.
    */
   #requestOptions(deadline = this.#candidate.settings.renewDeadline / 2) {
     return { lane: 'heartbeats', deadline } as const;
@@ -306,9 +306,11 @@ export class Campaign {
 }
 
 /**
- * How long a candidate waits before it takes a free Lease. If the last leader named a successor, the other candidates
- * wait for one retry period. If the last leader shut down, older candidates wait briefly so that a newer candidate
- * wins. The reason is that a rolling update stops the oldest processes next.
+ * Returns how long a candidate waits before it takes a free Lease.
+ *
+ * - If the last leader named a successor, all other candidates wait for one retry period.
+ * - If the last leader shut down, long-running candidates wait briefly, so that a recently started candidate wins. A
+ *   rolling update would stop the long-running candidates next.
  *
  * @param candidate - times in milliseconds
  */

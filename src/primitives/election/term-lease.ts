@@ -83,8 +83,8 @@ export class TermLease {
             observe({ type: 'leadership-warning', election, validForMs: until - clock.now() });
           },
           onLost: (loss) => {
-            // Tell the supervisor that the term has ended, unless the term expired. The Lease still names an expired
-            // term, so the supervisor may have to release it.
+            // Tell the supervisor that the term has ended. Skip this if the term has expired: the Lease then still
+            // names this process as the leader, so the supervisor may have to release the Lease.
             if (loss.reason !== 'expired') this.#endAnnouncement();
             owner.onLost(loss);
           },
@@ -98,8 +98,8 @@ export class TermLease {
   start(): void {
     const { announcer, name } = this.#candidate.context;
     const { identity } = this.#candidate.settings;
-    // Send this term's `acquireTime` to the supervisor (the parent process) again. The supervisor may currently have
-    // the `acquireTime` of a later write that did not take the Lease.
+    // Send this term's `acquireTime` to the supervisor (the parent process) again. The campaign may have sent another
+    // write after the winning write. The supervisor would then have the `acquireTime` of the wrong write.
     announcer.termBegan({ election: name.lease, identity, acquireTime: this.#acquireTime });
     announcer.seen?.(name.lease, this.#keepAlive.lease);
     this.#keepAlive.start();
@@ -142,8 +142,8 @@ export class TermLease {
   async release(transferTo: string | undefined, candidacyMs: number | undefined): Promise<boolean> {
     const { api, name, deps } = this.#candidate.context;
     const { clock } = deps;
-    // Forget this term's writes. If releasing the Lease fails, this process must not use those writes to retake the
-    // Lease before other candidates can.
+    // Forget this term's writes, because they allow this process to retake the Lease before other candidates can. A
+    // leader that resigns must not have that advantage, even if releasing the Lease fails.
     this.#writes.clear();
     await this.#keepAlive.end();
     const { retryPeriod } = this.#candidate.settings;
@@ -175,16 +175,17 @@ export class TermLease {
   }
 
   /**
-   * A former leader may retake the Lease earlier than other candidates, because it knows when it last renewed. Returns
-   * the time from which the lease duration is counted:
+   * Returns the time from which this former leader counts the lease duration before it retakes the Lease. A former
+   * leader knows when it last renewed, so it may retake the Lease earlier than other candidates. The result is:
    *
    * - The send time of the last renewal, if no other process has written the Lease since.
-   * - Minus infinity if the leader's work has also ended. The Lease can then be retaken immediately.
+   * - Minus infinity if, in addition, the leader's work has ended. The Lease can then be retaken immediately.
    * - Undefined if another process has written the Lease, or if this leader resigned or was asked to resign.
    */
   unrenewedSince(lease: Lease): number | undefined {
-    // The Lease no longer belongs to this term, so forget this term's writes. An etcd restore could bring such a write
-    // back while a later leader is still active. This process must not retake the Lease early in that case.
+    // Forget this term's writes once the Lease no longer belongs to this term. An etcd restore could bring one of those
+    // writes back while another process is the active leader. If this process recognized the write, it would retake the
+    // Lease too early.
     if (!this.#isMine(lease)) this.#writes.clear();
     const sentAt = this.#writes.get(lease.spec?.renewTime ?? '');
     if (sentAt === undefined || resignRequest(lease)) return undefined;

@@ -69,8 +69,8 @@ export interface Membership extends AsyncDisposable {
   /** Aborts with a {@link LeaseholdError} `LOST` when the membership is lost. Join again to become a new member. */
   readonly signal: AbortSignal;
   /**
-   * After a loss of the membership, removes this member's entry from the group if the member's session was deleted.
-   * Without the removal, other processes would list the lost member for one more TTL.
+   * Removes this member's entry from the group, but only if the member's session was deleted. Call it after the
+   * membership was lost. Without the removal, other processes would list the lost member for one more TTL.
    *
    * @internal
    * @returns whether the session was deleted

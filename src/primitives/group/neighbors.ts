@@ -15,9 +15,11 @@ import { FollowedSessions } from '../../session/followed-sessions.ts';
  */
 const WATCHED_NEIGHBORS = 2;
 /**
- * After finding a dead member, a member temporarily watches this many successors in the ring. Each dead member adds one
- * more successor. Members on one node often die together, and the additional watches detect those deaths in parallel.
- * In a group up to this size, a new member also watches this many successors at first, because all earlier members may
+ * The members form a ring, in which each member watches the sessions of its successors. After finding a dead member, a
+ * member temporarily watches this many successors, plus one for each dead member found. Members on one node often die
+ * together, and the additional watches detect those deaths in parallel.
+ *
+ * A member that joins a group of at most this size also starts with this many watches, because all earlier members may
  * be dead.
  */
 const WIDE_WATCH_NEIGHBORS = 16;
@@ -114,8 +116,9 @@ export class NeighborMonitor {
   }
 
   /**
-   * Sends a challenge, which asks the entry's process to confirm that it is still a member. A session's Lease can store
-   * only one challenge per renewal. Returns false if the caller must therefore retry later.
+   * Sends a challenge, which asks the entry's process to confirm that it is still a member. Returns false if the caller
+   * must retry later. That happens if the same session was challenged recently, because a session's Lease can store
+   * only one challenge per renewal.
    */
   #challenge(entry: Entry): boolean {
     if (this.#challenged.has(entry.id)) return true;

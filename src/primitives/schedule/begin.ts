@@ -98,8 +98,8 @@ async function isOver(
  */
 function isOverdue({ observation, context }: ScheduleTarget, run: RunEntry): boolean {
   const now = context.deps.clock.now();
-  // The run's process started its timer before this process first saw the run. But that process's clock may be slower
-  // by up to the fraction `MARGIN`, so extend the limit accordingly.
+  // The process that executes the run started its timer before this process first saw the run. But the executing
+  // process may have a slower clock, by up to the fraction `MARGIN`. Extend the time limit by that fraction.
   return now - observation.observe(run.id, now) > (run.atMost + GRACE_MS) / (1 - MARGIN);
 }
 
@@ -109,18 +109,18 @@ export interface StartedRun {
   readonly run: RunEntry;
   readonly record: ScheduleRecord;
   /**
-   * When the run's time limit starts, on the monotonic clock. This is the latest time at which the run's start was
-   * certainly not yet stored.
+   * The time from which the run's time limit is counted, on the monotonic clock. It is the last moment at which the
+   * job's Lease certainly did not list the run yet.
    */
   readonly sentAt: number;
 }
 
 /**
  * Records the start of the run by compare-and-swap. If a response is lost, reads the Lease and retries until the
- * outcome is known. Rolls the start back if `signal` aborts, the tick is no longer due, the session is lost, or the
- * time limit has passed.
+ * outcome is known. Rolls the start back in any of these cases: `signal` aborts, the tick is no longer due, the session
+ * is lost, or the time limit has passed.
  *
- * @param record - must not list another run that is still in progress
+ * @param record - the job's current record, in which no other run may be in progress
  * @returns undefined if another process was faster, or if the run was rolled back
  * @throws LeaseholdError if the API server rejects a request
  */

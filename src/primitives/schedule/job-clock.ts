@@ -52,9 +52,9 @@ export class JobClock {
     if (now - before > TOLERANCE_MS) return;
     const ahead = serverTime - wall;
     const behind = serverTime + WHOLE_SECOND_MS - (wall - (now - sentAt));
-    // The server's time is truncated to seconds, and the response may have been slow. So the true offset lies between
-    // `ahead` and `behind`. Keep the previous offset if it is in that range. Replacing the offset on each response
-    // would set this clock back by up to a second.
+    // The server's time is truncated to seconds, and the response may have been slow. So the exact offset from the
+    // server's clock is unknown: it lies between `ahead` and `behind`. Keep the previous offset if it is in that range.
+    // Otherwise each response could set this clock back by up to a second.
     const isWrong = ahead > TOLERANCE_MS || behind < -TOLERANCE_MS;
     this.#offset = isWrong ? Math.min(behind, Math.max(ahead, this.now() - wall)) : 0;
     this.#wallOffset = wall - now;

@@ -132,7 +132,8 @@ export class JobLoop {
     const result = await tryStartRun(this.#target, choose, this.#stop);
     if (result.kind === 'begun') return this.#perform(result.begun);
     if (result.kind === 'running') await this.#whileRunning(result.run);
-    // Pause only briefly. The main loop sleeps for the remaining time, and can still react to a trigger meanwhile.
+    // It is too early to start the run. Pause only briefly here, and let the main loop sleep for the remaining time.
+    // Unlike this pause, the main loop's sleep ends when a user triggers a run.
     if (result.kind === 'too-soon') await this.#pauseAtLeast(0);
     return undefined;
   }

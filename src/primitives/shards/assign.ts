@@ -1,8 +1,8 @@
 import { builtins } from '../../util/builtins.ts';
 
 /**
- * Limits a member's shards to this factor times the average per member. The limit is never below the average, rounded
- * up.
+ * A member gets at most this factor times the average number of shards per member. If the rounded-up average is higher,
+ * that number is the limit.
  */
 const MAX_LOAD_FACTOR = 1.2;
 

@@ -93,9 +93,10 @@ export class ShardWorker {
    * Hands the shard over, because it is now assigned to another member. The work continues until that member queues for
    * the lock.
    *
-   * @param isMember - applies to a worker that does not hold the lock yet. If given, the worker keeps waiting as long
-   *   as a non-member holds the lock. That holder may be dead, and a new waiter would need another full TTL to detect
-   *   the death.
+   * @param isMember - returns whether a session belongs to a member of the group. It matters only if this worker is
+   *   still waiting for the lock. Without `isMember`, the worker stops waiting immediately. With `isMember`, the worker
+   *   keeps waiting while a non-member holds the lock. That holder may be dead, and a new waiter would need another
+   *   full TTL to detect the death.
    */
   move(reason: LeaseholdError, isMember?: (session: string) => boolean): void {
     if (!this.isOwner && !isMember) {

@@ -139,8 +139,8 @@ export class ShardsRun {
   }
 
   #reconcile(mine: ReadonlySet<number>): void {
-    // False if the oldest member uses a different shard count. In that case no other member will request this member's
-    // shards, so stop the workers without waiting for a handover.
+    // Check whether this member uses the same shard count as the oldest member. If the counts differ, no other member
+    // will request this member's shards. The workers then stop without waiting for a handover.
     const isCountAgreed = this.#assigned?.members !== '';
     const isMember = this.#options.hasClients ? this.#isMember : undefined;
     for (const [shard, worker] of this.#workers) {

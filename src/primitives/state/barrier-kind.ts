@@ -14,8 +14,8 @@ export interface BarrierState {
   /** Whether a party gave up or died before all parties had arrived. Only `reset()` clears this. */
   readonly isBroken: boolean;
   /**
-   * `previous` is the value of `era` before the last reset. `abandoned` is the number of the round (`generation`) that
-   * the reset interrupted.
+   * These two fields describe the barrier just before its last reset. `previous` is the `era` (the id of the period
+   * between two resets) at that time. `abandoned` is the number of the round (`generation`) that the reset interrupted.
    */
   readonly previous: string;
   readonly abandoned: number;
@@ -30,8 +30,8 @@ export interface GenerationId {
 
 export interface BarrierResult extends GenerationId {
   /**
-   * The waiting parties that are not yet confirmed to be alive. If set, the last party has not arrived, and the state
-   * is unchanged. The last party must check these parties and then try again.
+   * Set if the last party's arrival was not recorded, because some waiting parties are not yet confirmed to be alive.
+   * The map contains those parties. The last party must check that they are alive, and then try to arrive again.
    */
   readonly unseen?: ReadonlyMap<string, string>;
 }
@@ -96,8 +96,9 @@ export function barrierKind(
     },
     recall: (note) => {
       const texts = note.split(':');
-      // The summary from `note()` stores only the number of arrived parties, not their entries. The result of a stored
-      // operation does not depend on the entries, so placeholders are enough.
+      // The summary that `note()` writes contains only the number of arrived parties, not their entries. Create a
+      // placeholder entry for each party. That is enough to recompute the result of an operation, because the result
+      // does not depend on the content of the entries.
       const size = whole(texts[6]) ?? 0;
       const placeholders = Array.from(
         { length: size },

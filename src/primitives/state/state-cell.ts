@@ -341,8 +341,8 @@ export class StateCell<State, Operation, Result> {
         for (const one of settle) one();
         return true;
       };
-      // Skip the write if the state does not change. But do write if an earlier write has an unknown outcome: only a
-      // new resourceVersion stops that write from taking effect later.
+      // Skip the write if the operations do not change the state. The exception is when an earlier write has an unknown
+      // outcome. A new write then changes the resourceVersion, so that the earlier write can no longer take effect.
       if (state === before && !batch.isInDoubt) {
         this.#hasJustRead = isFresh;
         return isFresh ? { result: notify() } : 'read';

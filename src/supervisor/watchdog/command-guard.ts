@@ -192,8 +192,8 @@ export class CommandGuard implements SignalReceiver {
   }
 
   /**
-   * Asks the watchdog to terminate the command. A leader that was asked to resign keeps renewing its Lease until the
-   * command exits. In that case the command has no time limit.
+   * Asks the watchdog to terminate the command. While the lock or term is still valid, each renewal postpones the
+   * SIGKILL. For example, a leader that was asked to resign keeps renewing its Lease, so its command has no time limit.
    */
   #stop(isTerminating: boolean): void {
     if (!this.#protection?.validFor) this.#end();

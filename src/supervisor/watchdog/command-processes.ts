@@ -95,8 +95,8 @@ export class CommandProcesses {
       // that have the environment variable `#mark`.
       if (session === own?.session) return group !== own.group && isMarked(id, this.#mark);
       if (session !== id || !isMarked(id, this.#mark)) return false;
-      // This process may be the watchdog of a nested `leasehold exec`. Include the watchdog only if its
-      // `leasehold exec` runs in the command's Unix session.
+      // The process with this `id` may be the watchdog of a nested `leasehold exec`. Count such a watchdog as part of
+      // the command only if the nested `leasehold exec` runs in the command's Unix session.
       const watched = execSessionOf(id);
       return watched !== undefined && (watched === this.#group || watched === own?.session);
     };
@@ -117,8 +117,8 @@ export function ownMark(): string {
 }
 
 /**
- * Whether this watchdog's `leasehold exec` runs inside another `leasehold exec`. In that case the watchdog has
- * inherited a `LEASEHOLD_UNDER_*` environment variable.
+ * Whether the `leasehold exec` that started this watchdog is nested inside another `leasehold exec`. The watchdog then
+ * inherits a `LEASEHOLD_UNDER_*` environment variable from the outer `leasehold exec`.
  */
 export function isNested(): boolean {
   return Object.keys(process.env).some((name) => name.startsWith(MARK_PREFIX));

@@ -302,8 +302,8 @@ function mergedList(
 }
 
 /**
- * Orders a merged list as kube-apiserver does. The items from the patch keep the patch's order. The remaining stored
- * items are inserted between those items. New items come before stored items.
+ * Orders a merged list as kube-apiserver does. The items from the patch keep the patch's order. Each remaining item is
+ * inserted before the first item that followed it in the stored list. If there is no such item, it goes to the end.
  *
  * @param indexOf - index of the item in the stored list; -1 if the item is new
  */

@@ -152,8 +152,8 @@ class Watch {
     for (const object of selected(store, selection, store.version)) {
       if (selection.matches(object)) this.#write('ADDED', object);
     }
-    // Send a bookmark to mark the end of the initial events. Do this even for a watch that gets initial events only
-    // because it has no resourceVersion.
+    // Send a bookmark to mark the end of the initial events. A watch without a resourceVersion also gets initial
+    // events, so it gets this bookmark even without `sendInitialEvents`.
     if (options.allowWatchBookmarks && dialect !== 'no-watch-list') {
       this.#bookmark({ annotations: { 'k8s.io/initial-events-end': 'true' } });
     }
