@@ -42,8 +42,8 @@ const commands = {
 };
 
 /**
- * The folders of `src` that get their own output file, in dependency order. V8 does not free the memory that it used to
- * parse the largest file. Compared with a single bundle, smaller files therefore save 1.5 MiB in each application.
+ * The folders of `src` that get their own output file, in dependency order. V8 never frees the memory that it needed to
+ * parse the largest file. Splitting the bundle makes the largest file smaller, which saves 1.5 MiB in each application.
  */
 const chunkGroups = [
   'util',

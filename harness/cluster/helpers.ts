@@ -107,8 +107,8 @@ export async function inBatches<T, R>(
 export interface LeaseRequests {
   readonly counts: RequestCounts;
   /**
-   * An upper bound on the Lease reads that come from the API server itself. The API server renews its own Lease every
-   * ten seconds.
+   * The maximum number of the counted Lease reads that may come from the API server itself, not from the test. The API
+   * server renews its own Lease every ten seconds.
    */
   readonly readsOfServer: number;
 }

@@ -29,8 +29,8 @@ export async function findBuilder(): Promise<Builder> {
 }
 
 /**
- * Finds a builder other than Docker. Such a builder is also needed if the Docker daemon responds but cannot run
- * containers.
+ * Finds an image builder other than Docker. Use it if Docker is missing, or if the Docker daemon responds but cannot
+ * run containers.
  *
  * @throws ClusterUnavailableError if no such builder is installed
  */

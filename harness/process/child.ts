@@ -129,9 +129,9 @@ export class Child<Incoming, Outgoing extends object> {
 }
 
 /**
- * Builds the command line that runs the program under a supervisor. A supervisor forwards only stdin, stdout and
- * stderr, so stdin serves as the IPC channel. NODE_CHANNEL_FD is unset for the supervisor, so that the supervisor does
- * not consume the IPC messages.
+ * Builds the command line that runs the program under a supervisor. A supervisor passes only stdin, stdout and stderr
+ * on to the program, so stdin serves as the IPC channel. The supervisor runs without NODE_CHANNEL_FD. With that
+ * variable, the supervisor would itself read the IPC messages that are meant for the program.
  */
 function supervised(supervisor: readonly string[], program: readonly string[]): string[] {
   return ['env', '-u', 'NODE_CHANNEL_FD', ...supervisor, 'env', 'NODE_CHANNEL_FD=0', ...program];

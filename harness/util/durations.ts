@@ -7,7 +7,7 @@
 export const LONG_TTL = '120s';
 
 /**
- * Long election timings. The two values differ by only 5 s, like the defaults. A larger difference would slow down
- * tests, because `leasehold elect --http` waits that long before resigning.
+ * Long election timings. `leaseDuration` exceeds `renewDeadline` by only 5 s, as in the defaults.
+ * `leasehold elect --http` waits for that difference before it resigns, so a larger difference would slow down tests.
  */
 export const LONG_TERM = { leaseDuration: '120s', renewDeadline: '115s' } as const;

@@ -72,8 +72,8 @@ function describe(schema: Schema | undefined, values: string): void {
  * description share a row.
  *
  * @param table - the table's name in the README's marker comments
- * @param chart - the text of `values.yaml`. If `operator` has an identical key in this text, the key gets no row. Such
- *   keys are listed below the table.
+ * @param chart - the text of `values.yaml`. A key gets no row if `operator.<key>` has the same default and description
+ *   in that text. Such keys are only listed below the table.
  */
 export function withValues(readme: string, table: string, values: string, chart = '{}'): string {
   const beginning = `<!-- ${table}: written by npm run chart -->`;

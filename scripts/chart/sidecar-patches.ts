@@ -24,8 +24,9 @@ interface Patch {
  */
 export async function sidecarPatches(source: string): Promise<Map<string, string>> {
   const [optIn] = (load(source) as Patch).spec.template.spec.initContainers;
-  // `deploy/sidecar` also patches workloads that have not opted in, so its container makes fewer assumptions. Such a
-  // Pod may run as root. It may also use hostNetwork without putting the Pod's UID in sidecar URLs.
+  // `deploy/sidecar` also patches workloads that have not opted in, so its sidecar container must work in any Pod. The
+  // Pod may run as root, so set `runAsUser`. The Pod may use hostNetwork although its programs do not put the Pod's UID
+  // into sidecar URLs, so omit the variables for hostNetwork.
   const lenient = {
     ...optIn,
     env: optIn.env.filter(({ name }) => !HOST_NETWORK_VARIABLES.includes(name)),

@@ -49,9 +49,9 @@ export class ClientRegistry {
   /** Whether clients or locks were removed since the last write. */
   #hasShrunk = false;
   /**
-   * Whether this server knows every client that may hold a lock. The value starts as false if the partition's Lease had
-   * no client list at the takeover. It becomes true when this server stops waiting for the previous owner's clients to
-   * report their locks.
+   * Whether this server knows every client that may hold a lock. The value starts as false if the clients of the
+   * partition's previous owner are unknown. It becomes true when this server stops waiting for those clients to report
+   * their locks.
    */
   #knowsAll: boolean;
   #isOpen = false;

@@ -212,8 +212,9 @@ export class Term implements Leadership {
   }
 
   /**
-   * Handles a request to resign. The first request signals the work to stop. A later call from this process
-   * replaces the successor. A later request in the Lease does not.
+   * Handles a request to resign. The first request signals the work to stop. A later request only changes who should
+   * lead next (`transferTo`). Only this process can make a later request: the caller ignores later requests in the
+   * Lease.
    */
   #requestStop(request: ResignRequest): void {
     const wasRequested = this.#request !== undefined;

@@ -5,8 +5,8 @@ import { renderPage } from './report.ts';
 
 /**
  * The number of workers in the first, second and third chaos run. The test starts another run only if a required
- * situation, such as a handover, has not occurred often enough. Later runs use fewer workers, because recovery cannot
- * be checked on an overloaded machine that keeps stalling.
+ * situation, such as a handover, has not occurred often enough. Later runs use fewer workers to reduce the load. An
+ * overloaded machine keeps stalling, and the test then cannot check that locks recover in time.
  */
 const WORKER_COUNTS = [6, 4, 3];
 

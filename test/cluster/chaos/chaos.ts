@@ -208,8 +208,8 @@ async function onLockServers(
 
 /**
  * Returns the settings of the worker with this index. Every second worker runs under `leasehold run`. Every worker
- * except the first has a simulated clock error. With two API servers, a third of the workers connect to each server,
- * and the last third connect to both.
+ * except the first has a simulated clock error. With two API servers, the workers form three equal groups: one uses the
+ * first server, one uses the second server, and one uses both.
  */
 function traitsOf(
   index: number,

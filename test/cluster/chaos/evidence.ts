@@ -31,7 +31,7 @@ export function recoveryLimit(ttl: number): number {
 }
 
 /**
- * A period without injected faults. The period also has no stall of the machine that is long enough to make a session
+ * A period without injected faults and without long stalls of the machine. A stall is long if it could make a session
  * expire.
  */
 export interface CalmPeriod {

@@ -9,8 +9,8 @@ class LockClaims {
   /** Holds that have ended. A hold stays in this list while it could still overlap an unchecked hold. */
   ended: Claim[] = [];
   /**
-   * Holds that have ended but have not been checked for overlaps yet. A hold can be checked only after all holds with
-   * an earlier start have ended too.
+   * Holds (intervals in which a process held the lock) that have ended, but have not been checked for overlaps yet. A
+   * hold can be checked only after all holds that started earlier have ended too.
    */
   unjudged: Claim[] = [];
   /**
@@ -20,9 +20,9 @@ class LockClaims {
   highest?: Claim;
   highestAlone?: Claim;
   /**
-   * Holds whose fencing token has not been checked yet, because they were already expired when the worker recorded
-   * them. The map's value is the earlier hold to compare with. The comparison happens if the expired hold becomes valid
-   * later.
+   * Holds (intervals in which a process held the lock) that had already expired when the worker recorded them. A late
+   * renewal can still make such a hold valid, and only then is its fencing token checked. The map's value is the
+   * earlier hold whose token must be lower.
    */
   readonly expired = new Map<Claim, Claim | undefined>();
 }

@@ -1,6 +1,6 @@
 /**
- * The kinds of fault. Each value has three elements: the relative probability when the locks are in Leases, the
- * relative probability when the locks are on lock servers, and a description.
+ * The kinds of fault. Each value is `[weight with Leases, weight with lock servers, description]`. A weight is the
+ * relative probability of the fault in a run with that kind of lock.
  */
 export const FAULTS = {
   kill: [6, 8, 'SIGKILL of a process; half of them run under `leasehold run`'],

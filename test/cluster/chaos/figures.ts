@@ -47,8 +47,8 @@ interface Cost {
 }
 
 /**
- * A tolerance for attributing a gap to a fault. A gap is a period in which a lock has waiters but no holder. A gap that
- * starts up to this long before a fault still counts as caused by that fault.
+ * A gap is a period in which a lock has waiters but no holder. A fault counts as the cause of a gap even if the gap
+ * starts up to this long before the fault.
  */
 const ATTRIBUTION_WINDOW_MS = 100;
 

@@ -69,8 +69,8 @@ export class GrantGaps extends Rule {
     open.add(claim);
     if (until - at < MIN_GAP_MS) return;
     this.found.push({ lock, at, until });
-    // Measure the recovery time from when a holder last released the lock normally. If a later holder has died, the
-    // wait for its lock to expire therefore counts as recovery time.
+    // Measure the recovery time from the last normal release of the lock. A holder that got the lock after that release
+    // may have died. The wait for that holder's lock to expire then counts as recovery time.
     this.#judge(lock, Math.max(releasedAt, wantedSince), until);
   }
 
@@ -83,8 +83,8 @@ export class GrantGaps extends Rule {
       this.slowest = Math.max(this.slowest, took);
       if (took <= recoveryLimit(ttl)) continue;
       const dueAt = dueAfter(faults, since, recoveryLimit(ttl));
-      // There is no violation if the lock was granted by the deadline. If this fault-free period ends before the
-      // deadline, the iteration for the next period checks the wait.
+      // Report no violation if the lock was granted by the deadline. Also report none if the next fault began before
+      // the deadline. A later iteration then checks the same wait in the next fault-free period.
       if (grantedAt <= dueAt || dueAt > calm.until) continue;
       const message = `${lock} was not granted for ${took.toFixed(0)} ms after all faults were over`;
       this.violate('recovery', lock, since, message);

@@ -150,8 +150,8 @@ export class LockServer {
     const logTail: string[] = [];
     this.#gone = once(child, 'exit').then(async ([code, signal]): Promise<void> => {
       this.#child = undefined;
-      // The test has stopped the server, so this exit is expected. The server may also have been killed by the signal,
-      // because it has no SIGTERM handler right after its start.
+      // The test has stopped the server, so this exit is expected. An exit by signal is expected too, because a server
+      // that has just started has no SIGTERM handler yet.
       if (this.#isEnding && (signal !== null || SHUTDOWN_EXIT_CODES.includes(code))) return;
       // Outside of a Pod, the server exits if the API server is unreachable. Restart the lock server, as Kubernetes
       // would.

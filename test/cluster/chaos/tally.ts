@@ -42,8 +42,8 @@ export class Tally {
   rests = 0;
   longestWait = 0;
   /**
-   * The names of lost sessions, and of processes that are closing. These also emit `session-ended`, but not because
-   * they were idle, so they are excluded from the count of idle sessions.
+   * The names of lost sessions, and of processes that are closing. Their `session-ended` events are not caused by
+   * idleness, so `rests` (the number of sessions that ended while idle) does not count those events.
    */
   readonly #ending = new Set<unknown>();
   readonly #holders = new Map<string, Claim>();

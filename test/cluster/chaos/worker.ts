@@ -89,9 +89,9 @@ async function contend(locks: Locks): Promise<void> {
 }
 
 /**
- * Returns the milliseconds left in the current break, or a negative number between breaks. All callers in this process
- * periodically pause at the same time, so the session becomes idle. The callers resume at about the time when the
- * client ends the idle session, which tests that race.
+ * Returns the milliseconds left in the current break, or a negative number between breaks. During a break, no caller in
+ * this process requests a lock, so the session becomes idle. The break ends at about the time when the client ends the
+ * idle session. This tests the race between ending a session and using it again.
  */
 function remainingBreakMs(): number {
   return BREAK_MS - ((performance.now() + firstBreak) % BREAK_EVERY_MS);

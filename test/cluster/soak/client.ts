@@ -52,8 +52,9 @@ const unwritten: string[] = [];
 const shared = new AbortController().signal;
 const deadHolderCallbacks = new Map<string, () => void>();
 process.on('message', ({ buried }: DeadHolderCreated) => deadHolderCallbacks.get(buried)?.());
-// Use stdout and stderr once, and wait one tick, before recording the active resources as a baseline. Node lists stdio
-// as active only after its first use. Node lists the IPC channel only from the next tick.
+// Prepare to record the initially active resources, which are the baseline for the leak check. Access stdout and
+// stderr, because Node lists them as active only after their first use. Then wait briefly, because Node lists the IPC
+// channel only from the next tick.
 await sleep(process.stdout.writableLength + process.stderr.writableLength);
 const before = process.getActiveResourcesInfo();
 
@@ -149,8 +150,8 @@ async function observe(): Promise<void> {
 }
 
 /**
- * Waits for 40 held locks at once. The client has fewer than 40 connections for watches, so some of the locks must
- * share one watch.
+ * Waits for 40 held locks at once. Only a limited number of watches get their own connection, so the remaining watches
+ * must share an HTTP/2 connection.
  */
 async function waitForManyLocks(): Promise<void> {
   const controller = new AbortController();

@@ -68,8 +68,8 @@ export function judge(samples: readonly Sample[], duration: number): Verdict[] {
     const growth = slope(points) * span;
     const { part, least } = LIMITS[figure];
     const limit = Math.max(thirds[0] * part, least);
-    // Report a leak only if both the fitted line and the mean show growth. The means are those of the first and the
-    // last third of the run. A single outlier at either end can tilt the line, but barely changes the means.
+    // Report a leak only if two checks both show growth: the fitted line, and the means of the first and the last third
+    // of the run. The line alone is not enough, because a single outlier at either end can tilt it.
     const flat = points.length >= 3 && (growth <= limit || thirds[2] - thirds[0] <= limit / 2);
     return { figure, thirds, growth, limit, flat };
   });

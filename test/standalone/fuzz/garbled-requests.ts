@@ -44,7 +44,7 @@ export class GarbledRequests implements Requests {
     const { status, bytes } = written(outcome);
     const garbled = mangle(bytes, choice.mangling);
     if (outcome.kind === 'done' && choice.status === 0 && isCredible(garbled)) return outcome;
-    // Never give a successful response a 4xx status. Clients rely on the rule that a request with a 4xx response was
+    // Never turn a successful response into a 4xx response. Clients may assume that a request with a 4xx response was
     // not applied.
     const kept = outcome.kind === 'refused' || choice.status === 0;
     return parseResponse<T>(kept ? status : choice.status, {}, garbled);

@@ -31,8 +31,8 @@ export const strategicPatchCases: readonly Case[] = about('strategic patch', [
   }),
   // A strategic patch merges these lists instead of replacing them: ownerReferences by uid, and finalizers as a set.
   conform('merges owners and finalizers', '201 200 200', async (api) => {
-    // The owner does not exist, so a garbage collector could delete the Lease. To prevent that, the owner is a Node: no
-    // garbage collector in these tests checks Nodes.
+    // This owner does not exist, so a garbage collector could delete the Lease. Use the kind Node to prevent that: the
+    // garbage collector in these tests never checks whether a Node exists.
     const owner = { apiVersion: 'v1', kind: 'Node', name: 'p', uid: UNKNOWN_UID };
     const finalizers = ['example.com/one'];
     await api.post('leases', lease('a', HELD, { finalizers, ownerReferences: [owner] }));

@@ -315,8 +315,8 @@ export const watchCases: readonly Case[] = about('watch', [
       await watch.until(isBookmark);
     },
   ),
-  // The server marks the end of the initial events with a bookmark, even if the Lease does not exist. A bookmark
-  // without a preceding event tells a waiter that the lock is free.
+  // The server marks the end of the initial events with a bookmark, even if the Lease does not exist. If no event
+  // precedes that bookmark, a waiter knows that the Lease does not exist and the lock is free.
   conform('initial events of a Lease that is missing', '201 200 201', async (api) => {
     await create(api, 'other');
     const watch = await api.watch(`leases?fieldSelector=metadata.name%3Da&${INITIAL}`);
