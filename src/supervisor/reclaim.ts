@@ -39,15 +39,15 @@ const MAX_BACKOFF_MS = 500;
 const MAX_HEAD_START_MS = 50;
 
 /**
- * Releases the locks of a dead process, and revokes its session.
+ * Releases the locks of a dead process, and revokes its session. The steps, in order:
  *
- * 1. Releases the locks first, because other processes are waiting for them. Each lock needs one GET and one write. The
- * GET is skipped if the process left a copy of the lock's Lease.
- * 2. Revokes the session with a merge patch that has no `resourceVersion`. Any delayed renewal then fails with a
- * conflict.
- * 3. If a lock's Lease had no entry for the process, reads that Lease again a little later. The request that adds the
- * entry may still have been in flight.
- * 4. Deletes the session if all entries were found and no entry has a lock-delay. Otherwise the session stays revoked.
+ * - Releases the locks first, because other processes are waiting for them. Each lock needs one GET and one write. The
+ *   GET is skipped if the process left a copy of the lock's Lease.
+ * - Revokes the session with a merge patch that has no `resourceVersion`. Any delayed renewal then fails with a
+ *   conflict.
+ * - If a lock's Lease had no entry for the process, reads that Lease again a little later. The request that adds the
+ *   entry may still have been in flight.
+ * - Deletes the session if all entries were found and no entry has a lock-delay. Otherwise the session stays revoked.
  *
  * @param signal - stops retries
  * @throws LeaseholdError if any step failed. The steps that do not depend on the failed step have still run
