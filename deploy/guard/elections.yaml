@@ -69,6 +69,9 @@ spec:
       expression: 'oldObject == null ? {} : oldObject.metadata.?labels.orValue({})'
     - name: newLabels
       expression: 'object == null ? {} : object.metadata.?labels.orValue({})'
+    # The session of a Pod lock. The operator creates it, nobody renews it, and it never expires.
+    - name: podSession
+      expression: "'leasehold.dev/locking-pod' in variables.oldLabels || 'leasehold.dev/locking-pod' in variables.newLabels"
     - name: oldPrincipal
       expression: "variables.oldNotes[?'leasehold.dev/holder-principal'].orValue('')"
     - name: newPrincipal
@@ -167,6 +170,19 @@ spec:
         !variables.update || variables.optsIn || variables.newLabels[?'leasehold.dev/guard'].orValue('') == variables.oldLabels[?'leasehold.dev/guard'].orValue('')
       reason: Forbidden
       message: 'leasehold-guard/label: the label leasehold.dev/guard is set while the Lease is free and has managedFields, alone, and taken away only with the verb steal'
+    # The session of a Pod changes only when the operator revokes it. No timestamp allows others to revoke it.
+    - expression: >-
+        !variables.write || !variables.podSession || (variables.update
+        ? variables.ends && variables.settler
+        : variables.session && variables.newPrincipal == '' && object.spec.?leaseDurationSeconds.orValue(0) == 2147483647
+        && !has(object.metadata.ownerReferences) && variables.settler)
+      reason: Forbidden
+      message: 'leasehold-guard/pod: creating or revoking the session of a Pod needs the verb settle, and the session lasts 2147483647 seconds and has neither principal nor owner'
+    # leasehold also reads a Lease without a role as a lock, but leasehold-guard-locks does not check such a Lease.
+    - expression: >-
+        variables.session || !variables.newNotes.exists(key, key.startsWith('holder.leasehold.dev/') && variables.newNotes[key].contains(' pod='))
+      reason: Forbidden
+      message: 'leasehold-guard/pod: only a Lease with the role lock has the entry of a Pod'
     # A session belongs to its own pod, so that it goes with it; nothing else has an owner.
     - expression: >-
         !variables.write || (object.metadata.?finalizers.orValue([]) == (oldObject == null ? [] : oldObject.metadata.?finalizers.orValue([]))
@@ -206,6 +222,7 @@ spec:
     # A revoked session keeps the name of whom it belonged to.
     - expression: >-
         !variables.keeps || (variables.newHolder == '' ? variables.newPrincipal == variables.oldPrincipal : variables.newPrincipal == variables.me)
+        || variables.podSession
       reason: Forbidden
       messageExpression: >-
         'leasehold-guard/principal: the annotation leasehold.dev/holder-principal must be ' + (variables.newHolder == '' ? variables.oldPrincipal : variables.me)
@@ -223,7 +240,9 @@ spec:
       messageExpression: >-
         'leasehold-guard/clock: spec.renewTime ' + string(object.spec.renewTime) + ' is over 5 min from server time '
         + string(variables.newStamps[0].time) + ': set the clock of the node right'
-    - expression: "variables.newHolder == '' || (object.spec.?leaseDurationSeconds.orValue(0) >= 1 && object.spec.leaseDurationSeconds <= 3600)"
+    - expression: >-
+        variables.newHolder == '' || (object.spec.?leaseDurationSeconds.orValue(0) >= 1 && object.spec.leaseDurationSeconds <= 3600)
+        || variables.podSession
       reason: Invalid
       message: 'leasehold-guard/duration: a held Lease lasts from 1 to 3600 seconds'
     - expression: >-

@@ -66,6 +66,11 @@ spec:
       expression: "variables.holdersAdded.filter(key, ('queue.leasehold.dev/' + key.substring(21)) in variables.removed)"
     - name: entered
       expression: 'variables.holdersAdded.filter(key, !(key in variables.granted))'
+    # The entries of Pod locks that this write adds to the lock. Such an entry has the field pod=, and no principal.
+    - name: podsAdded
+      expression: >-
+        (variables.added + variables.changed).filter(key, (key.startsWith('queue.leasehold.dev/') || key in variables.entered)
+        && variables.after[key].contains(' pod='))
     # Of others: holders that are taken out, and waiters that are, other than as what they hold by.
     - name: taken
       expression: >-
@@ -174,13 +179,21 @@ spec:
         : object.metadata.?managedFields.orValue([]).size() == 1)
       reason: Invalid
       message: 'leasehold-guard/fields: metadata.managedFields is left to the API server'
+    # The operator starts the Pod that a holder's entry names, so a forged entry would start a Pod without its lock.
+    - expression: >-
+        variables.podsAdded.size() == 0 || (variables.settler && variables.podsAdded.all(key,
+        variables.after[key].contains(' ttl=2147483647 ') && !variables.after[key].contains(' principal=')))
+      reason: Forbidden
+      message: 'leasehold-guard/pod: adding the entry of a Pod needs the verb settle, and the entry has ttl=2147483647 and no principal'
     # One that clients cannot read would block the lock, and one that they read in another way than the
     # guard would hold beside others. At most 16 fields, as each is compared with all others.
     - expression: >-
         (variables.added + variables.changed).filter(key, key.startsWith('queue.leasehold.dev/') || key in variables.holdersAdded).all(key,
-        key.matches('^[a-z]+[.]leasehold[.]dev/[0-9a-z]+-[0-9]+$') && variables.after[key].size() <= 640
+        key.matches('^[a-z]+[.]leasehold[.]dev/[0-9a-z]+-[0-9]+$')
+        && variables.after[key].size() <= (variables.after[key].contains(' pod=') ? 768 : 640)
         && variables.after[key].matches('^v=1( [a-z]+=[^ ]+)+$') && [variables.after[key].split(' ')].all(fields, fields.size() <= 16
-        && fields.filter(field, field.matches('^(session=.+|uid=.+|ttl=([1-9][0-9]{0,2}|[12][0-9]{3}|3[0-5][0-9]{2}|3600)|mode=(exclusive|shared|permit))$')).size() == 4
+        && fields.filter(field, field.matches('^(session=.+|uid=.+|ttl=([1-9][0-9]{0,2}|[12][0-9]{3}|3[0-5][0-9]{2}|3600|2147483647)|mode=(exclusive|shared|permit))$')).size() == 4
+        && (!('ttl=2147483647' in fields) || variables.after[key].contains(' pod='))
         && fields.all(field, !(field.startsWith('seen=') || field.startsWith('fence=')) || field.matches('^[a-z]+=[0-9]{1,19}$'))
         && [fields.map(field, field.split('=')[0])].all(names, names.all(name, names.exists_one(other, other == name)))
         && (!('mode=permit' in fields) || (fields.filter(field, field.matches('^(weight|of)=[1-9][0-9]{0,6}$')).size() == 2
@@ -198,7 +211,7 @@ spec:
     - expression: >-
         request.operation != 'CREATE' || (variables.holdersAfter.size() == 1
         && variables.after.all(key, key in variables.holdersAfter || key == 'leasehold.dev/name')
-        && variables.holdersAfter.all(key, (' ' + variables.after[key] + ' ').contains(variables.mark)
+        && variables.holdersAfter.all(key, (key in variables.podsAdded || (' ' + variables.after[key] + ' ').contains(variables.mark))
         && !variables.after[key].contains(' fence=')))
       reason: Forbidden
       messageExpression: "'leasehold-guard/principal: a lock is created with one holder, marked principal=' + variables.me"
@@ -217,6 +230,12 @@ spec:
         || (' ' + variables.before[key] + ' ').contains(variables.mark))
       reason: Forbidden
       message: 'leasehold-guard/queue: a queue entry is changed by who waits by it'
+    # leasehold-guard-settle is not enough for Pods, because it allows a removal if the session is missing.
+    - expression: >-
+        !variables.update || !(variables.taken + variables.dropped).exists(key, variables.before[key].contains(' pod='))
+        || variables.settler
+      reason: Forbidden
+      message: 'leasehold-guard/settle: only the operator removes the entry of a Pod'
     # Whoever settles for the dead needs a lock of some age: its sessions must be known by then.
     - expression: >-
         !variables.update || variables.taken.size() == 0 || variables.settler || (oldObject.?spec.?renewTime.orValue('') != object.?spec.?renewTime.orValue('')
@@ -233,6 +252,11 @@ spec:
         .filter(field, !field.startsWith('seen=') && !field.startsWith('since=') && !field.startsWith('fence=')))
       reason: Forbidden
       message: 'leasehold-guard/grant: a lock is granted to an entry that waited in it, as it stands'
+    # The operator takes an entry with seen= for a waiter, and would not wait for the grace period of its Pod.
+    - expression: >-
+        !variables.granted.exists(key, variables.after[key].contains(' pod=') && variables.after[key].contains(' seen='))
+      reason: Forbidden
+      message: 'leasehold-guard/grant: the entry of a Pod that holds the lock has no seen='
     # Who has not waited passes nobody who does, and makes only itself a holder.
     - expression: >-
         !variables.update || variables.entered.size() == 0 || (variables.entered.size() == 1 && variables.queueAfter.size() == 0
@@ -256,7 +280,8 @@ spec:
         || ([(' ' + variables.before[key] + ' ').contains(variables.mark) ? 'data=' : 'fence='].all(free,
         variables.before[key].split(' ').filter(field, !field.startsWith('fence=') && !field.startsWith(free))
         == variables.after[key].split(' ').filter(field, !field.startsWith('fence=') && !field.startsWith(free)))
-        && variables.after[key].size() <= 700 && variables.after[key].split(' data=').size() <= 2))
+        && variables.after[key].size() <= (variables.before[key].contains(' pod=') ? 768 : 700)
+        && variables.after[key].split(' data=').size() <= 2))
       reason: Forbidden
       message: 'leasehold-guard/holder: an entry that holds keeps its session, uid, mode and principal'
     # From exclusive to shared, and only by itself: nobody could hold beside it before.
@@ -295,7 +320,7 @@ spec:
       reason: Forbidden
       message: 'leasehold-guard/fence: a holder keeps its fencing token, or gets the version that was read if it has none'
     - expression: >-
-        (variables.added + variables.changed).all(key, !key.startsWith('queue.leasehold.dev/')
+        (variables.added + variables.changed).all(key, !key.startsWith('queue.leasehold.dev/') || key in variables.podsAdded
         || (variables.after[key].size() <= 576
         && variables.after[key].split(' ').filter(field, field.startsWith('principal=')) == ['principal=' + variables.me]))
       reason: Forbidden

@@ -3,6 +3,7 @@ import { useGuardedPods } from './pods.ts';
 import { endedHolders } from './ended-holders.ts';
 import { Guarded } from '../../../harness/cluster/guarded.ts';
 import { largeVersions } from './large-versions.ts';
+import { podEntries } from './pod-entries.ts';
 
 /**
  * Tests `deploy/guard` without its mutating admission policy, as on Kubernetes before 1.36. In that setup, the guard
@@ -23,3 +24,4 @@ useGuardedPods(async () => {
 
 endedHolders();
 largeVersions();
+podEntries();

@@ -131,6 +131,10 @@ spec:
       expression: variables.holdersAdded.filter(key, ('queue.leasehold.dev/' + key.substring(21)) in variables.removed)
     - name: entered
       expression: variables.holdersAdded.filter(key, !(key in variables.granted))
+    - name: podsAdded
+      expression: >-
+        (variables.added + variables.changed).filter(key, (key.startsWith('queue.leasehold.dev/') || key in
+        variables.entered) && variables.after[key].contains(' pod='))
     - name: taken
       expression: >-
         variables.removed.filter(key, key.startsWith('holder.leasehold.dev/') && !(' ' + variables.before[key] + '
@@ -229,16 +233,25 @@ spec:
       reason: Invalid
       message: 'leasehold-guard/fields: metadata.managedFields is left to the API server'
     - expression: >-
+        variables.podsAdded.size() == 0 || (variables.settler && variables.podsAdded.all(key,
+        variables.after[key].contains(' ttl=2147483647 ') && !variables.after[key].contains(' principal=')))
+      reason: Forbidden
+      message: >-
+        leasehold-guard/pod: adding the entry of a Pod needs the verb settle, and the entry has ttl=2147483647 and no
+        principal
+    - expression: >-
         (variables.added + variables.changed).filter(key, key.startsWith('queue.leasehold.dev/') || key in
         variables.holdersAdded).all(key, key.matches('^[a-z]+[.]leasehold[.]dev/[0-9a-z]+-[0-9]+$') &&
-        variables.after[key].size() <= 640 && variables.after[key].matches('^v=1( [a-z]+=[^ ]+)+$') &&
-        [variables.after[key].split(' ')].all(fields, fields.size() <= 16 && fields.filter(field,
-        field.matches('^(session=.+|uid=.+|ttl=([1-9][0-9]{0,2}|[12][0-9]{3}|3[0-5][0-9]{2}|3600)|mode=(exclusive|shared|permit))$')).size()
-        == 4 && fields.all(field, !(field.startsWith('seen=') || field.startsWith('fence=')) ||
-        field.matches('^[a-z]+=[0-9]{1,19}$')) && [fields.map(field, field.split('=')[0])].all(names, names.all(name,
-        names.exists_one(other, other == name))) && (!('mode=permit' in fields) || (fields.filter(field,
-        field.matches('^(weight|of)=[1-9][0-9]{0,6}$')).size() == 2 && fields.all(weight, !weight.startsWith('weight=')
-        || fields.exists(of, of.startsWith('of=') && int(weight.substring(7)) <= int(of.substring(3))))))))
+        variables.after[key].size() <= (variables.after[key].contains(' pod=') ? 768 : 640) &&
+        variables.after[key].matches('^v=1( [a-z]+=[^ ]+)+$') && [variables.after[key].split(' ')].all(fields,
+        fields.size() <= 16 && fields.filter(field,
+        field.matches('^(session=.+|uid=.+|ttl=([1-9][0-9]{0,2}|[12][0-9]{3}|3[0-5][0-9]{2}|3600|2147483647)|mode=(exclusive|shared|permit))$')).size()
+        == 4 && (!('ttl=2147483647' in fields) || variables.after[key].contains(' pod=')) && fields.all(field,
+        !(field.startsWith('seen=') || field.startsWith('fence=')) || field.matches('^[a-z]+=[0-9]{1,19}$')) &&
+        [fields.map(field, field.split('=')[0])].all(names, names.all(name, names.exists_one(other, other == name))) &&
+        (!('mode=permit' in fields) || (fields.filter(field, field.matches('^(weight|of)=[1-9][0-9]{0,6}$')).size() == 2
+        && fields.all(weight, !weight.startsWith('weight=') || fields.exists(of, of.startsWith('of=') &&
+        int(weight.substring(7)) <= int(of.substring(3))))))))
       reason: Invalid
       message: >-
         leasehold-guard/entry: an entry has v=1, session, uid, a ttl of at most 3600, a mode of exclusive, shared or
@@ -252,8 +265,9 @@ spec:
       message: 'leasehold-guard/spec: holderIdentity names the session of a holder'
     - expression: >-
         request.operation != 'CREATE' || (variables.holdersAfter.size() == 1 && variables.after.all(key, key in
-        variables.holdersAfter || key == 'leasehold.dev/name') && variables.holdersAfter.all(key, (' ' +
-        variables.after[key] + ' ').contains(variables.mark) && !variables.after[key].contains(' fence=')))
+        variables.holdersAfter || key == 'leasehold.dev/name') && variables.holdersAfter.all(key, (key in
+        variables.podsAdded || (' ' + variables.after[key] + ' ').contains(variables.mark)) &&
+        !variables.after[key].contains(' fence=')))
       reason: Forbidden
       messageExpression: "'leasehold-guard/principal: a lock is created with one holder, marked principal=' + variables.me"
     - expression: >-
@@ -276,6 +290,11 @@ spec:
       reason: Forbidden
       message: 'leasehold-guard/queue: a queue entry is changed by who waits by it'
     - expression: >-
+        !variables.update || !(variables.taken + variables.dropped).exists(key, variables.before[key].contains(' pod='))
+        || variables.settler
+      reason: Forbidden
+      message: 'leasehold-guard/settle: only the operator removes the entry of a Pod'
+    - expression: >-
         !variables.update || variables.taken.size() == 0 || variables.settler || (oldObject.?spec.?renewTime.orValue('')
         != object.?spec.?renewTime.orValue('') && variables.stamps.size() == 1 && has(variables.stamps[0].time) &&
         variables.stamps[0].?manager.orValue('') != 'ancient-changes' && timestamp(variables.stamps[0].time) -
@@ -289,6 +308,11 @@ spec:
         !field.startsWith('since=') && !field.startsWith('fence=')))
       reason: Forbidden
       message: 'leasehold-guard/grant: a lock is granted to an entry that waited in it, as it stands'
+    - expression: >-
+        !variables.granted.exists(key, variables.after[key].contains(' pod=') && variables.after[key].contains('
+        seen='))
+      reason: Forbidden
+      message: 'leasehold-guard/grant: the entry of a Pod that holds the lock has no seen='
     - expression: >-
         !variables.update || variables.entered.size() == 0 || (variables.entered.size() == 1 &&
         variables.queueAfter.size() == 0 && variables.entered.all(key, (' ' + variables.after[key] + '
@@ -310,8 +334,8 @@ spec:
         variables.downgraded || ([(' ' + variables.before[key] + ' ').contains(variables.mark) ? 'data=' :
         'fence='].all(free, variables.before[key].split(' ').filter(field, !field.startsWith('fence=') &&
         !field.startsWith(free)) == variables.after[key].split(' ').filter(field, !field.startsWith('fence=') &&
-        !field.startsWith(free))) && variables.after[key].size() <= 700 && variables.after[key].split(' data=').size()
-        <= 2))
+        !field.startsWith(free))) && variables.after[key].size() <= (variables.before[key].contains(' pod=') ? 768 :
+        700) && variables.after[key].split(' data=').size() <= 2))
       reason: Forbidden
       message: 'leasehold-guard/holder: an entry that holds keeps its session, uid, mode and principal'
     - expression: >-
@@ -349,8 +373,8 @@ spec:
       reason: Forbidden
       message: 'leasehold-guard/fence: a holder keeps its fencing token, or gets the version that was read if it has none'
     - expression: >-
-        (variables.added + variables.changed).all(key, !key.startsWith('queue.leasehold.dev/') ||
-        (variables.after[key].size() <= 576 && variables.after[key].split(' ').filter(field,
+        (variables.added + variables.changed).all(key, !key.startsWith('queue.leasehold.dev/') || key in
+        variables.podsAdded || (variables.after[key].size() <= 576 && variables.after[key].split(' ').filter(field,
         field.startsWith('principal=')) == ['principal=' + variables.me]))
       reason: Forbidden
       messageExpression: "'leasehold-guard/principal: a queue entry is of at most 576 bytes and marked principal=' + variables.me"

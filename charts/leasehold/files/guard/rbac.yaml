@@ -5,6 +5,7 @@ metadata:
   name: leasehold-guard-settle
 rules:
   # For the operator: end a session or a term, and settle a lock, on proof that the Lease does not show.
+  # It also allows writing the sessions and entries of Pod locks.
   - apiGroups: ['coordination.k8s.io']
     resources: ['leases']
     verbs: ['settle']

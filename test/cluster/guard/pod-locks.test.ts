@@ -1,0 +1,136 @@
+import { join } from 'node:path';
+import { beforeAll, describe, expect, test } from 'vitest';
+import type * as Library from '../../../src/index.ts';
+import { podOfEntry } from '../../../src/protocol/pod-lock/entry.ts';
+import { lockingPod, type LockingPod } from '../../../src/protocol/pod-lock/locking-pod.ts';
+import { recordIn } from '../../../src/protocol/record.ts';
+import { until } from '../../../harness/cluster/helpers.ts';
+import { manifestsOf } from '../../../harness/docs/manifests.ts';
+import { Program } from '../../../harness/process/program.ts';
+import { PACKAGES, findReleased } from '../../release/compatibility/builds.ts';
+import { attempt, createLockWith } from './lock-entries.ts';
+import { podEntries } from './pod-entries.ts';
+import { guarded, useGuardedPods, victim } from './pods.ts';
+
+/** Tests Pod locks in a namespace that enforces the guard. */
+
+useGuardedPods();
+
+podEntries();
+
+/** The permissions that `operator.podLocks` adds to the operator's role. */
+const POD_LOCK_RULES = [
+  { apiGroups: [''], resources: ['pods'], verbs: ['get', 'patch'] },
+  { apiGroups: ['coordination.k8s.io'], resources: ['leases'], verbs: ['create'] },
+];
+
+const LIBRARIES = {
+  current: '../../../src/index.ts',
+  released: join(PACKAGES.released, 'dist/index.js'),
+};
+
+function podPath(name = ''): string {
+  return `/api/v1/namespaces/${guarded.namespace}/pods/${name}`;
+}
+
+async function createGatedPod(name: string, lock: string): Promise<void> {
+  await guarded.cluster.expect('POST', podPath(), {
+    metadata: { name, labels: { 'leasehold.dev/lock': lock } },
+    spec: {
+      serviceAccountName: 'app',
+      schedulingGates: [{ name: 'leasehold.dev/lock' }],
+      containers: [{ name: 'main', image: 'example.invalid/none' }],
+    },
+  });
+}
+
+async function readPod(name: string): Promise<LockingPod | undefined> {
+  return lockingPod(await guarded.cluster.expect('GET', podPath(name)));
+}
+
+/** Waits until the operator has removed the Pod's gate, and returns the fencing token. */
+async function untilUngated(name: string): Promise<bigint> {
+  const pod = await until(
+    () => readPod(name),
+    (read) => read?.isGated === false,
+  );
+  return BigInt(pod?.fence ?? 0);
+}
+
+/** Waits until the lock has this many waiters. Returns the names of their Pods, and `process` for other waiters. */
+async function untilQueued(lock: string, count: number): Promise<string[]> {
+  const queue = await until(
+    async () => recordIn(await guarded.read(lock))?.queue ?? [],
+    ({ length }) => length === count,
+  );
+  return queue.map((entry) => podOfEntry(entry)?.name ?? 'process');
+}
+
+describe("the operator, with the chart's permissions", () => {
+  let program: Program;
+
+  beforeAll(async () => {
+    const { cluster, namespace } = guarded;
+    const { kubeconfig } = await guarded.pod('operator', 'operator');
+    const rules = manifestsOf('deploy/rbac-operator.yaml').flatMap((role) => role.rules ?? []);
+    const subject = { kind: 'ServiceAccount', name: 'operator', namespace } as const;
+    await cluster.grant(namespace, subject, [...rules, ...POD_LOCK_RULES]);
+    const flags = ['-n', namespace, '--election-namespace', namespace, '--port', '0'];
+    program = Program.start(['operator', '--pod-locks', ...flags], { KUBECONFIG: kubeconfig });
+    await Promise.all([program.printed(/"event":"started"/), findReleased()]);
+    return async () => {
+      await program.end();
+    };
+  });
+
+  test.each(['current', 'released'] as const)(
+    'lets Pods and a client of the %s version take turns on one lock',
+    async (version) => {
+      const { connect } = (await import(LIBRARIES[version])) as typeof Library;
+      const { namespace } = guarded;
+      const leasehold = await connect({ kubeconfig: victim.kubeconfig, namespace, ttl: '600s' });
+      const [first, second, third] = [`${version}-1`, `${version}-2`, `${version}-3`];
+
+      await createGatedPod(first, version);
+      const fences = [await untilUngated(first)];
+      expect(await leasehold.lock(version).tryAcquire()).toBeUndefined();
+      const acquiring = leasehold.lock(version).acquire();
+      await untilQueued(version, 1);
+      await createGatedPod(second, version);
+      await untilQueued(version, 2);
+      await createGatedPod(third, version);
+      expect(await untilQueued(version, 3)).toEqual(['process', second, third]);
+
+      await guarded.cluster.expect('DELETE', podPath(first));
+      const held = await acquiring;
+      fences.push(held.fence);
+      expect(await readPod(second)).toMatchObject({ isGated: true });
+      await held.release();
+      fences.push(await untilUngated(second));
+      expect(await readPod(third)).toMatchObject({ isGated: true });
+      await guarded.cluster.expect('DELETE', podPath(second));
+      fences.push(await untilUngated(third));
+      await guarded.cluster.expect('DELETE', podPath(third));
+      await until(
+        () => guarded.read(version),
+        (lease) => lease === undefined,
+      );
+
+      expect(fences).toEqual([...new Set(fences)].sort((a, b) => Number(a - b)));
+      expect(program.output).not.toContain('leasehold-guard');
+      await leasehold.close();
+    },
+  );
+
+  test('revokes the session of a dead process for a waiting Pod, and then deletes the session', async () => {
+    const dead = await attempt(victim, 'exclusive', 1, 1);
+    const { name } = (await createLockWith([dead])).metadata;
+    await createGatedPod('heir', name);
+    await untilUngated('heir');
+    await until(
+      () => guarded.read(dead.session.metadata.name),
+      (lease) => lease === undefined,
+    );
+    expect(program.output).not.toContain('leasehold-guard');
+  });
+});
