@@ -279,10 +279,8 @@ function entryTests(): void {
   test("stays within the guard's CEL cost budget in a full lock with 100 Pods", async () => {
     const options = { 'leasehold.dev/permits': '1000000' };
     let locked = await create(settler, createdLease(newcomer(undefined, options), now()));
-    for (const count of [8, 8, 8, 8, 8, 8, 8, 8, 8, 8, 8, 3]) {
-      locked = accepted(await replace(settler, withQueuedPods(locked, count, options)));
-      locked = accepted(await replace(settler, settled(locked)));
-    }
+    const { annotations: holders } = settled(withQueuedPods(locked, 91, options)).metadata;
+    locked = await guarded.force({ metadata: { annotations: holders } }, locked.metadata.name);
     locked = accepted(await replace(settler, withQueuedPods(locked, 8, options)));
     // The administrator adds 28 waiting processes at once, which fills the lock.
     const own = await attempt(thief, 'permit weight=1 of=1000000');
@@ -293,6 +291,7 @@ function entryTests(): void {
     }));
     const annotations = Object.fromEntries(waiters.map((one) => [queueKey(one), text]));
     locked = await guarded.force({ metadata: { annotations } }, locked.metadata.name);
+    accepted(await settler.send('PUT', `${locked.metadata.name}?dryRun=All`, settled(locked)));
     locked = accepted(await replace(thief, settled(locked)));
     expect(parseRecord(locked).holders).toHaveLength(128);
     locked = accepted(await replace(thief, settled(locked, 'w-0')));
