@@ -231,8 +231,7 @@ function entryTests(): void {
     await expectRejected(locked, await put(thief, locked, { [key]: null }), 'settle: only');
     const shortened = { [key]: text.replace(/atmost=\d+/, 'atmost=1') };
     await expectRejected(locked, await put(thief, locked, shortened), 'pod');
-    const taken = { [key]: own.text };
-    await expectRejected(locked, await put(thief, locked, taken), 'queue');
+    await expectRejected(locked, await put(thief, locked, { [key]: own.text }), 'queue');
     await expectRejected(locked, await thief.send('DELETE', locked.metadata.name), 'delete');
     const later = await attempt(thief, 'exclusive', 10n ** 18n + 1n);
     const queued = accepted(await patch(thief, locked, { [queueKey(later)]: later.text }));
