@@ -141,10 +141,11 @@ async function inCluster(
 
 async function leases(cluster: Cluster, kinds: readonly Facts['kind'][]): Promise<Suggestion[]> {
   const { transport, clock, namespace } = cluster;
-  const { listSnapshot } = await import('../inspect/list.ts');
-  const { snapshot, chosen } = await listSnapshot(transport, clock, { namespace });
-  return snapshot
-    .withoutInternalLocks(chosen)
+  const { listLeases } = await import('../inspect/list.ts');
+  const { Snapshot } = await import('../inspect/snapshot.ts');
+  const { facts, at } = await listLeases(transport, clock, { namespace });
+  return new Snapshot(facts, at)
+    .withoutInternalLocks(facts)
     .filter(({ kind }) => kinds.includes(kind))
     .map(({ name, kind }) => ({ word: name, about: kind === 'server' ? 'lock server' : kind }));
 }

@@ -2,9 +2,11 @@ import type { Clock } from '../util/clock.ts';
 import type { Entry } from '../protocol/entry.ts';
 import { metadataOf } from '../protocol/metadata.ts';
 import { isSameResizing } from '../protocol/permits.ts';
+import { podOfEntry } from '../protocol/pod-lock/entry.ts';
 import type { Change, ChangeType } from './views.ts';
 import type { ElectionFacts, Facts, LockFacts, SessionFacts } from './facts.ts';
 import type { Listed } from './list.ts';
+import { podLockView, tokenOf } from './pod-locks.ts';
 
 type Details = Partial<
   Omit<Change, 'kind' | 'time' | 'type' | 'namespace' | 'name' | 'lease' | 'heldSeconds'>
@@ -139,9 +141,9 @@ export class ChangeTracker {
   #emitHeartbeatChange(facts: Facts, what: 'overdue' | 'renewed'): void {
     if (facts.kind === 'session') {
       const { lease: session, process = null } = facts;
-      this.#emit(facts, `session-${what}`, { session, process });
+      this.emit(facts, `session-${what}`, { session, process });
     } else if (facts.kind === 'election') {
-      this.#emit(facts, `leader-${what}`, { process: facts.leader ?? null });
+      this.emit(facts, `leader-${what}`, { process: facts.leader ?? null });
     }
   }
 
@@ -173,33 +175,36 @@ export class ChangeTracker {
     for (const entry of gone) {
       const reason = this.#lossReason(lock, entry);
       const since = entry.since ?? (held.size === 1 ? before?.grantedAt : undefined);
-      this.#emit(lock, reason === undefined ? 'released' : 'lost', {
+      this.emit(lock, reason === undefined ? 'released' : 'lost', {
         ...this.#entryDetails(lock, entry),
         held: this.#elapsedMs(key(entry.id), since),
         reason: reason ?? null,
       });
     }
     const from = gone.map(({ session }) => session).join(', ');
+    const fromPods = gone.flatMap((entry) => podOfEntry(entry)?.name ?? []);
     for (const entry of after?.holders ?? []) {
       if (held.has(entry.id)) continue;
       const queued = waited.get(entry.id);
-      this.#emit(lock, queued ? 'granted' : 'acquired', {
+      this.emit(lock, queued ? 'granted' : 'acquired', {
         ...this.#entryDetails(lock, entry),
         ...(from === '' ? {} : { from }),
+        ...(fromPods.length === 0 ? {} : { fromPods }),
         ...(queued ? { waited: this.#elapsedMs(key(entry.id), queued.since) } : {}),
         fence: entry.fence === undefined ? null : String(entry.fence),
+        fencingToken: lock.served ? (entry.fence?.toString() ?? null) : tokenOf(entry),
       });
       this.#recordStart(key(entry.id));
     }
     for (const [index, entry] of (after?.queue ?? []).entries()) {
       if (waited.has(entry.id) || held.has(entry.id) || holds.has(entry.id)) continue;
-      this.#emit(lock, 'waiting', { ...this.#entryDetails(lock, entry), position: index + 1 });
+      this.emit(lock, 'waiting', { ...this.#entryDetails(lock, entry), position: index + 1 });
       this.#recordStart(key(entry.id));
     }
     for (const entry of waited.values()) {
       if (waits.has(entry.id) || holds.has(entry.id)) continue;
       const reason = this.#lossReason(lock, entry);
-      this.#emit(lock, reason === undefined ? 'gave-up' : 'dropped', {
+      this.emit(lock, reason === undefined ? 'gave-up' : 'dropped', {
         ...this.#entryDetails(lock, entry),
         waited: this.#elapsedMs(key(entry.id), entry.since),
         reason: reason ?? null,
@@ -208,7 +213,7 @@ export class ChangeTracker {
     for (const entry of after?.holders ?? []) {
       const reason = after?.releaseRequests.get(entry.id);
       if (reason === undefined || before?.releaseRequests.has(entry.id)) continue;
-      this.#emit(lock, 'asked-to-release', {
+      this.emit(lock, 'asked-to-release', {
         ...this.#entryDetails(lock, entry),
         reason: reason === '' ? null : reason,
       });
@@ -216,7 +221,7 @@ export class ChangeTracker {
     this.#resizing(before, after);
     for (const id of after?.unreadableHolders ?? []) {
       if (!before?.unreadableHolders.includes(id)) {
-        this.#emit(lock, 'unreadable', { attempt: id, reason: 'the annotation of a holder' });
+        this.emit(lock, 'unreadable', { attempt: id, reason: 'the annotation of a holder' });
       }
     }
   }
@@ -227,7 +232,7 @@ export class ChangeTracker {
     const now = is ?? oldResizing;
     if (!after || !now || isSameResizing(oldResizing, is)) return;
     const { stated } = now;
-    this.#emit(after, 'resized', {
+    this.emit(after, 'resized', {
       mode: 'permit',
       permits: is?.limit ?? stated,
       reason: is ? `its programs state ${String(stated)}` : 'as its programs state',
@@ -237,15 +242,17 @@ export class ChangeTracker {
   #session(before: SessionFacts | undefined, after: SessionFacts | undefined): void {
     const session = after ?? before;
     if (!session) return;
+    // The start and end of a Pod's session only repeat the changes of its lock.
+    if (session.lockingPod !== undefined && !(before && after)) return;
     const who = { session: session.lease, process: before?.process ?? after?.process ?? null };
     const key = `${keyOf(session)} ${session.uid}`;
     if (!before && after?.process !== undefined) {
-      this.#emit(session, 'session-began', who);
+      this.emit(session, 'session-began', who);
       this.#recordStart(key);
     } else if (before?.process !== undefined && after?.process === undefined) {
       // The session was revoked or deleted. Deleting an already revoked session is not reported.
       const held = this.#elapsedMs(key, session.startedAt);
-      this.#emit(session, after ? 'session-revoked' : 'session-ended', { ...who, held });
+      this.emit(session, after ? 'session-revoked' : 'session-ended', { ...who, held });
     }
   }
 
@@ -259,16 +266,16 @@ export class ChangeTracker {
       const held = from === undefined ? undefined : this.#elapsedMs(key, before?.since);
       if (after?.leader !== undefined) {
         const past = from === undefined ? {} : { from, held };
-        this.#emit(election, 'leading', { process: after.leader, ...past });
+        this.emit(election, 'leading', { process: after.leader, ...past });
         this.#recordStart(key);
       } else if (from !== undefined) {
         const reason = after ? null : 'the Lease was deleted';
-        this.#emit(election, 'resigned', { process: from, held, reason });
+        this.emit(election, 'resigned', { process: from, held, reason });
       }
     }
     if (after?.resignRequest && !before?.resignRequest && after.leader !== undefined) {
       const { transferTo } = after.resignRequest;
-      this.#emit(election, 'resign-requested', {
+      this.emit(election, 'resign-requested', {
         process: after.leader,
         reason: transferTo === undefined ? null : `in favour of ${transferTo}`,
       });
@@ -280,16 +287,18 @@ export class ChangeTracker {
     const session = this.#sessionOf(lock, entry);
     if (session?.voided.has(entry.id)) return 'void';
     if (session && session.process === undefined) return 'session revoked';
-    if (!session && !this.#isAfterGap) return 'session missing';
+    if (!session && !this.#isAfterGap && !podOfEntry(entry)) return 'session missing';
     return undefined;
   }
 
   #entryDetails(lock: LockFacts, entry: Entry): Details {
-    const process = this.#sessionOf(lock, entry)?.process ?? null;
+    const pod = podOfEntry(entry);
+    const podLock = pod ? podLockView(pod) : null;
+    const process = pod?.name ?? this.#sessionOf(lock, entry)?.process ?? null;
     const permits = entry.of === undefined ? null : entry.weight;
     const metadata = metadataOf(entry) ?? null;
     const { id: attempt, session, mode } = entry;
-    return { attempt, session, process, mode, permits, metadata };
+    return { attempt, session, process, podLock, mode, permits, metadata };
   }
 
   #sessionOf({ namespace }: LockFacts, entry: Entry): SessionFacts | undefined {
@@ -313,7 +322,8 @@ export class ChangeTracker {
     return Math.max(0, this.#clock.wall() + this.#offset - since);
   }
 
-  #emit(facts: Facts, type: ChangeType, { held, waited, ...details }: Details): void {
+  /** Reports a change. */
+  emit(facts: Facts, type: ChangeType, { held, waited, ...details }: Details): void {
     this.#onChange({
       kind: 'Change',
       time: new Date(this.#clock.wall()).toISOString(),
@@ -324,11 +334,14 @@ export class ChangeTracker {
       attempt: null,
       session: null,
       process: null,
+      podLock: null,
       from: null,
+      fromPods: null,
       position: null,
       waitedSeconds: secondsOf(waited),
       heldSeconds: secondsOf(held),
       fence: null,
+      fencingToken: null,
       mode: null,
       permits: null,
       metadata: null,
@@ -347,7 +360,7 @@ function keyOf(facts: Facts): string {
  * Returns undefined for a Lease that no process renews.
  */
 function renewalOf(facts: Facts): { id: string; at: number; every: number } | undefined {
-  if (facts.kind === 'session' && facts.process !== undefined) {
+  if (facts.kind === 'session' && facts.process !== undefined && facts.lockingPod === undefined) {
     const at = facts.renewedAt ?? 0;
     return { id: `${facts.uid} ${String(at)}`, at, every: facts.ttlSeconds * 1_000 };
   }

@@ -15,6 +15,7 @@ import {
   type Lease,
 } from '../protocol/lease.ts';
 import { lastTerm } from '../protocol/last-term.ts';
+import { LOCKING_POD_LABEL } from '../protocol/pod-lock/entry.ts';
 import { HOLDER_PREFIX, QUEUE_PREFIX, parseRecord, type LockRecord } from '../protocol/record.ts';
 import { isSchedule, parseSchedule, type ScheduleRecord } from '../protocol/schedule.ts';
 import {
@@ -198,6 +199,8 @@ function sessionFacts(lease: Lease, identified: LeaseIdentity) {
     process: isSessionRevoked(lease) ? undefined : (spec?.holderIdentity ?? undefined),
     /** The name of the Pod that owns the session. */
     pod: metadata.ownerReferences?.find((owner) => owner.kind === 'Pod')?.name,
+    /** The uid of the Pod for which the operator has created the session. Nobody renews such a session. */
+    lockingPod: metadata.labels?.[LOCKING_POD_LABEL],
     container: metadata.annotations?.[CONTAINER_ANNOTATION],
     startedAt: parseTime(metadata.creationTimestamp),
     renewedAt: renewedAt(lease),

@@ -80,6 +80,7 @@ export class Heartbeats {
   #add(facts: Facts, confirmedAt: number): void {
     if (facts.kind !== 'session' && facts.kind !== 'election') return;
     if (holderOf(facts) === undefined) return;
+    if (facts.kind === 'session' && facts.lockingPod !== undefined) return;
     this.#all.set(keyOf(facts), { facts, deadlines: deadlinesOf(facts), confirmedAt });
   }
 }

@@ -9,6 +9,7 @@ import {
 } from '../kube/lease/lease-list.ts';
 import { asLease } from '../kube/lease/lease-shape.ts';
 import { factsOf, type Facts } from './facts.ts';
+import { listPods } from './pod-list.ts';
 import { Snapshot } from './snapshot.ts';
 
 export interface Listed {
@@ -35,8 +36,8 @@ export async function listLeases(
 }
 
 /**
- * Lists the selected Leases, and builds a snapshot that also contains their sessions. A label selector would exclude
- * the sessions. So with a selector, a second request lists all Leases.
+ * Lists the selected Leases, and builds a snapshot that also contains their sessions and the Pods that request locks. A
+ * label selector would exclude the sessions. So with a selector, a second request lists all Leases.
  *
  * The selected Leases are then also taken from the second list. A holder may release its lock and end its session
  * between the two lists. A mix of both lists would show that holder as dead.
@@ -49,13 +50,14 @@ export async function listSnapshot(
   scope: ListScope,
 ): Promise<{ snapshot: Snapshot; chosen: readonly Facts[] }> {
   const chosen = await listLeases(transport, clock, scope);
-  if (scope.selector === undefined) {
-    return { snapshot: new Snapshot(chosen.facts, chosen.at), chosen: chosen.facts };
-  }
-  const { facts, at } = await listLeases(transport, clock, { namespace: scope.namespace });
+  const { namespace, selector } = scope;
+  const { facts, at } =
+    selector === undefined ? chosen : await listLeases(transport, clock, { namespace });
+  const snapshot = new Snapshot(facts, at, await listPods(transport, { namespace }, facts));
+  if (selector === undefined) return { snapshot, chosen: snapshot.facts };
   const keyOf = ({ namespace, lease }: Facts): string => `${namespace}/${lease}`;
   const keys = new Set(chosen.facts.map(keyOf));
-  return { snapshot: new Snapshot(facts, at), chosen: facts.filter((one) => keys.has(keyOf(one))) };
+  return { snapshot, chosen: facts.filter((one) => keys.has(keyOf(one))) };
 }
 
 export interface FollowListener extends Omit<CollectionListener<Facts>, 'listed'> {

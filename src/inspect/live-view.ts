@@ -12,6 +12,8 @@ import { ChangeTracker } from './changes.ts';
 import { factsOf, type Facts } from './facts.ts';
 import { Heartbeats, type Heartbeat } from './heartbeats.ts';
 import { follow, type FollowListener, type Listed } from './list.ts';
+import { PodChanges } from './pod-changes.ts';
+import { PodWatch } from './pod-list.ts';
 import { Snapshot } from './snapshot.ts';
 import type { Change } from './views.ts';
 
@@ -53,6 +55,8 @@ export interface LiveViewListener {
   listed(listed: Listed): void;
   /** A Lease was written or deleted. */
   touched?(facts: Facts): void;
+  /** A Pod that requests a lock was listed, written or deleted. */
+  podsChanged?(): void;
   /** Called when the view becomes stale. The view stays stale until `listed()` or `resumed()` is called. */
   stale(failure: Failure): void;
   resumed(): void;
@@ -69,6 +73,9 @@ export class LiveView {
   readonly #scope: ListScope;
   readonly #listener: LiveViewListener;
   readonly #tracker: ChangeTracker;
+  readonly #pods: PodWatch;
+  readonly #podChanges: PodChanges;
+  #havePodsChanged = false;
   readonly #heartbeats = new Heartbeats();
   /**
    * The sessions and leaders that seem to have missed a renewal and still need a confirming read. The value is the
@@ -93,6 +100,11 @@ export class LiveView {
     this.#scope = scope;
     this.#listener = listener;
     this.#tracker = new ChangeTracker(clock, (change) => listener.changed(change));
+    this.#podChanges = new PodChanges(this.#tracker);
+    this.#pods = new PodWatch(deps, scope.namespace, () => {
+      this.#havePodsChanged = true;
+      listener.podsChanged?.();
+    });
     this.#offset = clock.wall() - clock.now();
   }
 
@@ -115,7 +127,7 @@ export class LiveView {
     // before the view is marked as stale. Without the limit, all sessions would look overdue.
     const limit = (this.#contactAt ?? Infinity) + WATCH_SECONDS * 1_000 + GRACE_MS + this.#offset;
     const at = this.#staleSince ?? Math.min(this.serverTime, limit);
-    return new Snapshot(this.#tracker.known, this.#heartbeats.confirmedUntil(at));
+    return new Snapshot(this.#tracker.known, this.#heartbeats.confirmedUntil(at), this.#pods.list);
   }
 
   /**
@@ -127,6 +139,7 @@ export class LiveView {
     const ended = new AbortController();
     const ticking = this.#tickUntil(ended.signal);
     try {
+      this.#pods.start(ended.signal);
       const deps = { ...this.#deps, requests: this.#withShortWatches() };
       await Promise.race([follow(deps, this.#scope, this.#followListener(), signal), ticking]);
     } finally {
@@ -143,12 +156,14 @@ export class LiveView {
         this.#staleSince = undefined;
         this.#needsList = false;
         this.#heartbeats.listed(listed.facts, listed.at);
+        this.#pods.addNamespacesOf(listed.facts);
         this.#listener.received?.(listed.facts);
         this.#tracker.listed(listed);
         this.#listener.listed(listed);
       },
       written: (facts) => {
         this.#heartbeats.written(facts);
+        this.#pods.addNamespacesOf([facts]);
         this.#listener.received?.([facts]);
         this.#tracker.written(facts);
         this.#listener.touched?.(facts);
@@ -205,6 +220,7 @@ export class LiveView {
       if (isAborted(signal)) return;
       if (this.#contactAt !== undefined && this.#staleSince === undefined) {
         this.#check(this.#contactAt, signal);
+        this.#reportPods();
       }
       this.#listener.tick?.();
     }
@@ -224,6 +240,12 @@ export class LiveView {
       this.#reportOverdue();
       if (!this.#isReading) void this.#confirm(due.slice(0, MAX_READS_PER_TICK), signal);
     }
+  }
+
+  #reportPods(): void {
+    if (!this.#havePodsChanged && !this.#podChanges.hasUnreported) return;
+    this.#havePodsChanged = false;
+    this.#podChanges.compare(this.snapshot());
   }
 
   #reconnect(reason: string, contactAt: number): void {

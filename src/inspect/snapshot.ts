@@ -14,6 +14,8 @@ import type {
   StateFacts,
 } from './facts.ts';
 import { sessionOfAttempt } from './find.ts';
+import { NO_PODS, type PodList } from './pod-list.ts';
+import { PodLocks } from './pod-locks.ts';
 import { scheduleView } from './schedule-view.ts';
 import { InternalLocks, serverView } from './server-view.ts';
 import type { EntryView, LeaseNames, LockState, SessionState, View } from './views.ts';
@@ -33,17 +35,22 @@ interface SessionLocks {
  * `docs/cli-json.md`), so do not rename a field or change its type.
  */
 export class Snapshot {
+  /** The Leases, and the locks without a Lease for which Pods wait. */
   readonly facts: readonly Facts[];
   /** The time of the snapshot by the API server's clock, in milliseconds since the epoch. */
   readonly at: number;
+  readonly podLocks: PodLocks;
+  readonly #podList: PodList;
   readonly #sessions = new Map<string, SessionFacts>();
   readonly #locks = new Map<string, LockFacts>();
   readonly #locksBySession = new Map<string, SessionLocks>();
 
-  constructor(facts: readonly Facts[], at: number) {
-    this.facts = facts;
+  constructor(facts: readonly Facts[], at: number, podList = NO_PODS) {
+    this.podLocks = new PodLocks(facts, podList, at);
+    this.#podList = podList;
+    this.facts = [...facts, ...this.podLocks.withoutLease];
     this.at = at;
-    for (const fact of facts) {
+    for (const fact of this.facts) {
       if (fact.kind === 'session') this.#sessions.set(keyOf(fact.namespace, fact.lease), fact);
       if (fact.kind !== 'lock') continue;
       this.#locks.set(keyOf(fact.namespace, fact.lease), fact);
@@ -62,11 +69,36 @@ export class Snapshot {
     for (const one of facts) yield this.view(one);
   }
 
-  /** Filters out the internal locks that lock servers use for membership and partition ownership. */
+  /** Splits the snapshot. Returns each namespace that has a Lease, or a Pod that requests a lock. */
+  byNamespace(): Map<string, Snapshot> {
+    const leases = Map.groupBy(this.facts, ({ namespace }) => namespace);
+    const { pods, namespace: scope } = this.#podList;
+    const ofPods = scope === undefined ? pods.map(({ namespace }) => namespace) : [scope];
+    const namespaces = [...new Set([...leases.keys(), ...ofPods])];
+    if (namespaces.length === 1) return new Map(namespaces.map((namespace) => [namespace, this]));
+    return new Map(
+      namespaces.map((namespace) => {
+        const own = pods.filter((pod) => [pod.namespace, pod.lockNamespace].includes(namespace));
+        const podList = { ...this.#podList, pods: own, namespace };
+        return [namespace, new Snapshot(leases.get(namespace) ?? [], this.at, podList)];
+      }),
+    );
+  }
+
+  /**
+   * Filters out the internal locks that lock servers use for membership and partition ownership, and the sessions of
+   * Pods that no longer hold or wait.
+   */
   withoutInternalLocks<One extends Facts>(facts: readonly One[]): readonly One[] {
     const internalLocks = new InternalLocks();
     internalLocks.addServers(this.facts);
-    return facts.filter((one) => !internalLocks.has(one));
+    return facts.filter((one) => !internalLocks.has(one) && !this.isUnusedPodSession(one));
+  }
+
+  /** The operator deletes a Pod's session some time after the Pod's entry. */
+  isUnusedPodSession(facts: Facts): boolean {
+    if (facts.kind !== 'session' || facts.lockingPod === undefined) return false;
+    return !this.#locksBySession.has(sessionKey(facts.namespace, facts.lease, facts.uid));
   }
 
   /**
@@ -99,25 +131,34 @@ export class Snapshot {
       // them, so use it only for a single holder.
       const alone = facts.holders.length === 1 ? facts.grantedAt : undefined;
       const since = entry.since ?? alone;
+      const fence = entry.fence === undefined ? null : String(entry.fence);
       return {
         ...this.entry(namespace, entry, since),
         /**
-         * The fencing token stored in the Lease. The application's `held.fence` may be higher, because that token also
-         * counts handovers within the process. If the holder created the Lease, this field is null until the Lease is
+         * The value that is stored in the entry. If the holder created the Lease, this field is null until the Lease is
          * next rewritten.
          */
-        fence: entry.fence === undefined ? null : String(entry.fence),
+        fence,
+        /**
+         * The token that the holder has received. The application's `held.fence` may be higher, because that token also
+         * counts handovers within the process.
+         */
+        fencingToken: served ? fence : this.podLocks.fencingToken(entry),
         releaseRequested: facts.releaseRequests.get(entry.id) ?? null,
         heldSeconds: this.age(since),
       };
     });
     const queue = this.#queue(namespace, facts.queue);
-    const waits = queue.flatMap(({ waitedSeconds }) => waitedSeconds ?? []);
+    const pods = this.podLocks.lockView(facts);
+    const beyondQueue = pods?.beyondQueue ?? [];
+    // The first Pod beyond the queue has waited longer than those behind it.
+    const [next] = beyondQueue;
+    const waits = [...queue, next].flatMap((waiter) => waiter?.waitedSeconds ?? []);
     return {
       kind: 'Lock',
       ...namesOf(facts),
       state: lockState(facts, holders),
-      mode: modeOf(facts),
+      mode: modeOf(facts) ?? (holders.length === 0 ? (next?.mode ?? null) : null),
       permits: permitsOf(facts),
       holders,
       queue,
@@ -129,6 +170,8 @@ export class Snapshot {
        * holder's attempt id. Omits holders that match no session.
        */
       probableHolders: unreadableHolders.flatMap((id) => this.#probableHolder(namespace, id)),
+      pods,
+      ...(next && { waiting: queue.length + beyondQueue.length }),
       ...(served && { server: served.server, holding: served.holding, waiting: served.waiting }),
     } as const;
   }
@@ -153,17 +196,22 @@ export class Snapshot {
   entry(namespace: string, entry: Entry, since: number | undefined) {
     const session = this.sessionOf(namespace, entry);
     const ttl = Math.max(entry.ttl, session?.ttlSeconds ?? 0);
+    const podLock = this.podLocks.entryView(entry);
+    const isRenewed = session?.process !== undefined && !podLock;
+    // A Pod keeps its entry even if its session is missing.
+    const withoutSession = podLock ? 'live' : 'missing';
     return {
       attempt: entry.id,
       session: entry.session,
-      sessionState: session ? this.#stateOf(session, ttl) : 'missing',
-      sessionRemainingSeconds:
-        session?.process === undefined ? null : this.#remainingSeconds(session, ttl),
+      sessionState: session ? this.#stateOf(session, ttl) : withoutSession,
+      sessionRemainingSeconds: isRenewed ? this.#remainingSeconds(session, ttl) : null,
       sessionAgeSeconds: this.age(session?.startedAt),
       ttlSeconds: ttl,
-      silentSeconds: session?.process === undefined ? null : this.#silentSeconds(session, ttl),
-      process: session?.process ?? null,
-      pod: session?.pod ?? null,
+      silentSeconds: isRenewed ? this.#silentSeconds(session, ttl) : null,
+      process: podLock?.name ?? session?.process ?? null,
+      /** A Pod in the lock's namespace. For a Pod in another namespace, only `podLock` is set. */
+      pod: podLock?.namespace === namespace ? podLock.name : (session?.pod ?? null),
+      podLock,
       mode: entry.mode,
       permits: entry.of === undefined ? null : entry.weight,
       statedPermits: entry.of ?? null,
@@ -228,18 +276,22 @@ export class Snapshot {
   session(facts: SessionFacts) {
     const { process, pod, ttlSeconds } = facts;
     const roles = this.#locksBySession.get(sessionKey(facts.namespace, facts.lease, facts.uid));
+    const podLock = facts.lockingPod !== undefined;
     return {
       kind: 'Session',
       ...namesOf(facts),
       state: this.#stateOf(facts, ttlSeconds),
       process: process ?? null,
       pod: pod ?? null,
+      /** Whether the operator has created the session for a Pod. `process` is then the Pod's name. */
+      podLock,
       started: rfc3339(facts.startedAt),
       ageSeconds: this.age(facts.startedAt),
       renewed: rfc3339(facts.renewedAt),
       renewedAgoSeconds: this.age(facts.renewedAt),
       ttlSeconds,
-      remainingSeconds: process === undefined ? null : this.#remainingSeconds(facts, ttlSeconds),
+      remainingSeconds:
+        process === undefined || podLock ? null : this.#remainingSeconds(facts, ttlSeconds),
       holds: [...(roles?.holds ?? [])],
       waitsFor: [...(roles?.waitsFor ?? [])],
       voidAttempts: [...facts.voided],
@@ -283,6 +335,7 @@ export class Snapshot {
 
   #stateOf(session: SessionFacts, ttl: number): Exclude<SessionState, 'missing'> {
     if (session.process === undefined) return 'blank';
+    if (session.lockingPod !== undefined) return 'live';
     const left = this.#remainingSeconds(session, ttl);
     return left === null || left < 0 ? 'overdue' : 'live';
   }

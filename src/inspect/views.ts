@@ -1,6 +1,7 @@
 import type { Metadata } from '../protocol/metadata.ts';
 import type { deadlocksIn } from './deadlocks.ts';
 import type { Facts } from './facts.ts';
+import type { PodLockView } from './pod-locks.ts';
 import type { Snapshot } from './snapshot.ts';
 import type { eventsOf } from './surroundings.ts';
 
@@ -38,6 +39,7 @@ export type EntryView = ReturnType<Snapshot['entry']>;
 export type LockView = ReturnType<Snapshot['lock']>;
 export type HolderView = LockView['holders'][number];
 export type WaiterView = LockView['queue'][number];
+export type LockPodsView = NonNullable<LockView['pods']>;
 export type ElectionView = ReturnType<Snapshot['election']>;
 export type LastTermView = NonNullable<ElectionView['last']>;
 export type SessionView = ReturnType<Snapshot['session']>;
@@ -67,13 +69,19 @@ export interface Change extends LeaseNames {
   readonly session: string | null;
   /** The process that owns `session`. For an election, the leader. */
   readonly process: string | null;
+  /** The Pod that holds or waits by its label. */
+  readonly podLock: PodLockView | null;
   readonly from: string | null;
+  /** The names of the Pods whose sessions are in `from`. */
+  readonly fromPods: readonly string[] | null;
   /** The position in the queue, starting at 1. */
   readonly position: number | null;
   readonly waitedSeconds: number | null;
   /** How long the lock was held, or how long the leader's term or the session lasted. */
   readonly heldSeconds: number | null;
+  /** The value that is stored in the entry. `fencingToken` is what the holder has received. */
   readonly fence: string | null;
+  readonly fencingToken: string | null;
   /** `exclusive`, `shared` (a reader) or `permit`. */
   readonly mode: string | null;
   /**

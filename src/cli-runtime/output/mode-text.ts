@@ -1,18 +1,41 @@
+import type { PodLockView } from '../../inspect/pod-locks.ts';
 import type { EntryView, LockView } from '../../inspect/views.ts';
-import { printable } from './text.ts';
+import { durationText, printable } from './text.ts';
 
-/** Summarizes the holders of a lock: the session name if there is one holder, otherwise a count. */
+/** Summarizes the holders of a lock: the session or Pod if there is one holder, otherwise a count. */
 export function holdersText(view: LockView): string {
   const { mode, permits, holders, unreadableHolders, holding = holders.length } = view;
   if (permits) {
     const { held, limit, resized } = permits;
     return `${String(held)} of ${counted(limit, 'permit')}${resized ? ' (resized)' : ''}`;
   }
-  const [first, ...others] = holders.map(({ session }) => session || '?');
+  const [first, ...others] = holders.map((holder) => ownerText(holder, view.namespace));
   if (first === undefined) return unreadableHolders.length > 0 ? '?' : '-';
   if (isGroup({ holders })) return counted(holders.length, 'member');
   if (mode === 'shared') return counted(holding, 'reader');
   return others.length === 0 ? first : `${first} +${String(others.length)}`;
+}
+
+/** Names the Pod or the session of a holder or waiter. */
+export function ownerText(
+  { podLock, session }: Pick<EntryView, 'podLock' | 'session'>,
+  lockNamespace: string,
+): string {
+  return podLock ? podText(podLock, lockNamespace) : session || '?';
+}
+
+/** Names a Pod. Adds its namespace if the lock is in another one. */
+export function podText(
+  { namespace, name }: Pick<PodLockView, 'namespace' | 'name'>,
+  lockNamespace: string,
+): string {
+  return `Pod ${namespace === lockNamespace ? '' : `${namespace}/`}${name}`;
+}
+
+/** Says how long a Pod holds its lock. */
+export function podHoldText({ until, atMostSeconds }: PodLockView): string {
+  if (atMostSeconds === null) return until === 'ready' ? 'until it is ready' : 'until it ends';
+  return `${until === 'ready' ? 'until it is ready, ' : ''}at most ${durationText(atMostSeconds)}`;
 }
 
 export function isGroup({ holders }: Pick<LockView, 'holders'>): boolean {

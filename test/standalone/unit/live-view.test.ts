@@ -37,6 +37,7 @@ async function setUp(ttl: `${number}s` = '15s') {
   const sent: string[] = [];
   const requests: Requests = {
     request(request) {
+      if (request.path.endsWith('/pods')) return direct.request(request);
       sent.push(request.query?.fieldSelector === undefined ? 'list' : 'read');
       return faults.response ? Promise.resolve(faults.response) : direct.request(request);
     },
