@@ -146,7 +146,7 @@ export class Leasehold implements AsyncDisposable {
       holdWatches: { left: MAX_HOLD_WATCHES },
       reportedDeadlocks: new Set<string>(),
       tasks: new TaskTracker(),
-      status: statusReader({ api, clock: deps.clock }, this.#ending.signal),
+      status: statusReader({ api, requests, clock: deps.clock }, this.#ending.signal),
       identity: identity.name,
     };
     this.#context = context;

@@ -92,11 +92,11 @@ export class Snapshot {
   withoutInternalLocks<One extends Facts>(facts: readonly One[]): readonly One[] {
     const internalLocks = new InternalLocks();
     internalLocks.addServers(this.facts);
-    return facts.filter((one) => !internalLocks.has(one) && !this.isUnusedPodSession(one));
+    return facts.filter((one) => !internalLocks.has(one) && !this.#isUnusedPodSession(one));
   }
 
   /** The operator deletes a Pod's session some time after the Pod's entry. */
-  isUnusedPodSession(facts: Facts): boolean {
+  #isUnusedPodSession(facts: Facts): boolean {
     if (facts.kind !== 'session' || facts.lockingPod === undefined) return false;
     return !this.#locksBySession.has(sessionKey(facts.namespace, facts.lease, facts.uid));
   }

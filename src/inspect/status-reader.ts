@@ -7,8 +7,11 @@ import { leaseName } from '../protocol/lease-name.ts';
 import type { Status, StatusEntry, StatusOptions, StatusReader } from '../protocol/status.ts';
 import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import { unlessNotFound } from '../kube/status-error.ts';
+import type { Requests } from '../kube/transport/transport.ts';
 import type { LockSnapshot } from '../lock-server/server/queries.ts';
 import { factsOf, type Facts, type SessionFacts } from './facts.ts';
+import { listPods, NO_PODS, type PodList } from './pod-list.ts';
+import { hasPodEntry } from './pod-locks.ts';
 import { serverLockFacts } from './served.ts';
 import { Snapshot } from './snapshot.ts';
 import type { EntryView, View } from './views.ts';
@@ -35,6 +38,8 @@ const UNKNOWN: StatusEntry = {
 
 interface StatusReaderDeps {
   readonly api: Pick<LeaseApi, 'get' | 'namespace'>;
+  /** For listing Pods. Without it, only the Pods in a lock's record are reported. */
+  readonly requests?: Requests;
   readonly clock: Clock;
 }
 
@@ -47,7 +52,8 @@ interface ReadResult {
 }
 
 /**
- * Implements `status()`: reads one object and the Leases that it refers to, with one GET each.
+ * Implements `status()`: reads one object and the Leases that it refers to, with one GET each. Lists Pods only if a Pod
+ * is in the lock's record.
  *
  * @param closing - aborts when the client closes
  */
@@ -105,7 +111,8 @@ async function readUntilStable(
   for (;;) {
     const leases = open();
     const { facts, related, version } = await readOnce(leases);
-    const status = statusOf(new Snapshot([facts, ...related], leases.at).view(facts), leases.at);
+    const snapshot = new Snapshot([facts, ...related], leases.at, await leases.podsOf(facts));
+    const status = statusOf(snapshot.view(facts), leases.at);
     const seemsDead = status.state === 'blank' || status.state === 'missing';
     if (!seemsDead || version === before) return status;
     before = version;
@@ -180,6 +187,13 @@ class LeaseReader {
     }
   }
 
+  async podsOf(facts: Facts): Promise<PodList> {
+    const { requests } = this.#deps;
+    if (!requests || facts.kind !== 'lock' || !hasPodEntry(facts)) return NO_PODS;
+    const scope = { namespace: facts.namespace, lock: facts.name };
+    return listPods(requests, scope, [facts], this.#signal);
+  }
+
   async sessionsOf(entries: readonly { readonly session: string }[]): Promise<SessionFacts[]> {
     // An entry written by a newer version may have no session name.
     const names = new Set(entries.flatMap(({ session }) => session || []));
@@ -214,8 +228,16 @@ function statusFields(view: View) {
   switch (view.kind) {
     case 'Lock': {
       const { state, permits, holding, waiting } = view;
-      const holders = view.holders.map((one) => ({ ...entryOf(one), fence: one.fence }));
-      const queue = view.queue.map(entryOf);
+      const holders = view.holders.map((one) => ({ ...entryOf(one), fence: one.fencingToken }));
+      const beyondQueue = view.pods?.beyondQueue.slice(0, MAX_WAITERS) ?? [];
+      const queue = [
+        ...view.queue.map(entryOf),
+        ...beyondQueue.map(({ podLock, since, mode, permits: wanted }) => {
+          const pod = podLock.namespace === view.namespace ? podLock.name : null;
+          const entry = { ...UNKNOWN, process: podLock.name, pod, since, mode, permits: wanted };
+          return withPodLock(entry, podLock);
+        }),
+      ];
       return { state, held: state !== 'free', holders, queue, permits, holding, waiting };
     }
     case 'Election': {
@@ -256,5 +278,12 @@ function statusFields(view: View) {
 function entryOf(view: EntryView): StatusEntry {
   const { process, pod, session, since, mode, permits, metadata } = view;
   const remainingSeconds = view.sessionRemainingSeconds;
-  return { process, pod, session, since, remainingSeconds, mode, permits, fence: null, metadata };
+  const entry = { process, pod, session, since, remainingSeconds, mode, permits, metadata };
+  return withPodLock({ ...entry, fence: null }, view.podLock);
+}
+
+function withPodLock(entry: StatusEntry, podLock: EntryView['podLock']): StatusEntry {
+  if (!podLock) return entry;
+  const { namespace, name, until, atMostSeconds } = podLock;
+  return { ...entry, podLock: { namespace, name, until, atMostSeconds } };
 }

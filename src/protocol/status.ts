@@ -32,7 +32,7 @@ export interface Status {
   readonly queue: readonly StatusEntry[];
   /** The total number of holders. */
   readonly holding: number;
-  /** The total number of waiters. */
+  /** The total number of waiters. Of more than 8 waiting Pods, all are counted only if this process may list Pods. */
   readonly waiting: number;
   /** For a semaphore: the number of permits in use, and the limit. Otherwise `null`. */
   readonly permits: { readonly held: number; readonly limit: number } | null;
@@ -54,7 +54,7 @@ export interface StatusEntry {
   readonly since: string | null;
   /**
    * Seconds until the process's session expires without a renewal. Negative if the renewal is overdue, and `null` if
-   * the process has ended.
+   * the process has ended. Also `null` for a `podLock`, which does not expire.
    */
   readonly remainingSeconds: number | null;
   /** `exclusive`, `shared` (a reader or a member) or `permit`. */
@@ -67,6 +67,14 @@ export interface StatusEntry {
    * ends at the latest. For a leader, the key `value` contains the leader's published value.
    */
   readonly metadata: Metadata | null;
+  /** Present if a Pod holds or waits by the label `leasehold.dev/lock`. `process` is then the Pod's name. */
+  readonly podLock?: {
+    readonly namespace: string;
+    readonly name: string;
+    /** Whether the Pod holds the lock until it ends, or until it is ready. */
+    readonly until: 'end' | 'ready';
+    readonly atMostSeconds: number | null;
+  };
 }
 
 /** Reads the status of locks and other primitives without creating a session. */

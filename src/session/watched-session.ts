@@ -2,6 +2,7 @@ import { pause } from '../util/clock.ts';
 import type { Entry } from '../protocol/entry.ts';
 import { microTime, type Lease } from '../protocol/lease.ts';
 import { lockDelayOf } from '../protocol/lock-delay.ts';
+import { podOfEntry } from '../protocol/pod-lock/entry.ts';
 import type { Deps } from '../util/deps.ts';
 import {
   asRevoked,
@@ -32,7 +33,7 @@ const MAX_RETRY_MS = 5_000;
  *     may be alive --no renewal seen for a TTL, then revoked by this process--> dead
  *     may be alive --missing for a TTL--> dead
  *
- * A dead session stays dead.
+ * A dead session stays dead. Nobody renews the session of a Pod lock, so that session is alive until it is revoked.
  */
 export class WatchedSession {
   readonly name: string;
@@ -44,6 +45,7 @@ export class WatchedSession {
   readonly #view: LeaseView;
   /** The last observed {@link heartbeat} of the session, and the time when that heartbeat was first seen. */
   readonly #observation = new Observation();
+  readonly #isOfPod: boolean;
   #ttl = 0;
   #diedAt: number | undefined;
   #maxLockDelay = 0;
@@ -64,17 +66,18 @@ export class WatchedSession {
   constructor(
     api: LeaseApi,
     deps: Deps,
-    { session, sessionUid }: Entry,
+    entry: Entry,
     changed: () => void,
     revoked: (lease: Lease, keepFor: number) => void,
   ) {
-    this.name = session;
-    this.uid = sessionUid;
+    this.name = entry.session;
+    this.uid = entry.sessionUid;
+    this.#isOfPod = podOfEntry(entry) !== undefined;
     this.#api = api;
     this.#deps = deps;
     this.#changed = changed;
     this.#revoked = revoked;
-    this.#view = new LeaseView(api, session, deps);
+    this.#view = new LeaseView(api, entry.session, deps);
     this.#view.subscribe(() => {
       // The state is undefined if the watch event was unreadable. Ignore such an event, because it does not prove that
       // the session is missing.
@@ -161,7 +164,7 @@ export class WatchedSession {
 
   async #prove(signal: AbortSignal | undefined): Promise<void> {
     const first = await this.#read(signal);
-    if (!first || this.#isDead()) return;
+    if (!first || this.#isDead() || this.#isOfPod) return;
     const wait = this.#untilProven(first.lease, first.serverTime);
     if (wait === undefined) return;
     if (wait > 0) {
@@ -177,6 +180,7 @@ export class WatchedSession {
   async seemsAlive(entry: Entry, signal?: AbortSignal): Promise<boolean> {
     this.#trackEntry(entry);
     const read = await this.#read(signal);
+    if (this.#isOfPod) return !this.#isDead();
     if (!read?.lease || this.#isDead() || read.lease.metadata.uid !== this.uid) return false;
     const renewedAt = renewedAtServer(read.lease);
     if (renewedAt === undefined || read.serverTime === undefined) return false;
@@ -240,7 +244,7 @@ export class WatchedSession {
   #schedule(): void {
     this.#cancelCheck();
     const since = this.#observation.since;
-    if (since === undefined || this.#isDead() || !this.isFollowed) return;
+    if (since === undefined || this.#isDead() || !this.isFollowed || this.#isOfPod) return;
     const spread = (this.#turn + this.#deps.random()) * STAGGER_MS;
     const delay = since + this.#ttl + spread - this.#deps.clock.now();
     const wait = Math.max(1, this.#retry, delay);

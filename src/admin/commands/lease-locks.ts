@@ -2,16 +2,20 @@ import type { Cluster } from '../../kube/cluster.ts';
 import { unlessNotFound } from '../../kube/status-error.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
 import { lockDelayOf } from '../../protocol/lock-delay.ts';
+import { podOfEntry, type EntryPod } from '../../protocol/pod-lock/entry.ts';
 import { parseRecord } from '../../protocol/record.ts';
 import type { Facts } from '../../inspect/facts.ts';
 import { findNamed, isNamed, similarNames } from '../../inspect/find.ts';
 import { listSnapshot } from '../../inspect/list.ts';
 import { LiveView, type LiveViewListener } from '../../inspect/live-view.ts';
+import { hasPodEntry } from '../../inspect/pod-locks.ts';
 import { InternalLocks } from '../../inspect/server-view.ts';
 import { eventsOf } from '../../inspect/surroundings.ts';
 import type { CasContext } from '../../kube/lease/compare-and-swap.ts';
 import { listError } from '../../kube/lease/lease-list.ts';
 import { writeReleaseRequests } from '../../primitives/lock/release-request.ts';
+import { deletePodCommand } from '../output/pod-advice.ts';
+import { PODS_NOT_LISTED } from '../output/pod-lines.ts';
 import {
   findHolder,
   holderIds,
@@ -58,7 +62,13 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): LockBackend {
           if (kind !== 'lock' || allNamespaces) return;
           await suggestOtherLocations(['ls'], cluster, flags, snapshot.facts);
         },
-        end: () => 0,
+        end() {
+          const hasPods = (one: Facts): boolean => one.kind === 'lock' && hasPodEntry(one);
+          if (snapshot.podLocks.listed === 'none' && facts.some(hasPods)) {
+            printMessage(PODS_NOT_LISTED);
+          }
+          return 0;
+        },
       };
     },
 
@@ -165,6 +175,8 @@ function summary(facts: readonly Facts[]): string {
 
 /** Explains what happens if the lock is taken from this holder. */
 function stealWarning({ entry, session }: Holder, namespace: string): string {
+  const pod = entry && podOfEntry(entry);
+  if (pod && session?.state !== 'blank') return podStealWarning(pod);
   if (session?.state === 'blank') {
     const delay = entry ? lockDelayOf(entry) : 0;
     const when = delay > 0 ? ` ${seconds(delay)} later, because of its lock-delay` : '';
@@ -181,6 +193,10 @@ function stealWarning({ entry, session }: Holder, namespace: string): string {
   return left === 0
     ? `Its process is dead, paused or partitioned, and its locks have expired by its own clock. Waiters free them automatically. ${all}`
     : `Its process is dead, paused or partitioned. If it is not dead, it may continue for another ${seconds(left)}, and only the fencing token protects the data that it and the next holder write. ${all}`;
+}
+
+function podStealWarning(pod: EntryPod): string {
+  return `WARNING: Pod ${pod.name} will keep running, and is not notified. It then runs concurrently with the next holder, and only the fencing token protects the data that they write. To free the lock safely, delete the Pod instead: ${deletePodCommand(pod)}`;
 }
 
 async function take(

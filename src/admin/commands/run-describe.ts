@@ -65,6 +65,8 @@ export async function describe(name: string, flags: DescribeFlags): Promise<numb
  * The Pods of waiters are not included.
  */
 function podsOf(view: View): string[] {
-  const holders = view.kind === 'Lock' ? view.holders : view.kind === 'Session' ? [view] : [];
-  return holders.flatMap(({ pod }) => pod ?? []);
+  if (view.kind === 'Session') return view.pod === null ? [] : [view.pod];
+  const holders = view.kind === 'Lock' ? view.holders : [];
+  // The Pod of a Pod lock has already been listed, if its status is known.
+  return holders.flatMap(({ pod, podLock }) => (podLock?.status ? [] : (pod ?? [])));
 }

@@ -1,11 +1,13 @@
 import { pause } from '../../util/clock.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import { checkReason, metadataOf } from '../../protocol/metadata.ts';
+import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { EXIT } from '../../cli-runtime/exit-codes.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
 import { counted } from '../../cli-runtime/output/mode-text.ts';
+import { deletePodCommand } from '../output/pod-advice.ts';
 import { repair, type RepairRun } from './repair-run.ts';
-import { partyText, sessionResult, sessionText } from './session-text.ts';
+import { partyName, partyText, sessionResult, sessionText } from './session-text.ts';
 import { withLocks, type HeldLock, type ReleaseFlags } from './with-locks.ts';
 
 const RELEASE_TIMEOUT_MS = 5_000;
@@ -36,7 +38,16 @@ async function requestRelease(
 ): Promise<number> {
   const { reason: given = '', attempt, server } = flags;
   const matchesAttempt = (id: string): boolean => attempt === undefined || id === attempt;
-  const holders = (lock.record?.holders ?? []).filter(({ id }) => matchesAttempt(id));
+  const matching = (lock.record?.holders ?? []).filter(({ id }) => matchesAttempt(id));
+  const holders = matching.filter((holder) => !podOfEntry(holder));
+  const [pod, ...otherPods] = matching.flatMap((holder) => podOfEntry(holder) ?? []);
+  if (pod) {
+    const others = otherPods.length === 0 ? '' : ` and ${counted(otherPods.length, 'more Pod')}`;
+    run.printError(
+      `Pod ${pod.name}${others} cannot be asked to release lock ${name}: a Pod holds it by its label, not by a program. To free it, delete the Pod: ${deletePodCommand(pod)}`,
+    );
+    if (holders.length === 0) return EXIT.unchanged;
+  }
   if (holders.length === 0) {
     const unreadable = lock.record?.unreadableHolders.find(matchesAttempt);
     const by = attempt ? ` by ${attempt}` : '';
@@ -123,7 +134,11 @@ async function forceRelease(
   const [first] = queue;
   const waiting = served?.waiting ?? queue.length;
   const others = (served?.holding ?? idsOf(record).length) - 1;
-  const identity = (session && 'identity' in session && session.identity) || '(unknown)';
+  const pod = record.holders.flatMap((one) => (one.id === id && podOfEntry(one)) || []).at(0);
+  const process = (session && 'identity' in session && session.identity) || '(unknown)';
+  const identity = pod ? `Pod ${pod.name}` : process;
+  // The record has only the first of the waiting Pods.
+  const atLeast = queue.some(podOfEntry) ? 'at least ' : '';
   run.line(`Lock ${lock.title} in namespace ${run.namespace}`);
   run.facts([
     ['holder', `${identity}, attempt ${id}`],
@@ -131,7 +146,9 @@ async function forceRelease(
     ['session', `${entry ? `${entry.session}: ` : ''}${sessionText(session)}`],
     [
       'next',
-      first ? `${first.session}, attempt ${first.id} (${String(waiting)} waiting)` : 'nobody waits',
+      first
+        ? `${partyName(first)}, attempt ${first.id} (${atLeast}${String(waiting)} waiting)`
+        : 'nobody waits',
     ],
   ]);
   run.paragraph(warning);
@@ -139,7 +156,7 @@ async function forceRelease(
   run.about('Release', { lock: name, server, attempt: id, session: sessionResult(session) });
   if (!flags.force) {
     run.printError(
-      'nothing was changed: request a release with --ask; stealing the lock needs --force',
+      `nothing was changed: ${pod ? 'a Pod cannot be asked to release a lock' : 'request a release with --ask'}; stealing the lock needs --force`,
     );
     await run.report({ result: 'declined' });
     return EXIT.declined;
@@ -162,6 +179,7 @@ async function forceRelease(
       ? `Attempt ${id} does not hold lock ${name} any more${unconfirmedNote}, others do; ${next}.`
       : `Lock ${name} was released${unconfirmedNote}; ${next}.`,
   );
+  if (pod) run.line(`Pod ${pod.name} keeps running. To stop it: ${deletePodCommand(pod)}`);
   const eventWritten = await lock.note({
     type: 'Warning',
     reason: 'ReleasedByForce',

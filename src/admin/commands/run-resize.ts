@@ -1,6 +1,7 @@
 import { invalid } from '../../util/errors.ts';
 import { weightOf } from '../../protocol/mode.ts';
 import { isLimit, isPermits, type PermitsOverride } from '../../protocol/permits.ts';
+import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import {
   findSemaphore,
   hasPermits,
@@ -98,7 +99,9 @@ function show(run: RepairRun, semaphore: SemaphoreSnapshot, permits: number): vo
 function queueText({ record }: SemaphoreSnapshot): string {
   const [first] = record?.queue ?? [];
   if (!record || !first) return 'nobody waits';
-  return `${String(record.queue.length)} waiting, the first for ${counted(first.weight, 'permit')}`;
+  // The record has only the first of the waiting Pods.
+  const atLeast = record.queue.some(podOfEntry) ? 'at least ' : '';
+  return `${atLeast}${String(record.queue.length)} waiting, the first for ${counted(first.weight, 'permit')}`;
 }
 
 function consequences(semaphore: SemaphoreSnapshot, permits: number): string[] {

@@ -1,6 +1,8 @@
 import { textOf } from '../../util/errors.ts';
 import { NAME_ANNOTATION, ROLE_LABEL, type Lease } from '../../protocol/lease.ts';
 import { lockDelayOf } from '../../protocol/lock-delay.ts';
+import { isPodSession, podOfEntry, type EntryPod } from '../../protocol/pod-lock/entry.ts';
+import { deletePodCommand } from '../output/pod-advice.ts';
 import { isSilent } from '../repair/release-by-force.ts';
 import {
   deleteRevokedSession,
@@ -19,7 +21,13 @@ import { EXIT } from '../../cli-runtime/exit-codes.ts';
 import { listed } from '../../cli-runtime/output/text.ts';
 import type { RepairFlags } from './options.ts';
 import { repair, type RepairRun } from './repair-run.ts';
-import { remainingValidityMs, seconds, sessionResult, sessionText } from './session-text.ts';
+import {
+  partyName,
+  remainingValidityMs,
+  seconds,
+  sessionResult,
+  sessionText,
+} from './session-text.ts';
 
 export interface RevokeFlags extends RepairFlags {
   readonly now?: true;
@@ -40,6 +48,8 @@ interface InspectedSession {
   /** The names of the locks that the session holds. */
   readonly holds: readonly string[];
   readonly waitsFor: readonly string[];
+  /** The Pod that holds or waits by this session. */
+  readonly pod: EntryPod | undefined;
 }
 
 const MAX_NAMES = 20;
@@ -52,7 +62,8 @@ export function runRevoke(name: string, flags: RevokeFlags): Promise<number> {
       return run.notFound(why, 'session', ['revoke', name]);
     }
     if (first.state === 'foreign') return rejectNonSession(run, name);
-    const found = await inspectSession(run, first, first.state === 'present' && !flags.now);
+    const mayRenew = first.state === 'present' && !isPodSession(first.lease);
+    const found = await inspectSession(run, first, mayRenew && !flags.now);
     if (found) return confirmAndRevoke(run, found);
     run.printError(`session ${name} ended meanwhile; nothing was changed`);
     return EXIT.unchanged;
@@ -89,6 +100,7 @@ async function inspectSession(
     isAlive,
     holds: named('holds'),
     waitsFor: named('waits'),
+    pod: involved.flatMap((one) => [...one.holds, ...one.waits].map(podOfEntry)).at(0),
   };
 }
 
@@ -120,6 +132,9 @@ async function confirmAndRevoke(run: RepairRun, shown: InspectedSession): Promis
   // is missing from `settled`, so report that lock separately.
   const ours = new Set(settled.map(({ lease }) => nameOf(lease)));
   for (const lock of holds) if (!ours.has(lock)) run.line(`  ${lock}: passed on by a waiter`);
+  if (shown.pod && holds.length > 0) {
+    run.line(`Pod ${shown.pod.name} keeps running. To stop it: ${deletePodCommand(shown.pod)}`);
+  }
   const failed = settled.filter(({ error }) => error !== undefined);
   const stillHolds = settled.some((lock) => isHeldBy(name, lock));
   const deleted =
@@ -165,10 +180,12 @@ function show(run: RepairRun, shown: InspectedSession): void {
   run.paragraph(warning(shown));
 }
 
-function warning({ session, isAlive, isObserved }: InspectedSession): string {
+function warning(shown: InspectedSession): string {
+  const { session, isAlive, isObserved } = shown;
   if (session.state === 'blank') {
     return 'It was revoked before. This frees its remaining locks.';
   }
+  if (isPodSession(session.lease)) return podWarning(shown);
   if (isAlive) {
     const lives = isObserved
       ? 'its process is alive. It'
@@ -181,12 +198,19 @@ function warning({ session, isAlive, isObserved }: InspectedSession): string {
     : `It does not renew. If its process is paused or partitioned rather than dead, it may rely on its locks for another ${seconds(left)}. Until then only the fencing token protects the data that it and the next holders write.`;
 }
 
+function podWarning({ pod, holds }: InspectedSession): string {
+  if (!pod) return 'Its Pod no longer holds or waits for a lock. The operator deletes the session.';
+  return holds.length === 0
+    ? `Pod ${pod.name} will keep waiting, because the operator queues it again. To end its wait, delete the Pod instead: ${deletePodCommand(pod)}`
+    : `WARNING: Pod ${pod.name} will keep running, and is not notified. It then runs concurrently with the next holders, and only the fencing token protects the data that they write. To free the lock safely, delete the Pod instead: ${deletePodCommand(pod)}`;
+}
+
 function settledText(name: string, { held, holders, deleted, error }: SettledLock): string {
   if (error !== undefined) return `not settled (${textOf(error)}); a waiter will do that`;
   if (!held) return 'does not wait any more';
   if (deleted) return 'free, as nobody waits';
   const left = holders.find(({ session }) => session === name);
-  if (!left) return `now held by ${holders.map(({ session }) => session).join(', ')}`;
+  if (!left) return `now held by ${holders.map(partyName).join(', ')}`;
   const delay = lockDelayOf(left);
   return delay > 0
     ? `stays taken for its lock-delay of ${seconds(delay)}, measured by waiters`

@@ -1,4 +1,5 @@
-import type { Entry } from '../../protocol/entry.ts';
+import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
+import { isPodSession, podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { MARGIN } from '../../protocol/validity.ts';
 import { isSilent } from '../repair/release-by-force.ts';
 import type { SessionState } from '../../session/session-state.ts';
@@ -23,6 +24,7 @@ export function sessionText(session: SessionState | undefined, silent?: boolean)
     case 'blank':
       return 'revoked: all processes treat it as dead';
     case 'present': {
+      if (isPodSession(session.lease)) return 'belongs to a Pod lock, and does not expire';
       if (session.renewedAgo === undefined) return 'exists, but its last renewal is unknown';
       const ago = seconds(session.renewedAgo);
       if (!(silent ?? isSilent(session))) {
@@ -47,8 +49,17 @@ export function sessionResult(session: SessionState | undefined): object | undef
 }
 
 /** Formats a holder or a waiter. */
-export function partyText({ session, id }: Pick<Entry, 'session' | 'id'>): string {
-  return `${session} (attempt ${id})`;
+export function partyText(party: Party): string {
+  return `${partyName(party)} (attempt ${party.id})`;
+}
+
+/** The entries of a lock server have no `text`. */
+type Party = Pick<Entry, 'session' | 'id'> & Partial<Pick<Entry, 'text'>>;
+
+/** The Pod or the session of a holder or waiter. */
+export function partyName({ session, text = '' }: Party): string {
+  const pod = podOfEntry({ version: FORMAT_VERSION, text });
+  return pod ? `Pod ${pod.name}` : session;
 }
 
 /**

@@ -1,4 +1,5 @@
 import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
+import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import type { LockFacts, SessionFacts } from '../../inspect/facts.ts';
 import { sessionOfAttempt } from '../../inspect/find.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
@@ -17,7 +18,10 @@ interface NamespaceLeases {
 export function checkLeases(namespace: string, snapshot: Snapshot): Finding[] {
   const facts = snapshot.withoutInternalLocks(snapshot.facts);
   const locks = facts.filter((fact) => fact.kind === 'lock');
-  const sessions = facts.filter((fact) => fact.kind === 'session');
+  // Nobody renews the session of a Pod lock, and the operator deletes it.
+  const sessions = facts
+    .filter((fact) => fact.kind === 'session')
+    .filter(({ lockingPod }) => lockingPod === undefined);
   const leases: NamespaceLeases = { namespace, locks, sessions, snapshot };
   return [
     silentSessions(leases),
@@ -84,7 +88,10 @@ function revokedSessions({ namespace, sessions, snapshot }: NamespaceLeases): Fi
 function orphanedLocks({ namespace, locks, snapshot }: NamespaceLeases): Finding | undefined {
   const orphaned = locks.filter((lock) =>
     lock.holders.some(
-      (entry) => entry.version <= FORMAT_VERSION && !snapshot.sessionOf(lock.namespace, entry),
+      (entry) =>
+        entry.version <= FORMAT_VERSION &&
+        !snapshot.sessionOf(lock.namespace, entry) &&
+        !podOfEntry(entry),
     ),
   );
   if (orphaned.length === 0) {

@@ -7,7 +7,7 @@ import type { Finding } from './finding.ts';
 
 const ELECTION = 'leasehold-operator';
 /** The namespace in which `docs/install.md` installs the operator. */
-const USUAL_NAMESPACE = 'leasehold';
+export const USUAL_NAMESPACE = 'leasehold';
 const GROUP = `/apis/${LEASE_API_VERSION}`;
 /**
  * The tolerance when comparing a renewal time with the API server's clock. Both times are truncated to whole seconds.

@@ -1,4 +1,5 @@
 import { upcomingProblems } from '../../protocol/job-problems.ts';
+import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { maxStallMs } from '../../protocol/queue-stall.ts';
 import { deadlocksIn } from '../../inspect/deadlocks.ts';
 import type { LockFacts, ScheduleFacts, SessionFacts } from '../../inspect/facts.ts';
@@ -12,6 +13,7 @@ import type {
   LockView,
 } from '../../inspect/views.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
+import { podText } from '../../cli-runtime/output/mode-text.ts';
 import { pauseText } from '../output/schedule-lines.ts';
 import { durationText, listed } from '../../cli-runtime/output/text.ts';
 import type { Finding, ProblemFinding } from './finding.ts';
@@ -56,8 +58,12 @@ export function checkStuck(
   return watched ? [{ check: 'stuck', level: 'good', message: 'no lock and no job is stuck' }] : [];
 }
 
-function waitersOf({ queue }: LockView): { readonly waiting: number; readonly waits: string } {
-  const waiting = queue.filter(({ sessionState }) => sessionState === 'live').length;
+function waitersOf({ queue, pods }: LockView): {
+  readonly waiting: number;
+  readonly waits: string;
+} {
+  const live = queue.filter(({ sessionState }) => sessionState === 'live');
+  const waiting = live.length + (pods?.beyondQueue.length ?? 0);
   return { waiting, waits: `${String(waiting)} ${waiting === 1 ? 'waits' : 'wait'}` };
 }
 
@@ -108,8 +114,11 @@ function stuckLock(
   }
   const granted = [...facts.holders.map(({ since }) => since), facts.grantedAt];
   const moved = Math.max(first?.since ?? at, ...granted.map((time) => time ?? 0));
-  if (!first || waiting === 0 || at - moved <= maxWaitMs(view, first.ttl, ttls)) return undefined;
-  const processes = view.holders.map(({ process, session }) => process ?? session);
+  if (!first || waiting === 0 || at - moved <= maxWaitMs(view, stallTtl(facts), ttls))
+    return undefined;
+  const processes = view.holders.map(({ podLock, process, session }) =>
+    podLock ? podText(podLock, namespace) : (process ?? session),
+  );
   // Name the holders only if the lock is `held`. In other states the listed holder may be a killed process, which stays
   // in the Lease for a TTL.
   const state = view.state === 'held' ? `${listed(processes, 3)} holds it` : `it is ${view.state}`;
@@ -120,6 +129,14 @@ function stuckLock(
     remedy: cmd`leasehold describe ${view.name} -n ${namespace}`,
     data: { lock: view.name, seconds: Math.floor((at - moved) / 1_000) },
   };
+}
+
+/**
+ * Returns the TTL by which a stall is measured: that of the first process, preferably a waiter. Pods have no TTL, and
+ * may wait for each other for hours.
+ */
+function stallTtl({ queue, holders }: LockFacts): number {
+  return [...queue, ...holders].find((entry) => !podOfEntry(entry))?.ttl ?? Infinity;
 }
 
 /**

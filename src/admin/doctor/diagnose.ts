@@ -1,8 +1,9 @@
 import type { Cluster } from '../../kube/cluster.ts';
+import { pause } from '../../util/clock.ts';
 import { ttlSeconds } from '../../util/duration.ts';
 import { isLeaseholdError } from '../../util/errors.ts';
 import { listSnapshot } from '../../inspect/list.ts';
-import { Snapshot } from '../../inspect/snapshot.ts';
+import type { Snapshot } from '../../inspect/snapshot.ts';
 import { restartedSessions } from '../../inspect/surroundings.ts';
 import { openCluster } from '../../cli-runtime/open-cluster.ts';
 import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
@@ -20,6 +21,7 @@ import { checkGuard } from './check-guard.ts';
 import { checkReads, checkTtl, checkWrites } from './check-latency.ts';
 import { checkOperator } from './check-operator.ts';
 import { checkPermissions } from './check-permissions.ts';
+import { checkPodLocks, endedHolders } from './check-pod-locks.ts';
 import {
   checkClock,
   checkConfiguration,
@@ -52,6 +54,8 @@ const COLUMNS = 79;
 const INDENT = '         ';
 /** The maximum number of Pods to read when checking whether holders have exited. */
 const MAX_PODS = 20;
+/** The operator releases the lock of a Pod that has ended within this time. */
+const RELEASE_MS = 2_000;
 
 export async function runDoctor(flags: DoctorFlags): Promise<number> {
   const ttl = ttlSeconds(flags.ttl, '--ttl') * 1_000;
@@ -109,14 +113,15 @@ async function* diagnose(flags: DoctorFlags, ttl: number): AsyncGenerator<Findin
     }
     yield await checkOwner(cluster);
     yield* await checkPermissions(cluster);
-    yield* await checkAllLeases(cluster, flags);
+    const operator = await checkOperator(cluster);
+    yield* await checkAllLeases(cluster, flags, operator);
     const { finding, latency } = await checkReads(cluster, ttl);
     yield finding;
     if (flags.write) yield await checkWrites(cluster, ttl);
     yield checkTtl(ttl, latency);
     yield await checkTokens(cluster);
     yield await checkGuard(cluster);
-    yield await checkOperator(cluster);
+    yield operator;
   } finally {
     cluster.transport.close();
   }
@@ -126,27 +131,33 @@ async function* diagnose(flags: DoctorFlags, ttl: number): AsyncGenerator<Findin
 async function checkAllLeases(
   { transport, clock, namespace }: Cluster,
   flags: DoctorFlags,
+  operator: Finding,
 ): Promise<Finding[]> {
   const isAllNamespaces = flags.allNamespaces ?? false;
   try {
     const scope = { namespace: isAllNamespaces ? undefined : namespace };
-    const { snapshot } = await listSnapshot(transport, clock, scope);
+    const list = async (): Promise<Snapshot> =>
+      (await listSnapshot(transport, clock, scope)).snapshot;
+    let snapshot = await list();
+    // Read again, because a Pod may have ended just now.
+    const ended = new Set(endedHolders(snapshot).map(({ pod }) => pod.uid));
+    if (ended.size > 0) snapshot = await pause(clock, RELEASE_MS).then(list);
     const findings: Finding[] = checkDeadlocks(snapshot);
     const isDeadlocked = findings.length > 0;
-    const namespaces = isAllNamespaces
-      ? Map.groupBy(snapshot.facts, (one) => one.namespace)
-      : [[namespace, snapshot.facts] as const];
-    for (const [name, facts] of namespaces) {
-      if (isAllNamespaces && facts.every(({ kind }) => kind === 'other')) continue;
-      const one = new Snapshot(facts, snapshot.at);
+    const namespaces = isAllNamespaces ? snapshot.byNamespace() : [[namespace, snapshot] as const];
+    for (const [name, one] of namespaces) {
+      const pods = checkPodLocks(name, one, operator, ended);
+      const isUnused = pods.length === 0 && one.facts.every(({ kind }) => kind === 'other');
+      if (isAllNamespaces && isUnused) continue;
       const leases = checkLeases(name, one);
       const restarted = await restartedSessions(
         transport,
         blockingSessions(one).slice(0, MAX_PODS),
       );
-      const isBlocked = isDeadlocked || leases.some(({ level }) => level === 'bad');
+      const isBlocked = isDeadlocked || [...leases, ...pods].some(({ level }) => level === 'bad');
       const found = [
         ...leases,
+        ...pods,
         ...checkStuck(name, one, isBlocked, restarted),
         ...(await checkLockServers({ ...flags, namespace: name }, name, one)),
       ];

@@ -1,11 +1,22 @@
-import type { EntryView, HolderView, LockServerView, LockView, View } from '../../inspect/views.ts';
+import type {
+  EntryView,
+  HolderView,
+  LockPodsView,
+  LockServerView,
+  LockView,
+  View,
+} from '../../inspect/views.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
+import { podHoldText, podText } from '../../cli-runtime/output/mode-text.ts';
 import type { DescribeContext } from './description.ts';
+import { deletePodCommand, podRemedyCommands } from './pod-advice.ts';
 import { serverPods } from './server-pods.ts';
 import { durationText, printable } from '../../cli-runtime/output/text.ts';
 
 /** No advice is given about waits that are shorter than this. */
 const SHORT_WAIT_SECONDS = 10;
+/** Each holder of a semaphore may have a problem. */
+export const MAX_POD_PROBLEMS = 3;
 
 /**
  * Additional input for the advice: restarted containers and a deadlock. The object's own Lease does not contain this
@@ -21,6 +32,7 @@ export function advice(view: View, { restarted, deadlock }: AdviceContext = {}):
   switch (view.kind) {
     case 'Lock':
       if (deadlock) return [`${deadlock.message}.`, `Remedy: ${deadlock.remedy}`];
+      if (view.pods?.problems.length) return podProblemAdvice(view.pods);
       return (restarted && endedAdvice(view, restarted)) ?? lockAdvice(view);
     case 'Session':
       return view.state === 'overdue' && view.holds.length > 0
@@ -61,6 +73,19 @@ export function advice(view: View, { restarted, deadlock }: AdviceContext = {}):
     case 'Other':
       return [];
   }
+}
+
+function podProblemAdvice({ problems }: LockPodsView): Advice[] {
+  const sentence = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+  return problems
+    .slice(0, MAX_POD_PROBLEMS)
+    .flatMap((problem) => [
+      `${sentence(problem.remedy)}.`,
+      ...podRemedyCommands(problem).flatMap(({ purpose, command }) => [
+        `${sentence(purpose)}:`,
+        { command },
+      ]),
+    ]);
 }
 
 function serverAdvice({ name, namespace, state, servers }: LockServerView): Advice[] {
@@ -146,8 +171,12 @@ function endedAdvice(
 }
 
 /** Advice for a lock that has waiters but no holder. The first waiter should already have taken the lock. */
-function idleAdvice({ queue, permits, namespace }: LockView): Advice[] {
+function idleAdvice({ queue, permits, namespace, pods }: LockView): Advice[] {
   const [first] = queue;
+  if (pods && (!first || first.podLock)) {
+    const isWaitingLong = (first?.waitedSeconds ?? 0) >= SHORT_WAIT_SECONDS;
+    return isWaitingLong ? operatorAdvice('Nobody holds it, and Pods wait.', namespace) : [];
+  }
   if (!first && permits === null) {
     return [
       'Nobody uses it, and its Lease should be gone. Programs whose role lacks the verb delete on leases leave it behind, and cannot take the lock again: see docs/permissions.md.',
@@ -158,6 +187,13 @@ function idleAdvice({ queue, permits, namespace }: LockView): Advice[] {
   return [
     `Nobody holds it, and ${printable(process ?? session)} does not take it. Its log says why:`,
     ...(pod === null ? [] : [{ command: cmd`kubectl logs ${pod} -n ${namespace}` }]),
+  ];
+}
+
+function operatorAdvice(symptom: string, namespace: string): Advice[] {
+  return [
+    `${symptom} If that lasts, check that the operator runs with Pod locks:`,
+    { command: cmd`leasehold doctor -n ${namespace}` },
   ];
 }
 
@@ -195,7 +231,17 @@ function limitAdvice({ permits, queue, lease, namespace }: LockView): Advice[] |
 function slowHolderAdvice(view: LockView): Advice[] {
   const { holders, queue, namespace } = view;
   const [slowest] = holders.toSorted((a, b) => (b.heldSeconds ?? 0) - (a.heldSeconds ?? 0));
+  const ended = holders.find(({ podLock }) => /^(Succeeded|Failed)$/.test(podLock?.status ?? ''));
+  if (ended?.podLock) {
+    return operatorAdvice(`${podText(ended.podLock, namespace)} has ended.`, namespace);
+  }
   if (!slowest || (queue[0]?.waitedSeconds ?? 0) < SHORT_WAIT_SECONDS) return [];
+  if (slowest.podLock) {
+    return [
+      `${podText(slowest.podLock, namespace)} holds it ${podHoldText(slowest.podLock)}. If it should have finished by now, delete it:`,
+      { command: deletePodCommand(slowest.podLock) },
+    ];
+  }
   const { process, session, releaseRequested, silentSeconds, sessionRemainingSeconds } = slowest;
   if (silentSeconds !== null && view.server === undefined) {
     const left = durationText(sessionRemainingSeconds ?? 0);

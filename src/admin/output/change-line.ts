@@ -1,5 +1,5 @@
 import type { Change, ChangeType } from '../../inspect/views.ts';
-import { counted, metadataText } from '../../cli-runtime/output/mode-text.ts';
+import { counted, metadataText, podHoldText, podText } from '../../cli-runtime/output/mode-text.ts';
 import { paintStdout, terminalWidth, type Colour } from '../../cli-runtime/output/paint.ts';
 import { durationText, printable, shortened, widthOf } from '../../cli-runtime/output/text.ts';
 
@@ -81,9 +81,9 @@ function nameAndDetails(
   const name = short(namespaces ? `${change.namespace}/${change.name}` : change.name);
   const named: Change = {
     ...change,
-    session: orNull(change.session),
+    session: orNull(change.podLock ? podText(change.podLock, change.namespace) : change.session),
     process: orNull(change.process),
-    from: orNull(change.from),
+    from: orNull(previousHolders(change)),
     // The reason of a resign request may contain a name, which can be truncated too.
     reason:
       type === 'resign-requested' ? (reason?.split(' ').map(short).join(' ') ?? null) : reason,
@@ -92,6 +92,12 @@ function nameAndDetails(
   const suffix = metadata === undefined ? '' : `  ${metadata}`;
   const details = printable(detailsOf(named, brief)) + suffix;
   return `${name.padEnd(Math.min(NAME_WIDTH, maxNameWidth))}${GAP}${details}`.trimEnd();
+}
+
+/** Names the previous holders by their Pods, if all of them are Pods. */
+function previousHolders({ from, fromPods }: Change): string | null {
+  if (!fromPods || fromPods.length !== from?.split(', ').length) return from;
+  return fromPods.map((name) => `Pod ${name}`).join(', ');
 }
 
 /** Formats the local time with milliseconds, because a lock handover takes only about 2 ms. */
@@ -108,13 +114,14 @@ function detailsOf(change: Change, brief: boolean): string {
   const held = spanText(change.heldSeconds);
   const waited = spanText(change.waitedSeconds);
   const unlessBrief = (words: string): string => (brief ? '' : ` ${words}`);
+  const until = change.podLock && !brief ? `, ${podHoldText(change.podLock)}` : '';
   switch (change.type) {
     case 'acquired':
-      return from === null ? who : `${from} -> ${who}`;
+      return `${from === null ? '' : `${from} -> `}${who}${until}`;
     case 'waiting':
       return `${who}, place ${String(position)}`;
     case 'granted':
-      return `${previousHolder(change)}${who}${after(waited)}`;
+      return `${previousHolder(change)}${who}${after(waited)}${until}`;
     case 'released':
       return `${who}${lasting(held)}`;
     case 'lost':

@@ -13,11 +13,12 @@ import type {
   View,
 } from '../../inspect/views.ts';
 import type { ProblemFinding } from '../doctor/finding.ts';
-import { advice } from './advice.ts';
+import { advice, MAX_POD_PROBLEMS } from './advice.ts';
 import { hangingLines } from '../../cli-runtime/output/wrapped.ts';
 import { scheduleState, stateCell } from './listing.ts';
 import { counted, isGroup, metadataText, modeText } from '../../cli-runtime/output/mode-text.ts';
 import { paintStdout, terminalWidth } from '../../cli-runtime/output/paint.ts';
+import { listPodsCommand, podHolderFields, unlistedPodsText } from './pod-lines.ts';
 import { leftText, notesOf, queueLines } from './queue-lines.ts';
 import { earlierLines, lastFields, momentText, planFields, runFields } from './schedule-lines.ts';
 import { durationText, formatIfSet, printable } from '../../cli-runtime/output/text.ts';
@@ -34,6 +35,9 @@ export interface DescribeContext {
   /** The API server's time, in milliseconds since the epoch. */
   readonly at: number;
 }
+
+/** How many of the Pods that wait outside a lock's record are shown. */
+const MAX_PODS_BEYOND_QUEUE = 20;
 
 /** The label and text of an output field. A field without text is omitted. */
 type Field = readonly [name: string, text: string | undefined];
@@ -69,7 +73,7 @@ export function* description(
       if (view.queue.length > 0) {
         yield '';
         yield* fieldLines([['Waiting', 'the parties that have arrived']]);
-        yield* queueLines({ holders: [], queue: view.queue }, width);
+        yield* queueLines({ ...view, holders: [] }, width);
       }
       break;
     case 'LockServer':
@@ -104,17 +108,23 @@ function* lockLines(
   for (const holder of view.holders) {
     const { lockDelaySeconds: delay, releaseRequested: reason } = holder;
     const why = reason ? `: ${printable(reason)}` : '';
+    const { podLock } = holder;
+    const owner: Field[] = podLock
+      ? podHolderFields(holder, podLock, view.namespace, context.nodes.get(holder.pod ?? ''))
+      : [
+          ['Holder', printable(holder.session)],
+          ['  Process', processText(holder, context)],
+        ];
     yield '';
     yield* fieldLines([
-      ['Holder', printable(holder.session)],
-      ['  Process', processText(holder, context)],
+      ...owner,
       ['  Held', sinceText(holder.heldSeconds, holder.since)],
-      ['  Session', sessionText(holder)],
+      ['  Session', podLock ? printable(holder.session) : sessionText(holder)],
       ['  Attempt', attemptText(holder)],
       ['  Delay', delay ? `stays taken for ${durationText(delay)} after its death` : undefined],
       ['  Metadata', metadataText(holder)],
       ['  Asked', reason === null ? undefined : `to release it${why}`],
-      ['  Fence', holder.fence ?? 'not in the record yet'],
+      ['  Fence', holder.fencingToken ?? 'not in the record yet'],
       ...notesOf(holder).map((note): Field => ['  Note', note]),
     ]);
   }
@@ -132,13 +142,25 @@ function* lockLines(
     ]);
   }
   yield '';
-  yield* fieldLines([['Queue', view.queue.length === 0 ? 'nobody waits' : waiting(view)]]);
-  if (view.queue.length > 0) yield* queueLines(view, width);
-  const more = (view.waiting ?? 0) - view.queue.length;
-  if (more > 0) yield `  and ${String(more)} more`;
+  const beyondQueue = view.pods?.beyondQueue.slice(0, MAX_PODS_BEYOND_QUEUE) ?? [];
+  const shown = view.queue.length + beyondQueue.length;
+  yield* fieldLines([['Queue', shown === 0 ? 'nobody waits' : waiting(view)]]);
+  if (shown > 0) yield* queueLines({ ...view, beyondQueue }, width);
+  const more = (view.waiting ?? 0) - shown;
+  if (more > 0) yield `  and ${String(more)} more${view.pods ? `: ${listPodsCommand(view)}` : ''}`;
+  // Pods wait outside the record only if others are in its queue.
+  if (view.queue.some(({ podLock }) => podLock)) {
+    yield* fieldLines([['  Note', unlistedPodsText(view)]]);
+  }
   const ignored = view.unreadableQueue.map(printable).join(', ');
   if (view.unreadableQueue.length > 0) {
     yield* fieldLines([['Ignored', `unreadable queue entries: ${ignored}`]]);
+  }
+  for (const { message } of view.pods?.problems.slice(0, MAX_POD_PROBLEMS) ?? []) {
+    yield '';
+    for (const line of hangingLines('Problem'.padEnd(FIELD_WIDTH + 1), printable(message), width)) {
+      yield paintStdout('yellow', line);
+    }
   }
 }
 
@@ -201,13 +223,13 @@ function* serverLines(view: LockServerView): Generator<string> {
     ['Lock server', printable(view.name)],
     ...whereFields(view),
     ['State', coloured(view.state)],
-    ['Parts', `${String(parts)}${without}`],
+    ['Partitions', `${String(parts)}${without}`],
     ['Servers', servers.length === 0 ? 'none runs' : String(servers.length)],
   ]);
   for (const { session, sessionState, pod, address, parts: own } of servers) {
     const where = pod === null ? '' : `, Pod ${printable(pod)}`;
     const state = sessionState === 'live' ? '' : `, ${coloured(sessionState)}`;
-    yield `  ${printable(session)}${where}: ${printable(address ?? '?')}, ${counted(own, 'part')}${state}`;
+    yield `  ${printable(session)}${where}: ${printable(address ?? '?')}, ${counted(own, 'partition')}${state}`;
   }
 }
 
@@ -281,8 +303,13 @@ function sessionFields(view: SessionView, context: DescribeContext): Field[] {
     ['State', coloured(view.state)],
     ['Process', view.process === null ? 'none: revoked' : processText(view, context)],
     ['Began', agoText(view.ageSeconds, view.started)],
-    ['Renewed', agoText(view.renewedAgoSeconds, view.renewed)],
-    ['Ttl', durationText(view.ttlSeconds) + (left ?? '')],
+    ['Renewed', view.podLock ? undefined : agoText(view.renewedAgoSeconds, view.renewed)],
+    [
+      'Ttl',
+      view.podLock
+        ? 'none: it belongs to a Pod lock'
+        : durationText(view.ttlSeconds) + (left ?? ''),
+    ],
     ['Void', voidAttempts.map(printable).join(' ') || undefined],
     [
       'Challenge',

@@ -12,7 +12,7 @@ import type {
   StateView,
   View,
 } from '../../inspect/views.ts';
-import { holdersText } from '../../cli-runtime/output/mode-text.ts';
+import { holdersText, podHoldText } from '../../cli-runtime/output/mode-text.ts';
 import { paintStdout, terminalWidth, type Colour } from '../../cli-runtime/output/paint.ts';
 import { whenText } from './schedule-lines.ts';
 import { tableLines, type Cell, type Column } from '../../cli-runtime/output/table.ts';
@@ -83,7 +83,7 @@ const lockColumns: readonly Column<LockView>[] = [
   { title: 'WAITERS', cell: ({ queue, waiting }) => String(waiting ?? queue.length) },
   { title: 'LONGEST', cell: (lock) => duration(lock.longestWaitSeconds), expendable: 1 },
   { title: 'PROCESS', cell: processesText, wide: true },
-  { title: 'TTL LEFT', cell: ({ holders }) => duration(minRemainingTtl(holders)), wide: true },
+  { title: 'TTL LEFT', cell: remainingText, wide: true },
   { title: 'MODE', cell: ({ mode }) => mode ?? '-', wide: true },
   { title: 'FENCE', cell: ({ holders }) => latestFence(holders) ?? '-', wide: true },
   { title: 'LEASE', cell: ({ lease }) => lease || '-', wide: true },
@@ -118,11 +118,14 @@ const sessionColumns: readonly Column<SessionView>[] = [
   { title: 'SESSION', cell: ({ lease }) => lease, shrinks: true },
   { title: 'STATE', cell: ({ state }) => stateCell(state) },
   { title: 'AGE', cell: ({ ageSeconds }) => duration(ageSeconds) },
-  { title: 'TTL LEFT', cell: ({ remainingSeconds }) => duration(remainingSeconds) },
+  {
+    title: 'TTL LEFT',
+    cell: (view) => (view.podLock ? 'no ttl' : duration(view.remainingSeconds)),
+  },
   { title: 'HOLDS', cell: ({ holds }) => String(holds.length) },
   { title: 'WAITS', cell: ({ waitsFor }) => String(waitsFor.length) },
   { title: 'PROCESS', cell: ({ process }) => process ?? '-', wide: true },
-  { title: 'TTL', cell: ({ ttlSeconds }) => duration(ttlSeconds), wide: true },
+  { title: 'TTL', cell: (view) => (view.podLock ? '-' : duration(view.ttlSeconds)), wide: true },
   { title: 'POD', cell: ({ pod }) => pod ?? '-', wide: true },
   { title: 'VOID', cell: ({ voidAttempts }) => String(voidAttempts.length), wide: true },
 ];
@@ -191,14 +194,16 @@ function longestHold(holders: LockView['holders']): number | undefined {
   return spans.length === 0 ? undefined : Math.max(...spans);
 }
 
-/** The remaining TTL, in seconds, of the holder that expires first. */
-function minRemainingTtl(holders: LockView['holders']): number | undefined {
+/** The remaining TTL of the holder that expires first. If only Pods hold the lock, says how long the first one does. */
+function remainingText({ holders }: LockView): string {
   const spans = holders.flatMap(({ sessionRemainingSeconds: left }) => left ?? []);
-  return spans.length === 0 ? undefined : Math.min(...spans);
+  if (spans.length > 0) return duration(Math.min(...spans));
+  const pod = holders[0]?.podLock;
+  return pod ? podHoldText(pod) : '-';
 }
 
 function latestFence(holders: LockView['holders']): string | undefined {
-  const fences = holders.flatMap(({ fence }) => fence ?? []);
+  const fences = holders.flatMap(({ fencingToken }) => fencingToken ?? []);
   return fences.reduce<string | undefined>(
     (highest, fence) =>
       highest !== undefined && BigInt(highest) >= BigInt(fence) ? highest : fence,

@@ -1,7 +1,12 @@
-import type { EntryView, LockView, WaiterView } from '../../inspect/views.ts';
+import type { EntryView, LockPodsView, LockView, WaiterView } from '../../inspect/views.ts';
 import { hangingLines } from '../../cli-runtime/output/wrapped.ts';
 import { stateCell } from './listing.ts';
-import { metadataText, modeText } from '../../cli-runtime/output/mode-text.ts';
+import {
+  metadataText,
+  modeText,
+  ownerText,
+  podHoldText,
+} from '../../cli-runtime/output/mode-text.ts';
 import { paintStdout } from '../../cli-runtime/output/paint.ts';
 import { tableLines, type Column } from '../../cli-runtime/output/table.ts';
 import { durationText, formatIfSet } from '../../cli-runtime/output/text.ts';
@@ -10,19 +15,51 @@ const INDENT = '  ';
 /** The indentation that aligns a waiter's notes with the SESSION column. */
 const NOTE_INDENT = `${INDENT}   `;
 
-const modeColumn: Column<EntryView> = { title: 'MODE', cell: modeText };
+/** A Pod that waits outside the record has no entry. */
+type Waiter = WaiterView | LockPodsView['beyondQueue'][number];
+type Row = Waiter & { readonly turn: number };
 
-const queueColumns: readonly Column<WaiterView & { readonly turn: number }>[] = [
-  { title: '#', cell: ({ turn }) => String(turn) },
-  { title: 'SESSION', cell: ({ session }) => session || '?', shrinks: true },
-  { title: 'WAITED', cell: (waiter) => formatIfSet(waiter.waitedSeconds, durationText) ?? '?' },
-  modeColumn,
-  { title: 'STATE', cell: ({ sessionState }) => stateCell(sessionState) },
-  { title: 'TTL LEFT', cell: (waiter) => leftText(waiter) },
-  { title: 'ATTEMPT', cell: ({ attempt }) => attempt, expendable: 1 },
-];
+type Queue = Pick<LockView, 'namespace' | 'holders' | 'queue'> &
+  Partial<Pick<LockPodsView, 'beyondQueue'>>;
 
-const noteColumn: Column<EntryView> = {
+function columnsOf({ namespace, holders }: Queue, waiters: readonly Waiter[]): Column<Row>[] {
+  const [first, ...others] = [...holders, ...waiters];
+  const areAlike = others.every(({ mode }) => mode === first?.mode) && first?.permits === null;
+  const hasPods = waiters.some(({ podLock }) => podLock);
+  const hasProcesses = waiters.some(({ podLock }) => !podLock);
+  const columns: (Column<Row> | false)[] = [
+    { title: '#', cell: ({ turn }) => String(turn) },
+    {
+      title: hasPods ? 'WAITER' : 'SESSION',
+      cell: (row) => ownerText({ session: '', ...row }, namespace),
+      shrinks: true,
+    },
+    { title: 'WAITED', cell: (row) => formatIfSet(row.waitedSeconds, durationText) ?? '?' },
+    !areAlike && { title: 'MODE', cell: modeText },
+    { title: 'STATE', cell: (row) => stateCell(stateOf(row)) },
+    hasProcesses && { title: 'TTL LEFT', cell: (row) => ('attempt' in row ? leftText(row) : '-') },
+    hasPods && {
+      title: 'WILL HOLD',
+      cell: ({ podLock }) => formatIfSet(podLock, podHoldText) ?? '-',
+      expendable: 1,
+    },
+    hasProcesses && {
+      title: 'ATTEMPT',
+      cell: (row) => ('attempt' in row ? row.attempt : '-'),
+      expendable: 2,
+    },
+  ];
+  return columns.filter((column) => column !== false);
+}
+
+function stateOf(waiter: Waiter): string {
+  const state = 'attempt' in waiter ? waiter.sessionState : 'live';
+  if (!waiter.podLock || state !== 'live') return state;
+  const { status } = waiter.podLock;
+  return status === null || status === 'SchedulingGated' ? 'gated' : status;
+}
+
+const noteColumn: Column<Row> = {
   title: 'NOTE',
   cell: (waiter) => waiterNotes(waiter).join('; '),
 };
@@ -33,13 +70,9 @@ const noteColumn: Column<EntryView> = {
  *
  * @param width - columns of the terminal; unlimited if undefined
  */
-export function* queueLines(
-  { holders, queue }: Pick<LockView, 'holders' | 'queue'>,
-  width: number | undefined,
-): Generator<string> {
-  const [first, ...others] = [...holders, ...queue];
-  const areAlike = others.every(({ mode }) => mode === first?.mode) && first?.permits === null;
-  const columns = queueColumns.filter((column) => !areAlike || column !== modeColumn);
+export function* queueLines(lock: Queue, width: number | undefined): Generator<string> {
+  const queue: Waiter[] = [...lock.queue, ...(lock.beyondQueue ?? [])];
+  const columns = columnsOf(lock, queue);
   const rows = queue.map((waiter, index) => ({ ...waiter, turn: index + 1 }));
   if (width === undefined) {
     const hasNotes = queue.some((waiter) => waiterNotes(waiter).length > 0);
@@ -55,7 +88,8 @@ export function* queueLines(
   }
 }
 
-function waiterNotes(waiter: EntryView): string[] {
+function waiterNotes(waiter: Waiter): string[] {
+  if (!('attempt' in waiter)) return [];
   const metadata = metadataText(waiter);
   return [...(metadata === undefined ? [] : [metadata]), ...notesOf(waiter)];
 }

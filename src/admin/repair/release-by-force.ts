@@ -1,6 +1,7 @@
 import type { Entry } from '../../protocol/entry.ts';
 import { CHALLENGE_ANNOTATION } from '../../protocol/lease.ts';
 import { guardReportsAlive } from '../../kube/principal.ts';
+import { isPodSession } from '../../protocol/pod-lock/entry.ts';
 import { HOLDER_PREFIX, parseRecord, type LockRecord, recordIn } from '../../protocol/record.ts';
 import {
   holderIdentityOf,
@@ -140,7 +141,7 @@ export async function releaseHolder(
  */
 export async function notifyHolder({ api }: CasContext, holder: Holder): Promise<boolean> {
   const { entry, session } = holder;
-  if (!entry || session?.state !== 'present') return false;
+  if (!entry || session?.state !== 'present' || isPodSession(session.lease)) return false;
   const { name, uid = '' } = session.lease.metadata;
   const annotations = { [CHALLENGE_ANNOTATION]: holder.id };
   const limits = { fieldManager: REQUEST_FIELD_MANAGER };

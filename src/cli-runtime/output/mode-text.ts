@@ -42,7 +42,7 @@ export function isGroup({ holders }: Pick<LockView, 'holders'>): boolean {
   return holders.length > 0 && holders.every(({ member }) => member);
 }
 
-export function modeText({ mode, permits }: EntryView): string {
+export function modeText({ mode, permits }: Pick<EntryView, 'mode' | 'permits'>): string {
   return permits === null ? mode : counted(permits, 'permit');
 }
 

@@ -1,5 +1,6 @@
 import { spanText } from '../../util/duration.ts';
 import type { Entry } from '../../protocol/entry.ts';
+import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { recordIn, type LockRecord } from '../../protocol/record.ts';
 import type { LockTarget } from './context.ts';
 import type { Hold } from './held.ts';
@@ -34,11 +35,17 @@ function describeHolders({ holders }: LockRecord, { context }: LockTarget): stri
   const [first = silent] = holders.toSorted((a, b) => (a.since ?? 0) - (b.since ?? 0));
   const shown = silent ?? first;
   if (!shown) return undefined;
-  const who = sessions.ownerOf(shown) ? THIS_PROCESS : shown.session;
+  const who = sessions.ownerOf(shown) ? THIS_PROCESS : (podName(shown) ?? shown.session);
   const { since = NaN } = shown;
   const span = since > 0 ? ` for ${spanText(deps.clock.wall() - since)}` : '';
   const more = holders.length > 1 ? `, and by ${String(holders.length - 1)} more` : '';
   return `held by ${who}${silent ? ', which seems dead,' : ''}${span}${more}`;
+}
+
+/** Names the Pod that holds or waits by this entry. Returns undefined if the entry belongs to a process. */
+export function podName(entry: Entry): string | undefined {
+  const pod = podOfEntry(entry);
+  return pod && `Pod ${pod.namespace}/${pod.name}`;
 }
 
 function seemsDead({ ttl }: Entry, silence = 0): boolean {

@@ -3,6 +3,7 @@ import { LeaseholdError } from '../../util/errors.ts';
 import { contradicts } from '../../protocol/mode.ts';
 import { parseRecord, type LockRecord } from '../../protocol/record.ts';
 import type { LockTarget } from './context.ts';
+import { podName } from './held-by.ts';
 
 /**
  * Whether any holder or waiter uses this Lease with different settings, such as another number of permits. Ignores
@@ -28,7 +29,7 @@ export async function checkNoConflictingSpec(
     if (read.kind !== 'done' || !isIn(parseRecord(read.body), entry)) continue;
     throw new LeaseholdError(
       'PERMITS_DISAGREE',
-      `${name.original} is ${describeSpec(spec)} here, but ${describeSpec(entry)} in session ${entry.session}: use the same number of permits in all programs (leasehold resize changes it for all), and different names for different locks`,
+      `${name.original} is ${describeSpec(spec)} here, but ${describeSpec(entry)} in ${podName(entry) ?? `session ${entry.session}`}: use the same number of permits in all programs (leasehold resize changes it for all), and different names for different locks`,
     );
   }
 }

@@ -1,0 +1,38 @@
+import type { PodLockView } from '../../inspect/pod-locks.ts';
+import type { HolderView, LockView } from '../../inspect/views.ts';
+import { LOCK_LABEL } from '../../protocol/pod-lock/request.ts';
+import { cmd } from '../../cli-runtime/output/command-line.ts';
+import { podHoldText, podText } from '../../cli-runtime/output/mode-text.ts';
+import { durationText, formatIfSet, printable } from '../../cli-runtime/output/text.ts';
+
+export const PODS_NOT_LISTED = 'more Pods may wait: to see them needs the verb list on pods';
+
+/** The fields that `leasehold describe` shows for a Pod that holds a lock. */
+export function podHolderFields(
+  { sessionState }: HolderView,
+  pod: PodLockView,
+  lockNamespace: string,
+  node = pod.node,
+): (readonly [name: string, text: string | undefined])[] {
+  const status = [pod.status, formatIfSet(node, (name) => `on node ${name}`)].filter(Boolean);
+  const left = formatIfSet(pod.remainingSeconds, (seconds) => `; ${durationText(seconds)} left`);
+  return [
+    ['Holder', podText(pod, lockNamespace)],
+    ['  Status', printable(status.join(' ')) || undefined],
+    ['  Holds', sessionState === 'blank' ? 'no longer: revoked' : podHoldText(pod) + (left ?? '')],
+  ];
+}
+
+/** Says which waiting Pods the user cannot see. Returns undefined if the queue is complete. */
+export function unlistedPodsText({ pods }: LockView): string | undefined {
+  if (!pods || pods.listed === 'all') return undefined;
+  return pods.listed === 'none'
+    ? PODS_NOT_LISTED
+    : 'Pods of namespaces that you may not list may wait too';
+}
+
+/** The command that lists all Pods of a lock. */
+export function listPodsCommand({ name, namespace, pods }: LockView): string {
+  const isLocal = pods?.beyondQueue.every(({ podLock }) => podLock.namespace === namespace);
+  return cmd`kubectl get pods ${isLocal ? ['-n', namespace] : '-A'} -l ${`${LOCK_LABEL}=${name}`}`;
+}
