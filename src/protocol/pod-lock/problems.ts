@@ -54,7 +54,7 @@ export function requestProblem(pod: LockingPod): PodLockProblem | undefined {
     kind: 'invalid-request',
     pod,
     message: `Pod ${pod.name} cannot start, because ${pod.invalid}`,
-    remedy: 'correct the Pod and its template',
+    remedy: 'correct the Pod template, and replace the Pod',
   };
 }
 
@@ -133,7 +133,7 @@ function notStarted(
     kind: 'holder-not-ready',
     pod,
     message: `${holds}, but ${pod.phase === 'Pending' ? 'has not started' : 'is not ready'} after ${spanText(STARTUP_MS)}`,
-    remedy: `check the Pod's Events and logs, and delete it; ${AT_MOST_ANNOTATION} limits such holds`,
+    remedy: `check the Pod's Events and logs, or delete the Pod; ${AT_MOST_ANNOTATION} limits such holds`,
   };
 }
 
