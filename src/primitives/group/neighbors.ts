@@ -1,6 +1,7 @@
 import { isLeaseholdError } from '../../util/errors.ts';
 import { soon } from '../../util/soon.ts';
 import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
+import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { recordIn, parseRecord } from '../../protocol/record.ts';
 import { settle } from '../../protocol/settle.ts';
 import { change } from '../../kube/lease/compare-and-swap.ts';
@@ -168,7 +169,9 @@ export class NeighborMonitor {
   }
 
   #startWideWatch(entries: readonly Entry[]): void {
-    const ttl = Math.max(0, ...entries.map((entry) => entry.ttl)) * 1_000;
+    // The TTL of a Pod lock never ends.
+    const processes = entries.filter((entry) => !podOfEntry(entry));
+    const ttl = Math.max(0, ...processes.map((entry) => entry.ttl)) * 1_000;
     this.#wideWatchUntil = this.#target.context.deps.clock.now() + WIDE_WATCH_TTLS * ttl;
   }
 }

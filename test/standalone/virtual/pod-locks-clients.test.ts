@@ -26,7 +26,7 @@ async function createJobs(count: number): Promise<string[]> {
 /** The requests of a user who may not list or watch Pods at these paths. */
 function denying(paths: RegExp): Requests {
   const { requests } = app;
-  const denial = Promise.resolve(refused(403, 'Forbidden'));
+  const denial = Promise.resolve(refused(403, 'Forbidden', 'pods is forbidden'));
   return {
     request: (request) => (paths.test(request.path) ? denial : requests.request(request)),
     openWatch: (path, ...rest) => (paths.test(path) ? denial : requests.openWatch(path, ...rest)),
