@@ -2,7 +2,7 @@ import type { PodProblemView } from '../../inspect/pod-locks.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
 
 /** A command, and the words that introduce it. */
-export interface RemedyCommand {
+interface RemedyCommand {
   readonly purpose: string;
   readonly command: string;
 }

@@ -51,7 +51,7 @@ function unwrapped(text: string): string {
 }
 
 test('release and revoke say that a Pod keeps running, and resize admits waiting Pods', async () => {
-  const { run, json, namespace } = fixture();
+  const { run, namespace } = fixture();
   const operator = await start('a', 'b', 'c', 'd');
   const deletion = (name: string): string => `kubectl delete pod ${name} -n ${namespace}`;
 
@@ -66,7 +66,7 @@ test('release and revoke say that a Pod keeps running, and resize admits waiting
   expect(unwrapped(forced.output)).toContain(deletion('a'));
 
   const fencingToken = await tokenOf('b');
-  const { holders } = await json<LockView>(0, 'describe', 'backups');
+  const { holders } = await fixture().json<LockView>(0, 'describe', 'backups');
   expect(holders).toMatchObject([{ podLock: { name: 'b' }, fencingToken }]);
   const revoked = await run('revoke', holders[0]?.session ?? '', '--yes');
   expect(revoked).toMatchObject({ code: 0, errors: '' });
@@ -81,10 +81,15 @@ test('release and revoke say that a Pod keeps running, and resize admits waiting
 });
 
 test('doctor reports a holder that has ended while no operator runs', async () => {
-  const { cluster, json } = fixture();
+  const { cluster } = fixture();
   await (await start('a', 'b')).end();
   await cluster.expect('PATCH', `${pods()}/a/status`, { status: { phase: 'Failed' } });
-  const { findings } = await json<{ findings: { check: string }[] }>(1, 'doctor', '--ttl', '3600s');
+  const { findings } = await fixture().json<{ findings: { check: string }[] }>(
+    1,
+    'doctor',
+    '--ttl',
+    '3600s',
+  );
   expect(findings.filter(({ check }) => check === 'pod-locks')).toMatchObject([
     { level: 'bad', data: { kind: 'not-released', lock: 'backups' } },
   ]);

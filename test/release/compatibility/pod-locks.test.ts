@@ -34,7 +34,9 @@ async function send<T>(method: KubeRequest['method'], path: string, body?: objec
 function startOperator(...words: Parameters<MixedCluster['start']>) {
   const [version, ...flags] = words;
   const operator = cluster.start(version, 'operator', '--port', '0', ...flags);
-  onTestFinished(async () => void (await operator.end()));
+  onTestFinished(async () => {
+    await operator.end();
+  });
   return operator;
 }
 
