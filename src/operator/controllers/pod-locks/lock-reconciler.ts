@@ -89,7 +89,9 @@ export class LockReconciler {
       () => this.#ends.observe(this.#record),
     ];
     for (const step of steps) if (!signal.aborted) await this.#attempt(step);
-    const isAwaited = this.#deps.waiting.has(this.#lock);
+    // A queued Pod whose label was edited still waits for this lock.
+    const hasQueuedPods = this.#record?.queue.some(podOfEntry) ?? false;
+    const isAwaited = hasQueuedPods || this.#deps.waiting.has(this.#lock);
     const requeueAt = Math.min(
       this.#requeueAt,
       this.#ends.nextDeadline(this.#record),
