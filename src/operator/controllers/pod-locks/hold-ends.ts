@@ -16,6 +16,8 @@ const TRUNCATION_MS = 1_000;
 interface Observation {
   /** When a read first showed that the Pod is missing, or in a terminal phase without the kubelet's confirmation. */
   goneSince?: number;
+  /** The longest grace period that the Pod has had. A forced deletion does not shorten one that the kubelet has begun. */
+  graceSeconds?: number;
   /** When `at-most` has passed. */
   limitAt?: number;
   /** When to read the Pod again. */
@@ -75,10 +77,9 @@ export class HoldEnds {
   }
 
   #graceEndsAt(entry: Entry, owner: EntryPod): number {
-    const { goneSince = Infinity } = this.#observations.get(owner.uid) ?? {};
+    const { goneSince = Infinity, graceSeconds = 0 } = this.#observations.get(owner.uid) ?? {};
     // Only waiters have `seen`. The operator has not ungated the Pod of a waiter, so nothing can still be running.
     if (entry.seen !== undefined) return goneSince;
-    const { graceSeconds = 0 } = this.#context.lockingPods.get(owner.uid) ?? {};
     return goneSince + Math.max(owner.graceSeconds, graceSeconds) * 1_000 + MARGIN_MS;
   }
 
@@ -92,6 +93,7 @@ export class HoldEnds {
       return;
     }
     delete observation.recheckAt;
+    observation.graceSeconds = Math.max(observation.graceSeconds ?? 0, pod.graceSeconds);
     if (pod.end === 'unproven') observation.goneSince ??= clock.now();
     if (owner.atMostSeconds === undefined || pod.isGated || 'limitAt' in observation) return;
     // Subtract the time since the ungating by the API server's clock. Otherwise each new leader would start again.
