@@ -12,6 +12,7 @@ const SEEDS = 2;
  */
 const OPT_IN_SEEDS = {
   operator: 4,
+  'pod-locks': 4,
   jobs: 4,
   shards: 4,
   shared: 6,

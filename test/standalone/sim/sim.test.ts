@@ -6,6 +6,7 @@ import { simulate } from './simulate.ts';
 const SCENARIOS = [
   ...DEFAULT_SCENARIOS.map(({ name }) => name),
   'operator',
+  'pod-locks',
   'jobs',
   'shards',
   'shared',

@@ -20,6 +20,10 @@ export type Invariant =
   | 'kept'
   /** A process adds itself to a lock only after the API server has confirmed the creation of its session. */
   | 'unconfirmed'
+  /** A Pod is queued only if it may use the lock, and loses its gate only while it holds the lock. */
+  | 'ungranted'
+  /** A Pod has at most one entry in a lock. While no faults are injected, it has an entry in only one lock. */
+  | 'queued-twice'
   /** An election counts each change of leader exactly once. */
   | 'transitions'
   /** No client of a lock server loses a lock while no faults are injected. */

@@ -77,7 +77,7 @@ export class Node {
  * Creates an embedded API server, because the simulator's `LeaseStore` cannot store Pods. Every write of a Lease is
  * checked against the invariants.
  */
-function embeddedServer(world: World, dice: Dice): ApiHandler {
+export function embeddedServer(world: World, dice: Dice): ApiHandler {
   const handler = new ApiHandler({
     clock: new VirtualHost(world.time),
     random: seeded(dice.below(2 ** 31)),

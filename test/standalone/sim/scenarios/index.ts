@@ -2,6 +2,7 @@ import type { Scenario } from '../scenario.ts';
 import { doubt } from './doubt.ts';
 import { jobs } from './jobs.ts';
 import { operator } from './operator.ts';
+import { podLocks } from './pod-locks.ts';
 import { DEFAULT_SCENARIOS, limits, rests } from './defaults.ts';
 import { rollouts } from './rollouts.ts';
 import { shards } from './shards.ts';
@@ -13,6 +14,7 @@ const OPT_IN_SCENARIOS: readonly Scenario[] = [
   jobs,
   limits,
   operator,
+  podLocks,
   rests,
   rollouts,
   shards,

@@ -34,6 +34,7 @@ export class Registry implements GroundTruth {
   readonly #takenFences = new Map<string, bigint>();
   readonly #everStolen = new Set<string>();
   readonly #revived = new Set<string>();
+  readonly #podSessions = new Set<string>();
 
   constructor(time: VirtualTime) {
     this.#time = time;
@@ -89,6 +90,11 @@ export class Registry implements GroundTruth {
     if (!this.#bySuffix.has(session.suffix)) this.#bySuffix.set(session.suffix, known);
   }
 
+  /** Called when an operator has created a session for a Pod. `PodHoldChecker` checks the entries of such sessions. */
+  beganForPod(sessionUid: string): void {
+    this.#podSessions.add(sessionUid);
+  }
+
   /**
    * Returns the simulated time at which the process learned that this session was created. Returns undefined if the
    * process never got that response.
@@ -98,7 +104,7 @@ export class Registry implements GroundTruth {
   }
 
   ownerOf(sessionUid: string): string | undefined {
-    return this.#sessions.get(sessionUid)?.process;
+    return this.#podSessions.has(sessionUid) ? 'a Pod' : this.#sessions.get(sessionUid)?.process;
   }
 
   isRelied(sessionUid: string): boolean {
