@@ -8,6 +8,7 @@ import { lockServers } from './lock-servers.ts';
 import { locks } from './locks.ts';
 import { modes } from './modes.ts';
 import { operator } from './operator.ts';
+import { podLocks } from './pod-locks.ts';
 import { repair } from './repair.ts';
 import { schedules } from './schedules.ts';
 import { sessions } from './sessions.ts';
@@ -27,6 +28,7 @@ export const MUTANTS: readonly Mutant[] = [
   schedules,
   state,
   groups,
+  podLocks,
   repair,
   lockServers,
 ].flatMap((rules) => Object.entries(rules).map(([name, mutant]) => ({ name, ...mutant })));
