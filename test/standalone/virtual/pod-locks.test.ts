@@ -293,6 +293,7 @@ describe('Pods and processes on one lock', () => {
       world.process(name, '').leasehold.semaphore('database', { permits: 2 });
     const held = await world.time.settled(semaphore('a').acquire());
     await world.gated('job', { permits: '3' });
+    expect(world.entries()).toEqual(['process']);
     const other = await world.time.settled(semaphore('b').acquire());
     await world.time.settled(Promise.all([held.release(), other.release()]));
     await world.idle();
