@@ -91,7 +91,9 @@ export class GatedPods {
     const dice = this.#dice;
     const isElsewhere = dice.chance(0.25);
     const permit = { mode: 'permit', weight: 1, limit: SEMAPHORE.permits } as const;
-    const reader = dice.chance(0.3) ? ({ mode: 'shared', weight: 1, limit: 0 } as const) : undefined;
+    const reader = dice.chance(0.3)
+      ? ({ mode: 'shared', weight: 1, limit: 0 } as const)
+      : undefined;
     const untilReady = dice.chance(0.2);
     const atMostSeconds = dice.chance(0.2) ? 1 + dice.below(6) : undefined;
     const maxRunMs = untilReady || atMostSeconds !== undefined ? 12_000 : 2_000;

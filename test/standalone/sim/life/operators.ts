@@ -47,7 +47,8 @@ export class Operators {
       connect: (host) => new OperatorRequests(world, host, name, this.#handler),
     });
     const { requests, host: clock } = process;
-    requests.network.server = this.#dice.pick(world.controlPlane.servers) ?? requests.network.server;
+    requests.network.server =
+      this.#dice.pick(world.controlPlane.servers) ?? requests.network.server;
     const report: Reporter = (event) => {
       if (event.type === 'failed') world.note(name, `cannot ${event.what}: ${String(event.error)}`);
       if (event.type !== 'pod-released') return;

@@ -1,10 +1,6 @@
 import type { KubeRequest } from '../../../../src/kube/transport/transport.ts';
 import type { ApiHandler } from '../../../../src/testing/api-server/handler.ts';
-import {
-  listAt,
-  textAt,
-  type KubeObject,
-} from '../../../../src/testing/api-server/object.ts';
+import { listAt, textAt, type KubeObject } from '../../../../src/testing/api-server/object.ts';
 import { DirectClient } from '../../../../src/testing/virtual/direct-requests.ts';
 
 /**
@@ -19,7 +15,7 @@ export class PodObject {
   readonly #path: string;
 
   /** Creates the Pod. */
-  constructor(handler: ApiHandler, namespace: string, name: string, pod: KubeObject) {
+  constructor(handler: ApiHandler, namespace: string, name: string, pod: { metadata: object }) {
     const path = `/api/v1/namespaces/${namespace}/pods`;
     this.#handler = handler;
     this.#client = new DirectClient(handler, handler.tokens.ofUser('admin', ['system:masters']));
@@ -44,7 +40,10 @@ export class PodObject {
   patch(fieldManager: string, body: object, subresource = ''): void {
     if (!this.exists) return;
     const contentType = 'application/merge-patch+json';
-    this.#send({ method: 'PATCH', path: this.#path + subresource, body, contentType }, fieldManager);
+    this.#send(
+      { method: 'PATCH', path: this.#path + subresource, body, contentType },
+      fieldManager,
+    );
   }
 
   delete(gracePeriodSeconds: number): void {

@@ -137,9 +137,12 @@ class PodLockCluster {
 
     const { 'events repeated': _, ...servers } = SERVERS;
     const faults = { ...MACHINES, ...servers, ...this.#operators.faults() };
+    const restartOperator = (): void => {
+      if (this.#operators.running.length < 2) this.#operators.start();
+    };
     const crashed = (victim: VirtualProcess): void => {
       if (this.#clients.delete(victim)) this.#startClient();
-      else world.time.schedule(dice.mostlyShort(10_000), () => void this.#operators.start());
+      else world.time.schedule(dice.mostlyShort(10_000), restartOperator);
     };
     await withFaults(world, dice, { faults, crashed }, FAULTS_MS);
   }
@@ -180,7 +183,10 @@ class PodLockCluster {
     const names = new Set(this.#operators.running.map(({ name }) => name));
     const sent = requests.slice(from).find((one) => names.has(one.process) && one.verb !== 'watch');
     if (!sent) return;
-    throw new Violation('requests', `${sent.process} ${sent.verb} ${sent.name}, but nothing changed`);
+    throw new Violation(
+      'requests',
+      `${sent.process} ${sent.verb} ${sent.name}, but nothing changed`,
+    );
   }
 
   /** Waits until no lock and no session of a Pod exists. */

@@ -146,7 +146,8 @@ export const podLocks: Rules = {
   },
   'pod-phase-from-anybody': {
     rule: 'if one field manager wrote both the phase and the container statuses',
-    without: 'The control plane fails a Pod whose container has restarted since its last reported exit.',
+    without:
+      'The control plane fails a Pod whose container has restarted since its last reported exit.',
     file: LOCKING_POD,
     find: 'isPhaseFromKubelet(metadata) &&',
     replace: '',
@@ -226,7 +227,8 @@ export const podLocks: Rules = {
   },
   'pod-longer-grace-period-forgotten': {
     rule: 'It uses the longer grace period of a deletion if it has seen one',
-    without: 'A forced deletion follows a deletion with a long grace period, which the container still uses.',
+    without:
+      'A forced deletion follows a deletion with a long grace period, which the container still uses.',
     file: HOLD_ENDS,
     find: 'Math.max(owner.graceSeconds, graceSeconds)',
     replace: 'owner.graceSeconds',
