@@ -123,6 +123,21 @@ describe('Pod locks when operators fail', () => {
     expect(world.entries()).toEqual(['holder', 'next']);
   });
 
+  test('an operator whose cache lacks a lock continues from the record that it has read', async () => {
+    const stale = world.operator({ podLocks: true });
+    const openWatch = stale.requests.openWatch.bind(stale.requests);
+    stale.requests.openWatch = (path, ...rest) =>
+      path.endsWith('/leases') ? new Promise(() => undefined) : openWatch(path, ...rest);
+    const first = await world.operate();
+    await world.holderAndNext();
+    first.stop();
+    stale.lead();
+    await world.idle();
+    await world.remove('holder');
+    await world.time.advance(GRACE_MS + 1_000);
+    expect(world.ungated()).toEqual(['next']);
+  });
+
   test('a Pod that was deleted during a gap in the watch keeps its lock for the grace period', async () => {
     const operator = await world.operate();
     await world.gated('holder');

@@ -133,13 +133,13 @@ export class LockReconciler {
     const isOver = (entry: Entry): boolean =>
       this.#ends.reasonFor(entry) !== undefined || this.#processes.isDead(entry);
     await compareAndSwap(this.#cas, this.#lock.name, { lease: this.#record?.lease }, (lease) => {
-      const record = this.#read(lease);
+      const record = this.#update(lease);
       const settlement = record && settle(record, isOver);
       if (!record || !settlement || settlement.action === 'none') return { result: undefined };
       return {
         write: async () => (await writeRecord(this.#cas, record, settlement)).outcome,
         done: (response) => {
-          this.#wrote(settlement.action === 'delete' ? undefined : (response as Lease));
+          this.#update(settlement.action === 'delete' ? undefined : (response as Lease));
           for (const entry of record.holders) this.#reportIfReleased(entry);
         },
       };
@@ -191,7 +191,7 @@ export class LockReconciler {
     );
     const { api, clock } = this.#cas;
     await compareAndSwap(this.#cas, this.#lock.name, { lease: this.#record?.lease }, (lease) => {
-      const record = this.#read(lease);
+      const record = this.#update(lease);
       const added = newcomers
         .filter(({ pod }) => mayEnqueue(record, pod))
         .slice(0, freePlaces(record));
@@ -203,7 +203,7 @@ export class LockReconciler {
           record
             ? api.replace(enqueuedLease(record, added, now))
             : api.create(createdLease(first, now)),
-        done: (response) => this.#wrote(response as Lease),
+        done: (response) => void this.#update(response as Lease),
       };
     });
   }
@@ -230,15 +230,17 @@ export class LockReconciler {
       .some((lock) => lock.namespace === namespace && lock.name !== name);
   }
 
-  #read(lease: Lease | undefined): LockRecord | undefined {
-    if (lease !== this.#record?.lease) this.#record = lease && parseRecord(lease);
-    return this.#record;
-  }
-
-  /** @param lease - the response to a write; undefined after a DELETE */
-  #wrote(lease: Lease | undefined): void {
+  /**
+   * Stores the response to a read or write, so that the next reconcile does not go back to an older cached record.
+   *
+   * @param lease - undefined if the lock has no Lease
+   */
+  #update(lease: Lease | undefined): LockRecord | undefined {
+    if (lease === this.#record?.lease) return this.#record;
     const deletedAfter = this.#record?.version ?? 0n;
-    this.#minVersion = this.#read(lease)?.version ?? deletedAfter + 1n;
+    this.#record = lease && parseRecord(lease);
+    this.#minVersion = this.#record?.version ?? deletedAfter + 1n;
+    return this.#record;
   }
 }
 
