@@ -43,11 +43,14 @@ export class BareClient {
   /** Resolves when the watch is established. `onChange` is called for each later change. */
   async watch(name: string, resourceVersion: string, onChange: () => void): Promise<void> {
     const query = `watch=true&fieldSelector=metadata.name%3D${name}&resourceVersion=${resourceVersion}`;
-    const path = `${this.collection}?${query}`;
+    await this.follow(`${this.collection}?${query}`, onChange);
+  }
+
+  /** Resolves when the server has responded. `onData` is called for each part of the streamed response. */
+  async follow(path: string, onData: (chunk: Buffer) => void): Promise<void> {
     const response = await this.#send(this.#watches, 'GET', path);
-    if (response.statusCode !== 200)
-      throw new Error(`watch ${name}: ${String(response.statusCode)}`);
-    response.on('data', onChange);
+    if (response.statusCode !== 200) throw new Error(`GET ${path}: ${String(response.statusCode)}`);
+    response.on('data', onData);
     response.on('error', () => undefined);
   }
 

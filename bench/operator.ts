@@ -1,8 +1,6 @@
-import { spawn } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ApiServer } from '../src/testing/index.ts';
 import { objectAt } from '../src/testing/api-server/object.ts';
@@ -16,16 +14,11 @@ import {
   terminated,
 } from '../harness/cluster/population.ts';
 import { build } from './build.ts';
+import { nodeOptions, spawnOperator } from './operator-process.ts';
 import { memoryOf, processorTimeOf } from './proc.ts';
 import type { Figure } from './report.ts';
 import { median, monotonic } from '../harness/util/statistics.ts';
 
-const program = join(import.meta.dirname, '../dist/cli/main.js');
-/**
- * The operator's heap limits under the Helm chart. In a Pod, Node.js derives the old space size from the memory limit.
- * Here the size must be set explicitly.
- */
-const nodeOptions = '--max-semi-space-size=4 --max-old-space-size=256';
 const idleMilliseconds = 60_000;
 const deaths = 20;
 /** The number of Pods that die at once, to simulate a node failure. Together they have 500 sessions. */
@@ -47,13 +40,10 @@ export async function measure(): Promise<Figure[]> {
   const kubeconfig = join(directory, 'kubeconfig');
   await writeFile(kubeconfig, server.kubeconfig(), { mode: 0o600 });
   const start = monotonic();
-  const child = spawn('node', [program, 'operator', '--port', '0'], {
-    env: { PATH: process.env.PATH, KUBECONFIG: kubeconfig, NODE_OPTIONS: nodeOptions },
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
+  const { child, port: listening } = spawnOperator(kubeconfig);
   const pid = child.pid ?? 0;
   try {
-    const port = await portOf(child.stdout);
+    const port = await listening;
     const get = async (path: string): Promise<Response> => fetch(`http://127.0.0.1:${port}${path}`);
     await until(async () => (await get('/readyz')).ok);
     const synced = monotonic() - start;
@@ -165,19 +155,6 @@ async function reclaimed(server: ApiServer, pods: readonly number[]): Promise<nu
   const end = await promise;
   unsubscribe();
   return end - start;
-}
-
-async function portOf(output: NodeJS.ReadableStream): Promise<string> {
-  const lines = createInterface({ input: output });
-  return new Promise((resolve, reject) => {
-    lines.on('line', (line) => {
-      const port = /"event":"started","port":(\d+)/.exec(line)?.[1];
-      if (port !== undefined) resolve(port);
-    });
-    lines.on('close', () => {
-      reject(new Error('the operator has ended'));
-    });
-  });
 }
 
 async function until(condition: () => Promise<boolean>): Promise<void> {

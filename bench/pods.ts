@@ -1,12 +1,5 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { findElector, findKubectl } from '../harness/cluster/binaries.ts';
-import { findBuilder } from '../harness/image/builder.ts';
-import { buildProjectImage } from '../harness/image/project.ts';
-import { startNode } from '../harness/node/node.ts';
-import { surroundingsVariable } from '../harness/pods/surroundings.ts';
+import { findElector } from '../harness/cluster/binaries.ts';
 import { World } from '../harness/pods/world.ts';
 import { serverDeaths } from './lock-server/in-pods.ts';
 import { ownAddressFor } from './peers/own-address.ts';
@@ -14,11 +7,10 @@ import { startPostgres } from '../harness/databases/postgres.ts';
 import { checkPeers } from '../harness/databases/programs.ts';
 import { startRedis } from '../harness/databases/redis.ts';
 import { reclaimedDeaths, slowDeaths, supervisedDeaths } from './pod-deaths.ts';
+import { onRealNode } from './real-node.ts';
 import type { Figure } from './report.ts';
 import { rollingUpdate, type Update } from './rolling-update.ts';
 import { median, sum } from '../harness/util/statistics.ts';
-
-const image = 'leasehold.test/leasehold:bench';
 
 /** The number of repetitions of each scenario. */
 interface Counts {
@@ -43,30 +35,16 @@ interface Counts {
 export async function measure(): Promise<Figure[]> {
   checkPeers('postgres', 'redis');
   const counts = countsOf(process.argv.slice(3));
-  const directory = await mkdtemp(join(tmpdir(), 'leasehold-bench-'));
-  const builder = await findBuilder();
-  const archive = join(directory, 'image.tar');
-  await buildProjectImage(builder, image);
-  await builder.save(image, archive);
   // Build the client-go test program now, so that the build does not disturb a measurement.
   await findElector();
-  const node = await startNode();
-  try {
-    await node.importImage(archive);
-    const path = join(directory, 'surroundings.json');
-    const kubeconfig = node.cluster.kubeconfigPath;
-    await writeFile(path, JSON.stringify({ kubeconfig, image, kubectl: await findKubectl() }));
-    process.env[surroundingsVariable] = path;
-    const host = await ownAddressFor(new URL(node.cluster.url).hostname);
+  return onRealNode(async (url) => {
+    const host = await ownAddressFor(new URL(url).hostname);
     return [
       ...(await deaths(host, counts)),
       ...(await rollingUpdates(counts.updates)),
       ...(await lockServers(counts.servers)),
     ];
-  } finally {
-    await node.stop();
-    await rm(directory, { recursive: true });
-  }
+  });
 }
 
 function countsOf(args: readonly string[]): Counts {

@@ -35,6 +35,10 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     'recovery with real Pods on a real node, and a rolling update (needs Linux and root)',
     () => import('./pods.ts'),
   ],
+  'pod-locks': [
+    'Pod locks with up to 5,000 gated Pods; with --node, the gap between Jobs on a real node (needs Linux and root)',
+    () => import('./pod-locks/measure.ts'),
+  ],
   sidecar: [
     'the clients compared with plain HTTP requests, and the memory of the sidecar (needs Python, a JDK and Maven)',
     () => import('./sidecar/measure.ts'),
