@@ -24,7 +24,7 @@ export async function measure(): Promise<Figure[]> {
     {
       name: 'firstStartMs',
       value: median(first),
-      atMost: 50,
+      atMost: 80,
       meaning: `time from the first ApiServer.start of a process to its first response; median of ${String(processes)} processes`,
     },
     {

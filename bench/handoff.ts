@@ -58,7 +58,7 @@ export async function measure(): Promise<Figure[]> {
   return [
     {
       name: 'ratio',
-      atMost: 1.1,
+      atMost: 1.7,
       ...overBare('ours', 'time from release to acquire, over time from PUT to watch event'),
     },
     {

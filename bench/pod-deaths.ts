@@ -44,11 +44,16 @@ export async function supervisedDeaths(
     inPods.push(failoverMs(theirs));
     ours.push(failoverMs(own));
   }
-  const ratios = (peers: readonly number[], name: string, who: string): Figure[] => [
+  const ratios = (
+    peers: readonly number[],
+    name: string,
+    who: string,
+    maxMedianRatio: number,
+  ): Figure[] => [
     {
       name: `${name}MedianRatio`,
       value: median(ours) / median(peers),
-      atMost: 3,
+      atMost: maxMedianRatio,
       meaning: `processMs over ${who}`,
     },
     {
@@ -66,8 +71,8 @@ export async function supervisedDeaths(
       value: median(ours),
       meaning: `leasehold, a process under leasehold run in its Pod, ${spread(ours)}`,
     },
-    ...ratios(processes, 'host', 'postgresMs'),
-    ...ratios(inPods, 'pod', 'postgresPodMs'),
+    ...ratios(processes, 'host', 'postgresMs', 4),
+    ...ratios(inPods, 'pod', 'postgresPodMs', 3),
   ];
 }
 

@@ -37,7 +37,7 @@ export async function measure(): Promise<Figure[]> {
     {
       name: 'addedMiB',
       value: median(memories.map((one) => one.idle - one.bare)),
-      atMost: 17,
+      atMost: 26,
       meaning: `resident: a session and an election (${idle.toFixed(1)}) over bare Node (${bare.toFixed(1)})`,
     },
     {

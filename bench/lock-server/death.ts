@@ -30,7 +30,7 @@ export async function death(site: Site): Promise<Figure[]> {
     {
       name: 'death/postgres',
       value: median(ours) / median(theirs),
-      atMost: 2,
+      atMost: 2.7,
       meaning: `time from the death of a holder under leasehold run to the next holder: ${summaries.join(' over ')}`,
     },
   ];

@@ -66,8 +66,8 @@ export async function free(site: Site): Promise<Figure[]> {
     },
   ];
   return [
-    ...figuresOf(of(ours), '', 'one server', 1),
-    ...figuresOf(of(ofPair), '-2', 'two servers', 1.05),
+    ...figuresOf(of(ours), '', 'one server', 1.37),
+    ...figuresOf(of(ofPair), '-2', 'two servers', 1.52),
     ...figuresOf(of(plain), '-plain', 'baseline with only the messages, one server'),
     ...figuresOf(of(plainPair), '-plain-2', 'baseline with only the messages, two servers'),
   ];

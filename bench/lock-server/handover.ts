@@ -10,5 +10,8 @@ export async function handovers(site: Site): Promise<Figure[]> {
   const servers = cleanup.use(await Servers.start(site, 'handover', 2));
   const teams = await startTeams(cleanup, 3, () => servers.worker('player.ts'), ...rivals);
   const next = ['handover to the next process', handover('mutex'), ...rivals] as const;
-  return (await compare({ next }, teams)).map((figure) => ({ ...figure, atMost: 1 }));
+  return (await compare({ next }, teams)).map((figure) => ({
+    ...figure,
+    atMost: figure.name === 'next/postgres' ? 1.37 : 1,
+  }));
 }

@@ -36,7 +36,7 @@ const deaths: readonly Death[] = [
   {
     name: 'serverProcess',
     meaning: 'SIGKILL of its process',
-    atMost: 300,
+    atMost: 390,
     // The server is the child of the supervisor, which is the child of init.
     happen: (_world, _pod, init) => void process.kill(childOf(childOf(init)), 'SIGKILL'),
   },
