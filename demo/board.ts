@@ -1,5 +1,6 @@
 import { performance } from 'node:perf_hooks';
 import { median } from '../harness/util/statistics.ts';
+import type { BackupPods } from './backup-pods.ts';
 import type { Cluster } from './cluster.ts';
 import type { TimedEvent } from './events.ts';
 import type { History } from './history.ts';
@@ -13,6 +14,7 @@ interface Sources {
   /** The lock servers. */
   readonly servers: Workers;
   readonly orders: Orders;
+  readonly backups: BackupPods;
   readonly history: History;
   readonly account: ProtectedResource;
   readonly elapsed: number;
@@ -30,12 +32,12 @@ export type Board = ReturnType<typeof boardOf>;
 export type WorkerRow = Board['workers'][number];
 
 export function boardOf(sources: Sources) {
-  const { cluster, workers, servers, orders, history, account, ...rest } = sources;
+  const { cluster, workers, servers, orders, backups, history, account, ...rest } = sources;
   const { holder, queue } = cluster.lock('account');
   const turn = history.turnAt('account');
   const isItsTurn = turn !== undefined && turn.worker === holder;
   const led = cluster.leader('leader');
-  const { handoversMs, staleRefused, overlaps } = history.stats();
+  const { handoversMs, staleRefused, overlaps, podRuns, podOverlaps } = history.stats();
   return {
     ...rest,
     kubeconfig: cluster.kubeconfig,
@@ -71,6 +73,12 @@ export function boardOf(sources: Sources) {
     orders: {
       turns: orders.turns,
       servers: servers.all.map(({ name }) => ({ name, state: stateOf(servers, name) })),
+    },
+    pods: {
+      running: backups.running,
+      gated: backups.gated,
+      runs: podRuns,
+      overlaps: podOverlaps,
     },
   };
 }

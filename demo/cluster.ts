@@ -2,6 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { unlessThrown } from '../src/util/errors.ts';
 import type { Lease } from '../src/protocol/lease.ts';
+import { lockingPod, type LockingPod } from '../src/protocol/pod-lock/locking-pod.ts';
 import { parseRecord } from '../src/protocol/record.ts';
 import type { Cluster as OpenCluster } from '../src/kube/cluster.ts';
 import { clusterOf } from '../src/testing/connect-to-server.ts';
@@ -9,6 +10,8 @@ import { ApiServer } from '../src/testing/index.ts';
 
 const NAMESPACE = 'default';
 const PODS = `/api/v1/namespaces/${NAMESPACE}/pods`;
+const NODE = 'this-machine';
+const MERGE_PATCH = 'application/merge-patch+json';
 
 /** The demo's embedded API server, with a Pod for each worker. */
 export class Cluster implements AsyncDisposable {
@@ -37,23 +40,41 @@ export class Cluster implements AsyncDisposable {
 
   /** Creates a running Pod, and returns a kubeconfig with the Pod's service account token. */
   async createPod(name: string): Promise<string> {
-    this.#request('POST', PODS, {
+    this.addPod({
       metadata: { name, labels: { app: 'leasehold-demo' } },
       spec: {
-        nodeName: 'this-machine',
+        nodeName: NODE,
         containers: [{ name: 'worker', image: 'example.invalid/worker' }],
       },
     });
-    this.#setPhase(name, 'Running');
+    this.setPodStatus(name, { phase: 'Running' });
     const token = this.#server.token({ pod: { namespace: NAMESPACE, name } });
     const file = join(this.#directory, `${name}.kubeconfig`);
     await writeFile(file, this.#server.kubeconfig({ token }), { mode: 0o600 });
     return file;
   }
 
+  addPod(pod: object): void {
+    this.#request('POST', PODS, pod);
+  }
+
+  /** Assigns the Pod to the node. The embedded API server has no `binding` subresource. */
+  bindPod(name: string): void {
+    this.#request('PATCH', `${PODS}/${name}`, { spec: { nodeName: NODE } }, MERGE_PATCH);
+  }
+
+  setPodStatus(name: string, status: object): void {
+    this.#request('PATCH', `${PODS}/${name}/status?fieldManager=kubelet`, { status }, MERGE_PATCH);
+  }
+
+  pods(): LockingPod[] {
+    const pods = this.#server.handler.store.list('pods', `${NAMESPACE}/`);
+    return pods.flatMap((pod) => lockingPod(pod) ?? []);
+  }
+
   /** Sets the Pod's phase to Failed, as the kubelet does when the process has exited. */
   failPod(name: string): void {
-    this.#setPhase(name, 'Failed');
+    this.setPodStatus(name, { phase: 'Failed' });
   }
 
   /** Deletes the Pod. The garbage collector then removes the session that the Pod owns. */
@@ -106,11 +127,6 @@ export class Cluster implements AsyncDisposable {
   #lease(name: string): Lease | undefined {
     const object = this.#server.handler.store.get('leases', `${NAMESPACE}/${name}`);
     return object as Lease | undefined;
-  }
-
-  #setPhase(name: string, phase: string): void {
-    const type = 'application/merge-patch+json';
-    this.#request('PATCH', `${PODS}/${name}/status`, { status: { phase } }, type);
   }
 
   /** Sends a request as the admin. Ignores 404, because the user may have deleted the Pod. */

@@ -4,12 +4,14 @@ import { serveDashboard } from '../src/dashboard/server/serve-dashboard.ts';
 import { setInvocation } from '../src/cli-runtime/output/command-line.ts';
 import type { ChildExit } from '../harness/process/child.ts';
 import { SeededRandom } from '../harness/util/seeded-random.ts';
+import { BackupPods } from './backup-pods.ts';
 import { boardOf, type Board } from './board.ts';
 import { CaretakerClient } from './caretaker-client.ts';
 import { Cluster } from './cluster.ts';
 import type { DemoEvent, TimedEvent } from './events.ts';
 import { History, type Stats, type Interruption, type RecordResult } from './history.ts';
 import type { FromWorker, Operation, ResourceName, WorkerProcess } from './messages.ts';
+import { startOperator } from './operator.ts';
 import { Orders } from './orders.ts';
 import { ManualControls } from './manual-controls.ts';
 import { ProtectedResource } from './protected-resource.ts';
@@ -71,6 +73,7 @@ class Demo implements FaultTarget, WorkersObserver {
   readonly #orders = new Orders();
   readonly #workers: Workers;
   readonly #servers: Workers;
+  readonly #backups: BackupPods;
   readonly #faults: FaultScheduler;
   readonly #startedAt = performance.now();
   readonly #frozenAt = new Map<string, number>();
@@ -99,6 +102,13 @@ class Demo implements FaultTarget, WorkersObserver {
       ttlSeconds: SERVER_TTL_SECONDS,
       seed,
     });
+    this.#backups = new BackupPods(cluster, {
+      podStarted: (pod, fence, gated) => {
+        this.#history.podStarted(pod);
+        this.#emit({ type: 'pod-runs', pod, fence, gated });
+      },
+      podEnded: (pod) => this.#history.podEnded(pod),
+    });
     const gapMs = Math.min(4_000, seconds * 100);
     this.#faults = new FaultScheduler(this, new SeededRandom(seed), gapMs);
   }
@@ -111,6 +121,9 @@ class Demo implements FaultTarget, WorkersObserver {
     this.#emit({ type: 'server', url, kubeconfig, page });
     await using servers = this.#servers;
     await using workers = this.#workers;
+    await using _operator = startOperator(this.#cluster.open(), failed.reject);
+    using backups = this.#backups;
+    backups.start(failed.reject);
     servers.start(failed.reject);
     workers.start(failed.reject);
     const mayBegin = (): boolean => this.#elapsed < this.#totalMs - MAX_FAULT_MS;
@@ -289,6 +302,7 @@ class Demo implements FaultTarget, WorkersObserver {
       workers: this.#workers,
       servers: this.#servers,
       orders: this.#orders,
+      backups: this.#backups,
       history: this.#history,
       account: this.#resource('account'),
       elapsed: this.#elapsed,

@@ -22,6 +22,13 @@ export type DemoEvent =
       readonly queue: readonly string[];
       readonly handover: { readonly from: string; readonly ms: number } | undefined;
     }
+  | {
+      readonly type: 'pod-runs';
+      readonly pod: string;
+      /** Undefined if somebody other than the operator has removed the Pod's gate. */
+      readonly fence: string | undefined;
+      readonly gated: readonly string[];
+    }
   | { readonly type: 'leads'; readonly worker: string; readonly fence: bigint }
   | {
       readonly type: 'died';
@@ -90,6 +97,8 @@ export function eventText(event: DemoEvent): string {
       return `${event.worker} starts, pid ${String(event.pid)}${event.replaced === undefined ? '' : `, for ${event.replaced}`}`;
     case 'holds':
       return `${event.worker} holds the lock${handoverText(event.handover)}, fence ${String(event.fence)}; ${queueText(event.queue)}`;
+    case 'pod-runs':
+      return `Pod ${event.pod} runs, fence ${event.fence ?? 'none'}; ${queueText(event.gated)}`;
     case 'leads':
       return `${event.worker} leads, fence ${String(event.fence)}`;
     case 'died':

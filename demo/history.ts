@@ -53,11 +53,16 @@ export interface Stats {
   /** The number of times that a holder still considered its lock valid after a later holder had started. */
   readonly overlaps: number;
   readonly operations: number;
+  /** The number of Pods that have started under the Pod lock. */
+  readonly podRuns: number;
+  /** The number of these Pods that started while another one was running. */
+  readonly podOverlaps: number;
 }
 
 /**
- * A log of the operations that the protected resources received. The demo's statistics come only from this log, and not
- * from the lock itself. So a broken lock would show up in the statistics.
+ * A log of the operations that the protected resources received, and of the Pods that the simulated kubelet ran. The
+ * demo's statistics come only from this log, and not from the lock itself. So a broken lock would show up in the
+ * statistics.
  */
 export class History {
   readonly #handoversMs: number[] = [];
@@ -65,8 +70,11 @@ export class History {
   readonly #overlapping = new Set<string>();
   readonly #turns = new Map<ResourceName, OpenTurn>();
   readonly #counts = new Map<string, number>();
+  readonly #runningPods = new Set<string>();
   #staleRefused = 0;
   #operations = 0;
+  #podRuns = 0;
+  #podOverlaps = 0;
 
   record(operation: ObservedOperation): RecordResult {
     const { at, resource, kind, worker, fence, valid, accepted, contended } = operation;
@@ -93,6 +101,16 @@ export class History {
     const ms = at - releasedAt;
     if (resource === 'account') this.#handoversMs.push(ms);
     return { began, handover: { from: turn.worker, ms }, recovered };
+  }
+
+  podStarted(pod: string): void {
+    this.#podRuns += 1;
+    if (this.#runningPods.size > 0) this.#podOverlaps += 1;
+    this.#runningPods.add(pod);
+  }
+
+  podEnded(pod: string): void {
+    this.#runningPods.delete(pod);
   }
 
   /** Records that a worker was killed or frozen while it had exclusive access to the resource. */
@@ -122,6 +140,8 @@ export class History {
       staleRefused: this.#staleRefused,
       overlaps: this.#overlapping.size,
       operations: this.#operations,
+      podRuns: this.#podRuns,
+      podOverlaps: this.#podOverlaps,
     };
   }
 

@@ -33,13 +33,13 @@ const COLOURS: Partial<Record<DemoEvent['type'], Colour>> = {
 
 /** Renders the demo's state as lines that fit on the screen. Has no side effects. */
 export function liveFrame(board: Board, size: Size, paint: Paint): string[] {
-  const head = [title(board, size.columns), [], lockRow(board), queueRow(board), leaderRow(board)];
+  const head = [title(board, size.columns), lockRow(board), queueRow(board), leaderRow(board)];
   const workers = [[], ...board.workers.map((worker) => workerRow(worker, board))];
-  const account = [[], ...accountRows(board), ordersRow(board)];
+  const account = [[], ...accountRows(board), ordersRow(board), ...podRows(board)];
   const foot = footRows(board, size.columns);
-  const left = size.rows - head.length - workers.length - account.length - foot.length - 2;
+  const left = size.rows - head.length - workers.length - account.length - foot.length - 1;
   const events = eventRows(board.events, Math.max(0, left));
-  const rows: readonly Row[] = [...head, ...workers, ...account, [], ...events, [], ...foot];
+  const rows: readonly Row[] = [...head, ...workers, ...account, [], ...events, ...foot];
   return rows.slice(0, size.rows).map((row) => painted(row, size.columns, paint));
 }
 
@@ -147,6 +147,22 @@ function ordersRow({ orders: { turns, servers } }: Board): Row {
   return [label('orders'), [`locked ${counted(turns, 'time', 'times')} through `], ...names];
 }
 
+function podRows({ pods: { running, gated, runs, overlaps } }: Board): Row[] {
+  const current: Row =
+    running.length === 0
+      ? [['none runs', 'dim']]
+      : [[running.join(', '), running.length > 1 ? 'red' : 'green'], [' runs']];
+  return [
+    [label('Pods'), ...current, [gated.length === 0 ? '' : `; gated: ${gated.join(', ')}`]],
+    [
+      [' '.repeat(LABEL_WIDTH)],
+      [`${counted(runs, 'turn', 'turns')} by a label: `],
+      [counted(overlaps, 'overlap', 'overlaps'), overlaps > 0 ? 'red' : 'green'],
+      [' (real operator, simulated kubelet)', 'dim'],
+    ],
+  ];
+}
+
 /**
  * Renders the latest events that fit on the screen. Changes of the holder are omitted, because they are too frequent to
  * read. The header shows the current holder instead.
@@ -165,7 +181,7 @@ function eventRows(events: readonly TimedEvent[], maxRows: number): Row[] {
 
 function isNotable(event: DemoEvent): boolean {
   if (event.type === 'started') return event.replaced !== undefined;
-  return event.type !== 'holds' && event.type !== 'leads' && event.type !== 'server';
+  return !['holds', 'leads', 'pod-runs', 'server'].includes(event.type);
 }
 
 function footRows({ kubeconfig, page, ttlSeconds }: Board, columns: number): Row[] {

@@ -42,6 +42,7 @@ function plainLines({ at, event }: TimedEvent): string[] {
     line,
     `        kill and freeze workers yourself: ${event.page}`,
     `        ttl ${String(TTL_SECONDS)} s (15 s by default): roughly the time to recover from a crash`,
+    '        Pods take turns by a label: the operator is real, the kubelet simulated',
     '        the same state from another terminal, in this directory:',
     ...commands(event.kubeconfig).map((command) => `          ${command}`),
   ];

@@ -11,6 +11,9 @@ Kubernetes API server: no cluster is needed, and nothing is left behind. They
 also lock orders through two lock servers. From time to time, one of them is
 killed or frozen. A terminal shows a live view; a pipe gets one line per event.
 
+Meanwhile, Pods take turns on another lock, by the label leasehold.dev/lock. The
+operator is the real one. The kubelet is simulated, so no container runs.
+
   --seconds <n>  duration, from 1 to 3600. By default the demo runs for 60
                  seconds, or until Ctrl-C if you open its page
   --seed <n>     selects the faults and their targets; random by default. It
@@ -18,8 +21,8 @@ killed or frozen. A terminal shows a live view; a pipe gets one line per event.
   --help         print this help
 
 Open the printed URL in a browser to kill and freeze workers yourself. From
-another terminal, you can watch the Leases or delete Pods with kubectl. Deleting
-or editing Leases by hand is unsafe: holders may then overlap.
+another terminal, you can watch the Leases or delete Pods with kubectl. Holders
+may overlap if you delete or edit a Lease, or remove a scheduling gate by hand.
 
 The TTL is 3 s instead of the default of 15 s, to show more in a minute.
 Recovery from a crash takes about one TTL.

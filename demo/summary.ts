@@ -3,8 +3,8 @@ import { counted, durationText } from './events.ts';
 import type { Stats, Interruption } from './history.ts';
 
 /** Whether the run was correct: no two holders ever overlapped. */
-export function hasNoOverlaps({ overlaps }: Stats): boolean {
-  return overlaps === 0;
+export function hasNoOverlaps({ overlaps, podOverlaps }: Stats): boolean {
+  return overlaps === 0 && podOverlaps === 0;
 }
 
 export function summaryLines(figures: Stats): string[] {
@@ -28,6 +28,10 @@ export function summaryLines(figures: Stats): string[] {
     [
       `${String(overlaps)} overlaps`,
       `of holders, in ${counted(operations, 'operation', 'operations')} that the protected resources saw`,
+    ],
+    [
+      counted(figures.podOverlaps, 'overlap', 'overlaps'),
+      `of Pods, in ${counted(figures.podRuns, 'run', 'runs')} that the simulated kubelet started`,
     ],
   ];
   const width = Math.max(...rows.map(([left]) => left.length));

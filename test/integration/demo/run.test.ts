@@ -39,7 +39,7 @@ async function portOf(program: Program): Promise<number> {
 }
 
 describe('npm run demo', () => {
-  it('shows crashes, a freeze and a rejected write, without overlapping holders', async () => {
+  it('shows crashes, a freeze, a rejected write and Pods that take turns, without overlapping holders', async () => {
     const demo = start(...LONG_RUN_ARGS);
     const [, killed] = await demo.printed(/(worker-\d+) is killed \(SIGKILL\) while it holds/);
     await demo.printed(
@@ -50,12 +50,19 @@ describe('npm run demo', () => {
     await demo.printed(/RECOVERED in .*: the leadership of worker-\d+ goes to worker-/);
     await demo.printed(/lock-server-\d+ is killed \(SIGKILL\)/);
     await demo.printed(/RECOVERED in .*: all orders can be locked/);
+    await demo.printed(/Pod backup-3 runs/);
     const { code, output, errors } = await demo.end('SIGINT');
+    const runs = [...output.matchAll(/Pod backup-(\d+) runs, fence (\d+)/g)];
+    expect(runs.map(([, pod]) => Number(pod))).toEqual(runs.map((_, index) => index + 1));
+    const fences = runs.map(([, , fence = '']) => BigInt(fence));
+    expect(fences.slice(1).every((fence, index) => fence > (fences[index] ?? fence))).toBe(true);
+    expect(output).toContain('the kubelet simulated');
     expect(errors).toBe('');
     expect(output).toMatch(/^ {2}[1-9]\d* handovers +median /m);
     expect(output).toMatch(/^ {2}[1-9]\d* crash(es)? +lock taken over after /m);
     expect(output).toMatch(/^ {2}[1-9]\d* refused /m);
-    expect(output).toMatch(/^ {2}0 overlaps /m);
+    expect(output).toMatch(/^ {2}0 overlaps +of holders/m);
+    expect(output).toMatch(/^ {2}0 overlaps +of Pods, in [1-9]\d* runs/m);
     expect(code).toBe(0);
   });
 

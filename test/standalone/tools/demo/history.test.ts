@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { History, type ObservedOperation } from '../../../../demo/history.ts';
-import { summaryLines } from '../../../../demo/summary.ts';
+import { hasNoOverlaps, summaryLines } from '../../../../demo/summary.ts';
 
 function seen(
   at: number,
@@ -82,5 +82,16 @@ describe('the history of the demo', () => {
         0 refused   late writes of former holders, by their fencing tokens
         0 overlaps  of holders, in 3 operations that the protected resources saw"
     `);
+  });
+
+  it('fails the run if a Pod starts while another one is running', () => {
+    const history = new History();
+    history.podStarted('backup-1');
+    history.podEnded('backup-1');
+    history.podStarted('backup-2');
+    expect(hasNoOverlaps(history.stats())).toBe(true);
+    history.podStarted('backup-3');
+    expect(hasNoOverlaps(history.stats())).toBe(false);
+    expect(summaryLines(history.stats()).at(-1)).toMatch(/^ {2}1 overlap +of Pods, in 3 runs/);
   });
 });

@@ -39,6 +39,12 @@ const baseline: Board = {
       { name: 'lock-server-2', state: 'running' },
     ],
   },
+  pods: {
+    running: ['backup-9'],
+    gated: ['backup-10', 'backup-11', 'backup-12'],
+    runs: 9,
+    overlaps: 0,
+  },
   events: [
     {
       at: 0,
@@ -70,6 +76,7 @@ const baseline: Board = {
         highest: 10_420_224n,
       },
     },
+    { at: 16_500, event: { type: 'pod-runs', pod: 'backup-9', fence: '1', gated: [] } },
   ],
 };
 
@@ -97,6 +104,7 @@ const nothing: Board = {
   leader: undefined,
   account: { deposits: 0, token: 0n, medianHandoverMs: undefined, staleRefused: 0, overlaps: 0 },
   orders: { turns: 0, servers: [] },
+  pods: { running: [], gated: [], runs: 0, overlaps: 0 },
   events: [],
 };
 
@@ -113,7 +121,7 @@ function changedLines(board: Board): string {
 }
 
 describe('the live view', () => {
-  it('shows the holder, the waiters, the leader and recent events on one screen', () => {
+  it('shows the holder, the waiters, the leader, the Pods and recent events on one screen', () => {
     expect(frame(baseline).join('\n')).toMatchInlineSnapshot(`
       "leasehold demo  5 processes share a lock and elect a leader         0:18 of 1:00
 
