@@ -120,6 +120,8 @@ export class LockReconciler {
       this.#record = cached;
       return;
     }
+    // The known record is newer than the cached one. The watch event that ends this lag causes another reconcile.
+    if (cached && this.#record) return;
     const { name } = this.#lock;
     const read = unlessNotFound(await this.#cas.api.get(name), `lock ${name}`);
     this.#record = read && parseRecord(read.body);
