@@ -80,7 +80,8 @@ describe('the history of the demo', () => {
         1 crash     lock taken over after 3.2 s
         1 freeze    1 of them not yet recovered at the end
         0 refused   late writes of former holders, by their fencing tokens
-        0 overlaps  of holders, in 3 operations that the protected resources saw"
+        0 overlaps  of holders, in 3 operations that the protected resources saw
+        0 overlaps  of Pods, in 0 runs that the simulated kubelet started"
     `);
   });
 

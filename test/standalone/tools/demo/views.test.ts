@@ -124,7 +124,6 @@ describe('the live view', () => {
   it('shows the holder, the waiters, the leader, the Pods and recent events on one screen', () => {
     expect(frame(baseline).join('\n')).toMatchInlineSnapshot(`
       "leasehold demo  5 processes share a lock and elect a leader         0:18 of 1:00
-
       lock      worker-5 holds it for 0.2 s, fence 12845056
       next      worker-4, worker-1
       leader    worker-1 leads for 18.0 s, term 1
@@ -138,11 +137,12 @@ describe('the live view', () => {
       account   20 deposits, each by the holder alone: 0 overlaps
                 1 late write refused; a handover takes 8.4 ms (median)
       orders    locked 2840 times through lock-server-1, lock-server-2
+      Pods      backup-9 runs; gated: backup-10, backup-11, backup-12
+                9 turns by a label: 0 overlaps (real operator, simulated kubelet)
 
       0:12.0  worker-6 starts, pid 15880, for worker-2
       0:14.1  RECOVERED in 3.1 s: the lock of worker-2 goes to worker-5
       0:15.8  REFUSED: the write of worker-3, its fence 7864320 is below 10420224
-
       Play: http://127.0.0.1:41893/?key=kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk
       ttl 3 s (usually 15 s). Ctrl-C ends. From another terminal in this directory:
       kubectl --kubeconfig /any/leasehold-demo-a1B2c3/kubeconfig get leases -w
@@ -171,6 +171,8 @@ describe('the live view', () => {
       account   0 deposits, each by the holder alone: 0 overlaps
                 0 late writes refused
       orders    no lock server runs
+      Pods      none runs
+                0 turns by a label: 0 overlaps (real operator, simulated kubelet)
       A worker will be killed soon."
     `);
   });
