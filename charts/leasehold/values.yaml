@@ -34,6 +34,13 @@ operator:
   createLease: true
   # Labels leaders' Pods for Services.
   leaderLabel: false
+  # Takes locks for labelled Pods: `docs/pod-locks.md`. Needs `patch` on Pods.
+  podLocks: false
+  podLockPolicies:
+    # With `podLocks`: cluster-wide admission policies. Needs Kubernetes 1.30.
+    enabled: true
+    # Adds the scheduling gate. Needs Kubernetes 1.36. Default: automatic, but not with `helm template`.
+    mutating: null
   # How other leaders name Pods: `docs/other-leaders.md`.
   holderPatterns: []
   # Reports queues that stand for this many TTLs. 0: never.

@@ -187,6 +187,15 @@ after `helm upgrade --reuse-values` from a version without them they are missing
   resources: [endpointslices]
   verbs: [list]
 {{- end }}
+{{- if .Values.operator.podLocks }}
+# Pod locks: removes the scheduling gates of Pods, and creates their locks and sessions.
+- apiGroups: ['']
+  resources: [pods]
+  verbs: [get, patch]
+- apiGroups: [coordination.k8s.io]
+  resources: [leases]
+  verbs: [create]
+{{- end }}
 - apiGroups: ['']
   resources: [events]
   verbs: [create, patch]

@@ -6,6 +6,9 @@
 {{- if .Values.operator.leaderLabel }}
 {{- $args = append $args "--leader-label" }}
 {{- end }}
+{{- if .Values.operator.podLocks }}
+{{- $args = append $args "--pod-locks" }}
+{{- end }}
 {{- range .Values.operator.holderPatterns }}
 {{- $args = append $args (printf "--holder-pattern=%s" .) }}
 {{- end }}

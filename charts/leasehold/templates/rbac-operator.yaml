@@ -89,4 +89,39 @@ subjects:
     name: {{ $account | quote }}
     namespace: {{ include "leasehold.namespace" . | quote }}
 {{- end }}
+{{- /*
+Only a ClusterRole can grant this. An operator that watches one namespace never needs it. `rbac.roles=false` together with
+`operator.namespaces` means that the user cannot create ClusterRoles.
+*/}}
+{{- $watched := len (.Values.operator.namespaces | default list) }}
+{{- if and .Values.operator.podLocks (or (eq $watched 0) (and (gt $watched 1) .Values.rbac.roles)) }}
+{{- $name := include "leasehold.uniqueName" (list . "-operator-reviews") }}
+---
+# Pod locks: checks whether a Pod may use a lock in another namespace.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ $name | quote }}
+  labels:
+    {{- include "leasehold.operatorLabels" . | nindent 4 }}
+rules:
+  - apiGroups: [authorization.k8s.io]
+    resources: [subjectaccessreviews]
+    verbs: [create]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: {{ $name | quote }}
+  labels:
+    {{- include "leasehold.operatorLabels" . | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: {{ $name | quote }}
+subjects:
+  - kind: ServiceAccount
+    name: {{ $account | quote }}
+    namespace: {{ include "leasehold.namespace" . | quote }}
+{{- end }}
 {{- end }}

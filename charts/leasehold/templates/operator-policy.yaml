@@ -1,0 +1,41 @@
+{{- if include "leasehold.podLockPolicies" . }}
+{{- $labels := list }}
+{{- $annotations := list "leasehold.dev/fence" }}
+{{- if or .Values.operator.leaderLabel (has "--leader-label" (.Values.operator.extraArgs | default list)) }}
+{{- $labels = list "leasehold.dev/leader" }}
+{{- $annotations = append $annotations "controller.kubernetes.io/pod-deletion-cost" }}
+{{- end }}
+# Limits the operator's permission to patch Pods. RBAC alone would also let it change their images.
+{{ include "leasehold.podPolicy" (list . "Validating" "-operator") }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - { apiGroups: [''], apiVersions: [v1], operations: [UPDATE], resources: [pods] }
+  matchConditions:
+    - name: is-operator
+      expression: >-
+        request.userInfo.username == 'system:serviceaccount:{{ include "leasehold.namespace" . }}:{{ include "leasehold.operatorAccount" . }}'
+  validations:
+    {{- /* Each row has a map, the keys that may differ between the old and the new Pod, and a name for the other keys. */}}
+    {{- range list
+      (list "dyn(%s.spec)" (list "schedulingGates") "the spec")
+      (list "dyn(%s.metadata)" (list "labels" "annotations" "generation" "managedFields") "the finalizers, owners or other metadata")
+      (list "%s.metadata.?labels.orValue({})" $labels "this label")
+      (list "%s.metadata.?annotations.orValue({})" $annotations "this annotation")
+    }}
+    {{- $new := printf (first .) "object" }}
+    {{- $old := printf (first .) "oldObject" }}
+    - expression: >-
+        [{{ $old }}, {{ $new }}].all(fields, fields.all(key,
+        {{- with index . 1 }} key in {{ toJson . }} ||{{ end }}
+        {{ $old }}[?key] == {{ $new }}[?key]))
+      reason: Forbidden
+      message: the operator of leasehold may not change {{ last . }} of a Pod
+    {{- end }}
+    - expression: >-
+        oldObject.spec.?schedulingGates.orValue([]).all(gate,
+        gate.name == 'leasehold.dev/lock' || gate in object.spec.?schedulingGates.orValue([]))
+      reason: Forbidden
+      message: the operator of leasehold may remove only the scheduling gate leasehold.dev/lock
+{{- end }}
