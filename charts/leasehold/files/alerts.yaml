@@ -100,6 +100,25 @@
   annotations:
     summary: A scheduled job in {{ $labels.lock_namespace }} is {{ $labels.trouble }}
     description: Its work is not done. The command leasehold doctor names the job.
+- alert: LeaseholdPodLockNodeLost
+  expr: max by (namespace, lock_namespace) (leasehold_pod_lock_problems{problem="holder-node-lost"}) > 0
+  for: 5m
+  labels:
+    severity: critical
+  annotations:
+    summary: 'Pods that hold a lock in {{ $labels.lock_namespace }} and are stuck terminating: {{ $value }}'
+    description: >-
+      Their node may be lost, and the lock is not released until a person acts. Make sure that the node is shut down. Then taint
+      it with node.kubernetes.io/out-of-service=nodeshutdown:NoExecute, or delete the Node. The command leasehold doctor names
+      the Pod and the node.
+- alert: LeaseholdPodLockProblem
+  expr: max by (namespace, lock_namespace, problem) (leasehold_pod_lock_problems{problem!="holder-node-lost"}) > 0
+  for: 10m
+  labels:
+    severity: warning
+  annotations:
+    summary: 'Pod locks in {{ $labels.lock_namespace }} with the problem {{ $labels.problem }}: {{ $value }}'
+    description: Pods cannot start, or run without their lock. The command leasehold doctor names the Pods and the remedy.
 - alert: LeaseholdSessionsSilent
   expr: |-
     max by (namespace, job) (leasehold_sessions{state="silent"} and ignoring (state) leasehold_operator_leader == 1) > 0

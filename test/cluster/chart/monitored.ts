@@ -67,6 +67,7 @@ export class MonitoredWorld extends OperatorWorld {
       report: (report) => metrics.report(report),
       namespaces: undefined,
       stuckAfter: 20,
+      podLocks: true,
     });
     metrics.observe(operator);
     void operator.runInformers(stopping.signal);

@@ -1,9 +1,14 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { root } from '../../../harness/helm/helm.ts';
+import { POD_LOCK_PROBLEM_KINDS } from '../../../src/protocol/pod-lock/problems.ts';
 import { HOLDER_PREFIX } from '../../../src/protocol/record.ts';
 import { wallTimeOf } from '../../../src/testing/virtual/host.ts';
 import type { TestPod } from '../../standalone/unit/operator-world.ts';
 import { allFirings, expectSeries, firings, testAlerts } from './alerts.ts';
 import { MonitoredWorld, type Replica } from './monitored.ts';
+import { TestPods } from './pod-locks/virtual-pods.ts';
 
 const MINUTE_MS = 60_000;
 /** How long a test waits after starting the operator, so that Prometheus has scraped it a few times. */
@@ -111,6 +116,19 @@ function damagedLock({ world }: AlertFixture): Promise<void> {
   const annotations = { [`${HOLDER_PREFIX}0a-1`]: 'garbled' };
   const labels = { 'leasehold.dev/role': 'lock' };
   return world.createLease({ metadata: { name: 'damaged', labels, annotations } });
+}
+
+/** A Pod holds a lock and is deleted, but its kubelet does not confirm that. Another Pod waits. */
+async function terminatingHolder({ world }: AlertFixture): Promise<void> {
+  const pods = new TestPods(world);
+  await pods.create('first');
+  await pods.create('second');
+  await pods.bind('first');
+  await pods.delete('first', 30);
+}
+
+function invalidPod({ world }: AlertFixture): Promise<void> {
+  return new TestPods(world).create('invalid', { 'leasehold.dev/permits': 'three' });
 }
 
 const OF_OPERATOR = { namespace: 'leasehold', job: 'leasehold-operator' };
@@ -243,6 +261,20 @@ testAlerts('operator.enabled=true', 'leasehold', start, {
     labels: { severity: 'warning', trouble: 'late', ...OF_LOCKS },
     summary: 'A scheduled job in default is late',
   },
+  LeaseholdPodLockNodeLost: {
+    fault: terminatingHolder,
+    within: 8,
+    harmless: briefly(4, terminatingHolder, ({ world }) => new TestPods(world).delete('first', 0)),
+    labels: { severity: 'critical', ...OF_LOCKS },
+    summary: 'Pods that hold a lock in default and are stuck terminating: 1',
+  },
+  LeaseholdPodLockProblem: {
+    fault: invalidPod,
+    within: 11,
+    harmless: briefly(9, invalidPod, ({ world }) => new TestPods(world).delete('invalid', 0)),
+    labels: { severity: 'warning', problem: 'invalid-request', ...OF_LOCKS },
+    summary: 'Pod locks in default with the problem invalid-request: 1',
+  },
   LeaseholdSessionsSilent: {
     fault: async (scene) => {
       for (const pod of await holders(scene, 1)) scene.world.crash(pod);
@@ -323,6 +355,35 @@ describe('LeaseholdJobTrouble', () => {
   });
 });
 
+describe('Pod locks', () => {
+  test('fire no alert while a Pod holds its lock for an hour and another Pod waits', async () => {
+    const { world } = await start();
+    const pods = new TestPods(world);
+    await pods.create('first');
+    await pods.create('second');
+    await pods.bind('first');
+    await world.advance(60);
+    expect(world.scrapes.at(-1)?.text).toMatch(/^leasehold_pod_lock_waiters\{.*\} 1$/m);
+    expect(await allFirings(world.scrapes)).toEqual([]);
+  });
+
+  test('fire only one alert for a lost node, and that alert names both remedies', async () => {
+    const scene = await start();
+    await terminatingHolder(scene);
+    await scene.world.advance(15);
+    const found = await allFirings(scene.world.scrapes);
+    expect(found.map(({ name }) => name)).toEqual(['LeaseholdPodLockNodeLost']);
+    expect(found[0]?.annotations.description).toMatch(/out-of-service.*delete the Node/);
+  });
+
+  test('have a remedy in docs/alerts.md for every kind of problem', async () => {
+    const runbook = await readFile(join(root, 'docs/alerts.md'), 'utf8');
+    for (const kind of POD_LOCK_PROBLEM_KINDS.filter((one) => one !== 'holder-node-lost')) {
+      expect(runbook).toContain(`\n| \`${kind}\` `);
+    }
+  });
+});
+
 test('a stale gauge of a former operator leader fires no alert, even without a `pod` label', async () => {
   const scene = await start();
   const { world, leader } = scene;
@@ -355,6 +416,7 @@ describe('the dashboard', () => {
     const late = await scene.world.pod('late');
     void late.leasehold.lock('invoices').acquire();
     await startJobWorker(scene, fail);
+    await terminatingHolder(scene);
     await scene.world.advance(7);
     await expectSeries('dashboard.json', scene.world);
   });

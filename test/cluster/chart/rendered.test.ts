@@ -80,7 +80,10 @@ describe('the rendered chart', () => {
 
   test('given two Helm releases with the same name in different namespaces, shares only the user-facing ClusterRoles', async () => {
     const values = ['--set', 'flowControl.enabled=true,metrics.serviceMonitor.enabled=true'];
-    const more = ['--set', 'metrics.serviceMonitor.namespace=monitoring'];
+    const more = [
+      ...['--set', 'metrics.serviceMonitor.namespace=monitoring'],
+      ...['--set', 'operator.podLocks=true,operator.podLockPolicies.mutating=true'],
+    ];
     const [one = [], two = []] = await Promise.all(
       ['one', 'two'].map((namespace) => render('-n', namespace, ...values, ...more)),
     );
@@ -109,6 +112,7 @@ describe('the rendered chart', () => {
     const manifests = await render(
       '--set',
       'operator.namespaces={billing},rbac.roles=false,operator.priorityClass.create=false',
+      ...['--set', 'operator.podLocks=true,operator.podLockPolicies.enabled=false'],
     );
     const unplaced = manifests.filter(({ metadata }) => metadata.namespace === undefined);
     expect(unplaced).toEqual([]);
@@ -116,7 +120,9 @@ describe('the rendered chart', () => {
 
   test('has only ClusterRoles if the operator is disabled', async () => {
     const kinds = new Set(
-      (await render('--set', 'test=false,operator.enabled=false')).map(({ kind }) => kind),
+      (await render('--set', 'test=false,operator.enabled=false,operator.podLocks=true')).map(
+        ({ kind }) => kind,
+      ),
     );
     expect([...kinds]).toEqual(['ClusterRole']);
   });

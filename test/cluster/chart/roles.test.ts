@@ -4,7 +4,7 @@ import type { KubeRequest, Requests } from '../../../src/kube/transport/transpor
 import { checkOperatorPermissions } from '../../../src/operator/permissions.ts';
 import type { PolicyRule } from '../../../harness/cluster/objects.ts';
 import { useTools } from './fixture.ts';
-import { render } from '../../../harness/helm/helm.ts';
+import { render, renderFile } from '../../../harness/helm/helm.ts';
 import { find } from '../../../harness/helm/manifests.ts';
 
 /**
@@ -18,13 +18,14 @@ useTools();
 
 describe('the roles of the operator', () => {
   test.each([
-    ['without leaderLabel', false],
-    ['with leaderLabel', true],
+    ['by default', {}],
+    ['with leaderLabel', { leaderLabel: true }],
+    ['with podLocks', { podLocks: true }],
   ])(
     'grant exactly the permissions that the operator checks at startup, plus the optional permissions (%s)',
-    async (_, leaderLabel) => {
-      const manifests = await render('--set', `operator.leaderLabel=${String(leaderLabel)}`);
-      const checked = await permissionsChecked(undefined, leaderLabel);
+    async (_, features) => {
+      const manifests = await renderFile(JSON.stringify({ operator: features }));
+      const checked = await permissionsChecked(undefined, features);
       const { rules } = find(manifests, 'ClusterRole', 'leasehold-operator');
       expect(permissionsOf(rules)).toEqual([...checked(''), ...OPTIONAL].sort());
       const own = find(manifests, 'Role', 'leasehold-operator-election');
@@ -47,12 +48,26 @@ describe('the roles of the operator', () => {
     const bindings = manifests.filter(({ kind }) => kind === 'ClusterRoleBinding');
     expect(bindings).toEqual([]);
   });
+
+  test.each([
+    ['rbac.roles=false', true],
+    ['operator.namespaces={billing,shop}', true],
+    ['operator.namespaces={billing}', false],
+    ['operator.namespaces={billing,shop},rbac.roles=false', false],
+    ['operator.podLocks=false', false],
+  ])('given Pod locks and %s, permit SubjectAccessReviews: %s', async (values, isPermitted) => {
+    const manifests = await render('--set', `operator.podLocks=true,${values}`);
+    const permissions = manifests.flatMap(({ rules }) => permissionsOf(rules));
+    expect(permissions.includes('authorization.k8s.io subjectaccessreviews create')).toBe(
+      isPermitted,
+    );
+  });
 });
 
 /** Returns the permissions that the operator checks at startup, by namespace. '' means all namespaces. */
 async function permissionsChecked(
   namespaces: readonly string[] | undefined,
-  leaderLabel = false,
+  features: Parameters<typeof checkOperatorPermissions>[3] = {},
 ): Promise<(namespace: string) => string[]> {
   const checked: (readonly [string, string])[] = [];
   const requests: Requests = {
@@ -68,7 +83,7 @@ async function permissionsChecked(
     openWatch: () => Promise.reject(new Error('a review is no watch')),
     close: () => undefined,
   };
-  await checkOperatorPermissions(requests, namespaces, 'leasehold', { leaderLabel });
+  await checkOperatorPermissions(requests, namespaces, 'leasehold', features);
   return (namespace) =>
     checked.flatMap(([where, what]) => (where === namespace ? [what] : [])).sort();
 }

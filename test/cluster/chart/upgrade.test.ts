@@ -63,6 +63,21 @@ test.each(['ecec1ab3', '22013ae2'])(
   },
 );
 
+test('--reuse-values from the last release leaves Pod locks off, and one value turns them on with their policies', async () => {
+  const home = await site.cluster.createNamespace();
+  await site.helm('install', 'reused', await chartOf('b5bcb804'), '-n', home);
+  const upgraded = async (...options: readonly string[]): Promise<string> => {
+    await site.helm('upgrade', 'reused', chart, '-n', home, '--reuse-values', ...options);
+    return site.helm('get', 'manifest', 'reused', '-n', home);
+  };
+  expect(await upgraded()).not.toMatch(/pod-lock|AdmissionPolicy|subjectaccessreviews/);
+  const enabled = await upgraded('--set', 'operator.podLocks=true');
+  for (const text of ['--pod-locks', 'pod-lock-gate', 'pod-lock-request', 'is-operator']) {
+    expect(enabled).toContain(text);
+  }
+  await site.helm('uninstall', 'reused', '-n', home);
+});
+
 /**
  * Parses the output of `kubectl get --watch`. Returns the events for objects of the Helm release, such as `ADDED NAME`.
  */

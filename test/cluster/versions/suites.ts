@@ -7,10 +7,11 @@ import type { Pair } from './pairs.ts';
 import { type Result, testedCommit } from './results.ts';
 
 /** The suites that depend on the API server or its storage, fastest first. */
-export const SUITES = ['conformance', 'guard', 'real'] as const;
+export const SUITES = ['pod-locks', 'conformance', 'guard', 'real'] as const;
 
 /** The folders with the tests of each suite. */
 const FOLDERS: Readonly<Record<Suite, readonly string[]>> = {
+  'pod-locks': ['test/cluster/chart/pod-locks/'],
   conformance: ['test/cluster/conformance/'],
   guard: ['test/cluster/guard/'],
   real: ['test/cluster/api/', 'test/integration/any-server/'],
