@@ -10,6 +10,7 @@ operator:
   namespaces: [billing, shop]
   verbose: true
   leaderLabel: true
+  podLocks: true
   holderPatterns: ['^(?<pod>[a-z0-9-]+)/(?<unique>[0-9a-f]+)$']
   nodeSelector: { kubernetes.io/os: linux }
   tolerations: [{ key: dedicated, operator: Exists, effect: NoSchedule }]

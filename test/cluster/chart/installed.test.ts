@@ -363,7 +363,7 @@ test('the chart can be installed for a missing namespace if it creates no object
   expect(await site.helm(...install, '--set', values)).toContain('--namespace=later');
 });
 
-test('a namespace admin can install the operator for that namespace', async () => {
+test('a namespace admin can install the operator with Pod locks for that namespace', async () => {
   await site.cluster.createNamespace('own');
   // The ClusterRole `admin` has no rules here, because the test cluster has no aggregation controller. Bind the
   // ClusterRoles that `admin` would aggregate instead.
@@ -372,7 +372,8 @@ test('a namespace admin can install the operator for that namespace', async () =
   }
   const release = ['leasehold', '-n', 'own', '--kube-as-user=owner'];
   const own = 'operator.namespaces={own},rbac.roles=false,operator.priorityClass.create=false';
-  await site.helm('install', ...release.toSpliced(1, 0, chart), '--set', own);
+  const podLocks = 'operator.podLocks=true,operator.podLockPolicies.enabled=false';
+  await site.helm('install', ...release.toSpliced(1, 0, chart), '--set', `${own},${podLocks}`);
   expect(await site.list(RELEASE)).toContain('Deployment own/leasehold-operator');
   await site.helm('uninstall', ...release);
   expect(await site.list(RELEASE)).toEqual([]);

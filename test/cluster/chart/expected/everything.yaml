@@ -32,6 +32,7 @@ Deployment leasehold-operator:
               - --namespace=billing
               - --namespace=shop
               - --leader-label
+              - --pod-locks
               - --holder-pattern=^(?<pod>[a-z0-9-]+)/(?<unique>[0-9a-f]+)$
               - --stuck-after=20
               - --verbose

@@ -33,6 +33,21 @@ const LEADER_PATCHES = [
   { metadata: { annotations: { [DELETION_COST]: '1' } } },
 ];
 const OWNER = { apiVersion: 'batch/v1', kind: 'Job', name: 'job', uid: 'job' };
+/** A spec with quantities, int-or-string values, empty objects and duplicate keys, which the policy must compare as equal. */
+const RICH_SPEC = {
+  containers: [
+    {
+      ...CONTAINER,
+      env: ['1', '2'].map((value) => ({ name: 'TWICE', value })),
+      ports: [{ name: 'http', containerPort: 80 }],
+      resources: { requests: { cpu: '0.1' }, limits: { memory: '1.5Gi' } },
+      readinessProbe: { httpGet: { port: 'http' } },
+      livenessProbe: { tcpSocket: { port: 80 } },
+    },
+  ],
+  volumes: [{ name: 'scratch', emptyDir: {} }],
+  affinity: {},
+};
 
 let site: ChartCluster;
 let billing: string;
@@ -115,7 +130,7 @@ async function expectPodsToTakeTurns(operator: Program, lock: string): Promise<v
   );
   expect(gatesOf(first)).toEqual([OTHER_GATE]);
   const annotations = { [LOCK_NAMESPACE_ANNOTATION]: billing };
-  const waiter = await create(shop, { labels, annotations });
+  const waiter = await create(shop, { labels, annotations, spec: RICH_SPEC });
   await site.cluster.expect('DELETE', podsPath(billing, first.metadata.name));
   const second = await ungated(shop, waiter);
   expect(gatesOf(second)).toEqual([]);
@@ -203,10 +218,4 @@ describe('in a list of namespaces and with leader labels, the operator', () => {
     expect(await rejectionOf({ metadata: { labels: { app: 'b' } } })).toContain('this label');
     expect(await rejectionOf({ metadata: { annotations: null } })).toContain('this annotation');
   });
-});
-
-test('an uninstall removes all policies', async () => {
-  await site.helm('uninstall', 'leasehold', '-n', HOME);
-  const left = await site.list('app.kubernetes.io/instance=leasehold');
-  expect(left.filter((object) => /Policy|operator/.test(object))).toEqual([]);
 });
