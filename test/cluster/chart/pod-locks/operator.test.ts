@@ -108,7 +108,9 @@ async function startOperator(): Promise<Program & AsyncDisposable> {
     KUBECONFIG: credentials.kubeconfig,
   });
   return Object.assign(operator, {
-    [Symbol.asyncDispose]: async () => void (await operator.end()),
+    [Symbol.asyncDispose]: async () => {
+      await operator.end();
+    },
   });
 }
 
