@@ -96,4 +96,12 @@ spec:
       message: >-
         the label leasehold.dev/lock cannot be added to an existing Pod, which would run without the lock:
         add the label to the Pod template, and replace the Pod
+    # The operator may have queued the Pod already. The Pod would then hold or block a lock that it no longer names.
+    - expression: >-
+        !object.spec.?schedulingGates.orValue([]).exists(gate, gate.name == 'leasehold.dev/lock') || (
+        object.metadata.?annotations[?'leasehold.dev/lock-namespace'].orValue('') == oldObject.metadata.?annotations[?'leasehold.dev/lock-namespace'].orValue('') &&
+        [oldObject.metadata.?labels[?'leasehold.dev/lock'].orValue('')].all(before,
+        before == '' || object.metadata.?labels[?'leasehold.dev/lock'].orValue(before) == before))
+      message: >-
+        the lock and the lock namespace of a waiting Pod cannot be changed: change the Pod template, and replace the Pod
 {{- end }}

@@ -40,7 +40,12 @@ rules:
     verbs: [list]
   - apiGroups: ['']
     resources: [pods]
+    {{- if .Values.operator.podLocks }}
+    # Also the Pods that wait for locks.
+    verbs: [get, list, watch]
+    {{- else }}
     verbs: [get]
+    {{- end }}
 ---
 # For people on call: leasehold release, revoke, resign, resize, pause, resume and trigger.
 apiVersion: rbac.authorization.k8s.io/v1

@@ -38,9 +38,11 @@ export function checkPodLocks(
   const { podLocks } = snapshot;
   const { waiting } = podLocks;
   const hasEntries = snapshot.facts.some((one) => one.kind === 'lock' && hasPodEntry(one));
+  // The holders in `unreleased` get a finding of their own below.
+  const problems = podLocks.problems().filter(({ problem }) => !unreleased.has(problem.pod.uid));
   // One wrong template may have thousands of Pods.
   const groups = Map.groupBy(
-    podLocks.problems(),
+    problems,
     ({ lock, problem }) => `${problem.kind} ${lock?.lease ?? ''}`,
   );
   const findings: Finding[] = [

@@ -10,7 +10,7 @@ export interface StuckQueue {
 
 /**
  * Detects stuck lock queues. A queue is stuck if the lock has waiters, and its holders have not changed for too long.
- * The limit is a multiple of the first waiter's TTL.
+ * The limit is a multiple of the first waiting process's TTL.
  */
 export class StuckQueues {
   readonly #clock: Clock;
@@ -37,7 +37,8 @@ export class StuckQueues {
     const now = this.#clock.now();
     for (const { lock, since } of this.#unmoved.values()) {
       const standsMs = now - since;
-      const longest = maxStallMs(lock.queue[0]?.ttl ?? 0, this.#ttls);
+      // Only waiting processes count. A Pod has no TTL, and may wait for hours by design.
+      const longest = maxStallMs(lock.queue.find(({ pod }) => !pod)?.ttl ?? Infinity, this.#ttls);
       if (this.#ttls > 0 && standsMs > longest) yield { lock, standsMs };
     }
   }

@@ -95,8 +95,8 @@ export class Metrics {
     { reason: ['ended', 'ready', 'at-most', 'unconfirmed'] },
   );
   readonly #leads: Gauge;
-  /** The namespaces whose histogram series have been initialized. */
-  readonly #namespaces = new Set<string>();
+  /** For each histogram, the namespaces whose series have been initialized. */
+  readonly #namespaces = new Map<Histogram, Set<string>>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -162,7 +162,10 @@ export class Metrics {
   observe(manager: Manager): void {
     observeState(this.registry, manager, this.#clock);
     manager.cache.locks.subscribe((_, lock) => {
-      if (lock) this.#initNamespace(lock.namespace);
+      if (lock) this.#initNamespace(lock.namespace, [this.#waits, this.#holds]);
+    });
+    manager.cache.lockingPods.subscribe((_, pod) => {
+      if (pod?.request) this.#initNamespace(pod.request.namespace, [this.#podWaits]);
     });
     manager.cache.holderChanges.subscribe((change) => {
       const milliseconds = change.type === 'granted' ? change.waitedMs : change.heldMs;
@@ -174,10 +177,12 @@ export class Metrics {
   }
 
   /** Initializes a namespace's histograms to zero. Otherwise Prometheus would miss their first observation. */
-  #initNamespace(namespace: string): void {
-    if (this.#namespaces.has(namespace)) return;
-    this.#namespaces.add(namespace);
-    for (const histogram of [this.#waits, this.#holds]) histogram.zero(namespaceLabels(namespace));
+  #initNamespace(namespace: string, histograms: readonly Histogram[]): void {
+    for (const histogram of histograms) {
+      const namespaces = this.#namespaces.get(histogram) ?? new Set();
+      if (!namespaces.has(namespace)) histogram.zero(namespaceLabels(namespace));
+      this.#namespaces.set(histogram, namespaces.add(namespace));
+    }
   }
 }
 

@@ -51,6 +51,8 @@ export interface LockingPod {
    * the phase is terminal, but the kubelet has not confirmed that all containers have exited.
    */
   readonly end: 'proven' | 'unproven' | undefined;
+  /** When the last container exited, by the node's clock. Undefined if none has. */
+  readonly lastExitAt: number | undefined;
   /** The Deployment that owns the Pod, and the hash of the Pod's template. */
   readonly deployment: { readonly name: string; readonly revision: string } | undefined;
 }
@@ -98,6 +100,7 @@ export function lockingPod(pod: unknown): LockingPod | undefined {
     deletionDeadline: parseTime(metadata.deletionTimestamp),
     graceSeconds: Math.max(0, ...graces.filter((seconds) => typeof seconds === 'number')),
     end: endOf(metadata, spec, status),
+    lastExitAt: lastExitAt(status),
     deployment: deploymentOf(metadata, labels),
   };
 }
@@ -164,6 +167,13 @@ function haveAllExited(spec: Json, status: Json): boolean {
   return [...initContainers, ...list(spec.containers), ...list(spec.ephemeralContainers)]
     .map(stateOf)
     .every((state) => hasEnded(state) || (hasInitFailed && state.waiting !== undefined));
+}
+
+function lastExitAt(status: Json): number | undefined {
+  const times = [...list(status.initContainerStatuses), ...list(status.containerStatuses)].flatMap(
+    ({ state }) => parseTime(objectAt(state, 'terminated').finishedAt) ?? [],
+  );
+  return times.length === 0 ? undefined : Math.max(...times);
 }
 
 function ungatedAt(metadata: Json): number | undefined {

@@ -67,18 +67,22 @@ export function lockProblems(lock: PodLockState, now: number): PodLockProblem[] 
   const holders = (lock.record?.holders ?? []).flatMap((entry): Holder[] => {
     const options = podOfEntry(entry);
     const pod = options && lock.findPod(options.uid);
-    return pod && pod.end === undefined ? [{ entry, options, pod }] : [];
+    return pod ? [{ entry, options, pod }] : [];
   });
-  const ofHolders = holders.map(
+  const running = holders.filter(({ pod }) => pod.end === undefined);
+  const ofHolders = running.map(
     (holder) =>
       lostNode(lock, holder, now) ??
       waitsForItself(lock, holder) ??
       notStarted(lock, holder, now) ??
-      rolloutDeadlock(lock, holder, holders, now),
+      rolloutDeadlock(lock, holder, running, now),
   );
-  return [...ofHolders, disagreement(lock), notQueued(lock, now)].filter(
-    (problem) => problem !== undefined,
-  );
+  return [
+    ...ofHolders,
+    notReleased(lock, holders, now),
+    disagreement(lock),
+    notQueued(lock, now),
+  ].filter((problem) => problem !== undefined);
 }
 
 function lostNode(lock: PodLockState, { pod }: Holder, now: number): PodLockProblem | undefined {
@@ -199,6 +203,20 @@ function notQueued(
     return undefined;
   }
   return notProcessed(first, `Pod ${first.name} is gated, but is not in the queue of lock ${name}`);
+}
+
+function notReleased(
+  { name }: PodLockState,
+  holders: readonly Holder[],
+  now: number,
+): PodLockProblem | undefined {
+  const ended = holders.find(
+    ({ pod }) => pod.end === 'proven' && now - (pod.lastExitAt ?? now) >= REACTION_MS,
+  );
+  return (
+    ended &&
+    notProcessed(ended.pod, `Pod ${ended.pod.name} has ended, but still holds lock ${name}`)
+  );
 }
 
 function notProcessed(pod: LockingPod, message: string): PodLockProblem {

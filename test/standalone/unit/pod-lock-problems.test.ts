@@ -76,6 +76,13 @@ describe('the problems of a Pod lock', () => {
     expect(problems([], [waiter], 30)).toEqual(['not-processed']);
   });
 
+  test('a holder that has ended and that no operator has released is reported', () => {
+    const containerStatuses = [{ state: { terminated: { finishedAt: CREATED } } }];
+    const holder = pod('holder', { spec: {}, status: { phase: 'Succeeded', containerStatuses } });
+    expect(problems([holder], [waiter], 29)).toEqual([]);
+    expect(problems([holder], [waiter], 30)).toEqual(['not-processed']);
+  });
+
   test('a process that waits for the lock of its own Pod is reported', () => {
     const entry = (uid: string) => ({
       'queue.leasehold.dev/b-1': `v=1 session=s uid=u ttl=15 mode=exclusive principal=pod:${uid} seen=1`,

@@ -26,8 +26,9 @@ export class ProcessObserver {
     this.#followed = new FollowedSessions(deaths, lock, onDeath);
   }
 
+  /** Always false for the entry of a Pod, which ends only with the Pod, even if its session is missing. */
   isDead(entry: Entry): boolean {
-    return this.#deaths.isDead(entry);
+    return !podOfEntry(entry) && this.#deaths.isDead(entry);
   }
 
   /**

@@ -202,6 +202,14 @@ describe('an existing Pod', () => {
     expect(await rejectionOfLabel(pod, 'database')).toBeUndefined();
   });
 
+  test('cannot move to another lock while it is gated', async () => {
+    const pod = await create(manual, {});
+    expect(await rejectionOfLabel(pod, 'another')).toContain('cannot be changed');
+    const patch = { metadata: { annotations: { 'leasehold.dev/lock-namespace': 'another' } } };
+    const path = podsPath(manual, pod.metadata.name);
+    expect(await rejection(site.cluster, 'PATCH', path, patch)).toContain('cannot be changed');
+  });
+
   test('can be updated if it has the label and no gate', async () => {
     const patch = { metadata: { labels: { app: 'a' }, finalizers: ['example.com/keep'] } };
     const path = podsPath(manual, older.metadata.name);
