@@ -54,8 +54,8 @@ export function connectError(outcome: Failure): LeaseholdError {
 
 function isPermanent(outcome: Failure): boolean {
   if (outcome.kind === 'refused') return false;
-  // A status below 500 is permanent here: the response did not come from an API server, so the address belongs to
-  // another service. A 5xx may be a temporary error of the API server or of a proxy, so it is retried.
+  // A status below 500 is a permanent error here. Such a response did not come from an API server, so the address
+  // belongs to another service. A 5xx may be a temporary error of the API server or of a proxy, so it is retried.
   if (outcome.status !== undefined) return outcome.status < 500;
   const { code } = (outcome.error ?? {}) as { code?: unknown };
   return typeof code === 'string' && PERMANENT_ERROR_CODE.test(code);

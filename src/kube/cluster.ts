@@ -46,8 +46,9 @@ export interface Cluster {
   readonly namespace: string;
   readonly clock: Clock;
   /**
-   * The options with which another process in the same environment can open this cluster. Undefined if that is not
-   * possible.
+   * The options with which another process, such as the supervisor, tries to open the same cluster. A `KubeConfig`
+   * object is not included, so these options may select another cluster. Undefined for a cluster that `openCluster()`
+   * did not open, such as a test server.
    */
   readonly choice?: ClusterChoice & Overrides;
 }

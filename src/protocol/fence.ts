@@ -1,5 +1,5 @@
 /**
- * A fencing token is a resourceVersion times this number. The remainder counts the turns that the callers of one
- * process take on one entry.
+ * A fencing token is a resourceVersion times this number, plus a counter. Several callers in one process can hold the
+ * lock in turn through one entry. The counter gives each of those callers a higher token.
  */
 export const FENCE_SCALE = 65_536n;

@@ -4,8 +4,8 @@ import { invalid } from '../util/errors.ts';
 
 /**
  * Returns how many ms a lock stays taken after its holder has died. Each process counts this time from the moment it
- * first saw the death. The delay does not apply to waiters. It also does not apply to entries that a live process has
- * marked as invalid (abandoned).
+ * first saw the death. The delay does not apply to waiters, or to entries that a live process has abandoned (marked as
+ * invalid).
  */
 export function lockDelayOf({ lockDelay, seen }: Pick<Entry, 'lockDelay' | 'seen'>): number {
   // An entry with the field `seen` is a waiter, and waiters have no lock-delay.

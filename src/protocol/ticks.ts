@@ -3,9 +3,9 @@ import { textOf, invalid } from '../util/errors.ts';
 
 /** The times at which a job is due: milliseconds since the epoch, the same for all processes. */
 export interface Ticks {
-  /** The first tick after this time. Undefined if there is none. */
+  /** The first tick (scheduled time) after the given time. Undefined if there is none. */
   next(after: number): number | undefined;
-  /** The last tick up to this time. Undefined if there is none. */
+  /** The last tick (scheduled time) at or before the given time. Undefined if there is none. */
   latest(at: number): number | undefined;
 }
 

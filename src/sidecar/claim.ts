@@ -86,7 +86,9 @@ export class Claim {
   #promisedUntil = 0;
   /** The time by which the client program must have stopped its work. This is `#promisedUntil` plus a safety margin. */
   #workStoppedBy = 0;
-  /** The signals that ask the client program to release the lock and that an HTTP response has already reported. */
+  /**
+   * The abort signals whose request to release the lock was already reported to the client program in an HTTP response.
+   */
   readonly #reportedRequests = new Set<AbortSignal>();
 
   /** @param closing - aborts when the sidecar starts to shut down */

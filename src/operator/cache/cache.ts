@@ -28,7 +28,7 @@ interface CacheOptions extends Pick<
   readonly podLocks?: boolean | undefined;
 }
 
-/** The two cached forms of a Pod. `locking` is undefined unless Pod locks are enabled. */
+/** One Pod, in the forms for the two Pod stores. `locking` is undefined unless Pod locks are enabled. */
 interface CachedPod extends NamespacedName {
   readonly observed: ObservedPod;
   readonly locking: LockingPod | undefined;

@@ -21,7 +21,10 @@ export interface CachedEntry extends Pick<Entry, CachedEntryField> {
    * never grants the lock to such an entry.
    */
   readonly isNewer: boolean;
-  /** The Pod that holds or waits by its label. Undefined for the entry of a process. */
+  /**
+   * The Pod that holds or awaits the lock through the label `leasehold.dev/lock`. Undefined if the entry belongs to a
+   * process.
+   */
   readonly pod: EntryPod | undefined;
 }
 
@@ -34,7 +37,10 @@ export interface CachedLock {
   readonly isUnreadable: boolean;
   /** Field manager and time of the last write that did not come from a holder or waiter. */
   readonly foreignWrite: string | undefined;
-  /** The whole record, so that a handover between Pods needs no read. It is only kept if Pod locks are enabled. */
+  /**
+   * The lock's parsed Lease. With this copy, the operator passes the lock to the next Pod without a GET. Undefined
+   * unless Pod locks are enabled.
+   */
   readonly record: LockRecord | undefined;
 }
 
@@ -77,7 +83,7 @@ function foreignWrite({ metadata }: Lease): string | undefined {
 
 /** The cached locks, indexed by session and by Pod. */
 export class LockStore extends Store<CachedLock> {
-  /** By {@link sessionKey}, and by Pod uid. */
+  /** The locks of each session (keyed by {@link sessionKey}) and of each Pod (keyed by uid). */
   readonly #index = new Map<string, Set<CachedLock>>();
 
   constructor() {
@@ -92,7 +98,7 @@ export class LockStore extends Store<CachedLock> {
     return [...(this.#index.get(sessionKey(session)) ?? [])];
   }
 
-  /** Returns the locks that the Pod holds or waits for by its label. */
+  /** Returns the locks that the Pod holds or awaits through the label `leasehold.dev/lock`. */
   locksOfPod(uid: string): CachedLock[] {
     return [...(this.#index.get(uid) ?? [])];
   }

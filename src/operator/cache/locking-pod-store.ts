@@ -2,7 +2,10 @@ import { parseVersion } from '../../protocol/lease.ts';
 import type { LockingPod } from '../../protocol/pod-lock/locking-pod.ts';
 import { Store } from './store.ts';
 
-/** How many deleted Pods to remember. A forgotten Pod keeps its lock for its grace period. */
+/**
+ * How many deleted Pods to remember as terminated. If such a Pod is forgotten, the operator releases the Pod's lock
+ * only after the Pod's grace period.
+ */
 const MAX_DELETED_PODS = 10_000;
 
 /** All Pods by uid, with the fields that Pod locks need. The store is empty unless Pod locks are enabled. */
@@ -26,7 +29,10 @@ export class LockingPodStore extends Store<LockingPod> {
     }
   }
 
-  /** @param last - the Pod's final state. After a gap it is only the last known state: the Pod may have started since */
+  /**
+   * @param last - the Pod's final state. If the watch has missed events (`isAfterGap`), this is only the last known
+   *   state, and the Pod may have started since.
+   */
   override delete(last: LockingPod, isAfterGap = false): void {
     const wasNeverScheduled = !isAfterGap && last.node === '';
     if (last.end === 'proven' || wasNeverScheduled) this.#ended.add(last.uid);

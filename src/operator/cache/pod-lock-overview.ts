@@ -9,7 +9,7 @@ import type { LockingPodStore } from './locking-pod-store.ts';
 
 export interface PodLockOverview {
   readonly locks: readonly PodLockState[];
-  /** `lock` is undefined for a Pod that cannot take part in any lock. */
+  /** `lock` is undefined if the Pod's request is invalid, or if the Pod lacks the scheduling gate. */
   readonly problems: readonly { problem: PodLockProblem; lock: PodLockState | undefined }[];
 }
 
@@ -30,7 +30,8 @@ export function podLockOverview(
   );
   const ofPods = [...pods.all()].flatMap((pod) => {
     const problem = requestProblem(pod);
-    // A queued Pod keeps its place, even if an edit has made its request invalid.
+    // Report no problem for a Pod that is already in a lock's queue. Such a Pod keeps its place, even if an edit has
+    // made its request invalid.
     const isQueued = problem && pod.isGated && lockStore.locksOfPod(pod.uid).length > 0;
     return problem && !isQueued ? [{ problem, lock: undefined }] : [];
   });

@@ -18,7 +18,7 @@ const MAX_DELETED_NAMES = 10_000;
 /** The cached Pods, and the last known state of deleted Pods. */
 export class PodStore extends Store<ObservedPod> {
   readonly #terminated = new Map<string, ObservedPod>();
-  /** Deleted Pods whose processes may still run, as not all of their containers are known to have ended. */
+  /** Deleted Pods whose processes may still be running, because some container has no confirmed termination. */
   readonly #maybeRunning = new Map<string, ObservedPod>();
   /** Pods evicted from {@link #maybeRunning}, without their containers. Only the oldest Pod of each name is kept. */
   readonly #names = new Map<string, ObservedPod>();

@@ -11,7 +11,7 @@ const RELEASE_TEXTS: Readonly<Record<PodReleaseReason, string | undefined>> = {
   unconfirmed: 'its grace period has passed, although the kubelet did not confirm its end',
 };
 
-/** Returns the Event about a Pod that takes a lock by its label, if the report needs one. */
+/** Returns the Event for a report about a Pod lock. Returns an empty array if the report needs no Event. */
 export function podLockNotices(report: Report): { subject: EventSubject; notice: Notice }[] {
   const about = ({ namespace, name, uid }: NamespacedPod, notice: Notice) => [
     { subject: { apiVersion: 'v1', kind: 'Pod', namespace, name, uid }, notice },

@@ -15,12 +15,13 @@ export interface NamespacedPod extends PodRef {
 }
 
 /**
- * Why a Pod's hold has ended. `ended`: none of its containers runs. `unconfirmed`: the Pod is missing or in a terminal
- * phase without the kubelet's confirmation, and its grace period has passed.
+ * Why the operator released a Pod's lock. `ended`: none of the Pod's containers runs. `unconfirmed`: the Pod is missing
+ * or in a terminal phase, and its grace period has passed. The kubelet has not confirmed that the containers have
+ * exited.
  */
 export type PodReleaseReason = 'ended' | 'ready' | 'at-most' | 'unconfirmed';
 
-/** A Pod that takes a lock by its label. `namespace` is that of the lock. */
+/** Identifies a lock, and a Pod that requests the lock through its label. `namespace` is the lock's namespace. */
 interface PodLockRef extends Omit<LockRef, 'lockUid'> {
   readonly pod: NamespacedPod;
 }
@@ -36,9 +37,12 @@ export function lockRef({ namespace, name, uid }: CachedLock): LockRef {
 }
 
 /**
- * Why the queue of a lock does not move. The holder's session is `alive`, `silent` (not renewed), `blank` (revoked) or
- * `missing`. Or a Pod holds the lock by its label (`pod`), the lock has no holder (`nobody`), or the holder's annotation
- * cannot be parsed (`unreadable`).
+ * Why the queue of a lock does not move:
+ *
+ * - `alive`, `silent` (not renewed), `blank` (revoked), `missing`: the state of the holder's session.
+ * - `pod`: the holder is a Pod with the label `leasehold.dev/lock`.
+ * - `nobody`: the lock has no holder.
+ * - `unreadable`: the holder's annotation cannot be parsed.
  */
 export type StuckBehind =
   'alive' | 'silent' | 'blank' | 'missing' | 'pod' | 'nobody' | 'unreadable';

@@ -38,9 +38,10 @@ const KNOWN_PATTERNS: readonly RegExp[] = [
 ];
 
 /**
- * The patterns that identities are matched with: the given ones first, then those of well-known libraries.
+ * Compiles the patterns for holder identities: the given patterns first, then those of well-known libraries.
  *
- * @param given - regular expressions with a group `pod`, and a group `unique` if a part is unique to the process
+ * @param given - regular expressions with a named group `pod`. An optional group `unique` matches the part that is
+ *   unique to the process.
  * @throws LeaseholdError `INVALID_ARGUMENT`
  */
 export function holderPatterns(given: readonly string[] = []): readonly RegExp[] {

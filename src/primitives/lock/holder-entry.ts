@@ -123,7 +123,8 @@ export class HolderEntry extends ProcessHold {
 
   /**
    * Whether the next caller in this process may take over the lock. The first `MAX_CONSECUTIVE_TURNS` handovers are
-   * always allowed. The getter then checks the queue. If no other process waits, that many more are allowed.
+   * always allowed. The getter then checks the queue. If no other process waits, another `MAX_CONSECUTIVE_TURNS`
+   * handovers are allowed.
    */
   get mayBeHandedOver(): boolean {
     if (this.#turns < this.#queueCheckTurn) return true;

@@ -34,7 +34,7 @@ export function downgrade(target: LockTarget, { id, session }: Attempt): Promise
   });
 }
 
-/** Changes the metadata of a holder's entry after a second, unless `signal` aborts. Best effort. */
+/** Writes a holder's new metadata after a delay of one second, unless `signal` aborts first. Best effort. */
 export async function updateMetadata(
   target: LockTarget,
   id: string,

@@ -80,7 +80,7 @@ async function createOnce(target: LockTarget, attempt: Attempt): Promise<Grant |
   unlessNotFound(await target.view.read(), `lock ${target.name.lease}`);
   const found = locateAttempt(target.view, attempt);
   if (found.kind === 'holding') return { attempt, version: found.version, how: 'created' };
-  // The lock is free, but the CREATE failed, so report the error.
+  // The Lease does not exist, so the lock is free. But the CREATE failed, so report that error.
   if (failure.kind === 'unknown' && found.kind === 'missing') {
     throw errorOf(failure, `create lock ${target.name.lease}`);
   }

@@ -7,22 +7,31 @@ import { lockSpec } from '../settle.ts';
 import { formatPodEntry, podOfEntry } from './entry.ts';
 import type { WaitingPod } from './locking-pod.ts';
 
-/** How many Pods the operator keeps in a record's queue. The other gated Pods wait outside the record. */
+/** The maximum number of Pods in the queue of a lock's Lease. Further gated Pods wait without an entry in the Lease. */
 const MAX_QUEUED_PODS = 8;
-/** How many Pods can hold or wait in one record. The guard allows 128 entries, so processes still find room. */
+/**
+ * The maximum number of Pods that hold or wait in one Lease. The guard (admission policy) allows 128 entries, so some
+ * entries remain for processes.
+ */
 const MAX_POD_ENTRIES = 100;
 const POSITION_DIGITS = 9;
 const SUFFIX_DIGITS = 8;
 
-/** A gated Pod that is ready to get an entry. */
+/** A gated Pod that the operator is about to add to a lock's Lease. */
 export interface Newcomer {
   readonly pod: WaitingPod;
-  /** The lock's resourceVersion when the Pod arrived. It orders the Pod relative to waiting processes. */
+  /**
+   * The lock's resourceVersion when the operator first saw the Pod. The queue is sorted by this value, for both Pods
+   * and processes.
+   */
   readonly seen: bigint;
   readonly session: { readonly name: string; readonly uid: string };
 }
 
-/** How many more Pods may get an entry in one write. A lock is created with one holder, and no waiters. */
+/**
+ * Returns how many more Pods one write may add to the lock. Returns 1 if the Lease does not exist, because a new Lease
+ * has one holder and no waiters.
+ */
 export function freePlaces(record: LockRecord | undefined): number {
   if (!record) return 1;
   const queued = record.queue.filter(podOfEntry).length;
@@ -31,8 +40,9 @@ export function freePlaces(record: LockRecord | undefined): number {
 }
 
 /**
- * Whether the Pod may get an entry in this record. A Pod that disagrees with a process about the permits stays outside,
- * because its entry would make that application's lock calls fail.
+ * Whether the Pod may be added to the lock's Lease. False if the Pod already has an entry. Also false if a process in
+ * the lock declares a different number of permits, because the Pod's entry would make the lock calls of that process
+ * fail.
  */
 export function mayEnqueue(record: LockRecord | undefined, pod: WaitingPod): boolean {
   return [...(record?.holders ?? []), ...(record?.queue ?? [])].every((entry) => {
@@ -72,8 +82,8 @@ export function enqueuedLease(
 }
 
 /**
- * The queue is sorted by `seen`, then by attempt id. Many Pods can have the same `seen`, so a Pod's attempt id starts
- * with its position.
+ * Builds a Pod's attempt id, which starts with the Pod's queue position. The queue is sorted by `seen` and then by
+ * attempt id, so the position orders Pods that have the same `seen`.
  */
 function podAttemptId(position: number, session: string): string {
   const prefix = String(position).padStart(POSITION_DIGITS, '0');

@@ -6,15 +6,17 @@ import { NEVER_EXPIRES } from '../record.ts';
 import type { LockingPod, WaitingPod } from './locking-pod.ts';
 
 /**
- * The label of a session that the operator has created for a Pod. Its value is the Pod's uid. It differs from
- * `leasehold.dev/pod-uid`, which would make operators revoke the session when one container terminates.
+ * The label of a session that the operator has created for a Pod. The value is the Pod's uid. Such a session must not
+ * have the label `leasehold.dev/pod-uid`. With that label, operators would revoke the session as soon as one container
+ * terminates.
  */
 export const LOCKING_POD_LABEL = 'leasehold.dev/locking-pod';
 
 const MAX_SESSION_PREFIX = 63;
 
 /**
- * The Pod that an entry belongs to. The entry stores the options, so later edits of the Pod cannot shorten the hold.
+ * The Pod that a lock entry belongs to. The entry stores a copy of the Pod's lock options, so that a later edit of the
+ * Pod cannot release the lock early.
  */
 export interface EntryPod {
   readonly namespace: string;
@@ -26,7 +28,7 @@ export interface EntryPod {
   readonly atMostSeconds: number | undefined;
 }
 
-/** Returns the Pod that holds or waits by this entry. Undefined if the entry belongs to a process. */
+/** Returns the Pod that this holder or waiter entry belongs to. Undefined if the entry belongs to a process. */
 export function podOfEntry({
   version,
   text,
@@ -79,8 +81,8 @@ export function formatPodEntry(
 }
 
 /**
- * Returns the session of a Pod. The session never expires, so the Pod's hold does not depend on the operator. The Pod
- * does not own the session, because the session must outlive the Pod's entry.
+ * Builds the session Lease for a Pod. The session never expires, so the Pod keeps its lock even if the operator is
+ * down. The session has no owner reference to the Pod, because the session must outlive the Pod's entry in the lock.
  *
  * @param suffix - 8 random hex digits
  */

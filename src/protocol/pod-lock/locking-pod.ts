@@ -27,7 +27,7 @@ export interface LockingPod {
   readonly request: PodLockRequest | undefined;
   /** Why the request is invalid, and how to fix it. */
   readonly invalid: string | undefined;
-  /** The namespace in which the Pod may hold a lock. It is defined even if the label was removed. */
+  /** The namespace of the Pod's lock. Unlike `request`, this field is set even if the Pod's lock label was removed. */
   readonly lockNamespace: string;
   /** Whether the Pod still has leasehold's scheduling gate. */
   readonly isGated: boolean;
@@ -125,7 +125,8 @@ export function byArrival(
 function endOf(metadata: Json, spec: Json, status: Json): LockingPod['end'] {
   const isTerminal = status.phase === 'Succeeded' || status.phase === 'Failed';
   if (text(spec.nodeName) === '') {
-    // The API server does not bind a terminating Pod to a node, and no kubelet starts a Pod in a terminal phase.
+    // An unscheduled Pod never runs if it is terminating or in a terminal phase. The API server does not bind a
+    // terminating Pod to a node, and no kubelet starts a Pod in a terminal phase.
     return isTerminal || text(metadata.deletionTimestamp) !== '' ? 'proven' : undefined;
   }
   if (!isTerminal) return undefined;

@@ -38,7 +38,7 @@ interface Holder {
   readonly pod: LockingPod;
 }
 
-/** Returns the problem of a Pod that cannot take part in any lock. */
+/** Returns a problem if the Pod's lock request is invalid, or if the Pod lacks the scheduling gate. */
 export function requestProblem(pod: LockingPod): PodLockProblem | undefined {
   if (pod.end !== undefined || pod.fence !== undefined) return undefined;
   if (!pod.isGated && (pod.request !== undefined || pod.invalid !== undefined)) {
@@ -137,7 +137,10 @@ function notStarted(
   };
 }
 
-/** The Deployment keeps its old Pods until a new one is ready, but no new Pod starts while the old ones hold the lock. */
+/**
+ * Detects a deadlocked rolling update. The Deployment keeps its old Pods until a new Pod is ready. But no new Pod can
+ * start while the old Pods hold the lock.
+ */
 function rolloutDeadlock(
   { name, waiting }: PodLockState,
   { options, pod }: Holder,
@@ -171,7 +174,7 @@ function disagreement({ name, record, waiting }: PodLockState): PodLockProblem |
   const kinds = [...new Map(entries.map((entry) => [entry.of, entry])).values()];
   const permits = (of: number | undefined): string =>
     of === undefined ? 'no permits' : `${String(of)} ${of === 1 ? 'permit' : 'permits'}`;
-  // The order of `kinds` puts the holders first, so the waiter that differs from the holders is reported.
+  // `kinds` lists the holders first. So the report names a waiter that disagrees with the holders, if there is one.
   for (const entry of kinds) {
     const pod = waiting.find(({ request }) => contradicts(request, entry));
     if (!pod) continue;
@@ -187,7 +190,10 @@ function disagreement({ name, record, waiting }: PodLockState): PodLockProblem |
   return undefined;
 }
 
-/** A running operator keeps the next Pod in the record's queue, unless Pods hold the lock or the Pod disagrees. */
+/**
+ * Detects that the operator has not added the first waiting Pod to the lock's queue. Reports nothing if the lock has an
+ * entry of any Pod, or an entry with a different number of permits.
+ */
 function notQueued(
   { name, record, waiting }: PodLockState,
   now: number,

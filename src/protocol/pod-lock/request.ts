@@ -22,7 +22,7 @@ export interface PodLockRequest {
   readonly namespace: string;
   readonly name: LeaseName;
   readonly mode: Mode;
-  /** In mode `permit`: the number of permits. Each Pod takes one. */
+  /** In mode `permit`: the total number of permits. Each Pod takes one permit. */
   readonly of: number | undefined;
   readonly untilReady: boolean;
   readonly atMostSeconds: number | undefined;

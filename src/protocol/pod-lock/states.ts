@@ -8,16 +8,19 @@ export interface PodLockState {
   readonly namespace: string;
   /** The name of the lock's Lease. */
   readonly lease: string;
-  /** The name that users write. */
+  /** The name of the lock as users specify it, which may differ from the name of the Lease. */
   readonly name: string;
   /** Undefined if the lock has no Lease. */
   readonly record: LockRecord | undefined;
-  /** The gated Pods that wait for the lock, in order: those in the record's queue, then those beyond it. */
+  /**
+   * The gated Pods that wait for the lock, in order. Pods in the Lease's queue come first, then Pods that have no entry
+   * yet.
+   */
   readonly waiting: readonly WaitingPod[];
   readonly findPod: (uid: string) => LockingPod | undefined;
 }
 
-/** Joins Pods and locks. Returns each lock that a Pod holds or requests. */
+/** Matches Pods with their locks. Returns the state of each lock that a Pod holds or requests. */
 export function podLockStates(
   records: Iterable<LockRecord>,
   pods: { all(): Iterable<LockingPod>; get(uid: string): LockingPod | undefined },

@@ -26,7 +26,7 @@ const SWEEPS_PER_ORPHAN_SCAN = 12;
 /** A revoked session is deleted after this time, or after its TTL if that is longer. */
 const KEEP_REVOKED_MS = 60_000;
 
-/** The session of a Pod lock is deleted if it has had no entry for this long. */
+/** The operator deletes a session that it created for a Pod if no lock has referred to the session for this long. */
 const KEEP_UNUSED_MS = 120_000;
 
 type SessionState = 'live' | 'silent' | 'blank';
@@ -69,7 +69,7 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
    * `since` is when the operator first saw that renewal.
    */
   readonly #silent = new Map<string, { beat: string; since: number }>();
-  /** The sessions of Pod locks that no lock referred to in an earlier sweep, and when that sweep saw them. */
+  /** The sessions of Pod locks that no lock refers to. The value is when a sweep first found the session unused. */
   readonly #unused = new Map<string, number>();
   #missing: MissingSessions;
   /**
@@ -241,7 +241,10 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
     return silentMs > ttl ? 'silent' : 'live';
   }
 
-  /** Deletes the session of a Pod lock if an operator has left the session behind, for example in a restart. */
+  /**
+   * Deletes the session of a Pod lock after the session has been unused for `KEEP_UNUSED_MS`. Such a session can be
+   * left over when an operator restarts.
+   */
   async #collectPodSession(session: SessionRef, lease: Lease): Promise<void> {
     const { apiOf, clock, lockStore } = this.#context;
     const key = sessionKey(session);

@@ -66,7 +66,8 @@ export class LockEventController implements Controller<EndedHold> {
 
   #onGranted({ lock, entry, waitedMs = 0 }: Extract<HolderChange, { type: 'granted' }>): void {
     if (waitedMs < LONG_WAIT_MS) return;
-    // `PodLockController` writes the Event on a Pod that holds the lock by its label.
+    // Skip the Event on the Pod if the holder is a Pod with the label `leasehold.dev/lock`. `PodLockController` writes
+    // that Event.
     const pod = entry.pod ? undefined : this.#podNamed(lock.namespace, entry);
     const { session } = entry;
     this.#context.report({ type: 'acquired', ...lockRef(lock), session, pod, waitedMs });
@@ -85,7 +86,7 @@ export class LockEventController implements Controller<EndedHold> {
     });
   }
 
-  /** Whether the holder is a Pod, and its hold may have ended normally. */
+  /** Whether the holder is a Pod, and the operator may have released the Pod's lock in the normal way. */
   #isReleaseForPod(change: EndedHold): boolean {
     const { pod: owner } = change.entry;
     if (!owner || foreignWriterOf(change) !== undefined) return false;

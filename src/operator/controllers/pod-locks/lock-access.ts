@@ -2,18 +2,21 @@ import { errorOf } from '../../../kube/status-error.ts';
 import type { WaitingPod } from '../../../protocol/pod-lock/locking-pod.ts';
 import type { Context } from '../../context.ts';
 
-/** How long the result of an access review is used. */
+/** How long the result of a SubjectAccessReview is cached. */
 export const REVIEW_TTL_MS = 60_000;
 const MAX_REVIEWS = 5_000;
-/** What the Pod would need to take the lock with the library. */
+/**
+ * The RBAC verbs on Leases that the Pod's ServiceAccount must have. The Pod would need the same verbs to take the lock
+ * with the library.
+ */
 const VERBS = ['create', 'update'];
 
 /** `unreviewable` means that the operator itself may not create SubjectAccessReviews. */
 type Verdict = 'allowed' | 'denied' | 'unreviewable';
 
 /**
- * Checks whether a Pod may use a lock in another namespace. The operator writes the Leases for the Pod, so it must not
- * lend its own permissions to the Pod.
+ * Checks whether a Pod may use a lock in another namespace. The operator writes the Leases on behalf of the Pod.
+ * Without this check, the Pod could use the operator's permissions to take locks in other namespaces.
  */
 export class LockAccess {
   readonly #context: Pick<Context, 'requests' | 'clock'>;
@@ -68,7 +71,8 @@ export class LockAccess {
       },
     });
     if (review.kind === 'done') return review.body.status?.allowed === true ? 'allowed' : 'denied';
-    // Do not throw for a missing permission, because this Pod would then block all Pods behind it.
+    // Do not throw if the operator may not create the review. This Pod would otherwise block all later Pods in the
+    // queue.
     if (review.kind === 'refused' && review.status === 403) return 'unreviewable';
     throw errorOf(review, `review the access of ServiceAccount ${namespace}/${serviceAccount}`);
   }

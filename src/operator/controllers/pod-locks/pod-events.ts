@@ -10,16 +10,22 @@ import { isWatched, type Context } from '../../context.ts';
 import type { LockAccess } from './lock-access.ts';
 
 const SCAN_INTERVAL_MS = 2_000;
-/** Together with the interval, this stays below the rate at which Events are written. */
+/** Limits the Events to 30 per second, given `SCAN_INTERVAL_MS`. That is below the rate limit of `EventWriter`. */
 const MAX_EVENTS_PER_SCAN = 60;
-/** The API server deletes an Event after an hour. An Event that still applies is repeated before that. */
+/** The API server deletes an Event after an hour. So an Event that still applies is written again after this time. */
 const REFRESH_MS = 3_000_000;
-/** The first Pods in line get a new Event soon after the holders change. The others only get the refresh. */
+/**
+ * This many Pods at the front of the queue get a new Event soon after the holders change. The Events of later Pods are
+ * updated only every `REFRESH_MS`.
+ */
 const UPDATED_PODS = 8;
 const UPDATE_MS = 10_000;
 const MAX_NAMED_HOLDERS = 3;
 
-/** The Event reason of each problem. The operator cannot report its own absence, and reports its failures directly. */
+/**
+ * The Event reason for each kind of problem. `not-processed` has none, because it means that the operator is absent or
+ * failing. An absent operator cannot write Events, and a failing operator reports its errors directly.
+ */
 const REASONS: Readonly<Record<PodLockProblem['kind'], string | undefined>> = {
   'invalid-request': 'InvalidLockRequest',
   'not-gated': 'RunningWithoutLock',
@@ -35,15 +41,15 @@ const REASONS: Readonly<Record<PodLockProblem['kind'], string | undefined>> = {
 interface PodNotice {
   readonly pod: LockingPod;
   readonly notice: Notice;
-  /** How soon a changed message replaces the previous one. */
+  /** The minimum time between the previous Event and an Event with a changed message. */
   readonly updateMs: number;
 }
 
-/** Explains in Events why Pods wait, for `kubectl describe pod`. It reads only the cache. */
+/** Writes Events that explain why a Pod waits, for `kubectl describe pod`. Reads only from the cache. */
 export class PodEvents {
   readonly #context: Context;
   readonly #access: LockAccess;
-  /** The last Event for each Pod and reason that still applies. */
+  /** The last written Event, keyed by Pod uid and Event reason. Events that no longer apply are dropped. */
   #written = new Map<string, { readonly message: string; readonly at: number }>();
 
   constructor(context: Context, access: LockAccess) {
@@ -118,7 +124,7 @@ export class PodEvents {
       const message = `cannot use ${name}, because ServiceAccount ${pod.serviceAccount} may not create and update Leases there. To fix: bind it to a Role that allows this`;
       return warning('LockForbidden', message);
     }
-    // The Pod is about to get the free lock.
+    // The lock has no Lease, so it is free. Write no Event, because the Pod is about to get the lock.
     if (!lock.record) return undefined;
     // Do not show the holders in another namespace before the Pod's access is confirmed.
     const message =
@@ -127,7 +133,10 @@ export class PodEvents {
   }
 }
 
-/** The problems of a holder. They are also reported on the next Pod, because that is where people look. */
+/**
+ * The problems of a holder that block the whole queue. They are also reported on the first waiting Pod, because users
+ * inspect the Pod that does not start.
+ */
 const BLOCKS_ALL: ReadonlySet<PodLockProblem['kind']> = new Set([
   'holder-unschedulable',
   'holder-not-ready',

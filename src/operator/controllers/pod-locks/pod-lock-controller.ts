@@ -21,9 +21,9 @@ export class PodLockController implements Controller<NamespacedName> {
   readonly #waiting: WaitingPods;
   readonly #sessions: PodSessions;
   readonly #access: LockAccess;
-  /** By namespace. */
+  /** One `DeathDetector` for each namespace. */
   readonly #deaths = new Map<string, DeathDetector>();
-  /** One for each lock that a Pod holds or requests. */
+  /** One reconciler for each lock that a Pod holds or requests. */
   readonly #reconcilers = new Map<string, LockReconciler>();
 
   constructor(context: Context) {
@@ -64,7 +64,7 @@ export class PodLockController implements Controller<NamespacedName> {
       return;
     }
     const delay = Math.ceil(requeueAt - this.#context.clock.now());
-    // After a failure, a deadline that has passed must not bypass the backoff.
+    // After a failure, ignore a `requeueAt` in the past. Requeuing the lock immediately would bypass the backoff.
     if (delay < Infinity && (isDone || delay > 0)) this.#queue.addAfter(lock, Math.max(0, delay));
   }
 
@@ -82,7 +82,8 @@ export class PodLockController implements Controller<NamespacedName> {
       if (!lock) continue;
       const pods = [...lock.holders, ...lock.queue].flatMap(({ pod }) => pod ?? []);
       if (pods.length > 0 || this.#waiting.has(lock)) this.#add(lock);
-      // A Pod whose label was edited may join the new lock once it has left this one.
+      // Also reconcile the lock that each Pod now requests. If a Pod's label was edited, the Pod can join the new lock
+      // only after it has left this lock.
       for (const { uid } of pods) this.#add(awaitedLock(lockingPods.get(uid)));
     }
   }

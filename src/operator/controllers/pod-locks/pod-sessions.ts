@@ -9,11 +9,15 @@ import type { Context } from '../../context.ts';
 import { WorkQueue } from '../../work-queue.ts';
 
 /**
- * How long a session outlives its entry. A client may have read the entry, and is about to read the session. Version
- * 0.1.0 would wait forever for a missing session, because the session's TTL never ends.
+ * How long a Pod's session is kept after the Pod's entry has left the lock. A client may have just read the entry, and
+ * may read the session next. If the session were missing, a client of version 0.1.0 would wait for the session's TTL,
+ * which never ends.
  */
 const DELETE_AFTER_MS = 30_000;
-/** How long a session without an entry may be used for a retry. The garbage collector deletes older ones. */
+/**
+ * If a new session was not added to a lock, a retry may reuse the session for this long. The garbage collector deletes
+ * unused sessions later.
+ */
 const REUSE_MS = 60_000;
 
 /** Creates the sessions of Pods, and deletes them after their entries have left the lock. */

@@ -5,7 +5,10 @@ import type { DeathDetector } from '../../../session/death-detector.ts';
 import { FollowedSessions } from '../../../session/followed-sessions.ts';
 import type { Clock } from '../../../util/clock.ts';
 
-/** A session is watched only after its entry has been in the record for this long. Most holds are shorter. */
+/**
+ * A session is watched only after its entry has been in the lock's Lease for this long. Most locks are released sooner,
+ * so most sessions need no watch.
+ */
 const OBSERVE_AFTER_MS = 1_000;
 
 /**

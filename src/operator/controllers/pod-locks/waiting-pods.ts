@@ -7,7 +7,7 @@ import {
 import type { LockStore } from '../../cache/lock-store.ts';
 import { keyOfName, type NamespacedName } from '../../cache/store.ts';
 
-/** A gated Pod, and its place in line. */
+/** A Pod that waits behind its scheduling gate, with the data that determines its position in the queue. */
 export interface Arrival extends Pick<LockingPod, 'createdAt' | 'resourceVersion'> {
   pod: WaitingPod;
   /** The lock's resourceVersion when the operator first saw the Pod; 0 if the lock did not exist. */
@@ -15,7 +15,7 @@ export interface Arrival extends Pick<LockingPod, 'createdAt' | 'resourceVersion
 }
 
 interface Line {
-  /** By Pod uid, in order of arrival if `isSorted`. */
+  /** The waiting Pods, keyed by uid. They are in order of arrival only if `isSorted` is true. */
   arrivals: Map<string, Arrival>;
   latest: Arrival | undefined;
   isSorted: boolean;
@@ -27,7 +27,10 @@ export function awaitedLock(pod: LockingPod | undefined): NamespacedName | undef
   return { namespace: pod.request.namespace, name: pod.request.name.lease };
 }
 
-/** The gated Pods of each lock, in order of creation. Finding the next Pods does not depend on how many wait. */
+/**
+ * The gated Pods of each lock, in order of creation. The lists are kept sorted, so the cost of finding the next Pods
+ * does not grow with the number of waiting Pods.
+ */
 export class WaitingPods {
   readonly #lockStore: LockStore;
   readonly #lines = new Map<string, Line>();
