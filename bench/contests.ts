@@ -43,9 +43,7 @@ export function cycle(primitive: string): Contest {
 }
 
 interface Handover {
-  /**
-   * The number of processes that hold the primitive. Only one of these processes releases the primitive. Default: 1.
-   */
+  /** The number of processes that hold the lock or semaphore. Only one of them releases it. Default: 1. */
   readonly holders?: number;
   /** The number of processes that wait. Default: 1. */
   readonly waiters?: number;

@@ -18,7 +18,7 @@ interface Hold {
 export interface SteadyReport {
   /** The longest time to acquire or to release an uncontended lock, in milliseconds. */
   readonly longest: number;
-  /** The number of lost locks, among the locks that the process holds for the whole benchmark. */
+  /** How many of the permanently held locks were lost. */
   readonly lost: number;
   /** The number of calls that had to be retried. */
   readonly failed: number;

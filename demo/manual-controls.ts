@@ -20,7 +20,7 @@ export class ManualControls implements PanelSource {
   readonly #frozenWith = new Map<string, bigint>();
   #events: readonly PanelEvent[] = [];
   #latest: DemoEvent | undefined;
-  /** What the page shows when the demo has ended. */
+  /** The final panel, which the page shows after the demo has ended. */
   #last: Panel | undefined;
   #pages = 0;
 

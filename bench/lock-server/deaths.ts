@@ -38,8 +38,8 @@ export async function vanished(site: Site): Promise<Figure[]> {
 }
 
 /**
- * The delay before new servers are started. With this delay, the new servers listen about 3 s after the kill. A Pod
- * needs a similar time if its image is already on the node.
+ * The delay before new servers are started. With this delay, the new servers accept connections about 3 s after the
+ * kill. A new Pod takes about as long if its image is already on the node.
  */
 const outageMilliseconds = 1_500;
 

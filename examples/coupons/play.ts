@@ -4,7 +4,7 @@ import type { Fault } from '../stage/worker.ts';
 
 const COUPONS = 40;
 const OTHERS = ['shop-2', 'shop-3'];
-/** The number of buyers per shop. The buyers of two shops are enough to buy all coupons. */
+/** The number of buyers per shop. Two shops together have enough buyers to sell all coupons. */
 const BUYERS = 25;
 /** Freezes the shop in the middle of a sale, between reading the stock and writing it. */
 const FREEZE: Fault = { after: 'charges shop-1/8', signal: 'SIGSTOP' };

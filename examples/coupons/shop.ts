@@ -44,7 +44,8 @@ export async function serveBuyers(
     await Promise.all(Array.from({ length: CONCURRENCY }, serve));
     console.log(`has sold ${String(sold)}`);
   } finally {
-    // SIGTERM also leads here, because it makes all waiting lock calls fail. `close()` lets the current sale finish.
+    // This code also runs after SIGTERM, because that signal makes all waiting lock calls fail. `close()` lets the
+    // current sale finish.
     await shop.leasehold.close();
     await shop.database.end();
   }

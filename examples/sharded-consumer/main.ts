@@ -29,7 +29,7 @@ await leasehold.shards('orders', { count: SHARDS }).run(async ({ shard, signal, 
   while (isOwner && !signal.aborted) {
     const order = await nextOrder(database, shard);
     if (order === undefined) {
-      // The pause throws when the shard must be handed over. leasehold treats that like a normal return from the
+      // `pause()` throws when the shard must be handed over. leasehold treats that error like a normal return from the
       // callback.
       await pause(LOOK_AGAIN_MS, undefined, { signal });
     } else {

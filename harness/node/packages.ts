@@ -6,7 +6,7 @@ import { isExecutable } from '../cluster/go-build.ts';
 /** Where Debian and the CNI project install the plugins. */
 const pluginDirectories = ['/usr/lib/cni', '/opt/cni/bin'];
 
-/** A program that a node needs, and the Debian package that has it. */
+/** Maps each program that a node needs to the Debian package that provides the program. */
 const packageOfProgram: Readonly<Record<string, string>> = {
   conntrack: 'conntrack',
   ip: 'iproute2',
