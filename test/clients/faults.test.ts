@@ -31,8 +31,8 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     const [name, hold] = [unique('renewed'), 12_000];
     proxy.loseFirstResponses('PUT');
     await driver.ok('acquire', { h, name, wait, hold });
-    // The lock would expire after `hold` milliseconds without a renewal. The Node client waits longer than that, so its
-    // timeout proves that the lock was renewed.
+    // Without a renewal, the lock would expire after `hold` milliseconds. The Node client waits for the lock for longer
+    // than that. If that wait times out, the lock must have been renewed.
     const rival = cluster.node.lock(name).acquire({ timeout: hold + 2_000 });
     await expect(rival).rejects.toMatchObject({ code: 'TIMEOUT' });
     expect(await driver.ok('valid', { h })).toMatchObject({ valid: 'true' });

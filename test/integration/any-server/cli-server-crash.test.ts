@@ -96,8 +96,8 @@ test('a lock server accepts only as many connections as its memory limit allows'
   );
   let received = '';
   const sockets: TLSSocket[] = [];
-  // Open connections until the server refuses one. On a slow machine, the loop may need more than 186 connections. The
-  // reason is that the server closes a connection after a few seconds without data.
+  // Open connections until the server refuses one. The limit is 185 connections, but a slow machine may need many more
+  // tries. The reason is that the server closes a connection after a few seconds without data.
   while (!received.includes('refused') && sockets.length < 2_000) {
     // The server under test has a self-signed certificate.
     const socket = connect({ host: '127.0.0.1', port: Number(port), rejectUnauthorized: false });

@@ -73,7 +73,8 @@ it.concurrent.for(BOTH_WAYS)(
       cluster.joinServed(other, 'waits'),
     ]);
     const fence = await dies.call('lock', 'left');
-    // This also connects the client. The oldest lock server does not confirm a wait that arrives with the connection.
+    // This call also opens the client's connection. The oldest version of the lock server does not confirm a wait if
+    // the request arrives while the client connects.
     expect(await waits.call('tryLock', 'left')).toBe(false);
     const next = waits.call('lock', 'left');
     await waits.call('waits', 'left');

@@ -29,7 +29,7 @@ describe('the docs', () => {
   it('list every reason of a Kubernetes Event', () => {
     const source = readPage('src/operator/events/event-writer.ts');
     const reasons = source.matchAll(/(?:normal|warning)\('(\w+)'/g);
-    // In these files, only reasons are string literals of several capitalized words.
+    // In these two files, every PascalCase string literal with at least two words is an Event reason.
     const ofPodLocks = ['events/pod-lock-notices', 'controllers/pod-locks/pod-events'].flatMap(
       (file) => [...readPage(`src/operator/${file}.ts`).matchAll(/'((?:[A-Z][a-z]+){2,})'/g)],
     );

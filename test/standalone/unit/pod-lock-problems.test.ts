@@ -27,7 +27,9 @@ function pod(name: string, parts: { metadata?: object; spec?: object; status?: o
   return lockingPod({ metadata: { ...metadata, ...parts.metadata }, spec, status }) as WaitingPod;
 }
 
-/** The kinds of problems of a lock with these holders, this many seconds after all Pods were created. */
+/**
+ * Returns the kinds of problems that a lock with these holders has. `seconds` is the time since all Pods were created.
+ */
 function problems(holders: WaitingPod[], others: LockingPod[], seconds: number, more = {}) {
   const entries = holders.map((holder, index): [string, string] => [
     `holder.leasehold.dev/a-${String(index)}`,

@@ -173,7 +173,8 @@ test('status() does not report a holder as dead if the holder shuts down between
   const reads: string[] = [];
   const get = async (name: string): Promise<LeaseOutcome> => {
     reads.push(name);
-    // The lock has been read. Now the holder releases the lock and closes its session.
+    // `status()` has read the lock, and is about to read the holder's session. Now the holder releases the lock and
+    // closes that session.
     if (reads.length === 2) await cluster.settled(one.close());
     const body = handler.store.get('leases', `default/${name}`) as Lease | undefined;
     return body ? done(body, clock.wall()) : notFound(name);

@@ -208,7 +208,8 @@ describe('deadlock detection', () => {
     const { world, time, a, b } = new World();
     void nested(world, a.lock('x'), a.lock('y'), DETECT);
     const ofB = nested(world, b.lock('y'), b.lock('x'), DETECT);
-    // After 13 s, both processes have listed their waits in their session Leases and have checked once for a cycle.
+    // After 13 s, both processes have recorded in their session Leases which lock they wait for. Both have also checked
+    // once for a cycle.
     await time.advance(13_000);
     a.crash();
     expect(await time.settled(ofB, 4 * TTL)).toBe('done');

@@ -6,12 +6,15 @@ import { OperatorWorld, seconds, type TestOperator } from '../unit/operator-worl
 
 const PODS = '/api/v1/namespaces/default/pods';
 export const GATE = { name: 'leasehold.dev/lock' };
-/** The default grace period of a Pod, plus the operator's margin. */
+/**
+ * How long the operator waits before it releases the lock of a Pod whose termination is unconfirmed. The value is a
+ * Pod's default grace period plus a safety margin.
+ */
 export const GRACE_MS = 40_000;
 
-/** An `OperatorWorld` in which the test plays the scheduler and the kubelet of Pods that take the lock `database`. */
+/** A simulated cluster for Pods that request the lock `database`. The test acts as the scheduler and as the kubelet. */
 export class PodLockWorld extends OperatorWorld {
-  /** Starts an operator with Pod locks that is the leader. */
+  /** Starts an operator that has Pod locks enabled and is the leader. */
   async operate(namespaces?: readonly string[]): Promise<TestOperator> {
     const operator = this.leader({ podLocks: true, namespaces });
     await this.idle();
@@ -36,7 +39,7 @@ export class PodLockWorld extends OperatorWorld {
     await this.idle();
   }
 
-  /** Creates a Pod that gets the lock and runs, and a Pod named `next` that waits for it. */
+  /** Starts a Pod that gets the lock. Also creates a Pod named `next`, which waits for the lock. */
   async holderAndNext(options: Record<string, string> = {}): Promise<void> {
     await this.gated('holder', options);
     await this.gated('next');
@@ -92,7 +95,10 @@ export class PodLockWorld extends OperatorWorld {
       .map(({ name }) => name);
   }
 
-  /** The holders and then the waiters of a lock: a Pod's name, or `process`. */
+  /**
+   * Returns the Pod name of each holder, and then of each waiter. An entry that belongs to a process is listed as
+   * `process`.
+   */
   entries(lock = 'database'): string[] {
     const record = recordIn(this.lease(lock));
     const entries = [...(record?.holders ?? []), ...(record?.queue ?? [])];

@@ -190,8 +190,7 @@ describe('shards', () => {
     expect(tracker.starts).toBe(1_000);
     expect(Math.max(...Object.values(tracker.loads()))).toBeLessThanOrEqual(60);
     const writes = world.requests.filter(({ verb }) => !['get', 'watch'].includes(verb));
-    // The limit of 1,200 writes allows one for each of the 1,000 shards, a few for each member, and the session
-    // renewals.
+    // The limit of 1,200 writes covers one write per shard (1,000), a few writes per member, and the session renewals.
     expect(writes.length).toBeLessThan(1_200);
 
     const before = tracker.owners();

@@ -62,8 +62,8 @@ export class GrantChecker {
   readonly #taken = new WeakSet<Grant>();
   readonly #orders = new WeakMap<Grant, number>();
   /**
-   * For each grant: the number of etcd restores that had finished before the grant. A restore finishes at the end of
-   * its grace period, during which two holders are allowed.
+   * For each grant: the number of etcd restores that had finished before the grant. Each restore has a grace period,
+   * during which two holders are allowed. A restore counts as finished when that period ends.
    */
   readonly #eras = new WeakMap<Grant, number>();
   /**
