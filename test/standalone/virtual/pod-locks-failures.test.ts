@@ -131,11 +131,25 @@ describe('Pod locks when operators fail', () => {
     const first = await world.operate();
     await world.holderAndNext();
     first.stop();
-    stale.lead();
-    await world.idle();
     await world.remove('holder');
+    stale.lead();
     await world.time.advance(GRACE_MS + 1_000);
     expect(world.ungated()).toEqual(['next']);
+  });
+
+  test('an operator that still caches a deleted Pod backs off when another operator removes its entry', async () => {
+    await world.operate();
+    await world.holderAndNext();
+    const stale = await operateWithStalePods();
+    let writes = 0;
+    intercept(stale.requests, (request, send) => {
+      if (request.method === 'PUT') writes += 1;
+      // Requests take no virtual time, so a hot loop would never end by itself.
+      return writes > 20 ? new Promise(() => undefined) : send();
+    });
+    await world.remove('next');
+    await world.time.advance(12_000);
+    expect(writes).toBe(3);
   });
 
   test('a Pod that was deleted during a gap in the watch keeps its lock for the grace period', async () => {

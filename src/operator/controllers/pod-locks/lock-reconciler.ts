@@ -26,6 +26,12 @@ import type { PodSessions } from './pod-sessions.ts';
 import { ProcessObserver } from './process-observer.ts';
 import type { Arrival, WaitingPods } from './waiting-pods.ts';
 
+/**
+ * How long to wait before the same Pod is queued again. If the cache of Pods is stale, the Pod may have ended, and
+ * another operator then removes each new entry at once.
+ */
+const ENQUEUE_BACKOFF_MS = 5_000;
+
 export interface ReconcilerDeps {
   readonly waiting: WaitingPods;
   readonly sessions: PodSessions;
@@ -48,6 +54,8 @@ export class LockReconciler {
   readonly #cas: CasContext;
   readonly #ends: HoldEnds;
   readonly #processes: ProcessObserver;
+  /** When each recently queued Pod may be queued again, by uid. */
+  readonly #backoffs = new Map<string, number>();
   /** The latest known state of the lock; undefined if the lock has no Lease. */
   #record: LockRecord | undefined;
   /** The cache is behind this reconciler's own reads and writes until it has reached this resourceVersion. */
@@ -203,23 +211,35 @@ export class LockReconciler {
           record
             ? api.replace(enqueuedLease(record, added, now))
             : api.create(createdLease(first, now)),
-        done: (response) => void this.#update(response as Lease),
+        done: (response) => {
+          this.#update(response as Lease);
+          for (const { pod } of added)
+            this.#backoffs.set(pod.uid, clock.now() + ENQUEUE_BACKOFF_MS);
+        },
       };
     });
   }
 
   /** Returns the oldest gated Pods that have no entry, as many as the record has room for. */
   async #nextArrivals(): Promise<Arrival[]> {
+    const now = this.#context.clock.now();
+    for (const [uid, until] of this.#backoffs) if (until <= now) this.#backoffs.delete(uid);
     const arrivals: Arrival[] = [];
     const places = freePlaces(this.#record);
     for (const arrival of this.#deps.waiting.of(this.#lock)) {
       if (arrivals.length === places) break;
       const { pod } = arrival;
       if (!mayEnqueue(this.#record, pod) || this.#isInOtherLock(pod)) continue;
-      if (await this.#deps.access.isAllowed(pod)) arrivals.push(arrival);
-      else this.#requeueAt = this.#context.clock.now() + REVIEW_TTL_MS;
+      const backoffEndsAt = this.#backoffs.get(pod.uid);
+      if (backoffEndsAt !== undefined) this.#requeueBy(backoffEndsAt);
+      else if (await this.#deps.access.isAllowed(pod)) arrivals.push(arrival);
+      else this.#requeueBy(this.#context.clock.now() + REVIEW_TTL_MS);
     }
     return arrivals;
+  }
+
+  #requeueBy(deadline: number): void {
+    this.#requeueAt = Math.min(this.#requeueAt, deadline);
   }
 
   /** Whether the Pod was queued before its label was edited. It then keeps its place in the first lock. */
