@@ -9,7 +9,7 @@ import { actionsOf, breakDeadlock } from './actions.ts';
 import type { Page, Subject, SubjectId } from '../shared/messages.ts';
 import { shardOwners, subjectOf } from './rows.ts';
 import { isTerraform, terraformPage } from './terraform.ts';
-import { spansOf } from './timeline.ts';
+import { spansOf, waitsOf } from './timeline.ts';
 
 const NEXT_TICKS = 5;
 
@@ -29,6 +29,7 @@ export function pageOf(snapshot: Snapshot, subject: Subject, changes: readonly C
     subject: view ? subjectOf(view) : subject,
     view,
     spans: spansOf(changes, view),
+    waits: waitsOf(changes, view),
     advice: view ? advice(view) : [],
     deadlock,
     ticks: facts?.kind === 'schedule' ? nextTicks(facts, snapshot.at) : [],

@@ -199,6 +199,7 @@ function jobCells(view: ScheduleView): Cells {
     state: state === 'idle' && hasFailed ? 'failed' : state,
     who: (run ?? last)?.process ?? '',
     since: parseTimestamp(state === 'paused' ? pausedSince : (run ?? last)?.began),
+    nextRun: view.paused ? undefined : (parseTimestamp(view.next) ?? undefined),
     searchTerms: [run?.session, run?.pod, last?.session].join(' '),
   };
 }

@@ -1,6 +1,12 @@
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import type { Change, ElectionView, LockView, View } from '../../inspect/views.ts';
-import { parseTimestamp, nameOfProcess, type Action, type Span } from '../shared/messages.ts';
+import {
+  parseTimestamp,
+  nameOfProcess,
+  type Action,
+  type Span,
+  type Wait,
+} from '../shared/messages.ts';
 
 /** How many changes are kept per lock or election. */
 const MAX_CHANGES = 100;
@@ -17,15 +23,21 @@ interface TrackedSpan extends Span {
 
 const START_TYPES = new Set<Change['type']>(['acquired', 'granted', 'leading']);
 const END_TYPES = new Set<Change['type']>(['released', 'lost', 'resigned']);
+const WAIT_ENDINGS: Readonly<Partial<Record<Change['type'], string>>> = {
+  granted: 'granted',
+  'gave-up': 'gave up',
+  dropped: 'dropped',
+};
 
-/** Records who acquired and lost each lock and each leadership. The history is kept after the Lease is deleted. */
+/** Records the holders and waiters of each lock, and the leaders of each election. The history outlives the Lease. */
 export class History {
   readonly #changes = new Map<string, Change[]>();
   /** For each session whose Pod was deleted from this dashboard, the time of the deletion. */
   readonly #deleted = new Map<string, number>();
 
   add(change: Change): void {
-    if (!START_TYPES.has(change.type) && !END_TYPES.has(change.type)) return;
+    const { type } = change;
+    if (!START_TYPES.has(type) && !END_TYPES.has(type) && !(type in WAIT_ENDINGS)) return;
     const key = keyOf(change);
     const changes = this.#changes.get(key) ?? [];
     changes.push(change);
@@ -96,6 +108,22 @@ export function spansOf(changes: readonly Change[], view: View | undefined): Spa
   return [...missing, ...spans]
     .sort((a, b) => (b.since ?? 0) - (a.since ?? 0))
     .map(({ attempt: _, ...span }) => span);
+}
+
+/** Returns the waits that have ended, followed by the current waits in the order of the queue. */
+export function waitsOf(changes: readonly Change[], view: View | undefined): Wait[] {
+  const ended = changes.flatMap(({ type, process, session, time, waitedSeconds }): Wait[] => {
+    const ending = WAIT_ENDINGS[type];
+    const until = parseTimestamp(time);
+    if (ending === undefined || until === null || waitedSeconds === null) return [];
+    const who = process ?? session ?? 'unknown';
+    return [{ who, since: until - waitedSeconds * 1_000, until, ending }];
+  });
+  const current = (view?.kind === 'Lock' ? view.queue : []).flatMap((waiter): Wait[] => {
+    const since = parseTimestamp(waiter.since);
+    return since === null ? [] : [{ who: nameOfProcess(waiter), since, until: null, ending: '' }];
+  });
+  return [...ended, ...current];
 }
 
 function isSame(span: TrackedSpan, known: TrackedSpan): boolean {

@@ -53,6 +53,8 @@ export interface Row extends Subject {
   readonly waiting: number;
   /** Locks only: when the oldest waiter started to wait. */
   readonly waitsSince?: number | undefined;
+  /** Jobs only: when the job is next due. Undefined while the job is paused. */
+  readonly nextRun?: number | undefined;
   /** Additional search terms: sessions, Pods and attempts. */
   readonly searchTerms: string;
   /** For a Terraform state, the shell command that unlocks it. */
@@ -150,6 +152,16 @@ export interface Span {
   readonly waitedSeconds: number | null;
 }
 
+/** The period during which one process or Pod waited for a lock. */
+export interface Wait {
+  readonly who: string;
+  readonly since: number;
+  /** Null while the wait lasts. */
+  readonly until: number | null;
+  /** How the wait ended, such as `granted` or `gave up`. */
+  readonly ending: string;
+}
+
 export interface CheckedAction extends Action {
   /** Describes the missing permission, if the user may not run this action. */
   readonly forbidden?: string;
@@ -167,6 +179,7 @@ export interface Page {
   /** The result of querying the lock server. Set only for a lock on a lock server. */
   readonly served?: ServedLockStatus;
   readonly spans: readonly Span[];
+  readonly waits: readonly Wait[];
   readonly advice: readonly Advice[];
   readonly deadlock?: DeadlockView | undefined;
   /** The next times at which a job is due, in milliseconds since the epoch. */

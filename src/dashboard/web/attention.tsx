@@ -7,7 +7,17 @@ import { Age, Command, State } from './components.tsx';
 import { hashOf } from './route.ts';
 import { mergeInPlace, matcherOf, slowest } from './shown-rows.ts';
 import { isListHovered, useHover } from './hooks.ts';
-import { clock, connection, now, query, rows, config, problems } from './store.ts';
+import {
+  clock,
+  connection,
+  isInSelectedNamespace,
+  now,
+  query,
+  rows,
+  config,
+  problems,
+  selectedNamespace,
+} from './store.ts';
 import { clockText, numberText, spanText } from './times.ts';
 
 const MAX_INITIAL_PROBLEMS = 20;
@@ -16,14 +26,17 @@ const showsAll = signal(false);
 
 /** The "Needs attention" list, most severe problem first. */
 export function Attention() {
-  const frozen = useRef<{ readonly search: string; readonly lines: readonly Problem[] }>(null);
+  const frozen = useRef<{ readonly filter: string; readonly lines: readonly Problem[] }>(null);
   const { isOver, over } = useHover();
   const search = query.value;
   const matches = matcherOf(search);
-  const found = problems.value.filter((problem) => rowsOf(problem).some(matches));
-  const isFrozen = (isOver || isListHovered.value) && frozen.current?.search === search;
+  const found = problems.value
+    .filter(isInSelectedNamespace)
+    .filter((problem) => rowsOf(problem).some(matches));
+  const filter = `${selectedNamespace.value} ${search}`;
+  const isFrozen = (isOver || isListHovered.value) && frozen.current?.filter === filter;
   const all = isFrozen ? mergeInPlace(frozen.current?.lines ?? [], found) : found;
-  frozen.current = { search, lines: all };
+  frozen.current = { filter, lines: all };
   const open = all.filter(({ tone }) => tone !== 'good').length;
   const isSearch = search.trim() !== '';
   const shown = showsAll.value ? all : all.slice(0, MAX_INITIAL_PROBLEMS);
@@ -86,10 +99,11 @@ function NoProblems() {
     );
   }
   const seconds = Math.max(0, Math.round((now.value - since) / 1_000));
-  const slow = slowest(rows.value, now.value);
+  const slow = slowest([...rows.value.values()].filter(isInSelectedNamespace), now.value);
+  const verdict = `Nothing is stuck${selectedNamespace.value && ` in namespace ${selectedNamespace.value}`}.`;
   return (
     <p class="calm">
-      {slow.length === 0 ? <State tone="good">Nothing is stuck.</State> : 'Nothing is stuck.'}{' '}
+      {slow.length === 0 ? <State tone="good">{verdict}</State> : verdict}{' '}
       {slow.slice(0, MAX_SLOW_LOCKS).map((row) => (
         <span key={keyOf(row)}>
           <a href={hashOf(row)}>{printable(row.name)}</a>: {waitText(row.waiting)}{' '}

@@ -1,6 +1,18 @@
+import { computed } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { printable } from '../../cli-runtime/output/text.ts';
-import { clock, connection, apiStatus, query, route, config, target } from './store.ts';
+import {
+  clock,
+  connection,
+  apiStatus,
+  query,
+  route,
+  rows,
+  problems,
+  config,
+  selectedNamespace,
+  target,
+} from './store.ts';
 import { clockText } from './times.ts';
 
 const AFTER_LOGIN =
@@ -29,7 +41,7 @@ export function Header() {
       {config.value && (
         <span class="scope" title={`${cluster}: ${server}`}>
           <b>{context}</b> as {user} ·{' '}
-          {namespace === null ? 'all namespaces' : `namespace ${namespace}`}
+          {namespace === null ? <NamespaceFilter /> : `namespace ${namespace}`}
         </span>
       )}
       <input
@@ -51,6 +63,32 @@ export function Header() {
       />
       <Connection />
     </header>
+  );
+}
+
+/** The namespaces that have a row or a problem. The selected namespace stays listed when its last row is gone. */
+const namespaces = computed(() => {
+  const all = [...rows.value.values(), ...problems.value].map(({ namespace }) => namespace);
+  return [...new Set([...all, selectedNamespace.value])].filter(Boolean).sort();
+});
+
+function NamespaceFilter() {
+  return (
+    <select
+      aria-label="Namespace"
+      value={selectedNamespace.value}
+      onChange={({ currentTarget }) => {
+        selectedNamespace.value = currentTarget.value;
+        if (route.value) location.hash = '#/';
+      }}
+    >
+      <option value="">all namespaces</option>
+      {namespaces.value.map((name) => (
+        <option key={name} value={name}>
+          {name}
+        </option>
+      ))}
+    </select>
   );
 }
 

@@ -15,8 +15,16 @@ import {
   wordsIn,
   type Rows,
 } from './shown-rows.ts';
-import { query, rows, config, problemByKey } from './store.ts';
-import { numberText } from './times.ts';
+import {
+  isInSelectedNamespace,
+  now,
+  query,
+  rows,
+  config,
+  problemByKey,
+  selectedNamespace,
+} from './store.ts';
+import { clockText, numberText, spanText } from './times.ts';
 
 const SEARCH_SERVERS_EVERY_MS = 2_000;
 const DEBOUNCE_MS = 250;
@@ -49,7 +57,9 @@ const selectedKind = signal<Kind | undefined>(undefined);
 const isSearch = computed(() => query.value.trim() !== '');
 const matching = computed(() => {
   const matches = matcherOf(query.value);
-  return [...all.value.values()].filter((row) => (isSearch.value || !row.isPast) && matches(row));
+  return [...all.value.values()].filter(
+    (row) => isInSelectedNamespace(row) && (isSearch.value || !row.isPast) && matches(row),
+  );
 });
 const counts = computed(() => countsOf(matching.value));
 const kinds = computed(() => countsOf([...rows.value.values()].filter(({ isPast }) => !isPast)));
@@ -134,7 +144,7 @@ function Table({ isNear }: { isNear: boolean }) {
     };
   }, []);
 
-  const choice = `${selectedKind.value ?? ''} ${query.value}`;
+  const choice = `${selectedKind.value ?? ''} ${selectedNamespace.value} ${query.value}`;
   const last = frozen.current?.choice === choice ? frozen.current.rows : [];
   const isFrozen = isOver && last.length > 0;
   const order = isFrozen ? last : found.value;
@@ -152,7 +162,7 @@ function Table({ isNear }: { isNear: boolean }) {
       ) : (
         <div role="table" aria-label="All" aria-rowcount={order.length + 1}>
           <div role="row" aria-rowindex={1} class="head">
-            {['State', 'Name', 'Kind', 'Who', 'For', 'Queue'].map((title) => (
+            {['State', 'Name', 'Namespace', 'Kind', 'Who', 'For', 'Next'].map((title) => (
               <span key={title} role="columnheader">
                 {title}
               </span>
@@ -177,12 +187,19 @@ function Table({ isNear }: { isNear: boolean }) {
 
 function EmptyList() {
   const kind = selectedKind.value && KINDS[selectedKind.value][1];
+  const scope = config.value?.namespace ?? selectedNamespace.value;
+  const where = scope === '' ? '' : ` in namespace ${scope}`;
   if (!isSearch.value) {
-    if (kind) return <p class="calm">{kind}: none.</p>;
+    if (kind)
+      return (
+        <p class="calm">
+          {kind}: none{where}.
+        </p>
+      );
     const { namespace, isNamespaceMissing } = config.value ?? {};
     return (
       <p class="calm">
-        No lock, election or job is in use.
+        No lock, election or job is in use{selectedNamespace.value && where}.
         {/* Most users may not read namespaces, so a mistyped name is not always detected. */}
         {namespace &&
           !isNamespaceMissing &&
@@ -193,9 +210,8 @@ function EmptyList() {
   if (kind && matching.value.length > 0) return <p class="calm">{kind}: no match.</p>;
   return (
     <p class="calm">
-      No match{config.value?.namespace ? ` in namespace ${config.value.namespace}` : ''}. If this is
-      a Pod, it has ended or uses no lock. The search finds what is in use, and locks that were used
-      since the dashboard started.
+      No match{where}. If this is a Pod, it has ended or uses no lock. The search finds what is in
+      use, and locks that were used since the dashboard started.
       {hasServers.value && ' The search finds locks of lock servers by their whole names.'}
       {served.value.problems.map((problem) => (
         <small key={problem}> {printable(problem)}.</small>
@@ -217,8 +233,14 @@ function moveFocus(event: KeyboardEvent): void {
   link.scrollIntoView({ block: 'nearest' });
 }
 
+function NextRun({ at }: { at: number }) {
+  return (
+    <time title={clockText(at, now.value)}>runs in {spanText(Math.min(now.value, at), at)}</time>
+  );
+}
+
 function Line({ row, index, top }: { row: Row; index: number; top: number }) {
-  const { name, kind, namespace, who, since, waiting, command } = row;
+  const { name, kind, namespace, who, since, waiting, nextRun, command } = row;
   const { state, tone } = problemByKey.value.get(keyOf(row)) ?? row;
   return (
     <div role="row" aria-rowindex={index + 2} style={{ top: `${String(top)}px` }}>
@@ -228,8 +250,11 @@ function Line({ row, index, top }: { row: Row; index: number; top: number }) {
       <span role="cell" class="name">
         <a href={hashOf(row)}>{printable(name)}</a>
       </span>
-      <span role="cell" class="where">
-        {KINDS[kind][0]} in {namespace}
+      <span role="cell" class="namespace" title={namespace}>
+        {namespace}
+      </span>
+      <span role="cell" class="kind">
+        {KINDS[kind][0]}
       </span>
       <span role="cell" class="who">
         {printable(who)}
@@ -239,7 +264,8 @@ function Line({ row, index, top }: { row: Row; index: number; top: number }) {
         <Age since={since} />
       </span>
       <span role="cell" class="waiting">
-        {waiting > 0 && `${String(waiting)} waiting`}
+        {waiting > 0 && `${numberText(waiting)} waiting`}
+        {nextRun !== undefined && <NextRun at={nextRun} />}
       </span>
     </div>
   );

@@ -33,7 +33,14 @@ function compareStrings(a: string, b: string): number {
 
 /** Refreshes the rows without moving them, for use while the pointer is over the list. New rows are not added. */
 export function refreshInPlace(shown: readonly Row[], rows: Rows): Row[] {
-  const gone = { state: 'gone', tone: 'quiet', who: '', since: null, waiting: 0 } as const;
+  const gone = {
+    state: 'gone',
+    tone: 'quiet',
+    who: '',
+    since: null,
+    waiting: 0,
+    nextRun: undefined,
+  } as const;
   return shown.map((row) => rows.get(keyOf(row)) ?? { ...row, ...gone });
 }
 
@@ -56,8 +63,8 @@ export function countsOf(rows: Iterable<Row>): Readonly<Partial<Record<Kind, num
 const SLOW_WAIT_MS = 5_000;
 
 /** Returns the locks that have a slow waiter, longest wait first. */
-export function slowest(rows: Rows, now: number): Row[] {
-  return [...rows.values()]
+export function slowest(rows: readonly Row[], now: number): Row[] {
+  return rows
     .filter(({ waitsSince = now }) => now - waitsSince > SLOW_WAIT_MS)
     .sort((a, b) => (a.waitsSince ?? now) - (b.waitsSince ?? now));
 }

@@ -25,6 +25,8 @@ export const panel = signal<Panel | undefined>(undefined);
 export const config = signal<DashboardConfig | undefined>(undefined);
 export const route = signal(routeOf(location.hash));
 export const query = signal('');
+/** The namespace to which the start page is limited. Empty for all namespaces. */
+export const selectedNamespace = signal('');
 /** Additional data for the open detail page, such as Events. Undefined until it has loaded. */
 export const subjectDetails = signal<SubjectDetails | undefined>(undefined);
 /**
@@ -44,6 +46,10 @@ export const problemByKey = computed(() => {
   const open = problems.value.filter(({ tone }) => tone !== 'good');
   return new Map(open.flatMap((one) => (one.locks ?? [one]).map((about) => [keyOf(about), one])));
 });
+
+export function isInSelectedNamespace({ namespace }: { readonly namespace: string }): boolean {
+  return selectedNamespace.value === '' || namespace === selectedNamespace.value;
+}
 
 const lastMessageAt = signal<number | undefined>(undefined);
 const isOpen = signal(false);

@@ -88,8 +88,16 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
       <Actions page={page} problem={problem} />
       {page.deadlock && <Deadlock deadlock={page.deadlock} />}
       {damage.length > 0 && <UnreadableEntries damage={damage} />}
-      <ViewOf page={page} />
-      {(kind === 'lock' || kind === 'election') && <Timeline spans={page.spans} />}
+      {kind === 'lock' || kind === 'election' ? (
+        <div class="halves">
+          <div>
+            <ViewOf page={page} />
+          </div>
+          <Timeline spans={page.spans} waits={page.waits} />
+        </div>
+      ) : (
+        <ViewOf page={page} />
+      )}
       {page.advice.length > 0 && (
         <Section title="In a terminal">
           {page.advice.map((one) =>

@@ -1,51 +1,24 @@
-import type { Span } from '../shared/messages.ts';
+import type { Page, Span } from '../shared/messages.ts';
 import { durationText, printable } from '../../cli-runtime/output/text.ts';
+import { Chart } from './chart.tsx';
 import { Section, State } from './components.tsx';
 import { now } from './store.ts';
-import { clockText, layOutBars, spanText } from './times.ts';
+import { clockText, spanText } from './times.ts';
 
 const MAX_LINES = 50;
 
-/** Shows the history of holders as a bar chart and as a list. */
-export function Timeline({ spans }: { spans: readonly Span[] }) {
-  if (spans.length === 0) {
-    return (
-      <Section title="Timeline">
-        <p class="calm">No holder since the dashboard started.</p>
-      </Section>
-    );
-  }
+/** Shows holders and waiters as a chart, and the holders also as a list. */
+export function Timeline({ spans, waits }: Pick<Page, 'spans' | 'waits'>) {
   return (
     <Section title="Timeline">
-      <Strip spans={spans} />
+      <Chart spans={spans} waits={waits} />
+      {spans.length === 0 && <p class="calm">No holder since the dashboard started.</p>}
       <ol class="log spans">
         {spans.slice(0, MAX_LINES).map((span) => (
           <Line key={`${span.who} ${String(span.since)} ${String(span.until)}`} span={span} />
         ))}
       </ol>
     </Section>
-  );
-}
-
-function Strip({ spans }: { spans: readonly Span[] }) {
-  const { from, bars } = layOutBars(spans, now.value);
-  return (
-    <div class="strip" aria-hidden="true">
-      <div class="bars">
-        {bars.map(({ left, width, span }) => (
-          <span
-            key={`${span.who} ${String(span.since)} ${String(left)}`}
-            class={span.tone}
-            style={{ left: `${String(left)}%`, width: `${String(width)}%` }}
-            title={printable(span.who)}
-          >
-            {width > 12 && printable(span.who)}
-          </span>
-        ))}
-      </div>
-      <small>{clockText(from, now.value)}</small>
-      <small>now</small>
-    </div>
   );
 }
 

@@ -273,7 +273,11 @@ needs(BROWSER).describe('the dashboard', () => {
     await page.getByText('No waiters.').waitFor();
     const next = second.lock('invoices').acquire();
     await page.getByRole('heading', { name: 'Queue of 1' }).waitFor();
+    const lanes = page.getByRole('figure').locator('.lane');
+    await lanes.filter({ hasText: /^second.*waiting for/ }).waitFor();
     await held.release();
+    await lanes.filter({ hasText: /^second.*holding for/ }).waitFor();
+    await lanes.filter({ hasText: /^first.*held for/ }).waitFor();
     const timeline = page.locator('.spans li');
     await timeline.filter({ hasText: 'second' }).filter({ hasText: 'current holder' }).waitFor();
     await timeline.filter({ hasText: 'first' }).filter({ hasText: 'released' }).waitFor();
@@ -437,6 +441,32 @@ needs(BROWSER).describe('the dashboard', () => {
     await page.getByRole('button', { name: 'Locks 2' }).waitFor();
     await page.getByRole('searchbox').fill('invoices');
     await page.getByRole('button', { name: 'Locks 1' }).waitFor();
+  });
+
+  it('limits the list, its counts and the problems to the selected namespace', async () => {
+    await contend(9, { invoices: ['first', 'second'] });
+    await send('POST', '/api/v1/namespaces', { metadata: { name: 'shop' } });
+    const plan = '{"v":1,"everyMs":86400000,"atMostMs":60000,"atLeastMs":0}';
+    await send('POST', LEASES.replace('default', 'shop'), {
+      metadata: {
+        name: 'report',
+        labels: { 'leasehold.dev/role': 'state' },
+        annotations: { 'schedule.leasehold.dev/plan': plan },
+      },
+      spec: {},
+    });
+    const problem = page.locator('.troubles li');
+    await problem.waitFor();
+    await page.getByRole('row', { name: /report shop job .*runs in \d/ }).waitFor();
+    const filter = page.getByRole('combobox', { name: 'Namespace' });
+    await filter.selectOption('shop');
+    await page.getByText('Nothing is stuck in namespace shop.').waitFor();
+    await page.getByRole('button', { name: 'All 1' }).waitFor();
+    expect(await page.getByRole('link', { name: 'invoices' }).count()).toBe(0);
+    await filter.selectOption('default');
+    await problem.waitFor();
+    await page.getByRole('row', { name: /invoices default lock/ }).waitFor();
+    expect(await page.getByRole('link', { name: 'report' }).count()).toBe(0);
   });
 
   it.for([3, 40])(

@@ -8,13 +8,7 @@ import {
   refreshInPlace,
   visibleRange,
 } from '../../../src/dashboard/web/shown-rows.ts';
-import { layOutBars } from '../../../src/dashboard/web/times.ts';
-import {
-  keyOf,
-  type LeaseUpdate,
-  type Row,
-  type Span,
-} from '../../../src/dashboard/shared/messages.ts';
+import { keyOf, type LeaseUpdate, type Row } from '../../../src/dashboard/shared/messages.ts';
 import { actionOn, deletePod } from '../../../src/dashboard/server/actions.ts';
 import { previewAction } from '../../../src/dashboard/server/action-preview.ts';
 import { pageOf } from '../../../src/dashboard/server/page.ts';
@@ -303,16 +297,27 @@ describe('the timeline', () => {
     ]);
   });
 
-  it('is drawn to scale, with a minimum width for short spans', () => {
-    const span = (since: number, until: number | null): Span => {
-      return { who: 'a', since, until, ending: '', tone: 'good', waitedSeconds: null };
-    };
-    const { from, bars } = layOutBars([span(900, null), span(500, 501), span(0, 500)], 1_000);
-    expect(from).toBe(0);
-    expect(bars.map(({ left, width }) => [left, width])).toEqual([
-      [90, 10],
-      [50, 0.4],
-      [0, 50],
+  it('shows the waits that have ended, and the current waiters', () => {
+    const history = new History();
+    let time = NOW;
+    const clock = { now: () => time, wall: () => time, schedule: () => () => undefined };
+    const tracker = new ChangeTracker(clock, (change) => history.add(change));
+    const sessions = ['a', 'b', 'c', 'd'].map((name) => session(name));
+    const before = lock('x', ['a', 60], ['b', 30], ['c', 20], ['d', 10]);
+    tracker.listed({ facts: [...sessions, before].map(factsOf), at: NOW });
+    time += 5_000;
+    const after = lockLease('x', {
+      'holder/0a-2': entry('b-0a'),
+      'queue/0a-4': entry('d-0a', { since: ago(10), seen: 3 }),
+    });
+    tracker.written(factsOf(after));
+    const subject = parseSubject(['lock', 'ns', 'x']);
+    expect(
+      pageOf(snapshotOf([...sessions, after], time), subject, history.of(subject)).waits,
+    ).toEqual([
+      { who: 'b', since: NOW - 30_000, until: time, ending: 'granted' },
+      { who: 'c', since: NOW - 20_000, until: time, ending: 'gave up' },
+      { who: 'd', since: NOW - 10_000, until: null, ending: '' },
     ]);
   });
 });
@@ -356,8 +361,20 @@ describe('the list', () => {
       lock('longer', ['a', 90], ['b', 55]),
       lock('unwanted', ['a', 90], ['dead', 80]),
     ];
-    const all = mapOf(...rowsOf(snapshotOf(leases)));
+    const all = rowsOf(snapshotOf(leases));
     expect(slowest(all, NOW).map(({ name }) => name)).toEqual(['longer', 'long']);
+  });
+
+  it('shows the next run of a job, unless the job is paused', () => {
+    const nextRun = (more = {}) => {
+      const plan = '{"v":1,"cron":"0 * * * *","atMostMs":60000,"atLeastMs":0}';
+      const annotations = { 'schedule.leasehold.dev/plan': plan, ...more };
+      const job = lease('hourly', { labels: { 'leasehold.dev/role': 'state' }, annotations });
+      return rowsOf(snapshotOf([job]))[0]?.nextRun;
+    };
+    expect(nextRun()).toBe(Date.parse('2026-11-21T10:00:00Z'));
+    const paused = JSON.stringify({ since: ago(60) });
+    expect(nextRun({ 'schedule.leasehold.dev/paused': paused })).toBeUndefined();
   });
 
   it('applies updates without moving rows while the mouse pointer is over the list', () => {
