@@ -1,11 +1,14 @@
 import { isMissing } from '../../kube/outcome.ts';
 import type { Transport } from '../../kube/transport/transport.ts';
+import { lockingPod } from '../../protocol/pod-lock/locking-pod.ts';
+import { podText } from '../../cli-runtime/output/mode-text.ts';
+import type { PodLockView } from '../../inspect/pod-locks.ts';
 import type { SessionFacts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import { restartedSessions } from '../../inspect/surroundings.ts';
 import type { EntryView, LockView } from '../../inspect/views.ts';
 import { durationText, listed } from '../../cli-runtime/output/text.ts';
-import { deletePod } from './actions.ts';
+import { deleteLockingPod, deletePod } from './actions.ts';
 import { nameOfProcess, type Action, type RepairPrompt, type Risk } from '../shared/messages.ts';
 
 const DEADLINE_MS = 3_000;
@@ -34,7 +37,7 @@ export async function previewAction(
     case 'ask': {
       const { holders = [] } = lockNamed(snapshot, namespace, target) ?? {};
       if (holders.length === 0) return { risk: SAFE };
-      const names = [...new Set(holders.map(nameOfProcess))];
+      const names = [...new Set(holders.filter(({ podLock }) => !podLock).map(nameOfProcess))];
       const said = [
         'The holder decides whether to release. A program that hangs, or ignores requests, keeps the lock.',
       ];
@@ -62,6 +65,8 @@ async function previewForcedRelease(
 ): Promise<ActionPreview> {
   const view = lockNamed(snapshot, namespace, target);
   if (!view || attempt === undefined) return { risk: UNSAFE };
+  const podLock = view.holders.find((one) => one.attempt === attempt)?.podLock;
+  if (podLock) return previewTakeFromPod(podLock, view, transport);
   const isReadable = !view.unreadableHolders.includes(attempt);
   const holder = [...view.holders, ...view.probableHolders].find((one) => one.attempt === attempt);
   if (!holder && isReadable) return { risk: UNSAFE };
@@ -80,6 +85,40 @@ async function previewForcedRelease(
         ? deletePod(namespace, holder.pod)
         : undefined,
   };
+}
+
+/** A Pod that holds a lock by its label runs no code of leasehold, so the Pod never notices a forced release. */
+async function previewTakeFromPod(
+  holder: PodLockView,
+  lock: LockView,
+  transport: Transport,
+): Promise<ActionPreview> {
+  const name = podText(holder, lock.namespace);
+  const path = `/api/v1/namespaces/${holder.namespace}/pods/${holder.name}`;
+  const read = await transport.request({ method: 'GET', path, deadline: DEADLINE_MS });
+  const pod = read.kind === 'done' ? lockingPod(read.body) : undefined;
+  const facts = [['holder', name] as const];
+  if (isMissing(read) || (pod && pod.uid !== holder.uid)) {
+    const text = `${name} is gone. If it was deleted by force, its containers may still run.`;
+    return { facts, said: [], risk: { tone: 'quiet', text } };
+  }
+  if (pod?.end === 'proven') {
+    return { facts, said: [], risk: { tone: 'quiet', text: `${name} has ended.` } };
+  }
+  const token = 'Only the fencing token then protects your data.';
+  if (pod?.deletionDeadline !== undefined) {
+    const said = [
+      `${name} is terminating, but may keep running beside the next holder. ${token}`,
+      `Make sure first that the Pod has stopped, or that node ${pod.node} is shut down.`,
+    ];
+    return { facts, said, risk: UNSAFE };
+  }
+  const effect = pod?.phase === 'Pending' ? 'may still start' : 'will keep running';
+  const said = [
+    `${name} ${effect} beside the next holder, and will not notice that it has lost the lock. ${token}`,
+    'Delete the Pod instead: the operator passes the lock on when the Pod has ended.',
+  ];
+  return { facts, said, risk: UNSAFE, first: deleteLockingPod(holder, lock) };
 }
 
 function warnings(

@@ -1,5 +1,7 @@
 import { core, leases, reviewAccess, type Rule } from '../../kube/access-review.ts';
 import type { Requests } from '../../kube/transport/transport.ts';
+import { podText } from '../../cli-runtime/output/mode-text.ts';
+import type { PodLockView } from '../../inspect/pod-locks.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import type {
   DeadlockMemberView,
@@ -56,6 +58,15 @@ export function deletePod(namespace: string, pod: string, overrides?: ActionOver
   return actionOn('delete-pod', { namespace, lease: pod }, overrides);
 }
 
+/** Builds the action that deletes a Pod which holds `lock` by its label. */
+export function deleteLockingPod(
+  { namespace, name, uid }: Pick<PodLockView, 'namespace' | 'name' | 'uid'>,
+  lock: Pick<LeaseNames, 'namespace' | 'name'>,
+): Action {
+  const lockingPod = { uid, lockNamespace: lock.namespace };
+  return deletePod(namespace, name, { lock: lock.name, lockingPod });
+}
+
 /** Builds the action that deletes one of the deadlocked Pods. Undefined if none of the processes runs in a Pod. */
 export function breakDeadlock({ members }: DeadlockView, snapshot: Snapshot): Action | undefined {
   const all = members
@@ -93,6 +104,8 @@ export function actionsOf(view: View): Action[] {
       if (view.state === 'unreadable') return [];
       return [actionOn(view.paused ? 'resume' : 'pause', view), actionOn('trigger', view)];
     case 'Session':
+      // The page of the lock has the actions for a Pod that holds it by its label.
+      if (view.podLock) return [];
       return [
         ...(view.pod === null ? [] : [deletePod(view.namespace, view.pod)]),
         ...(view.state === 'blank' ? [] : [actionOn('revoke', view)]),
@@ -109,9 +122,18 @@ function lockActions(view: LockView): Action[] {
     ...new Set(all.flatMap(({ pod }) => pod ?? [])),
   ];
   const isSoleHolder = holders.length === 1;
+  // A Pod that holds the lock by its label cannot receive a release request.
+  const processes = holders.filter(({ podLock }) => !podLock);
+  const lockingPods = holders
+    .flatMap(({ podLock }) => podLock ?? [])
+    .filter(({ status }) => status !== 'Terminating');
   return [
-    ...(holders.length > 0 ? [actionOn('ask', view)] : []),
-    ...podsOf(holders).map((pod) =>
+    ...(processes.length > 0 ? [actionOn('ask', view)] : []),
+    ...lockingPods.map((pod): Action => ({
+      ...deleteLockingPod(pod, view),
+      ...(!isSoleHolder && { label: `Delete ${podText(pod, namespace)}`, isInMoreMenu: true }),
+    })),
+    ...podsOf(processes).map((pod) =>
       deletePod(namespace, pod, {
         lock: name,
         ...(isSoleHolder ? {} : { label: `Delete Pod ${pod}` }),
@@ -120,8 +142,9 @@ function lockActions(view: LockView): Action[] {
     ...podsOf(liveHolders).map((pod) => deletePod(namespace, pod)),
     ...unreadableHolders.map((attempt) => removeEntry(view, attempt)),
     ...(permits ? [actionOn('resize', view)] : []),
-    ...holders.map(({ attempt, process, session }) => {
-      const label = isSoleHolder ? 'Take by force' : `Take from ${process ?? session}`;
+    ...holders.map(({ attempt, process, session, podLock }) => {
+      const who = podLock ? podText(podLock, namespace) : (process ?? session);
+      const label = isSoleHolder ? 'Take by force' : `Take from ${who}`;
       return actionOn('take', view, { attempt, label, isInMoreMenu: true });
     }),
   ];

@@ -18,6 +18,7 @@ import type {
   Problem,
 } from '../shared/messages.ts';
 import { factsOf, pageOf } from './page.ts';
+import { queuePage, waitersOf } from './queue-page.ts';
 import { parseSubject } from './subjects.ts';
 import { readSubjectDetails } from './pod-context.ts';
 import type { ApiRequest, Handlers } from './web-server.ts';
@@ -174,10 +175,14 @@ export class Dashboard implements Handlers {
 
   async #page(segments: readonly string[]): Promise<Page> {
     const subject = parseSubject(segments);
-    const page = pageOf(this.#feed.snapshot(), subject, this.#feed.history.of(subject));
+    const [from, search = ''] = segments.slice(3);
+    const query = { from: Math.floor(Number(from)) || 0, search };
+    const snapshot = this.#feed.snapshot();
+    const page = pageOf(snapshot, subject, this.#feed.history.of(subject), query);
     if (subject.kind === 'served') {
       const { view, served } = await this.#servers.page(subject);
-      return { ...page, view, served, advice: view ? advice(view) : [] };
+      const queue = queuePage(waitersOf(view, snapshot), query);
+      return { ...page, view, served, queue, advice: view ? advice(view) : [] };
     }
     const actions = this.#isReadOnly
       ? []
@@ -187,7 +192,8 @@ export class Dashboard implements Handlers {
 
   async #details(segments: readonly string[]): Promise<SubjectDetails> {
     const subject = parseSubject(segments);
-    if (subject.kind === 'served') return { events: [], nodes: {}, damage: [] };
+    if (subject.kind === 'served' || subject.kind === 'pod')
+      return { events: [], nodes: {}, damage: [] };
     const snapshot = this.#feed.snapshot();
     const facts = factsOf(snapshot, subject);
     return readSubjectDetails(this.#cluster.transport, subject, facts && snapshot.view(facts));

@@ -3,6 +3,7 @@ import { invalid } from '../../util/errors.ts';
 import { isMissing } from '../../kube/outcome.ts';
 import { errorOf, unlessNotFound } from '../../kube/status-error.ts';
 import type { Wire } from '../../protocol/wire.ts';
+import { checkNamespace } from '../../protocol/lease-name.ts';
 import { listLeases } from '../../inspect/list.ts';
 import { Snapshot } from '../../inspect/snapshot.ts';
 import { EXIT } from '../../cli-runtime/exit-codes.ts';
@@ -19,10 +20,8 @@ type Pod = Wire<V1Pod & Required<Pick<V1Pod, 'metadata'>>>;
  * Deletes a Pod after the user's confirmation. The deletion is graceful, like `kubectl delete pod`, so that the Pod can
  * release its locks.
  */
-export async function deletePod(
-  run: RepairRun,
-  { target: name, lock, waitsFor }: Pick<Action, 'target' | 'lock' | 'waitsFor'>,
-): Promise<number> {
+export async function deletePod(run: RepairRun, action: Action): Promise<number> {
+  const { target: name, lock, waitsFor, lockingPod } = action;
   if (!DNS_NAME.test(name)) {
     throw invalid(`${JSON.stringify(name)} is not a valid Pod name`);
   }
@@ -30,16 +29,16 @@ export async function deletePod(
   const { namespace } = run;
   const path = `/api/v1/namespaces/${namespace}/pods/${name}`;
   const read = unlessNotFound(await transport.request<Pod>({ method: 'GET', path }), `Pod ${name}`);
-  if (!read) {
+  if (!read || (lockingPod && read.body.metadata.uid !== lockingPod.uid)) {
     run.printError(`there is no Pod ${name} in namespace ${namespace} any more`);
     return EXIT.noSuchName;
   }
   const { metadata, spec, status } = read.body;
-  const { holds, waits } = await locksOfPod(run, name);
+  const { holds, waits } = await locksOfPod(run, action);
   const owner = metadata.ownerReferences?.find(({ controller }) => controller);
   run.facts([
     ['Pod', `${name}, ${status?.phase ?? 'in an unknown phase'}`],
-    ['node', spec?.nodeName ?? 'unknown'],
+    ['node', spec?.nodeName ?? 'none'],
     ['holds', listed(holds, MAX_NAMES)],
     ...(waits.length === 0 ? [] : [['waits for', listed(waits, MAX_NAMES)] as const]),
   ]);
@@ -51,7 +50,7 @@ export async function deletePod(
   );
   const declined = await run.confirm('Delete this Pod?');
   if (declined !== undefined) return declined;
-  const now = await locksOfPod(run, name);
+  const now = await locksOfPod(run, action);
   if (lock !== undefined && !now.holds.includes(lock)) {
     return run.unchanged(`Pod ${name} does not hold lock ${lock} any more`, {});
   }
@@ -71,13 +70,24 @@ export async function deletePod(
 
 async function locksOfPod(
   { cluster, namespace }: RepairRun,
-  name: string,
+  { target, lockingPod }: Action,
 ): Promise<{ readonly holds: readonly string[]; readonly waits: readonly string[] }> {
-  const { facts, at } = await listLeases(cluster.transport, cluster.clock, { namespace });
-  const snapshot = new Snapshot(facts, at);
+  const { uid, lockNamespace = namespace } = lockingPod ?? {};
+  checkNamespace(lockNamespace);
+  const lists = await Promise.all(
+    [...new Set([namespace, lockNamespace])].map((one) =>
+      listLeases(cluster.transport, cluster.clock, { namespace: one }),
+    ),
+  );
+  const facts = lists.flatMap((list) => list.facts);
+  const snapshot = new Snapshot(facts, lists[0]?.at ?? cluster.clock.wall());
   const sessions = facts
     .filter((one) => one.kind === 'session')
-    .filter(({ pod }) => pod === name)
+    .filter(
+      (one) =>
+        (one.pod === target && one.namespace === namespace) ||
+        (uid !== undefined && one.lockingPod === uid),
+    )
     .map((one) => snapshot.view(one));
   return {
     holds: sessions.flatMap(({ holds }) => holds).sort(),

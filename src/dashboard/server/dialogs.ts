@@ -19,7 +19,7 @@ import { actionsOf, type Permissions } from './actions.ts';
 import { deletePod } from './delete-pod.ts';
 import type { Feed } from './feed.ts';
 import {
-  nameOfProcess,
+  nameInLock,
   type Action,
   type RepairOutcome,
   type RepairPrompt,
@@ -142,7 +142,8 @@ export class Dialogs {
     const outcome = await ended;
     if (!isYes || !outcome.isDone) return outcome;
     if (action.repair === 'delete-pod') history.podDeleted(action, snapshot, at);
-    const { namespace, target, lock } = action;
+    const { target, lock, lockingPod } = action;
+    const namespace = lockingPod?.lockNamespace ?? action.namespace;
     const name = action.repair === 'ask' ? target : lock;
     const view = name && lockNamed(snapshot, namespace, name);
     const watch = view ? await this.#pendingRelease(action, view, run.kept) : undefined;
@@ -151,15 +152,16 @@ export class Dialogs {
 
   /** Describes the holders that still have the lock after the repair. Undefined if none is known. */
   async #pendingRelease(
-    { repair, target }: Action,
+    { repair, target, lockingPod }: Action,
     view: LockView,
     kept: readonly string[],
   ): Promise<PendingRelease | undefined> {
-    const holders = view.holders.filter(({ attempt, pod }) =>
-      repair === 'ask' ? kept.includes(attempt) : pod === target,
-    );
+    const holders = view.holders.filter(({ attempt, pod, podLock }) => {
+      if (repair === 'ask') return kept.includes(attempt);
+      return lockingPod ? podLock?.uid === lockingPod.uid : pod === target;
+    });
     if (holders.length === 0) return undefined;
-    const names = holders.map(nameOfProcess).join(', ');
+    const names = holders.map((holder) => nameInLock(holder, view.namespace)).join(', ');
     const { namespace, lease } = view;
     const watch = {
       lock: { kind: 'lock', namespace, lease },

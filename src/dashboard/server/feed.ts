@@ -1,6 +1,7 @@
 import type { Cluster } from '../../kube/cluster.ts';
 import { needsLogin } from '../../kube/status-error.ts';
 import { LiveView, type LiveViewListener } from '../../inspect/live-view.ts';
+import { hasPodEntry } from '../../inspect/pod-locks.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import { listError } from '../../kube/lease/lease-list.ts';
 import {
@@ -39,6 +40,7 @@ export class Feed {
   #checkNotBefore = 0;
   #updatedAt = -Infinity;
   #isUpdateScheduled = false;
+  #havePodsChanged = false;
   #podContextReadAt = -Infinity;
 
   constructor(cluster: Cluster, namespace: string | undefined) {
@@ -58,6 +60,10 @@ export class Feed {
         // Session renewals are too frequent to trigger an update. The periodic update, once per second, detects missed
         // renewals.
         if (kind !== 'session' && kind !== 'other') this.#scheduleUpdate();
+      },
+      podsChanged: () => {
+        this.#havePodsChanged = true;
+        this.#scheduleUpdate();
       },
       stale: (failure) => {
         const since = this.#view.staleSince ?? null;
@@ -132,6 +138,7 @@ export class Feed {
     this.#updateNotBefore =
       updated + Math.max(MIN_UPDATE_INTERVAL_MS, (updated - began) / MAX_DUTY_CYCLE);
     const problems = this.#checkProblems(snapshot, updated);
+    if (this.#havePodsChanged) this.#touchPodLocks(snapshot);
     const touched = [...this.#touched];
     this.#touched.clear();
     this.#broadcast({ rows, gone, touched }, problems);
@@ -141,6 +148,15 @@ export class Feed {
     void readPodContext(this.#cluster.transport, snapshot).then(
       (podContext) => (this.#podContext = podContext),
     );
+  }
+
+  /** Makes the open pages of Pod locks reload, because they show the status of Pods. */
+  #touchPodLocks({ facts }: Snapshot): void {
+    this.#havePodsChanged = false;
+    for (const one of facts) {
+      if (one.kind === 'lock' && hasPodEntry(one))
+        this.#touched.add(`${one.namespace}/${one.lease}`);
+    }
   }
 
   /** Recomputes the "Needs attention" list. This is slower than computing the rows, so it has its own rate limit. */

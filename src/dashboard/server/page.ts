@@ -2,11 +2,18 @@ import { unlessThrown } from '../../util/errors.ts';
 import { ticksOf } from '../../protocol/ticks.ts';
 import type { Facts, ScheduleFacts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
-import type { Change, DeadlockView, LockView } from '../../inspect/views.ts';
+import type { Change, DeadlockView, LockView, View } from '../../inspect/views.ts';
 import { lastingDeadlocks } from '../../admin/doctor/check-stuck.ts';
 import { advice } from '../../admin/output/advice.ts';
 import { actionsOf, breakDeadlock } from './actions.ts';
-import type { Page, Subject, SubjectId } from '../shared/messages.ts';
+import {
+  FIRST_QUEUE_PAGE,
+  QUEUE_PAGE_SIZE,
+  type Page,
+  type Subject,
+  type SubjectId,
+} from '../shared/messages.ts';
+import { createdAt, queuePage, waitersOf } from './queue-page.ts';
 import { shardOwners, subjectOf } from './rows.ts';
 import { isTerraform, terraformPage } from './terraform.ts';
 import { spansOf, waitsOf } from './timeline.ts';
@@ -17,7 +24,12 @@ const NEXT_TICKS = 5;
  * Builds the detail page of a lock, an election or another object from the snapshot. The parts that need API requests
  * are added separately.
  */
-export function pageOf(snapshot: Snapshot, subject: Subject, changes: readonly Change[]): Page {
+export function pageOf(
+  snapshot: Snapshot,
+  subject: Subject,
+  history: readonly Change[],
+  query = FIRST_QUEUE_PAGE,
+): Page {
   const facts = factsOf(snapshot, subject);
   const view = facts && facts.kind !== 'other' ? snapshot.view(facts) : undefined;
   const deadlock = view?.kind === 'Lock' ? deadlockOf(snapshot, view) : undefined;
@@ -25,11 +37,14 @@ export function pageOf(snapshot: Snapshot, subject: Subject, changes: readonly C
   const others = view
     ? actionsOf(view).filter(({ repair }) => !deadlockAction || repair !== 'delete-pod')
     : [];
+  const waiters = waitersOf(view, snapshot);
+  const changes = history.map((change) => withWholeWait(change, snapshot));
   return {
     subject: view ? subjectOf(view) : subject,
-    view,
+    view: withoutWaitingPods(view),
     spans: spansOf(changes, view),
-    waits: waitsOf(changes, view),
+    waits: waitsOf(changes, waiters.slice(0, QUEUE_PAGE_SIZE)),
+    queue: queuePage(waiters, query),
     advice: view ? advice(view) : [],
     deadlock,
     ticks: facts?.kind === 'schedule' ? nextTicks(facts, snapshot.at) : [],
@@ -37,6 +52,18 @@ export function pageOf(snapshot: Snapshot, subject: Subject, changes: readonly C
     actions: [...(deadlockAction ? [deadlockAction] : []), ...others],
     ...(facts && isTerraform(facts) ? terraformPage(facts) : {}),
   };
+}
+
+function withoutWaitingPods(view: View | undefined): View | undefined {
+  if (view?.kind !== 'Lock' || !view.pods) return view;
+  return { ...view, pods: { ...view.pods, beyondQueue: [] } };
+}
+
+/** Counts the wait of a Pod from the Pod's creation, and not from the creation of its entry. */
+function withWholeWait(change: Change, snapshot: Snapshot): Change {
+  const since = change.type === 'granted' ? createdAt(change.podLock, snapshot) : undefined;
+  if (since === undefined) return change;
+  return { ...change, waitedSeconds: Math.max(0, Date.parse(change.time) - since) / 1_000 };
 }
 
 /**

@@ -1,7 +1,7 @@
 import { upcomingProblems } from '../../protocol/job-problems.ts';
 import { ticksOf } from '../../protocol/ticks.ts';
 import type { Facts, ScheduleFacts } from '../../inspect/facts.ts';
-import { Snapshot } from '../../inspect/snapshot.ts';
+import type { Snapshot } from '../../inspect/snapshot.ts';
 import type {
   DeadlockView,
   ElectionView,
@@ -16,13 +16,15 @@ import { checkServerLeases } from '../../admin/doctor/check-lock-servers.ts';
 import { checkStuck, deadlockFinding, lastingDeadlocks } from '../../admin/doctor/check-stuck.ts';
 import type { Finding } from '../../admin/doctor/finding.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
-import { counted } from '../../cli-runtime/output/mode-text.ts';
+import { counted, podHoldText, podText } from '../../cli-runtime/output/mode-text.ts';
 import { listed } from '../../cli-runtime/output/text.ts';
 import { actionOn, deletePod, breakDeadlock, removeEntry, waitsSince } from './actions.ts';
 import {
   keyOf,
   parseTimestamp,
+  nameInLock,
   nameOfProcess,
+  sentenceOf,
   type UnreadableEntry,
   type ServicePods,
   type Subject,
@@ -30,6 +32,7 @@ import {
 } from '../shared/messages.ts';
 import { countLiveServers, subjectOf } from './rows.ts';
 import type { PodContext } from './pod-context.ts';
+import { podProblems } from './pod-problems.ts';
 import { isTerraform, terraformProblem } from './terraform.ts';
 
 /** A queue is reported after making no progress for this many TTLs: a minute with the default TTL of 15 s. */
@@ -44,19 +47,23 @@ const MAX_SKIPPED = 1_000;
 export function findProblems(snapshot: Snapshot, podContext: PodContext): Problem[] {
   const deadlocks = lastingDeadlocks(snapshot);
   const blocked = new Set(deadlocks.flatMap(locksIn));
-  const others = [...Map.groupBy(snapshot.facts, ({ namespace }) => namespace).values()]
-    .filter((facts) => facts.some(({ kind }) => kind !== 'other'))
-    .flatMap((facts) => {
-      const isAll = facts.length === snapshot.facts.length;
-      return problemsInNamespace(isAll ? snapshot : new Snapshot(facts, snapshot.at), podContext);
-    })
-    .filter((problem) => !blocked.has(keyOf(problem)));
+  const ofPods = podProblems(snapshot);
+  // A problem of a Pod explains why its lock makes no progress. An unreadable entry is a cause of its own.
+  const explained = new Set(ofPods.map(keyOf));
+  const others = [...snapshot.byNamespace().values()]
+    .filter(({ facts }) => facts.some(({ kind }) => kind !== 'other'))
+    .flatMap((namespace) => problemsInNamespace(namespace, podContext))
+    .filter((problem) => !blocked.has(keyOf(problem)))
+    .filter((problem) => problem.state === 'blocked' || !explained.has(keyOf(problem)));
   const terraform = snapshot.facts
     .filter(isTerraform)
     .flatMap((facts) => terraformProblem(facts, snapshot.at) ?? []);
-  return [...deadlocks.map((one) => deadlock(one, snapshot)), ...others, ...terraform].sort(
-    (a, b) => severity(b) - severity(a) || (b.since ?? 0) - (a.since ?? 0),
-  );
+  return [
+    ...deadlocks.map((one) => deadlock(one, snapshot)),
+    ...ofPods,
+    ...others,
+    ...terraform,
+  ].sort((a, b) => severity(b) - severity(a) || (b.since ?? 0) - (a.since ?? 0));
 }
 
 function severity({ tone }: Problem): number {
@@ -138,7 +145,11 @@ function baseProblem(view: View): Subject & Pick<Problem, 'id' | 'affected' | 's
 /** Lists the waiters by process name. */
 function waiters(view: View): string {
   if (view.kind !== 'Lock' || view.queue.length === 0) return '';
-  const names = [...new Set(view.queue.map(nameOfProcess))];
+  const { namespace, queue, pods } = view;
+  const names = [
+    ...new Set(queue.map((waiter) => nameInLock(waiter, namespace))),
+    ...(pods?.beyondQueue ?? []).map(({ podLock }) => podText(podLock, namespace)),
+  ];
   return `Waiting: ${listed(names, 2)}`;
 }
 
@@ -197,7 +208,7 @@ function unreadable(
 }
 
 function stuckLock(view: LockView, { message, data }: Finding, remedy: string): Problem {
-  const { namespace, name, holders, queue, state } = view;
+  const { namespace, name, holders, queue, state, waiting = queue.length } = view;
   const [holder] = holders;
   const base = {
     ...baseProblem(view),
@@ -212,13 +223,18 @@ function stuckLock(view: LockView, { message, data }: Finding, remedy: string): 
     return { ...base, state: 'deserted', sentence, action };
   }
   if (!holder || state !== 'held') return { ...base, state, sentence: sentenceOf(message) };
-  const { pod } = holder;
+  const { pod, podLock } = holder;
+  if (podLock) {
+    const sentence = `Held by ${podText(podLock, namespace)}, ${podHoldText(podLock)}. ${String(waiting)} waiting.`;
+    // A Job may run for hours, so this is never more than a warning, and offers no button.
+    return { ...base, state: 'held long', sentence };
+  }
   const who = pod ? `Pod ${pod}` : nameOfProcess(holder);
   return {
     ...base,
     tone: Number(data?.seconds) >= HUNG_AFTER_SECONDS ? 'bad' : 'warn',
     state: 'held long',
-    sentence: `Held by ${who}, which is alive. ${String(queue.length)} waiting.`,
+    sentence: `Held by ${who}, which is alive. ${String(waiting)} waiting.`,
     action: pod ? deletePod(namespace, pod, { lock: name }) : actionOn('ask', view),
   };
 }
@@ -374,8 +390,4 @@ function serverProblem(
   const pod = view.servers[0]?.pod;
   const sentence = `${run}${pod ? `, in Pod ${pod}` : ''}. If it stops, locks are unavailable until another server starts.`;
   return { ...base, state: 'one server', sentence: sentence + why };
-}
-
-function sentenceOf(message: string): string {
-  return `${message.charAt(0).toUpperCase()}${message.slice(1)}.`;
 }

@@ -2,6 +2,7 @@ import { candidatesOf } from '../../protocol/candidates.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import type { Facts, LockFacts } from '../../inspect/facts.ts';
+import { hasPodEntry } from '../../inspect/pod-locks.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import type {
   ElectionView,
@@ -14,10 +15,11 @@ import type {
   View,
 } from '../../inspect/views.ts';
 import { scheduleState } from '../../admin/output/listing.ts';
-import { counted, isGroup } from '../../cli-runtime/output/mode-text.ts';
+import { counted, isGroup, podHoldText } from '../../cli-runtime/output/mode-text.ts';
 import {
   keyOf,
   parseTimestamp,
+  nameInLock,
   nameOfProcess,
   type Kind,
   type Row,
@@ -64,7 +66,7 @@ export function rowsOf(
     else if (facts.kind !== 'lock') rows.push(rowOf(snapshot.view(facts), pods));
     else if (shardOf(facts.name)) shards.push(facts);
     else {
-      const isCacheable = areAllLive(facts, snapshot);
+      const isCacheable = areAllLive(facts, snapshot) && !involvesPods(facts, snapshot);
       const row = (isCacheable && cache.get(facts)) || rowOf(snapshot.view(facts), pods);
       if (isCacheable) cache.set(facts, row);
       rows.push(row);
@@ -85,6 +87,11 @@ function areAllLive({ namespace, holders, queue }: LockFacts, snapshot: Snapshot
   return holders.every(isLive) && queue.slice(0, MAX_SEARCHABLE_WAITERS).every(isLive);
 }
 
+/** Whether Pods hold or await the lock by their label. If so, the row may change although the Lease does not. */
+function involvesPods(facts: LockFacts, { podLocks }: Snapshot): boolean {
+  return hasPodEntry(facts) || podLocks.beyondQueue(facts).length > 0;
+}
+
 function shownFacts(snapshot: Snapshot): readonly Facts[] {
   const lists = new Set(
     snapshot.facts
@@ -94,6 +101,7 @@ function shownFacts(snapshot: Snapshot): readonly Facts[] {
   return snapshot
     .withoutInternalLocks(snapshot.facts)
     .filter((one) => one.kind !== 'other' || isTerraform(one))
+    .filter((one) => one.kind !== 'session' || one.lockingPod === undefined)
     .filter(({ namespace, lease }) => !lists.has(`${namespace}/${lease}`));
 }
 
@@ -156,16 +164,23 @@ function cellsOf(view: View, expected: number | null): Cells {
 
 function lockCells(view: LockView): Cells {
   const { holders, queue, state, waiting = queue.length } = view;
-  const waits = queue.flatMap(({ sessionState, since }) =>
-    sessionState === 'live' ? (parseTimestamp(since) ?? []) : [],
+  const podLock = holders.length === 1 ? holders[0]?.podLock : null;
+  const beyondQueue = view.pods?.beyondQueue ?? [];
+  const live = queue.filter(({ sessionState }) => sessionState === 'live');
+  const waits = [...live, ...beyondQueue.slice(0, 1)].flatMap(
+    ({ since }) => parseTimestamp(since) ?? [],
   );
   return {
     state: state === 'unreadable' ? 'blocked' : state,
     who: holderSummary(view),
+    until: podLock && !view.permits ? podHoldText(podLock) : undefined,
     since: holders.length === 1 ? parseTimestamp(holders[0]?.since) : null,
     waiting,
     waitsSince: waits.length === 0 ? undefined : Math.min(...waits),
-    searchTerms: searchTermsOf([...holders, ...queue.slice(0, MAX_SEARCHABLE_WAITERS)]),
+    searchTerms: [
+      searchTermsOf([...holders, ...queue.slice(0, MAX_SEARCHABLE_WAITERS)]),
+      ...beyondQueue.map(({ podLock }) => podLock.name),
+    ].join(' '),
   };
 }
 
@@ -177,7 +192,10 @@ function holderSummary(view: LockView): string {
   if (!first) return '';
   if (isGroup(view)) return counted(holders.length, 'member');
   if (mode === 'shared' && others.length > 0) return counted(holders.length, 'reader');
-  return nameOfProcess(first) + (others.length === 0 ? '' : ` and ${String(others.length)} more`);
+  return (
+    nameInLock(first, view.namespace) +
+    (others.length === 0 ? '' : ` and ${String(others.length)} more`)
+  );
 }
 
 function electionCells(view: ElectionView): Cells {

@@ -2,14 +2,17 @@ import type { Snapshot } from '../../inspect/snapshot.ts';
 import type { Change, ElectionView, LockView, View } from '../../inspect/views.ts';
 import {
   parseTimestamp,
-  nameOfProcess,
+  nameInLock,
   type Action,
   type Span,
   type Wait,
+  type Waiter,
 } from '../shared/messages.ts';
 
 /** How many changes are kept per lock or election. */
 const MAX_CHANGES = 100;
+/** A wait that ended without a grant is evicted first, unless it is among this many latest changes. */
+const LATEST_CHANGES = 20;
 /** The maximum number of locks and elections that have a history. */
 const MAX_SUBJECTS = 2_000;
 
@@ -41,7 +44,14 @@ export class History {
     const key = keyOf(change);
     const changes = this.#changes.get(key) ?? [];
     changes.push(change);
-    if (changes.length > MAX_CHANGES) changes.shift();
+    if (changes.length > MAX_CHANGES) {
+      // Thousands of waiters may give up at once. They must not evict the holders.
+      const abandoned = changes.findIndex(({ type }) => type === 'gave-up' || type === 'dropped');
+      changes.splice(
+        abandoned === -1 || abandoned > MAX_CHANGES - LATEST_CHANGES ? 0 : abandoned,
+        1,
+      );
+    }
     // Reinsert the key to keep the map in LRU order. The history that has been unchanged for the longest time is
     // evicted first.
     this.#changes.delete(key);
@@ -68,10 +78,12 @@ export class History {
    * Records that the user deleted a Pod. When the Pod's locks are released, the timeline shows the deletion as the
    * reason.
    */
-  podDeleted({ namespace, target }: Action, snapshot: Snapshot, at: number): void {
+  podDeleted({ namespace, target, lockingPod }: Action, snapshot: Snapshot, at: number): void {
     for (const one of snapshot.facts) {
-      const isInPod = one.kind === 'session' && one.pod === target && one.namespace === namespace;
-      if (isInPod) this.#deleted.set(`${namespace}/${one.lease}`, at);
+      if (one.kind !== 'session') continue;
+      const isInPod = one.pod === target && one.namespace === namespace;
+      const isOfPod = lockingPod !== undefined && one.lockingPod === lockingPod.uid;
+      if (isInPod || isOfPod) this.#deleted.set(`${one.namespace}/${one.lease}`, at);
     }
   }
 }
@@ -92,8 +104,8 @@ const ONGOING = {
 export function spansOf(changes: readonly Change[], view: View | undefined): Span[] {
   const spans: TrackedSpan[] = [];
   for (const change of changes) {
-    const { type, attempt, process, session, from, time, waitedSeconds } = change;
-    const who = process ?? session ?? 'unknown';
+    const { type, attempt, process, from, time, waitedSeconds } = change;
+    const who = whoOf(change);
     // A new leader has taken over, which ends the previous leader's span.
     if (type === 'leading' && from !== null && from !== process) {
       endSpan(spans, change, from, `followed by ${process ?? 'another one'}`);
@@ -110,20 +122,23 @@ export function spansOf(changes: readonly Change[], view: View | undefined): Spa
     .map(({ attempt: _, ...span }) => span);
 }
 
-/** Returns the waits that have ended, followed by the current waits in the order of the queue. */
-export function waitsOf(changes: readonly Change[], view: View | undefined): Wait[] {
-  const ended = changes.flatMap(({ type, process, session, time, waitedSeconds }): Wait[] => {
+/** Returns the waits that have ended, followed by those of the current waiters. */
+export function waitsOf(changes: readonly Change[], waiters: readonly Waiter[]): Wait[] {
+  const ended = changes.flatMap((change): Wait[] => {
+    const { type, time, waitedSeconds } = change;
     const ending = WAIT_ENDINGS[type];
     const until = parseTimestamp(time);
     if (ending === undefined || until === null || waitedSeconds === null) return [];
-    const who = process ?? session ?? 'unknown';
-    return [{ who, since: until - waitedSeconds * 1_000, until, ending }];
+    return [{ who: whoOf(change), since: until - waitedSeconds * 1_000, until, ending }];
   });
-  const current = (view?.kind === 'Lock' ? view.queue : []).flatMap((waiter): Wait[] => {
-    const since = parseTimestamp(waiter.since);
-    return since === null ? [] : [{ who: nameOfProcess(waiter), since, until: null, ending: '' }];
-  });
+  const current = waiters.flatMap(({ name, since }): Wait[] =>
+    since === null ? [] : [{ who: name, since, until: null, ending: '' }],
+  );
   return [...ended, ...current];
+}
+
+function whoOf({ podLock, process, session, namespace }: Change): string {
+  return nameInLock({ podLock, process, pod: null, session: session ?? 'unknown' }, namespace);
 }
 
 function isSame(span: TrackedSpan, known: TrackedSpan): boolean {
@@ -149,10 +164,15 @@ function endingOf({ type, reason }: Change): string {
   return reason === null ? 'resigned' : `resigned: ${reason}`;
 }
 
-function holderSpans({ holders }: LockView): TrackedSpan[] {
+function holderSpans({ holders, namespace }: LockView): TrackedSpan[] {
   return holders.map((holder) => {
     const { attempt, since } = holder;
-    return { ...ONGOING, attempt, who: nameOfProcess(holder), since: parseTimestamp(since) };
+    return {
+      ...ONGOING,
+      attempt,
+      who: nameInLock(holder, namespace),
+      since: parseTimestamp(since),
+    };
   });
 }
 

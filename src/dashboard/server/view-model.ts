@@ -69,10 +69,10 @@ export class ViewModel {
    * because the holder may change again.
    */
   #markResolved(problem: Problem, at: number | null): Problem {
-    const { action: _, command: _command, ...rest } = problem;
+    const { action: _, command: _command, isPodProblem: _isPod, ...rest } = problem;
     const row = this.#rows.get(keyOf(problem));
     const sentence =
-      row?.kind === 'lock' && row.who !== '' ? `${row.who} holds it.` : 'It works again.';
+      row?.kind === 'lock' && row.who !== '' ? `${row.who} holds it.` : resolvedText(problem);
     const isFree = problem.kind === 'terraform' || (row?.kind === 'lock' && row.who === '');
     const one = isFree ? 'It is free.' : sentence;
     return {
@@ -87,13 +87,17 @@ export class ViewModel {
   }
 }
 
+function resolvedText({ kind }: Problem): string {
+  return kind === 'pod' ? 'The Pod was corrected, or has ended.' : 'It works again.';
+}
+
 function isSame(a: Row, b: Row): boolean {
   return a === b || (Object.keys(b) as (keyof Row)[]).every((field) => a[field] === b[field]);
 }
 
 /** Returns rows for the most recently released locks. */
 function freeLocks(rows: Iterable<Row>, at: number): Row[] {
-  const noHolder = { who: '', waiting: 0, waitsSince: undefined };
+  const noHolder = { who: '', until: undefined, waiting: 0, waitsSince: undefined };
   const free = { state: 'released', tone: 'quiet', since: at, ...noHolder } as const;
   return [...rows]
     .filter(({ kind }) => kind === 'lock')

@@ -1,6 +1,8 @@
 import type { Advice } from '../../admin/output/advice.ts';
 import type { Invocation } from '../../cli-runtime/output/command-line.ts';
 import type { TerraformLock } from '../../protocol/terraform-lock.ts';
+import { podText } from '../../cli-runtime/output/mode-text.ts';
+import type { PodLockView } from '../../inspect/pod-locks.ts';
 import type { DeadlockView, EntryView, EventView, View } from '../../inspect/views.ts';
 
 /** Messages between the server of `leasehold dashboard` and its page. Times are milliseconds since the epoch. */
@@ -19,6 +21,7 @@ export const KINDS = {
   terraform: ['Terraform state', 'Terraform'],
   state: ['shared state', 'Shared state'],
   process: ['process', 'Processes'],
+  pod: ['Pod', 'Pods'],
 } as const;
 
 export type Kind = keyof typeof KINDS;
@@ -51,6 +54,8 @@ export interface Row extends Subject {
   readonly who: string;
   readonly since: number | null;
   readonly waiting: number;
+  /** For a lock that one Pod holds by its label: how long the Pod holds it, such as `until it ends`. */
+  readonly until?: string | undefined;
   /** Locks only: when the oldest waiter started to wait. */
   readonly waitsSince?: number | undefined;
   /** Jobs only: when the job is next due. Undefined while the job is paused. */
@@ -75,6 +80,8 @@ export interface Problem extends Subject {
   readonly sentence: string;
   /** How to fix the problem from a terminal. */
   readonly remedy: string;
+  /** Set for a problem of Pod locks. No button replaces its remedy, so the remedy is always shown. */
+  readonly isPodProblem?: true;
   readonly affected: string;
   readonly action?: CheckedAction;
   /** Set if the remedy is just one command. */
@@ -97,6 +104,8 @@ export interface Action {
    * the deletion is skipped.
    */
   readonly lock?: string;
+  /** For `delete-pod`: set if the Pod holds the lock by its label. Such a lock may be in another namespace. */
+  readonly lockingPod?: { readonly uid: string; readonly lockNamespace: string };
   /**
    * In a deadlock: the lock that the Pod waits for. If the Pod has stopped waiting in the meantime, the deletion is
    * skipped.
@@ -162,6 +171,35 @@ export interface Wait {
   readonly ending: string;
 }
 
+export const QUEUE_PAGE_SIZE = 20;
+
+/** Selects a page of a lock's waiters. */
+export interface QueueQuery {
+  /** The number of matching waiters to skip. */
+  readonly from: number;
+  /** A substring of the waiter's name. */
+  readonly search: string;
+}
+
+export const FIRST_QUEUE_PAGE: QueueQuery = { from: 0, search: '' };
+
+export interface QueuePage {
+  readonly from: number;
+  /** The number of waiters that match the search, on all pages. */
+  readonly matches: number;
+  readonly waiters: readonly Waiter[];
+}
+
+/** A process or Pod that waits for a lock. */
+export interface Waiter extends Pick<EntryView, 'mode' | 'permits' | 'podLock'> {
+  /** Starts at 1. */
+  readonly position: number;
+  readonly name: string;
+  readonly since: number | null;
+  /** Null for a Pod that waits beyond the record's queue. */
+  readonly entry: EntryView | null;
+}
+
 export interface CheckedAction extends Action {
   /** Describes the missing permission, if the user may not run this action. */
   readonly forbidden?: string;
@@ -180,6 +218,8 @@ export interface Page {
   readonly served?: ServedLockStatus;
   readonly spans: readonly Span[];
   readonly waits: readonly Wait[];
+  /** For a lock, the requested page of its waiters. `view.pods.beyondQueue` is sent empty, because it may be long. */
+  readonly queue: QueuePage;
   readonly advice: readonly Advice[];
   readonly deadlock?: DeadlockView | undefined;
   /** The next times at which a job is due, in milliseconds since the epoch. */
@@ -363,6 +403,19 @@ export function nameOfProcess({
   session,
 }: Pick<EntryView, 'pod' | 'process' | 'session'>): string {
   return pod ?? process ?? session;
+}
+
+/** The display name of a holder or waiter of a lock in `namespace`. */
+export function nameInLock(
+  party: Parameters<typeof nameOfProcess>[0] & { readonly podLock: PodLockView | null },
+  namespace: string,
+): string {
+  return party.podLock ? podText(party.podLock, namespace) : nameOfProcess(party);
+}
+
+/** Turns a message into a sentence. */
+export function sentenceOf(message: string): string {
+  return `${message.charAt(0).toUpperCase()}${message.slice(1).replace(/\.$/, '')}.`;
 }
 
 /** Parses a timestamp into milliseconds since the epoch. Null if it is missing or invalid. */

@@ -140,6 +140,9 @@ function ProblemLine({ problem }: { problem: Problem }) {
       </div>
       <div class="why">
         {printable(sentence)}
+        {problem.isPodProblem && (
+          <small class="remedy">What to do: {printable(problem.remedy)}</small>
+        )}
         {affected !== '' && <small>{printable(affected)}</small>}
         {command !== undefined && <Command text={command} />}
       </div>

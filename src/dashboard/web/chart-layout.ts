@@ -39,8 +39,8 @@ export interface Lane {
 
 interface Chart {
   readonly lanes: readonly Lane[];
-  /** The number of processes and Pods that have no lane. */
-  readonly omitted: number;
+  /** Whether some processes or Pods have no lane. */
+  readonly isPartial: boolean;
   readonly ticks: readonly { readonly at: number; readonly left: number }[];
   /** The distance between two ticks, in milliseconds. */
   readonly step: number;
@@ -80,7 +80,7 @@ export function layOutChart(spans: readonly Span[], waits: readonly Wait[], now:
   if (isRepeated) lanes.sort((a, b) => (a.who < b.who ? -1 : 1));
   const step = stepFor(now - from);
   const ticks = ticksBetween(from, now, step).map((at) => ({ at, left: percent(at) }));
-  return { lanes, omitted: namesOf(periods).length - lanes.length, ticks, step };
+  return { lanes, isPartial: namesOf(periods).length > lanes.length, ticks, step };
 }
 
 function namesOf(periods: readonly Period[]): string[] {

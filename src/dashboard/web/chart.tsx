@@ -2,7 +2,7 @@ import type { Span, Wait } from '../shared/messages.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
 import { layOutChart, type Lane, type Period } from './chart-layout.ts';
 import { now } from './store.ts';
-import { clockText, numberText, spanText, tickText } from './times.ts';
+import { clockText, spanText, tickText } from './times.ts';
 
 /** A tick this close to an edge, in percent, has no label. The label would be cut off, or overlap "now". */
 const LEFT_MARGIN = 7;
@@ -16,7 +16,7 @@ const LEGEND: readonly (readonly [Period['kind'], string])[] = [
 
 /** Shows holds and waits as bars on a time axis, with one lane for each process or Pod. */
 export function Chart({ spans, waits }: { spans: readonly Span[]; waits: readonly Wait[] }) {
-  const { lanes, omitted, ticks, step } = layOutChart(spans, waits, now.value);
+  const { lanes, isPartial, ticks, step } = layOutChart(spans, waits, now.value);
   if (lanes.length === 0) return null;
   const kinds = new Set(lanes.flatMap(({ bars }) => bars.map(({ kind }) => kind)));
   return (
@@ -45,7 +45,9 @@ export function Chart({ spans, waits }: { spans: readonly Span[]; waits: readonl
             <span class={`bar ${kind}`} /> {text}
           </small>
         ))}
-        {omitted > 0 && <small class="omitted">{numberText(omitted)} more are not drawn</small>}
+        {isPartial && (
+          <small class="omitted">Only the latest holders and the next waiters are drawn.</small>
+        )}
       </figcaption>
     </figure>
   );

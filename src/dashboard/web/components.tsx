@@ -1,7 +1,9 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Tone } from '../shared/messages.ts';
+import { nameOfProcess, type Tone } from '../shared/messages.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
+import type { EntryView } from '../../inspect/views.ts';
+import { hashOf } from './route.ts';
 import { subjectDetails, now } from './store.ts';
 import { clockText, spanText } from './times.ts';
 
@@ -41,6 +43,22 @@ export function Timestamp({
       {clockText(at, now.value)}{' '}
       <small>{isNow ? 'just now' : isPast ? `${span} ago` : `in ${span}`}</small>
     </time>
+  );
+}
+
+/** Links to the process that holds or waits by this entry, and shows whether the process is alive. */
+export function Process({ entry, namespace }: { entry: EntryView; namespace: string }) {
+  const { session, sessionState, silentSeconds } = entry;
+  const isSilent = sessionState === 'live' && silentSeconds !== null;
+  return (
+    <>
+      <a href={hashOf({ kind: 'process', namespace, lease: session })}>
+        {printable(nameOfProcess(entry))}
+      </a>{' '}
+      <State tone={sessionState !== 'live' ? 'bad' : isSilent ? 'warn' : 'good'}>
+        {sessionState !== 'live' ? sessionState : isSilent ? 'silent' : 'alive'}
+      </State>
+    </>
   );
 }
 

@@ -6,7 +6,7 @@ import { commandOf } from '../shared/command.ts';
 import {
   keyOf,
   parseTimestamp,
-  nameOfProcess,
+  nameInLock,
   type Action,
   type CheckedAction,
   type DeadlockChoice,
@@ -320,7 +320,7 @@ function ReleaseProgress({ watch: { lock, attempts, text, next } }: { watch: Pen
     !page ||
     view?.state === 'unreadable' ||
     holders.some(({ attempt }) => attempts.includes(attempt));
-  const names = [...new Set(holders.map(nameOfProcess))];
+  const names = [...new Set(holders.map((holder) => nameInLock(holder, lock.namespace)))];
   const holds = names.length === 1 ? 'holds' : 'hold';
   const name = `lock ${printable(page?.subject.name ?? lock.lease)}`;
   return (

@@ -240,7 +240,7 @@ function NextRun({ at }: { at: number }) {
 }
 
 function Line({ row, index, top }: { row: Row; index: number; top: number }) {
-  const { name, kind, namespace, who, since, waiting, nextRun, command } = row;
+  const { name, kind, namespace, who, until, since, waiting, nextRun, command } = row;
   const { state, tone } = problemByKey.value.get(keyOf(row)) ?? row;
   return (
     <div role="row" aria-rowindex={index + 2} style={{ top: `${String(top)}px` }}>
@@ -258,6 +258,7 @@ function Line({ row, index, top }: { row: Row; index: number; top: number }) {
       </span>
       <span role="cell" class="who">
         {printable(who)}
+        {until !== undefined && <small> {until}</small>}
         {command !== undefined && <Copy text={command} label="Copy command" />}
       </span>
       <span role="cell" class="age">

@@ -1,18 +1,21 @@
-import { parseTimestamp, nameOfProcess } from '../shared/messages.ts';
+import { useMemo } from 'preact/hooks';
+import { parseTimestamp, nameOfProcess, type QueuePage } from '../shared/messages.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
-import { counted, metadataText } from '../../cli-runtime/output/mode-text.ts';
-import { durationText, printable } from '../../cli-runtime/output/text.ts';
-import type { EntryView, HolderView, LockView, WaiterView } from '../../inspect/views.ts';
-import { Age, Command, Facts, Timestamp, nodeOf, Section, State } from './components.tsx';
-import { hashOf } from './route.ts';
+import { counted, metadataText, podHoldText } from '../../cli-runtime/output/mode-text.ts';
+import { durationText } from '../../cli-runtime/output/text.ts';
+import type { PodLockView } from '../../inspect/pod-locks.ts';
+import type { HolderView, LockView } from '../../inspect/views.ts';
+import { Command, Facts, Timestamp, nodeOf, Process, Section, State } from './components.tsx';
+import { QueueSection } from './queue-section.tsx';
+import { now } from './store.ts';
+import { spanText } from './times.ts';
 
 const MAX_HOLDERS = 20;
-const MAX_WAITERS = 100;
 
-export function LockSection({ view }: { view: LockView }) {
-  const { holders, queue, permits, probableHolders } = view;
-  // A lock server truncates the lists of holders and waiters, so use the totals that it reports.
-  const { holding = holders.length, waiting = queue.length } = view;
+export function LockSection({ view, queue }: { view: LockView; queue: QueuePage }) {
+  const { holders, permits, probableHolders } = view;
+  // A lock server truncates the list of holders, so use the total that it reports.
+  const { holding = holders.length } = view;
   return (
     <>
       <Section title={holding > 1 ? `${String(holding)} holders` : 'Holder'}>
@@ -41,30 +44,20 @@ export function LockSection({ view }: { view: LockView }) {
         ))}
         {holders.length + probableHolders.length === 0 && <p class="calm">No holder.</p>}
       </Section>
-      <Section title={waiting === 0 ? 'Queue' : `Queue of ${String(waiting)}`}>
-        {queue.length === 0 ? (
-          <p class="calm">No waiters.</p>
-        ) : (
-          <ol class="log queue">
-            {queue.slice(0, MAX_WAITERS).map((waiter) => (
-              <Waiter key={waiter.attempt} waiter={waiter} lock={view} />
-            ))}
-          </ol>
-        )}
-        {waiting > MAX_WAITERS && <p>And {waiting - MAX_WAITERS} more.</p>}
-      </Section>
+      <QueueSection view={view} page={queue} />
     </>
   );
 }
 
 function Holder({ holder, lock }: { holder: HolderView; lock: LockView }) {
-  const { pod, fence, since, releaseRequested, permits, mode, ttlSeconds } = holder;
+  const { pod, podLock, fencingToken, since, releaseRequested, permits, mode, ttlSeconds } = holder;
+  if (podLock) return <PodHolder holder={holder} pod={podLock} lockNamespace={lock.namespace} />;
   const ttl = lock.server === undefined ? durationText(ttlSeconds) : 'a few seconds';
   const reader = mode === 'shared' ? 'reader' : null;
   return (
     <Facts
       facts={[
-        [pod === null ? 'process' : 'Pod', <Process entry={holder} lock={lock} />],
+        [pod === null ? 'process' : 'Pod', <Process entry={holder} namespace={lock.namespace} />],
         ['node', nodeOf(pod)],
         ['log', pod && <Command text={cmd`kubectl logs ${pod} -n ${lock.namespace}`} />],
         ['since', <Timestamp at={parseTimestamp(since)} />],
@@ -74,7 +67,7 @@ function Holder({ holder, lock }: { holder: HolderView; lock: LockView }) {
             ? `it is released, or ${ttl} after its process has died`
             : 'a waiter takes it over',
         ],
-        ['fence', fence],
+        ['fence', fencingToken],
         ['holds as', permits === null ? reader : counted(permits, 'permit')],
         ['release requested', releaseRequested === '' ? 'yes' : releaseRequested],
         ['metadata', holder.metadata === null ? 'none' : <code>{metadataText(holder)}</code>],
@@ -83,34 +76,43 @@ function Holder({ holder, lock }: { holder: HolderView; lock: LockView }) {
   );
 }
 
-function Process({ entry, lock: { namespace } }: { entry: EntryView; lock: LockView }) {
-  const { session, sessionState, silentSeconds } = entry;
-  const isSilent = sessionState === 'live' && silentSeconds !== null;
-  return (
-    <>
-      <a href={hashOf({ kind: 'process', namespace, lease: session })}>
-        {printable(nameOfProcess(entry))}
-      </a>{' '}
-      <State tone={sessionState !== 'live' ? 'bad' : isSilent ? 'warn' : 'good'}>
-        {sessionState !== 'live' ? sessionState : isSilent ? 'silent' : 'alive'}
-      </State>
-    </>
+/** A Pod that holds the lock by its label. */
+function PodHolder({
+  holder,
+  pod,
+  lockNamespace,
+}: {
+  holder: HolderView;
+  pod: PodLockView;
+  lockNamespace: string;
+}) {
+  const { namespace, name, status, node, remainingSeconds } = pod;
+  // Subtracting from the page's clock keeps the remaining time current without a reload.
+  const endsAt = useMemo(
+    () => (remainingSeconds === null ? null : now.peek() + remainingSeconds * 1_000),
+    [pod],
   );
-}
-
-function Waiter({ waiter, lock }: { waiter: WaiterView; lock: LockView }) {
-  const { permits, mode, since } = waiter;
+  const left = endsAt === null ? '' : ` (${spanText(Math.min(now.value, endsAt), endsAt)} left)`;
   return (
-    <li>
-      <Age since={parseTimestamp(since)} />
-      <span>
-        <Process entry={waiter} lock={lock} />
-        <small>
-          {permits !== null && `${counted(permits, 'permit')} `}
-          {mode === 'shared' && 'reader '}
-          {metadataText(waiter)}
-        </small>
-      </span>
-    </li>
+    <Facts
+      facts={[
+        [
+          'Pod',
+          <>
+            {name}{' '}
+            {status !== null && (
+              <State tone={status === 'Running' ? 'good' : 'warn'}>{status}</State>
+            )}
+          </>,
+        ],
+        ['namespace', namespace !== lockNamespace && namespace],
+        ['node', node ?? nodeOf(holder.pod)],
+        ['log', <Command text={cmd`kubectl logs ${name} -n ${namespace}`} />],
+        ['since', <Timestamp at={parseTimestamp(holder.since)} />],
+        ['holds it', podHoldText(pod) + left],
+        ['fence', holder.fencingToken],
+        ['holds as', holder.mode === 'shared' && 'reader'],
+      ]}
+    />
   );
 }

@@ -14,6 +14,7 @@ export async function request<Result>(path: readonly string[], body?: unknown): 
 export function requestForSubject<Result>(
   what: 'pages' | 'surroundings' | 'inside',
   { kind, namespace, lease }: SubjectId,
+  ...options: readonly string[]
 ): Promise<Result> {
-  return request<Result>([what, kind, namespace, lease]);
+  return request<Result>([what, kind, namespace, lease, ...options]);
 }

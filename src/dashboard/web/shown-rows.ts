@@ -37,6 +37,7 @@ export function refreshInPlace(shown: readonly Row[], rows: Rows): Row[] {
     state: 'gone',
     tone: 'quiet',
     who: '',
+    until: undefined,
     since: null,
     waiting: 0,
     nextRun: undefined,

@@ -1,5 +1,6 @@
 import { batch, computed, signal } from '@preact/signals';
 import {
+  FIRST_QUEUE_PAGE,
   keyOf,
   type ApiStatus,
   type Message,
@@ -27,6 +28,8 @@ export const route = signal(routeOf(location.hash));
 export const query = signal('');
 /** The namespace to which the start page is limited. Empty for all namespaces. */
 export const selectedNamespace = signal('');
+/** Which waiters the open page of a lock shows. */
+export const queueQuery = signal(FIRST_QUEUE_PAGE);
 /** Additional data for the open detail page, such as Events. Undefined until it has loaded. */
 export const subjectDetails = signal<SubjectDetails | undefined>(undefined);
 /**
@@ -41,9 +44,9 @@ export const shownName = signal<string | undefined>(undefined);
 export const apiStatus = signal<ApiStatus>({ isConnected: true, since: null, why: '' });
 /** Whether the first list of Leases has arrived. */
 export const isLoaded = signal(false);
-/** The unresolved problems, by the key of each affected row. */
+/** The most severe unresolved problem, by the key of each affected row. */
 export const problemByKey = computed(() => {
-  const open = problems.value.filter(({ tone }) => tone !== 'good');
+  const open = problems.value.filter(({ tone }) => tone !== 'good').reverse();
   return new Map(open.flatMap((one) => (one.locks ?? [one]).map((about) => [keyOf(about), one])));
 });
 
@@ -145,6 +148,7 @@ export function listen(): void {
   };
   document.addEventListener('visibilitychange', update);
   addEventListener('hashchange', () => {
+    queueQuery.value = FIRST_QUEUE_PAGE;
     route.value = routeOf(location.hash);
     scrollTo(0, 0);
   });

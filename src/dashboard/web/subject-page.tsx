@@ -3,6 +3,7 @@ import {
   KINDS,
   keyOf,
   parseTimestamp,
+  nameInLock,
   nameOfProcess,
   type CheckedAction,
   type UnreadableEntry,
@@ -18,7 +19,16 @@ import { ActionButton } from './dialog.tsx';
 import { usePolling } from './hooks.ts';
 import { Command, Facts, Timestamp, Section, State } from './components.tsx';
 import { requestForSubject } from './requests.ts';
-import { subjectDetails, now, revision, rows, config, shownName, problems } from './store.ts';
+import {
+  subjectDetails,
+  now,
+  queueQuery,
+  revision,
+  rows,
+  config,
+  shownName,
+  problems,
+} from './store.ts';
 import { Timeline } from './timeline.tsx';
 import { clockText } from './times.ts';
 import { ViewOf } from './views.tsx';
@@ -28,13 +38,21 @@ const MAX_NAMES = 5;
 
 export function SubjectPage({ shown }: { shown: SubjectId }) {
   const [read, setPage] = useState<Page>();
-  const readPage = (): Promise<Page> => requestForSubject<Page>('pages', shown);
-  const reported = problems.value.find((one) => keyOf(one) === keyOf(shown));
+  const { from, search } = queueQuery.value;
+  const queueKey = `${String(from)} ${search}`;
+  // The leading space keeps a search for `..` from being a relative path.
+  const readPage = (): Promise<Page> =>
+    requestForSubject<Page>('pages', shown, String(from), ` ${search}`);
+  const [reported, ...further] = problems.value.filter((one) => keyOf(one) === keyOf(shown));
   // Also reload when the problem's description changes: a holder can exit without any change to the lock's Lease.
-  useRequest(readPage, setPage, `${String(revision.value)} ${reported?.sentence ?? ''}`);
+  useRequest(
+    readPage,
+    setPage,
+    `${String(revision.value)} ${queueKey} ${reported?.sentence ?? ''}`,
+  );
   // Lock servers do not push changes, so poll them.
   const served = usePolling(
-    shown.kind === 'served' ? keyOf(shown) : '',
+    shown.kind === 'served' ? `${keyOf(shown)} ${queueKey}` : '',
     readPage,
     SERVER_POLL_INTERVAL_MS,
   );
@@ -76,7 +94,7 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
         <h1 ref={heading} tabIndex={-1}>
           {printable(name)}
         </h1>
-        <State tone={tone}>{state}</State>
+        {(kind !== 'pod' || problem) && <State tone={tone}>{state}</State>}
       </div>
       <p class="sub">
         {KINDS[kind][0]} in namespace {namespace}
@@ -84,7 +102,12 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
           ? `, lock server ${decodeURIComponent(lease.split('/')[0] ?? '')}`
           : lease !== name && kind !== 'shards' && `, Lease ${lease}`}
       </p>
-      <StatusBanner problem={problem} next={next} />
+      <StatusBanner problem={problem} next={next} namespace={namespace} />
+      {further
+        .filter((one) => one.tone !== 'good')
+        .map((one) => (
+          <Explanation key={one.id} problem={one} />
+        ))}
       <Actions page={page} problem={problem} />
       {page.deadlock && <Deadlock deadlock={page.deadlock} />}
       {damage.length > 0 && <UnreadableEntries damage={damage} />}
@@ -96,7 +119,7 @@ export function SubjectPage({ shown }: { shown: SubjectId }) {
           <Timeline spans={page.spans} waits={page.waits} />
         </div>
       ) : (
-        <ViewOf page={page} />
+        !(kind === 'pod' && problem) && <ViewOf page={page} />
       )}
       {page.advice.length > 0 && (
         <Section title="In a terminal">
@@ -142,12 +165,14 @@ function useRequest<Result>(
 function StatusBanner({
   problem,
   next,
+  namespace,
 }: {
+  namespace: string;
   problem: Problem | undefined;
   next: readonly HolderView[];
 }) {
   if (next.length > 0 && (!problem || problem.tone === 'good')) {
-    const names = [...new Set(next.map(nameOfProcess))];
+    const names = [...new Set(next.map((holder) => nameInLock(holder, namespace)))];
     return (
       <p class="trouble" role="status">
         <b>The holder has changed.</b> {printable(listed(names, MAX_NAMES))}{' '}
@@ -155,12 +180,18 @@ function StatusBanner({
       </p>
     );
   }
-  if (!problem) return null;
-  const { sentence, action, command, remedy } = problem;
+  return problem ? <Explanation problem={problem} /> : null;
+}
+
+function Explanation({ problem }: { problem: Problem }) {
+  const { kind, sentence, action, command, remedy, isPodProblem, affected } = problem;
+  const showsRemedy = isPodProblem ?? (!action && !command && remedy !== '');
   return (
     <p class="trouble">
       {printable(sentence)}
-      {!action && !command && remedy !== '' && <small>What to do: {printable(remedy)}</small>}
+      {kind === 'pod' && <small>{printable(affected)}</small>}
+      {showsRemedy && <small>What to do: {printable(remedy)}</small>}
+      {kind === 'pod' && command !== undefined && <Command text={command} />}
     </p>
   );
 }

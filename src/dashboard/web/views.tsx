@@ -21,7 +21,7 @@ export function ViewOf({ page }: { page: Page }) {
   if (terraform) return <TerraformSection lock={terraform} />;
   switch (view?.kind) {
     case 'Lock':
-      return <LockSection view={view} />;
+      return <LockSection view={view} queue={page.queue} />;
     case 'Election':
       return <ElectionSection view={view} />;
     case 'Schedule':
@@ -40,6 +40,7 @@ export function ViewOf({ page }: { page: Page }) {
 const NOT_FOUND_TEXTS: Readonly<Partial<Record<Kind, string>>> = {
   lock: 'This lock is not in use, so it has no Lease.',
   served: 'This lock has no holder and no waiters.',
+  pod: 'A Pod has this page only if its label or annotations keep it from taking a lock.',
   terraform: 'It is not locked now.',
 };
 
@@ -203,17 +204,17 @@ function Run({ run }: { run: LastRunView }) {
 }
 
 function ProcessSection({ view }: { view: SessionView }) {
-  const { process, pod, started, renewed, ttlSeconds, holds, waitsFor } = view;
+  const { process, pod, podLock, started, renewed, ttlSeconds, holds, waitsFor } = view;
   return (
     <Section title="Process">
       <Facts
         facts={[
-          ['process', process ?? 'revoked'],
+          [podLock ? 'Pod' : 'process', process ?? 'revoked'],
           ['Pod', pod],
           ['node', nodeOf(pod)],
           ['started', <Timestamp at={parseTimestamp(started)} />],
-          ['renewed', <Timestamp at={parseTimestamp(renewed)} />],
-          ['counts as dead', `after ${durationText(ttlSeconds)} without a renewal`],
+          ['renewed', !podLock && <Timestamp at={parseTimestamp(renewed)} />],
+          ['counts as dead', !podLock && `after ${durationText(ttlSeconds)} without a renewal`],
           ['holds', holds.join(', ') || 'nothing'],
           ['waits for', waitsFor.join(', ') || 'nothing'],
         ]}

@@ -5,7 +5,7 @@ import { connect as connectSocket, createServer } from 'node:net';
 import { pipeline } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { chromium, type Browser, type Page } from 'playwright-core';
-import { beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { runDemo } from '../../../demo/demo.ts';
 import { buildPage } from '../../../scripts/page.ts';
 import {
@@ -15,6 +15,7 @@ import {
 import { openCluster } from '../../../src/cli-runtime/open-cluster.ts';
 import { setInvocation } from '../../../src/cli-runtime/output/command-line.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
+import type { Refused } from '../../../src/kube/outcome.ts';
 import { connect, type Leasehold } from '../../../src/index.ts';
 import { ApiServer } from '../../../src/testing/index.ts';
 import { useDirectory } from '../../support/directory.ts';
@@ -139,6 +140,40 @@ async function contend(minutes: number, locks: Record<string, [string, string]>)
       [`queue.${waiter}`]: `${entries.get(waiter) ?? ''} seen=1`,
     });
   }
+}
+
+/** Creates a Pod that requests the lock `database` of the namespace `default`. Returns the Pod's uid. */
+function lockingPod(name: string, spec: object, namespace = 'default', annotations = {}) {
+  return send('POST', PODS.replace('default', namespace), {
+    metadata: {
+      name,
+      labels: { 'leasehold.dev/lock': 'database' },
+      annotations: { 'leasehold.dev/lock-namespace': 'default', ...annotations },
+    },
+    spec: { containers: [{ name: 'main', image: 'main' }], ...spec },
+  });
+}
+
+const GATED = { schedulingGates: [{ name: 'leasehold.dev/lock' }] };
+
+/** Creates the Pod `migrate` as the holder of the lock `database`, as the operator leaves it. */
+async function holdingPod(namespace = 'default'): Promise<void> {
+  const fence = { 'leasehold.dev/fence': '458752' };
+  const uid = await lockingPod('migrate', { nodeName: 'node-1' }, namespace, fence);
+  const sessionUid = await send('POST', LEASES, {
+    metadata: {
+      name: 'migrate-0a',
+      labels: { 'leasehold.dev/role': 'session', 'leasehold.dev/locking-pod': uid },
+    },
+    spec: {
+      holderIdentity: 'migrate',
+      leaseDurationSeconds: 2_147_483_647,
+      renewTime: minutesAgo(0),
+    },
+  });
+  await writeLock('database', {
+    'holder.migrate': `v=1 session=migrate-0a uid=${sessionUid} ttl=2147483647 mode=exclusive since=${minutesAgo(0)} pod=${uid} name=${namespace}/migrate grace=30`,
+  });
 }
 
 beforeAll(async () => {
@@ -374,6 +409,77 @@ needs(BROWSER).describe('the dashboard', () => {
     await dialog.getByText('No controller will replace this Pod.').waitFor();
     await dialog.getByRole('button', { name: 'Delete this Pod' }).click();
     await dialog.getByText('stock is terminating, and still holds lock y.').waitFor();
+  });
+
+  it('shows a Pod as the holder, and pages through the waiting Pods as they come and go', async () => {
+    await holdingPod();
+    await page.getByRole('row', { name: /Pod migrate until it ends/ }).waitFor();
+    await open('database');
+    await page.getByText('458752').waitFor();
+    await page.getByText('No waiters.').waitFor();
+    for (let count = 1; count <= 22; count += 1) await lockingPod(`backup-${String(count)}`, GATED);
+    await page.getByText('1–20 of 22').waitFor();
+    expect(await page.locator('main').innerText()).not.toMatch(/24855|Request release/);
+    await page.getByRole('button', { name: 'Next' }).click();
+    const waiters = page.locator('.waiters li');
+    await waiters.filter({ hasText: /^22Pod backup-22/ }).waitFor();
+    await page.getByRole('textbox', { name: 'Find a waiter' }).fill('backup-17');
+    await send('DELETE', `${PODS}/backup-1`);
+    await waiters.filter({ hasText: /^16Pod backup-17/ }).waitFor();
+    expect(await waiters.count()).toBe(1);
+  });
+
+  it('offers to delete a Pod in another namespace instead of taking its lock by force', async () => {
+    await send('POST', '/api/v1/namespaces', { metadata: { name: 'shop' } });
+    await holdingPod('shop');
+    await open('database');
+    await page.getByText('More', { exact: true }).click();
+    await page.getByRole('button', { name: 'Take by force' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByText(/^Pod shop\/migrate .* will not notice that it has lost/).waitFor();
+    await dialog.getByRole('button', { name: 'Delete the Pod' }).click();
+    await dialog.getByText('kubectl delete pod migrate -n shop').waitFor({ state: 'attached' });
+    await dialog.getByRole('button', { name: 'Delete the Pod' }).click();
+    await dialog
+      .getByText('Pod shop/migrate is terminating, and still holds lock database.')
+      .waitFor();
+    await dialog.getByRole('button', { name: 'Close' }).click();
+    await page.getByText('Terminating', { exact: true }).waitFor();
+  });
+
+  it('reports a Pod that runs without its lock, until the Pod is deleted', async () => {
+    await lockingPod('report', {});
+    const problem = page.locator('.troubles li');
+    await problem.getByText(/^What to do: add "schedulingGates/).waitFor();
+    await problem.getByRole('link', { name: 'Details' }).click();
+    await page.getByRole('heading', { name: 'report', level: 1 }).waitFor();
+    await page.getByText(/^Pod report has the label .* runs without the lock/).waitFor();
+    await send('DELETE', `${PODS}/report`);
+    await page.getByText('The Pod was corrected, or has ended.').waitFor();
+  });
+
+  it('shows the holder of a Pod lock if the user may not list Pods, and says what is missing', async () => {
+    await holdingPod();
+    await lockingPod('backup', GATED);
+    const cluster = await openCluster({ kubeconfig: folder('kubeconfig') });
+    const sendRequest = cluster.transport.request.bind(cluster.transport);
+    const forbidden: Refused = {
+      kind: 'refused',
+      status: 403,
+      reason: 'Forbidden',
+      message: 'pods is forbidden',
+      causes: [],
+      retryAfter: undefined,
+    };
+    vi.spyOn(cluster.transport, 'request').mockImplementation((sent) =>
+      sent.path.includes('/pods') ? Promise.resolve(forbidden) : sendRequest(sent),
+    );
+    await using limited = await serveDashboard(cluster, { folder: folder('page') });
+    await page.goto(limited.address);
+    await open('database');
+    await page.getByText('until it ends', { exact: true }).waitFor();
+    await page.getByText(/^More Pods may be waiting\. To see them/).waitFor();
+    await page.getByText('Live', { exact: true }).waitFor();
   });
 
   it('escapes HTML in lock names and metadata', async () => {

@@ -20,8 +20,8 @@ describe("the chart of a lock's timeline", () => {
   it('draws the waits and holds of each process in one lane, to scale and with a minimum width', () => {
     const spans = [hold('a', 90_000, null), hold('b', 50_000, 50_001), hold('c', 0, 50_000, 'bad')];
     const waits = [wait('a', 20_000, 90_000), wait('d', 75_000)];
-    const { lanes, omitted } = layOutChart(spans, waits, 100_000);
-    expect(omitted).toBe(0);
+    const { lanes, isPartial } = layOutChart(spans, waits, 100_000);
+    expect(isPartial).toBe(false);
     expect(lanes).toMatchObject([
       { who: 'c', bars: [{ kind: 'lost', left: 0, width: 50 }] },
       { who: 'b', bars: [{ kind: 'held', left: 50, width: 0.6 }] },
@@ -48,7 +48,7 @@ describe("the chart of a lock's timeline", () => {
     );
     const waits = Array.from({ length: 5_000 }, (_, index) => wait(`w${String(index)}`, 90));
     expect(lanesOf(spans, waits, 200).join(' ')).toBe('h6 h5 h4 h3 h2 h1 h0 w0 w1 w2 w3 w4');
-    expect(layOutChart(spans, waits, 200).omitted).toBe(5_008);
+    expect(layOutChart(spans, waits, 200).isPartial).toBe(true);
   });
 
   it('puts the ticks of the time axis at round local times', () => {

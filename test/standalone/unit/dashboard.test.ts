@@ -433,7 +433,7 @@ describe('the list', () => {
     expect(() => parseSubject(['lock', 'ns', '../pods'])).toThrow('has to name');
     expect(() => parseSubject(['served', 'ns', 'orders'])).toThrow('has to name');
     expect(() => parseSubject(['lock', 'a/b', 'x'])).toThrow('namespace');
-    expect(() => parseSubject(['pod', 'ns', 'x'])).toThrow('has to name');
+    expect(() => parseSubject(['node', 'ns', 'x'])).toThrow('has to name');
   });
 });
 
