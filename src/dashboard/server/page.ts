@@ -5,6 +5,7 @@ import type { Snapshot } from '../../inspect/snapshot.ts';
 import type { Change, DeadlockView, LockView, View } from '../../inspect/views.ts';
 import { lastingDeadlocks } from '../../admin/doctor/check-stuck.ts';
 import { advice } from '../../admin/output/advice.ts';
+import { describePodCommand } from '../../admin/output/pod-advice.ts';
 import { actionsOf, breakDeadlock } from './actions.ts';
 import {
   FIRST_QUEUE_PAGE,
@@ -50,6 +51,7 @@ export function pageOf(
     ticks: facts?.kind === 'schedule' ? nextTicks(facts, snapshot.at) : [],
     shards: subject.kind === 'shards' ? shardOwners(snapshot, subject) : [],
     actions: [...(deadlockAction ? [deadlockAction] : []), ...others],
+    ...(subject.kind === 'pod' && { advice: [{ command: describePodCommand(subject) }] }),
     ...(facts && isTerraform(facts) ? terraformPage(facts) : {}),
   };
 }

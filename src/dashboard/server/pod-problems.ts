@@ -1,7 +1,6 @@
 import type { PodLockProblem } from '../../protocol/pod-lock/problems.ts';
 import type { PodLockState } from '../../protocol/pod-lock/states.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
-import { describePodCommand } from '../../admin/output/pod-advice.ts';
 import { podText } from '../../cli-runtime/output/mode-text.ts';
 import { listed } from '../../cli-runtime/output/text.ts';
 import { keyOf, sentenceOf, type Problem, type Subject, type Tone } from '../shared/messages.ts';
@@ -74,7 +73,6 @@ function problemOf(id: string, found: Found, rest: readonly Found[], snapshot: S
     isPodProblem: true,
     affected: affected.join(' '),
     ...(canDelete && { action: deleteLockingPod(pod, lock) }),
-    ...(!lock && { command: describePodCommand(pod) }),
   };
 }
 

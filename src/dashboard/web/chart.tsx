@@ -5,8 +5,8 @@ import { now } from './store.ts';
 import { clockText, spanText, tickText } from './times.ts';
 
 /** A tick this close to an edge, in percent, has no label. The label would be cut off, or overlap "now". */
-const LEFT_MARGIN = 7;
-const RIGHT_MARGIN = 17;
+const LEFT_MARGIN = 8;
+const RIGHT_MARGIN = 19;
 
 const LEGEND: readonly (readonly [Period['kind'], string])[] = [
   ['held', 'holding'],
@@ -33,7 +33,7 @@ export function Chart({ spans, waits }: { spans: readonly Span[]; waits: readonl
         {ticks
           .filter(({ left }) => left > LEFT_MARGIN && left < 100 - RIGHT_MARGIN)
           .map(({ at, left }) => (
-            <time key={at} style={{ left: `${String(left)}%` }}>
+            <time key={at} class={Math.floor(at / step) % 2 === 0 ? '' : 'minor'} style={{ left: `${String(left)}%` }}>
               {tickText(at, step)}
             </time>
           ))}

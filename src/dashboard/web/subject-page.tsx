@@ -191,7 +191,6 @@ function Explanation({ problem }: { problem: Problem }) {
       {printable(sentence)}
       {kind === 'pod' && <small>{printable(affected)}</small>}
       {showsRemedy && <small>What to do: {printable(remedy)}</small>}
-      {kind === 'pod' && command !== undefined && <Command text={command} />}
     </p>
   );
 }
@@ -245,7 +244,7 @@ function Actions({ page, problem }: { page: Page; problem: Problem | undefined }
         ))}
       {last.length > 0 && (
         <details>
-          <summary>More</summary>
+          <summary>{main || last.length < others.length ? 'More' : 'Actions'}</summary>
           {last.map((action) => (
             <ActionButton key={JSON.stringify(action)} action={action} />
           ))}

@@ -30,7 +30,7 @@ function Line({ span }: { span: Span }) {
       <time>{since === null ? 'earlier' : clockText(since, now.value)}</time>
       <span>
         <b>{printable(who)}</b>{' '}
-        {since !== null && `for ${spanText(since, until ?? now.value)}${waited}`}
+        {since !== null && <small>{`for ${spanText(since, until ?? now.value)}${waited}`}</small>}
       </span>
       <State tone={tone}>{until === null ? 'current holder' : ending}</State>
     </li>

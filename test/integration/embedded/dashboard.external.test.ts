@@ -433,7 +433,7 @@ needs(BROWSER).describe('the dashboard', () => {
     await send('POST', '/api/v1/namespaces', { metadata: { name: 'shop' } });
     await holdingPod('shop');
     await open('database');
-    await page.getByText('More', { exact: true }).click();
+    await page.getByText('Actions', { exact: true }).click();
     await page.getByRole('button', { name: 'Take by force' }).click();
     const dialog = page.getByRole('dialog');
     await dialog.getByText(/^Pod shop\/migrate .* will not notice that it has lost/).waitFor();
@@ -550,7 +550,8 @@ needs(BROWSER).describe('the dashboard', () => {
   });
 
   it('limits the list, its counts and the problems to the selected namespace', async () => {
-    await contend(9, { invoices: ['first', 'second'] });
+    await (await client('first')).lock('invoices').acquire();
+    await lockState();
     await send('POST', '/api/v1/namespaces', { metadata: { name: 'shop' } });
     const plan = '{"v":1,"everyMs":86400000,"atMostMs":60000,"atLeastMs":0}';
     await send('POST', LEASES.replace('default', 'shop'), {
