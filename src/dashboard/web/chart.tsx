@@ -33,7 +33,11 @@ export function Chart({ spans, waits }: { spans: readonly Span[]; waits: readonl
         {ticks
           .filter(({ left }) => left > LEFT_MARGIN && left < 100 - RIGHT_MARGIN)
           .map(({ at, left }) => (
-            <time key={at} class={Math.floor(at / step) % 2 === 0 ? '' : 'minor'} style={{ left: `${String(left)}%` }}>
+            <time
+              key={at}
+              class={Math.floor(at / step) % 2 === 0 ? '' : 'minor'}
+              style={{ left: `${String(left)}%` }}
+            >
               {tickText(at, step)}
             </time>
           ))}
