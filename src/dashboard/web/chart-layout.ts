@@ -25,7 +25,7 @@ export interface Period {
   readonly ending: string;
 }
 
-export interface Bar extends Period {
+interface Bar extends Period {
   /** The bar's left edge, in percent of the chart's width. */
   readonly left: number;
   readonly width: number;

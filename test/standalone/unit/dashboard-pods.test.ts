@@ -140,6 +140,22 @@ describe("Pod locks in the dashboard's problem list", () => {
     expect(found[0]?.action?.target).toBe(offersDelete ? 'holder' : undefined);
   });
 
+  it('warns of a long hold by a Pod only if a process waits', () => {
+    const waitedFor = (waiter: string) =>
+      problemsOf(
+        [...held({}, { 'queue/0b-1': waiter }), session('app-0b')],
+        pod('holder', RUNNING),
+      );
+    expect(waitedFor(podEntry('next', { seen: 1 }))).toEqual([]);
+    expect(waitedFor(entry('app-0b', { seen: 1, since: ago(400) }))).toMatchObject([
+      {
+        state: 'held long',
+        tone: 'warn',
+        sentence: 'Held by Pod holder, until it ends. 1 waiting.',
+      },
+    ]);
+  });
+
   it('shows the same mistake in many Pods as one problem', () => {
     const pods = backlog(500).map((one) => ({ ...one, isGated: false }));
     expect(problemsOf([], ...pods)).toMatchObject([
