@@ -16,9 +16,10 @@ const IMAGE = 'leasehold.test/leasehold:dev';
 
 const USAGE = `Usage: npm run kind -- [--delete]
 
-Runs the operator and an example with three replicas in the kind cluster
-"leasehold". Run it again to deploy your changes. It needs Docker, kind, kubectl
-and Helm, and does not use or change your kubeconfig.
+Runs the operator, an example with three replicas, and a Job whose Pods take
+turns in the kind cluster "leasehold". Run it again to deploy your changes. It
+needs Docker, kind, kubectl and Helm, and does not use or change your
+kubeconfig.
 
   --delete  delete the cluster
 `;
@@ -35,7 +36,8 @@ async function deploy(): Promise<void> {
   await deployExample(target);
   const commands = await suggestCommands(target, STATE_DIRECTORY);
   process.stdout.write(
-    `\nThree replicas of examples/leader-service are running. Try:\n\n${commands}\n\n` +
+    '\nThe Pods of the Job "backup" take turns by the lock "database", and three replicas of\n' +
+      `examples/leader-service are running. Try:\n\n${commands}\n\n` +
       'To delete the cluster: npm run kind -- --delete\n',
   );
 }

@@ -5,6 +5,7 @@
 import { cp, mkdtempDisposable, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { LOCK_GATE, LOCK_LABEL } from '../../src/protocol/pod-lock/request.ts';
 import { chart, root } from '../helm/helm.ts';
 import { runWithOutput, runCommand } from '../node/command.ts';
 import { helmEnvironment, imageFlags } from './helm.ts';
@@ -21,7 +22,10 @@ interface Target {
 
 const TIMEOUT = '4m';
 
-/** Installs or upgrades the chart and examples/leader-service, and waits until their Pods are ready. */
+/**
+ * Installs or upgrades the chart and examples/leader-service, and waits until their Pods are ready. Also starts a Job
+ * whose Pods take turns.
+ */
 export async function deployExample(target: Target): Promise<void> {
   const { kubeconfig, kubectl, helm, image, namespace } = target;
   // A rebuilt image keeps its tag, so the Deployments would not replace their Pods. An annotation with this timestamp
@@ -35,6 +39,7 @@ export async function deployExample(target: Target): Promise<void> {
       ...imageFlags(image),
       // Limit the operator to this namespace, so that it does not race with the operators of other tests.
       ...['--set', `operator.namespaces={${namespace}},operator.leaderLabel=true`],
+      ...['--set', 'operator.podLocks=true'],
       ...['--set-string', `operator.podAnnotations.deployed-at=${deployedAt}`],
       ...['--wait', '--timeout', TIMEOUT],
     ],
@@ -51,6 +56,10 @@ export async function deployExample(target: Target): Promise<void> {
   await writeFile(join(overlay.path, 'kustomization.yaml'), text);
   const flags = ['--kubeconfig', kubeconfig, '--namespace', namespace];
   await runWithOutput(kubectl, ['apply', '--kustomize', overlay.path, ...flags]);
+  const jobFile = join(overlay.path, 'job.json');
+  await writeFile(jobFile, JSON.stringify(backupJob(image)));
+  // A finished Job does not run again, so replace it.
+  await runWithOutput(kubectl, ['replace', '--force', '--filename', jobFile, ...flags]);
   await runWithOutput(kubectl, [
     'rollout',
     'status',
@@ -97,20 +106,37 @@ function kustomization({ image, namespace }: Target, deployedAt: string): object
   };
 }
 
+/** Returns a Job that has three Pods at a time, for about 20 minutes. Only the Pod that holds the lock runs. */
+function backupJob(image: string): object {
+  const command = ['tini', '--', 'node', '-e', 'setTimeout(() => {}, 10_000)'];
+  const template = {
+    metadata: { labels: { [LOCK_LABEL]: 'database' } },
+    spec: {
+      // The chart adds the gate only on Kubernetes 1.36 and later.
+      schedulingGates: [{ name: LOCK_GATE }],
+      restartPolicy: 'Never',
+      containers: [{ name: 'backup', image, command }],
+    },
+  };
+  return {
+    apiVersion: 'batch/v1',
+    kind: 'Job',
+    metadata: { name: 'backup' },
+    spec: { parallelism: 3, completions: 100, ttlSecondsAfterFinished: 600, template },
+  };
+}
+
 /**
  * Returns shell commands that the user can try on the example. Each command specifies the kubectl context. A command
  * therefore cannot reach another cluster, even if the user has not set KUBECONFIG.
  *
- * @param pluginDirectory - where to write a script that starts the kubectl plugin of this checkout
+ * @param pluginDirectory - where to write the kubectl plugin
  */
 export async function suggestCommands(
   { kubeconfig, kubectl, namespace }: Target,
   pluginDirectory: string,
 ): Promise<string> {
-  // The `node` in the user's PATH may be too old, so the plugin uses the same Node.js binary as the npm scripts.
-  const plugin = [process.execPath, join(root, 'src/cli/kubectl-plugin.ts')].map(shellQuote);
-  const script = `#!/bin/sh\nexec ${plugin.join(' ')} "$@"\n`;
-  await writeFile(join(pluginDirectory, 'kubectl-leasehold'), script, { mode: 0o755 });
+  await writePlugin(pluginDirectory);
   const context = await runCommand(
     kubectl,
     'config',
@@ -122,7 +148,9 @@ export async function suggestCommands(
   return [
     `export KUBECONFIG=${shellQuote(kubeconfig)}`,
     `export PATH=${shellQuote(pluginDirectory)}:"$PATH"`,
-    `kubectl get pods ${flags} -L leasehold.dev/leader`,
+    `kubectl get pods ${flags} -l ${LOCK_LABEL}`,
+    `kubectl events ${flags} | grep ' lock database'`,
+    `kubectl get pods ${flags} -l app=tickets -L leasehold.dev/leader`,
     `kubectl get leases ${flags}`,
     `kubectl leasehold ls ${flags}`,
     // The leader resigns at once, but its Pod serves for 20 more seconds.
@@ -131,6 +159,14 @@ export async function suggestCommands(
   ]
     .map((line) => `  ${line}`)
     .join('\n');
+}
+
+/** Writes a script that starts the kubectl plugin of this checkout. */
+export async function writePlugin(directory: string): Promise<void> {
+  // The `node` in the user's PATH may be too old, so the plugin uses the same Node.js binary as the npm scripts.
+  const plugin = [process.execPath, join(root, 'src/cli/kubectl-plugin.ts')].map(shellQuote);
+  const script = `#!/bin/sh\nexec ${plugin.join(' ')} "$@"\n`;
+  await writeFile(join(directory, 'kubectl-leasehold'), script, { mode: 0o755 });
 }
 
 function shellQuote(word: string): string {

@@ -9,6 +9,7 @@ import type { ApiClient } from '../cluster/client.ts';
 import { readLease } from '../cluster/helpers.ts';
 import type { Lease } from '../../src/protocol/lease.ts';
 import { isSessionRevoked } from '../../src/protocol/session-lease.ts';
+import { runCommand } from '../node/command.ts';
 import { PodLogs } from './pod-logs.ts';
 import { clientOf, surroundings, type E2eEnvironment } from './surroundings.ts';
 
@@ -83,6 +84,12 @@ export class World {
       roleRef: { apiGroup, kind: 'Role', name },
       subjects: [{ kind: 'ServiceAccount', name, namespace: this.namespace }],
     });
+  }
+
+  /** Runs kubectl, and returns its output. The namespace of the test is the default. */
+  async kubectl(...args: readonly string[]): Promise<string> {
+    const { kubectl, kubeconfig } = this.surroundings;
+    return runCommand(kubectl, '--kubeconfig', kubeconfig, '--namespace', this.namespace, ...args);
   }
 
   /** Runs one Pod of the test application. */

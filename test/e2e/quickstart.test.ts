@@ -6,6 +6,7 @@ import { eventually } from '../../harness/process/program.ts';
 import { runCommand } from '../../harness/node/command.ts';
 import { helm, helmPath } from '../../harness/pods/operator.ts';
 import { deployExample, suggestCommands } from '../../harness/pods/quickstart.ts';
+import { eventsIn } from './locking-pods.ts';
 import { useWorld } from './use-world.ts';
 
 const world = useWorld();
@@ -26,7 +27,7 @@ function leaderAmong(pods: readonly string[]): Promise<string> {
   });
 }
 
-test('`npm run kind` deploys three replicas, can deploy them again, and suggests commands that work', async () => {
+test('`npm run kind` deploys three replicas and Pods that take turns, can deploy them again, and suggests commands that work', async () => {
   const { surroundings, namespace } = world();
   const target = { ...surroundings, helm: await helmPath(world()), namespace };
   await deployExample(target);
@@ -54,6 +55,14 @@ test('`npm run kind` deploys three replicas, can deploy them again, and suggests
     return output;
   };
 
+  await eventually('the lock to pass from one Pod to another', async () => {
+    const events = await eventsIn(world());
+    const holders = await world().podsOf('leasehold.dev/lock');
+    const acquired = events.filter(({ reason }) => reason === 'LockAcquired');
+    return acquired.filter(({ pod }) => holders.includes(pod)).length >= 2;
+  });
+  expect(await runNext()).toMatch(/^backup-.* SchedulingGated /m);
+  expect(await runNext()).toMatch(/ LockAcquired +Pod\/backup-/);
   expect(await runNext()).toMatch(new RegExp(`^${leader} .* Running .* tickets$`, 'm'));
   expect(await runNext()).toMatch(new RegExp(`^tickets +${leader}`, 'm'));
   expect(await runNext()).toMatch(new RegExp(`^tickets .*${leader}`, 'm'));

@@ -1,0 +1,24 @@
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ .Release.Name }}-migration
+  annotations:
+    # Helm's --timeout includes the wait for the lock.
+    helm.sh/hook: pre-install,pre-upgrade
+    helm.sh/hook-delete-policy: before-hook-creation
+spec:
+  backoffLimit: 0
+  template:
+    metadata:
+      labels:
+        app: {{ .Release.Name }}
+        # The operator takes the lock, so the migration needs no permissions.
+        leasehold.dev/lock: database
+    spec:
+      # Optional on Kubernetes 1.36 and later, where leasehold's chart adds the gate.
+      schedulingGates: [{ name: leasehold.dev/lock }]
+      restartPolicy: Never
+      containers:
+        - name: migration
+          image: {{ .Values.migration.image }}
+          command: [sh, -c, {{ .Values.migration.command | quote }}]
