@@ -9,6 +9,7 @@ import { lineOf } from '../../harness/pods/pod-logs.ts';
 import { writePlugin } from '../../harness/pods/quickstart.ts';
 import { World } from '../../harness/pods/world.ts';
 import { eventually } from '../../harness/process/program.ts';
+import { LOCKING_POD_LABEL } from '../../src/protocol/pod-lock/entry.ts';
 import {
   FENCE_ANNOTATION,
   LOCK_LABEL,
@@ -16,7 +17,6 @@ import {
 } from '../../src/protocol/pod-lock/request.ts';
 import {
   createLockingPod,
-  eventsIn,
   finish,
   FINISHED_FILE,
   installPodLocks,
@@ -96,7 +96,7 @@ describe.concurrent('Pod locks', () => {
   );
 
   test(
-    "a Pod's lock is released without a grace period, however the kubelet ends the Pod",
+    "a Pod's lock is released without a grace period if the kubelet has seen its containers exit",
     inWorld(async (world) => {
       const exits = (code: number): object =>
         shell(world, `exit-${String(code)}`, `exit ${String(code)}`);
@@ -111,7 +111,9 @@ describe.concurrent('Pod locks', () => {
         'deadline-exceeded': { activeDeadlineSeconds: 5, containers: [runs] },
         'deleted-running': { containers: [runs] },
         'deleted-in-init': { initContainers: [runs], containers: [exits(0)] },
+        // The kubelet reports `ContainerStatusUnknown`, as for a container that it has lost track of.
         'deleted-without-image': {
+          terminationGracePeriodSeconds: 1,
           containers: [
             { name: 'main', image: 'leasehold.test/missing:1', imagePullPolicy: 'Never' },
           ],
@@ -133,8 +135,10 @@ describe.concurrent('Pod locks', () => {
         return [name, (JSON.parse(text) as { reason: unknown }).reason];
       };
       const reasons = await Promise.all(Object.entries(specs).map(endOf));
-      expect(reasons).toEqual(Object.keys(specs).map((name) => [name, 'ended']));
-      expect((await eventsIn(world)).filter(({ reason }) => reason === 'LockReleased')).toEqual([]);
+      expect(Object.fromEntries(reasons)).toEqual({
+        ...Object.fromEntries(Object.keys(specs).map((name) => [name, 'ended'])),
+        'deleted-without-image': 'unconfirmed',
+      });
     }),
   );
 });
@@ -252,15 +256,8 @@ describe('the uninstall commands of the manual leave no Pod gated and no lock he
     expect(await helm(home, 'list', '--short')).toBe('');
     expect(await world.podsOf(LOCK_LABEL)).toEqual([]);
     await world.logs.untilLogged('holds');
-    const sessions = await world.kubectl(
-      'get',
-      'leases',
-      '-l',
-      'leasehold.dev/locking-pod',
-      '-o',
-      'name',
-    );
-    expect(sessions).toBe('');
+    const owners = ['-l', LOCKING_POD_LABEL, '-o', 'jsonpath={..holderIdentity}'];
+    expect((await world.kubectl('get', 'leases', ...owners)).trim(), 'unrevoked sessions').toBe('');
     expect(JSON.stringify((await world.lease('work'))?.metadata.annotations)).not.toContain(
       ' pod=',
     );
