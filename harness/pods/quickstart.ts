@@ -149,7 +149,7 @@ export async function suggestCommands(
     `export KUBECONFIG=${shellQuote(kubeconfig)}`,
     `export PATH=${shellQuote(pluginDirectory)}:"$PATH"`,
     `kubectl get pods ${flags} -l ${LOCK_LABEL}`,
-    `kubectl events ${flags} | grep ' lock database'`,
+    `kubectl events ${flags} | grep ' lock database' | tail`,
     `kubectl get pods ${flags} -l app=tickets -L leasehold.dev/leader`,
     `kubectl get leases ${flags}`,
     `kubectl leasehold ls ${flags}`,
