@@ -46,8 +46,9 @@ export interface Cluster {
   readonly namespace: string;
   readonly clock: Clock;
   /**
-   * The options with which another process in the same environment can open this cluster. Undefined if that is not
-   * possible.
+   * The options with which another process, such as the supervisor, tries to open the same cluster. A `KubeConfig`
+   * object is not included, so these options may select another cluster. Undefined for a cluster that `openCluster()`
+   * did not open, such as a test server.
    */
   readonly choice?: ClusterChoice & Overrides;
 }
@@ -65,8 +66,9 @@ export async function openCluster(choice: OpenOptions): Promise<Cluster> {
   const namespace = choice.namespace ?? access.namespace;
   checkNamespace(namespace);
   const { kubeconfig, context, cluster, user, as, asGroup, asUid } = choice;
-  // A kubeconfig path can be passed to another process, such as the supervisor, but a `KubeConfig` object cannot.
-  // Without a path, the supervisor uses its default credentials if they are for the same API server.
+  // Another process, such as the supervisor, can be given a kubeconfig path, but not a `KubeConfig` object. If there is
+  // no path, the supervisor falls back to its default credentials. It uses those credentials only if they are for the
+  // same API server.
   const file = typeof kubeconfig === 'string' ? kubeconfig && resolve(kubeconfig) : undefined;
   return {
     access,

@@ -27,7 +27,9 @@ function pod(name: string, parts: { metadata?: object; spec?: object; status?: o
   return lockingPod({ metadata: { ...metadata, ...parts.metadata }, spec, status }) as WaitingPod;
 }
 
-/** The kinds of problems of a lock with these holders, this many seconds after all Pods were created. */
+/**
+ * Returns the kinds of problems that a lock with these holders has. `seconds` is the time since all Pods were created.
+ */
 function problems(holders: WaitingPod[], others: LockingPod[], seconds: number, more = {}) {
   const entries = holders.map((holder, index): [string, string] => [
     `holder.leasehold.dev/a-${String(index)}`,
@@ -74,6 +76,13 @@ describe('the problems of a Pod lock', () => {
   test('a gated Pod that no operator has queued is reported', () => {
     expect(problems([], [waiter], 29)).toEqual([]);
     expect(problems([], [waiter], 30)).toEqual(['not-processed']);
+  });
+
+  test('a holder that has ended and that no operator has released is reported', () => {
+    const containerStatuses = [{ state: { terminated: { finishedAt: CREATED } } }];
+    const holder = pod('holder', { spec: {}, status: { phase: 'Succeeded', containerStatuses } });
+    expect(problems([holder], [waiter], 29)).toEqual([]);
+    expect(problems([holder], [waiter], 30)).toEqual(['not-processed']);
   });
 
   test('a process that waits for the lock of its own Pod is reported', () => {

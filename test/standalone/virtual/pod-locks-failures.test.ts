@@ -123,6 +123,35 @@ describe('Pod locks when operators fail', () => {
     expect(world.entries()).toEqual(['holder', 'next']);
   });
 
+  test('an operator whose cache lacks a lock continues from the record that it has read', async () => {
+    const stale = world.operator({ podLocks: true });
+    const openWatch = stale.requests.openWatch.bind(stale.requests);
+    stale.requests.openWatch = (path, ...rest) =>
+      path.endsWith('/leases') ? new Promise(() => undefined) : openWatch(path, ...rest);
+    const first = await world.operate();
+    await world.holderAndNext();
+    first.stop();
+    await world.remove('holder');
+    stale.lead();
+    await world.time.advance(GRACE_MS + 1_000);
+    expect(world.ungated()).toEqual(['next']);
+  });
+
+  test('an operator that still caches a deleted Pod backs off when another operator removes its entry', async () => {
+    await world.operate();
+    await world.holderAndNext();
+    const stale = await operateWithStalePods();
+    let writes = 0;
+    intercept(stale.requests, (request, send) => {
+      if (request.method === 'PUT') writes += 1;
+      // Requests take no virtual time, so a hot loop would never end by itself.
+      return writes > 20 ? new Promise(() => undefined) : send();
+    });
+    await world.remove('next');
+    await world.time.advance(12_000);
+    expect(writes).toBe(3);
+  });
+
   test('a Pod that was deleted during a gap in the watch keeps its lock for the grace period', async () => {
     const operator = await world.operate();
     await world.gated('holder');

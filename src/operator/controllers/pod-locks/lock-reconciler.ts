@@ -26,6 +26,12 @@ import type { PodSessions } from './pod-sessions.ts';
 import { ProcessObserver } from './process-observer.ts';
 import type { Arrival, WaitingPods } from './waiting-pods.ts';
 
+/**
+ * How long to wait before the same Pod is queued again. If the cache of Pods is stale, the Pod may have ended, and
+ * another operator then removes each new entry at once.
+ */
+const ENQUEUE_BACKOFF_MS = 5_000;
+
 export interface ReconcilerDeps {
   readonly waiting: WaitingPods;
   readonly sessions: PodSessions;
@@ -48,6 +54,8 @@ export class LockReconciler {
   readonly #cas: CasContext;
   readonly #ends: HoldEnds;
   readonly #processes: ProcessObserver;
+  /** When each recently queued Pod may be queued again, by uid. */
+  readonly #backoffs = new Map<string, number>();
   /** The latest known state of the lock; undefined if the lock has no Lease. */
   #record: LockRecord | undefined;
   /** The cache is behind this reconciler's own reads and writes until it has reached this resourceVersion. */
@@ -89,7 +97,9 @@ export class LockReconciler {
       () => this.#ends.observe(this.#record),
     ];
     for (const step of steps) if (!signal.aborted) await this.#attempt(step);
-    const isAwaited = this.#deps.waiting.has(this.#lock);
+    // A queued Pod whose label was edited still waits for this lock.
+    const hasQueuedPods = this.#record?.queue.some(podOfEntry) ?? false;
+    const isAwaited = hasQueuedPods || this.#deps.waiting.has(this.#lock);
     const requeueAt = Math.min(
       this.#requeueAt,
       this.#ends.nextDeadline(this.#record),
@@ -120,6 +130,8 @@ export class LockReconciler {
       this.#record = cached;
       return;
     }
+    // The known record is newer than the cached one. The watch event that ends this lag causes another reconcile.
+    if (cached && this.#record) return;
     const { name } = this.#lock;
     const read = unlessNotFound(await this.#cas.api.get(name), `lock ${name}`);
     this.#record = read && parseRecord(read.body);
@@ -131,13 +143,13 @@ export class LockReconciler {
     const isOver = (entry: Entry): boolean =>
       this.#ends.reasonFor(entry) !== undefined || this.#processes.isDead(entry);
     await compareAndSwap(this.#cas, this.#lock.name, { lease: this.#record?.lease }, (lease) => {
-      const record = this.#read(lease);
+      const record = this.#update(lease);
       const settlement = record && settle(record, isOver);
       if (!record || !settlement || settlement.action === 'none') return { result: undefined };
       return {
         write: async () => (await writeRecord(this.#cas, record, settlement)).outcome,
         done: (response) => {
-          this.#wrote(settlement.action === 'delete' ? undefined : (response as Lease));
+          this.#update(settlement.action === 'delete' ? undefined : (response as Lease));
           for (const entry of record.holders) this.#reportIfReleased(entry);
         },
       };
@@ -189,7 +201,7 @@ export class LockReconciler {
     );
     const { api, clock } = this.#cas;
     await compareAndSwap(this.#cas, this.#lock.name, { lease: this.#record?.lease }, (lease) => {
-      const record = this.#read(lease);
+      const record = this.#update(lease);
       const added = newcomers
         .filter(({ pod }) => mayEnqueue(record, pod))
         .slice(0, freePlaces(record));
@@ -201,23 +213,35 @@ export class LockReconciler {
           record
             ? api.replace(enqueuedLease(record, added, now))
             : api.create(createdLease(first, now)),
-        done: (response) => this.#wrote(response as Lease),
+        done: (response) => {
+          this.#update(response as Lease);
+          for (const { pod } of added)
+            this.#backoffs.set(pod.uid, clock.now() + ENQUEUE_BACKOFF_MS);
+        },
       };
     });
   }
 
   /** Returns the oldest gated Pods that have no entry, as many as the record has room for. */
   async #nextArrivals(): Promise<Arrival[]> {
+    const now = this.#context.clock.now();
+    for (const [uid, until] of this.#backoffs) if (until <= now) this.#backoffs.delete(uid);
     const arrivals: Arrival[] = [];
     const places = freePlaces(this.#record);
     for (const arrival of this.#deps.waiting.of(this.#lock)) {
       if (arrivals.length === places) break;
       const { pod } = arrival;
       if (!mayEnqueue(this.#record, pod) || this.#isInOtherLock(pod)) continue;
-      if (await this.#deps.access.isAllowed(pod)) arrivals.push(arrival);
-      else this.#requeueAt = this.#context.clock.now() + REVIEW_TTL_MS;
+      const backoffEndsAt = this.#backoffs.get(pod.uid);
+      if (backoffEndsAt !== undefined) this.#requeueBy(backoffEndsAt);
+      else if (await this.#deps.access.isAllowed(pod)) arrivals.push(arrival);
+      else this.#requeueBy(this.#context.clock.now() + REVIEW_TTL_MS);
     }
     return arrivals;
+  }
+
+  #requeueBy(deadline: number): void {
+    this.#requeueAt = Math.min(this.#requeueAt, deadline);
   }
 
   /** Whether the Pod was queued before its label was edited. It then keeps its place in the first lock. */
@@ -228,15 +252,17 @@ export class LockReconciler {
       .some((lock) => lock.namespace === namespace && lock.name !== name);
   }
 
-  #read(lease: Lease | undefined): LockRecord | undefined {
-    if (lease !== this.#record?.lease) this.#record = lease && parseRecord(lease);
-    return this.#record;
-  }
-
-  /** @param lease - the response to a write; undefined after a DELETE */
-  #wrote(lease: Lease | undefined): void {
+  /**
+   * Stores the response to a read or write, so that the next reconcile does not go back to an older cached record.
+   *
+   * @param lease - undefined if the lock has no Lease
+   */
+  #update(lease: Lease | undefined): LockRecord | undefined {
+    if (lease === this.#record?.lease) return this.#record;
     const deletedAfter = this.#record?.version ?? 0n;
-    this.#minVersion = this.#read(lease)?.version ?? deletedAfter + 1n;
+    this.#record = lease && parseRecord(lease);
+    this.#minVersion = this.#record?.version ?? deletedAfter + 1n;
+    return this.#record;
   }
 }
 
