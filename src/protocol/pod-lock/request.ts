@@ -8,7 +8,7 @@ import { isPermits } from '../permits.ts';
 /** The label by which a Pod requests a lock. Its value is the name of the lock. */
 export const LOCK_LABEL = 'leasehold.dev/lock';
 /** The scheduling gate that keeps a Pod from starting until it holds its lock. */
-export const LOCK_GATE = LOCK_LABEL;
+export const LOCK_GATE = 'leasehold.dev/lock';
 export const MODE_ANNOTATION = 'leasehold.dev/mode';
 export const UNTIL_ANNOTATION = 'leasehold.dev/until';
 export const AT_MOST_ANNOTATION = 'leasehold.dev/at-most';
