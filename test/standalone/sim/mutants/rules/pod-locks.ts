@@ -10,8 +10,9 @@ const ENQUEUE = 'src/protocol/pod-lock/enqueue.ts';
 const HOLD_TESTS = { test: 'test/standalone/virtual/pod-locks.test.ts' };
 const FAILURE_TESTS = { test: 'test/standalone/virtual/pod-locks-failures.test.ts' };
 
-function seeds(last: number, ...breaks: Invariant[]): Evidence {
-  return { scenario: 'pod-locks', seeds: [1, last], breaks };
+/** A run ends at the first seed that fails, which is usually one of the first five. */
+function breaks(invariant: Invariant): Evidence {
+  return { scenario: 'pod-locks', seeds: [1, 60], breaks: [invariant] };
 }
 
 export const podLocks: Rules = {
@@ -22,7 +23,7 @@ export const podLocks: Rules = {
     find: 'ttl: NEVER_EXPIRES,',
     replace: 'ttl: 3,',
     also: [{ find: 'leaseDurationSeconds: NEVER_EXPIRES,', replace: 'leaseDurationSeconds: 3,' }],
-    shownBy: seeds(30, 'dropped'),
+    shownBy: breaks('dropped'),
   },
   'pods-queued-in-any-order': {
     rule: "in order of creation / the attempt id starts with the Pod's position",
@@ -30,7 +31,7 @@ export const podLocks: Rules = {
     file: ENQUEUE,
     find: 'position += 1;',
     replace: '',
-    shownBy: seeds(10, 'queue-order'),
+    shownBy: breaks('queue-order'),
   },
   'pod-queued-twice': {
     rule: 'each Pod once',
@@ -38,7 +39,7 @@ export const podLocks: Rules = {
     file: ENQUEUE,
     find: 'owner.uid !== pod.uid',
     replace: 'true',
-    shownBy: seeds(10, 'queued-twice'),
+    shownBy: breaks('queued-twice'),
   },
   'pod-follows-its-label': {
     rule: 'A queued Pod keeps its place if its label is edited',
@@ -46,7 +47,7 @@ export const podLocks: Rules = {
     file: RECONCILER,
     find: '|| this.#isInOtherLock(pod)',
     replace: '',
-    shownBy: seeds(20, 'queued-twice'),
+    shownBy: breaks('queued-twice'),
   },
   'pod-disagrees-with-a-process': {
     rule: 'A Pod that disagrees with a process about the permits stays outside',
@@ -62,7 +63,7 @@ export const podLocks: Rules = {
     file: RECONCILER,
     find: 'await this.#deps.access.isAllowed(pod)',
     replace: 'true',
-    shownBy: seeds(20, 'ungranted'),
+    shownBy: breaks('ungranted'),
   },
   'pods-wait-for-dead-processes': {
     rule: 'For waiting Pods, the operator observes the sessions of the processes in the record',
@@ -70,7 +71,7 @@ export const podLocks: Rules = {
     file: RECONCILER,
     find: 'isAwaited ? this.#record : undefined',
     replace: 'undefined',
-    shownBy: seeds(10, 'stuck'),
+    shownBy: breaks('stuck'),
   },
   'pod-ungated-before-grant': {
     rule: 'only after it has seen a record with the Pod as a holder / only after the grant is recorded',
@@ -78,7 +79,7 @@ export const podLocks: Rules = {
     file: RECONCILER,
     find: 'record.holders.map((entry) =>',
     replace: '[...record.holders, ...record.queue.slice(0, 1)].map((entry) =>',
-    shownBy: seeds(10, 'ungranted'),
+    shownBy: breaks('ungranted'),
   },
   'pod-ungated-by-any-namespace': {
     rule: "That record must be in the Pod's lock namespace",
@@ -86,7 +87,7 @@ export const podLocks: Rules = {
     file: RECONCILER,
     find: 'if (pod.lockNamespace !== namespace) return;',
     replace: '',
-    shownBy: seeds(30, 'ungranted'),
+    shownBy: breaks('ungranted'),
   },
   'pod-ungated-without-preconditions': {
     rule: "with the Pod's `uid` and `resourceVersion` as preconditions",
@@ -94,7 +95,7 @@ export const podLocks: Rules = {
     file: `${CONTROLLER}/pod-api.ts`,
     find: 'metadata: { uid, resourceVersion,',
     replace: 'metadata: {',
-    shownBy: seeds(30, 'ungranted'),
+    shownBy: breaks('ungranted'),
   },
   'pod-token-not-scaled': {
     rule: 'One patch sets the fencing token',
@@ -102,7 +103,7 @@ export const podLocks: Rules = {
     file: RECONCILER,
     find: '* FENCE_SCALE;',
     replace: ';',
-    shownBy: seeds(10, 'fence'),
+    shownBy: breaks('fence'),
   },
   'pod-token-of-creator-missing': {
     rule: 'One patch sets the fencing token',
@@ -110,7 +111,7 @@ export const podLocks: Rules = {
     file: RECONCILER,
     find: 'entry.fence ?? record.version',
     replace: 'entry.fence ?? 0n',
-    shownBy: seeds(10, 'fence'),
+    shownBy: breaks('fence'),
   },
   'pod-released-with-its-label': {
     rule: "whatever happens to the Pod's labels and annotations",
@@ -118,7 +119,7 @@ export const podLocks: Rules = {
     file: HOLD_ENDS,
     find: "pod?.end === 'proven' ||",
     replace: "pod?.end === 'proven' || (pod && !pod.request) ||",
-    shownBy: seeds(30, 'dropped'),
+    shownBy: breaks('dropped'),
   },
   'pod-released-by-edited-option': {
     rule: "whatever happens to the Pod's labels and annotations / the entry has `until=ready`",
@@ -126,7 +127,7 @@ export const podLocks: Rules = {
     file: HOLD_ENDS,
     find: 'owner.untilReady &&',
     replace: '(owner.untilReady || pod?.request?.untilReady) &&',
-    shownBy: seeds(30, 'dropped'),
+    shownBy: breaks('dropped'),
   },
   'pod-released-at-container-exit': {
     rule: 'the kubelet reports a terminal phase / A container that restarts',
@@ -134,7 +135,7 @@ export const podLocks: Rules = {
     file: LOCKING_POD,
     find: 'if (!isTerminal) return undefined;',
     replace: 'if (!isTerminal && !haveAllExited(spec, status)) return undefined;',
-    shownBy: seeds(10, 'dropped'),
+    shownBy: breaks('dropped'),
   },
   'pod-released-without-container-exit': {
     rule: 'and the exit of each container that has started',
@@ -142,7 +143,7 @@ export const podLocks: Rules = {
     file: LOCKING_POD,
     find: '&& haveAllExited(spec, status)',
     replace: '',
-    shownBy: seeds(30, 'dropped'),
+    shownBy: breaks('dropped'),
   },
   'pod-phase-from-anybody': {
     rule: 'if one field manager wrote both the phase and the container statuses',
@@ -151,7 +152,7 @@ export const podLocks: Rules = {
     file: LOCKING_POD,
     find: 'isPhaseFromKubelet(metadata) &&',
     replace: '',
-    shownBy: seeds(30, 'dropped'),
+    shownBy: breaks('dropped'),
   },
   'pod-released-while-terminating': {
     rule: 'a Pod that stays `Terminating`, keep the lock',
@@ -159,7 +160,7 @@ export const podLocks: Rules = {
     file: LOCKING_POD,
     find: 'if (!isTerminal) return undefined;',
     replace: "if (!isTerminal) return metadata.deletionTimestamp ? 'unproven' : undefined;",
-    shownBy: seeds(30, 'dropped'),
+    shownBy: breaks('dropped'),
   },
   'pod-released-at-deletion': {
     rule: 'the Pod is deleted or in a terminal phase, and never had a node',
@@ -167,7 +168,7 @@ export const podLocks: Rules = {
     file: 'src/operator/cache/locking-pod-store.ts',
     find: "&& last.node === ''",
     replace: '',
-    shownBy: seeds(10, 'dropped'),
+    shownBy: breaks('dropped'),
   },
   'pod-stale-state-after-relist': {
     rule: 'its last known state does not prove that it never had a node',
@@ -183,7 +184,7 @@ export const podLocks: Rules = {
     file: HOLD_ENDS,
     find: 'pod?.isReady && !pod.isGated',
     replace: 'pod && !pod.isGated',
-    shownBy: seeds(10, 'dropped'),
+    shownBy: breaks('dropped'),
   },
   'pod-at-most-counts-while-gated': {
     rule: 'that long after the ungating',
@@ -191,7 +192,7 @@ export const podLocks: Rules = {
     file: HOLD_ENDS,
     find: '|| pod.isGated ||',
     replace: '||',
-    shownBy: seeds(10, 'dropped'),
+    shownBy: breaks('dropped'),
   },
   'pod-at-most-ignores-truncation': {
     rule: "It takes the time since the ungating from the API server's clock",
@@ -199,7 +200,7 @@ export const podLocks: Rules = {
     file: HOLD_ENDS,
     find: '- TRUNCATION_MS;',
     replace: ';',
-    shownBy: seeds(30, 'dropped'),
+    shownBy: breaks('dropped'),
   },
   'pod-missing-without-a-read': {
     rule: 'a linearizable read that finds no such Pod',
@@ -207,7 +208,7 @@ export const podLocks: Rules = {
     file: HOLD_ENDS,
     find: 'if (read) observation.recheckAt',
     replace: 'if (false) observation.recheckAt',
-    shownBy: seeds(30, 'dropped'),
+    shownBy: breaks('dropped'),
   },
   'pod-grace-period-ignored': {
     rule: 'a holder after the grace period',
@@ -215,7 +216,7 @@ export const podLocks: Rules = {
     file: HOLD_ENDS,
     find: 'Math.max(owner.graceSeconds, graceSeconds) * 1_000 +',
     replace: '',
-    shownBy: seeds(10, 'dropped'),
+    shownBy: breaks('dropped'),
   },
   'pod-grace-period-without-margin': {
     rule: 'after the grace period and 10 s',
@@ -223,7 +224,7 @@ export const podLocks: Rules = {
     file: HOLD_ENDS,
     find: '+ MARGIN_MS;',
     replace: ';',
-    shownBy: seeds(10, 'dropped'),
+    shownBy: breaks('dropped'),
   },
   'pod-longer-grace-period-forgotten': {
     rule: 'It uses the longer grace period of a deletion if it has seen one',
@@ -232,7 +233,7 @@ export const podLocks: Rules = {
     file: HOLD_ENDS,
     find: 'Math.max(owner.graceSeconds, graceSeconds)',
     replace: 'owner.graceSeconds',
-    shownBy: seeds(20, 'dropped'),
+    shownBy: breaks('dropped'),
   },
   'pod-session-deleted-with-entry': {
     rule: 'The operator deletes the session 30 s after the entry',
