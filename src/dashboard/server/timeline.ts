@@ -1,9 +1,18 @@
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import type { Change, ElectionView, LockView, View } from '../../inspect/views.ts';
-import { parseTimestamp, nameOfProcess, type Action, type Span } from '../shared/messages.ts';
+import {
+  parseTimestamp,
+  nameInLock,
+  type Action,
+  type Span,
+  type Wait,
+  type Waiter,
+} from '../shared/messages.ts';
 
 /** How many changes are kept per lock or election. */
 const MAX_CHANGES = 100;
+/** A wait that ended without a grant is evicted first, unless it is among this many latest changes. */
+const LATEST_CHANGES = 20;
 /** The maximum number of locks and elections that have a history. */
 const MAX_SUBJECTS = 2_000;
 
@@ -17,19 +26,32 @@ interface TrackedSpan extends Span {
 
 const START_TYPES = new Set<Change['type']>(['acquired', 'granted', 'leading']);
 const END_TYPES = new Set<Change['type']>(['released', 'lost', 'resigned']);
+const WAIT_ENDINGS: Readonly<Partial<Record<Change['type'], string>>> = {
+  granted: 'granted',
+  'gave-up': 'gave up',
+  dropped: 'dropped',
+};
 
-/** Records who acquired and lost each lock and each leadership. The history is kept after the Lease is deleted. */
+/** Records the holders and waiters of each lock, and the leaders of each election. The history outlives the Lease. */
 export class History {
   readonly #changes = new Map<string, Change[]>();
   /** For each session whose Pod was deleted from this dashboard, the time of the deletion. */
   readonly #deleted = new Map<string, number>();
 
   add(change: Change): void {
-    if (!START_TYPES.has(change.type) && !END_TYPES.has(change.type)) return;
+    const { type } = change;
+    if (!START_TYPES.has(type) && !END_TYPES.has(type) && !(type in WAIT_ENDINGS)) return;
     const key = keyOf(change);
     const changes = this.#changes.get(key) ?? [];
     changes.push(change);
-    if (changes.length > MAX_CHANGES) changes.shift();
+    if (changes.length > MAX_CHANGES) {
+      // Thousands of waiters may give up at once. They must not evict the holders.
+      const abandoned = changes.findIndex(({ type }) => type === 'gave-up' || type === 'dropped');
+      changes.splice(
+        abandoned === -1 || abandoned > MAX_CHANGES - LATEST_CHANGES ? 0 : abandoned,
+        1,
+      );
+    }
     // Reinsert the key to keep the map in LRU order. The history that has been unchanged for the longest time is
     // evicted first.
     this.#changes.delete(key);
@@ -56,10 +78,12 @@ export class History {
    * Records that the user deleted a Pod. When the Pod's locks are released, the timeline shows the deletion as the
    * reason.
    */
-  podDeleted({ namespace, target }: Action, snapshot: Snapshot, at: number): void {
+  podDeleted({ namespace, target, lockingPod }: Action, snapshot: Snapshot, at: number): void {
     for (const one of snapshot.facts) {
-      const isInPod = one.kind === 'session' && one.pod === target && one.namespace === namespace;
-      if (isInPod) this.#deleted.set(`${namespace}/${one.lease}`, at);
+      if (one.kind !== 'session') continue;
+      const isInPod = one.pod === target && one.namespace === namespace;
+      const isOfPod = lockingPod !== undefined && one.lockingPod === lockingPod.uid;
+      if (isInPod || isOfPod) this.#deleted.set(`${one.namespace}/${one.lease}`, at);
     }
   }
 }
@@ -80,8 +104,8 @@ const ONGOING = {
 export function spansOf(changes: readonly Change[], view: View | undefined): Span[] {
   const spans: TrackedSpan[] = [];
   for (const change of changes) {
-    const { type, attempt, process, session, from, time, waitedSeconds } = change;
-    const who = process ?? session ?? 'unknown';
+    const { type, attempt, process, from, time, waitedSeconds } = change;
+    const who = whoOf(change);
     // A new leader has taken over, which ends the previous leader's span.
     if (type === 'leading' && from !== null && from !== process) {
       endSpan(spans, change, from, `followed by ${process ?? 'another one'}`);
@@ -96,6 +120,25 @@ export function spansOf(changes: readonly Change[], view: View | undefined): Spa
   return [...missing, ...spans]
     .sort((a, b) => (b.since ?? 0) - (a.since ?? 0))
     .map(({ attempt: _, ...span }) => span);
+}
+
+/** Returns the waits that have ended, followed by those of the current waiters. */
+export function waitsOf(changes: readonly Change[], waiters: readonly Waiter[]): Wait[] {
+  const ended = changes.flatMap((change): Wait[] => {
+    const { type, time, waitedSeconds } = change;
+    const ending = WAIT_ENDINGS[type];
+    const until = parseTimestamp(time);
+    if (ending === undefined || until === null || waitedSeconds === null) return [];
+    return [{ who: whoOf(change), since: until - waitedSeconds * 1_000, until, ending }];
+  });
+  const current = waiters.flatMap(({ name, since }): Wait[] =>
+    since === null ? [] : [{ who: name, since, until: null, ending: '' }],
+  );
+  return [...ended, ...current];
+}
+
+function whoOf({ podLock, process, session, namespace }: Change): string {
+  return nameInLock({ podLock, process, pod: null, session: session ?? 'unknown' }, namespace);
 }
 
 function isSame(span: TrackedSpan, known: TrackedSpan): boolean {
@@ -121,10 +164,15 @@ function endingOf({ type, reason }: Change): string {
   return reason === null ? 'resigned' : `resigned: ${reason}`;
 }
 
-function holderSpans({ holders }: LockView): TrackedSpan[] {
+function holderSpans({ holders, namespace }: LockView): TrackedSpan[] {
   return holders.map((holder) => {
     const { attempt, since } = holder;
-    return { ...ONGOING, attempt, who: nameOfProcess(holder), since: parseTimestamp(since) };
+    return {
+      ...ONGOING,
+      attempt,
+      who: nameInLock(holder, namespace),
+      since: parseTimestamp(since),
+    };
   });
 }
 

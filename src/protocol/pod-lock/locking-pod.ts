@@ -27,7 +27,7 @@ export interface LockingPod {
   readonly request: PodLockRequest | undefined;
   /** Why the request is invalid, and how to fix it. */
   readonly invalid: string | undefined;
-  /** The namespace in which the Pod may hold a lock. It is defined even if the label was removed. */
+  /** The namespace of the Pod's lock. Unlike `request`, this field is set even if the Pod's lock label was removed. */
   readonly lockNamespace: string;
   /** Whether the Pod still has leasehold's scheduling gate. */
   readonly isGated: boolean;
@@ -51,6 +51,8 @@ export interface LockingPod {
    * the phase is terminal, but the kubelet has not confirmed that all containers have exited.
    */
   readonly end: 'proven' | 'unproven' | undefined;
+  /** When the last container exited, by the node's clock. Undefined if none has. */
+  readonly lastExitAt: number | undefined;
   /** The Deployment that owns the Pod, and the hash of the Pod's template. */
   readonly deployment: { readonly name: string; readonly revision: string } | undefined;
 }
@@ -98,6 +100,7 @@ export function lockingPod(pod: unknown): LockingPod | undefined {
     deletionDeadline: parseTime(metadata.deletionTimestamp),
     graceSeconds: Math.max(0, ...graces.filter((seconds) => typeof seconds === 'number')),
     end: endOf(metadata, spec, status),
+    lastExitAt: lastExitAt(status),
     deployment: deploymentOf(metadata, labels),
   };
 }
@@ -125,7 +128,8 @@ export function byArrival(
 function endOf(metadata: Json, spec: Json, status: Json): LockingPod['end'] {
   const isTerminal = status.phase === 'Succeeded' || status.phase === 'Failed';
   if (text(spec.nodeName) === '') {
-    // The API server does not bind a terminating Pod to a node, and no kubelet starts a Pod in a terminal phase.
+    // An unscheduled Pod never runs if it is terminating or in a terminal phase. The API server does not bind a
+    // terminating Pod to a node, and no kubelet starts a Pod in a terminal phase.
     return isTerminal || text(metadata.deletionTimestamp) !== '' ? 'proven' : undefined;
   }
   if (!isTerminal) return undefined;
@@ -164,6 +168,13 @@ function haveAllExited(spec: Json, status: Json): boolean {
   return [...initContainers, ...list(spec.containers), ...list(spec.ephemeralContainers)]
     .map(stateOf)
     .every((state) => hasEnded(state) || (hasInitFailed && state.waiting !== undefined));
+}
+
+function lastExitAt(status: Json): number | undefined {
+  const times = [...list(status.initContainerStatuses), ...list(status.containerStatuses)].flatMap(
+    ({ state }) => parseTime(objectAt(state, 'terminated').finishedAt) ?? [],
+  );
+  return times.length === 0 ? undefined : Math.max(...times);
 }
 
 function ungatedAt(metadata: Json): number | undefined {

@@ -38,7 +38,7 @@ interface Holder {
   readonly pod: LockingPod;
 }
 
-/** Returns the problem of a Pod that cannot take part in any lock. */
+/** Returns a problem if the Pod's lock request is invalid, or if the Pod lacks the scheduling gate. */
 export function requestProblem(pod: LockingPod): PodLockProblem | undefined {
   if (pod.end !== undefined || pod.fence !== undefined) return undefined;
   if (!pod.isGated && (pod.request !== undefined || pod.invalid !== undefined)) {
@@ -67,18 +67,22 @@ export function lockProblems(lock: PodLockState, now: number): PodLockProblem[] 
   const holders = (lock.record?.holders ?? []).flatMap((entry): Holder[] => {
     const options = podOfEntry(entry);
     const pod = options && lock.findPod(options.uid);
-    return pod && pod.end === undefined ? [{ entry, options, pod }] : [];
+    return pod ? [{ entry, options, pod }] : [];
   });
-  const ofHolders = holders.map(
+  const running = holders.filter(({ pod }) => pod.end === undefined);
+  const ofHolders = running.map(
     (holder) =>
       lostNode(lock, holder, now) ??
       waitsForItself(lock, holder) ??
       notStarted(lock, holder, now) ??
-      rolloutDeadlock(lock, holder, holders, now),
+      rolloutDeadlock(lock, holder, running, now),
   );
-  return [...ofHolders, disagreement(lock), notQueued(lock, now)].filter(
-    (problem) => problem !== undefined,
-  );
+  return [
+    ...ofHolders,
+    notReleased(lock, holders, now),
+    disagreement(lock),
+    notQueued(lock, now),
+  ].filter((problem) => problem !== undefined);
 }
 
 function lostNode(lock: PodLockState, { pod }: Holder, now: number): PodLockProblem | undefined {
@@ -137,7 +141,10 @@ function notStarted(
   };
 }
 
-/** The Deployment keeps its old Pods until a new one is ready, but no new Pod starts while the old ones hold the lock. */
+/**
+ * Detects a deadlocked rolling update. The Deployment keeps its old Pods until a new Pod is ready. But no new Pod can
+ * start while the old Pods hold the lock.
+ */
 function rolloutDeadlock(
   { name, waiting }: PodLockState,
   { options, pod }: Holder,
@@ -171,7 +178,7 @@ function disagreement({ name, record, waiting }: PodLockState): PodLockProblem |
   const kinds = [...new Map(entries.map((entry) => [entry.of, entry])).values()];
   const permits = (of: number | undefined): string =>
     of === undefined ? 'no permits' : `${String(of)} ${of === 1 ? 'permit' : 'permits'}`;
-  // The order of `kinds` puts the holders first, so the waiter that differs from the holders is reported.
+  // `kinds` lists the holders first. So the report names a waiter that disagrees with the holders, if there is one.
   for (const entry of kinds) {
     const pod = waiting.find(({ request }) => contradicts(request, entry));
     if (!pod) continue;
@@ -187,7 +194,10 @@ function disagreement({ name, record, waiting }: PodLockState): PodLockProblem |
   return undefined;
 }
 
-/** A running operator keeps the next Pod in the record's queue, unless Pods hold the lock or the Pod disagrees. */
+/**
+ * Detects that the operator has not added the first waiting Pod to the lock's queue. Reports nothing if the lock has an
+ * entry of any Pod, or an entry with a different number of permits.
+ */
 function notQueued(
   { name, record, waiting }: PodLockState,
   now: number,
@@ -199,6 +209,20 @@ function notQueued(
     return undefined;
   }
   return notProcessed(first, `Pod ${first.name} is gated, but is not in the queue of lock ${name}`);
+}
+
+function notReleased(
+  { name }: PodLockState,
+  holders: readonly Holder[],
+  now: number,
+): PodLockProblem | undefined {
+  const ended = holders.find(
+    ({ pod }) => pod.end === 'proven' && now - (pod.lastExitAt ?? now) >= REACTION_MS,
+  );
+  return (
+    ended &&
+    notProcessed(ended.pod, `Pod ${ended.pod.name} has ended, but still holds lock ${name}`)
+  );
 }
 
 function notProcessed(pod: LockingPod, message: string): PodLockProblem {
