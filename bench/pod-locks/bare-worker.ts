@@ -25,5 +25,8 @@ serve({
   prepare: (next: PreparedHandover) => {
     prepared = next;
   },
-  stop: () => Promise.resolve(client.close()),
+  stop: () => {
+    client.close();
+    return Promise.resolve();
+  },
 });
