@@ -7,11 +7,12 @@ import { findPrograms } from './programs.ts';
 import { isCurrent, readResults, writeResults } from './results.ts';
 import { runSuite, type Suite, SUITES } from './suites.ts';
 
-const usage = `Usage: npm run versions -- [<pair>...] [--jobs <n>] [--again] [--build-only]
+const usage = `Usage: npm run versions -- [<pair>...] [--suite <s>]... [--jobs <n>] [--again] [--build-only]
 
 Runs the tests on other versions of the API server and with other storage, such as 1.30 or 1.36/etcd-3.5,
 and writes docs/versions.md. Suites that have passed on a pair are left out until something has changed.
 
+  --suite <s>   run only this suite: ${SUITES.join(', ')}
   --jobs <n>    number of pairs tested in parallel (default: 2)
   --again       also run the suites that have already passed
   --build-only  only make sure that the programs exist, and print where
@@ -21,6 +22,7 @@ async function main(): Promise<void> {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
     options: {
+      suite: { type: 'string', multiple: true, default: [...SUITES] },
       jobs: { type: 'string', default: '2' },
       again: { type: 'boolean', default: false },
       'build-only': { type: 'boolean', default: false },
@@ -35,11 +37,16 @@ async function main(): Promise<void> {
   if (!Number.isInteger(jobs) || jobs < 1) {
     throw new TypeError(`--jobs must be a whole number from 1, not ${values.jobs}`);
   }
+  const suites = values.suite.map((name) => {
+    const suite = SUITES.find((known) => known === name);
+    if (!suite) throw new TypeError(`--suite must be one of ${SUITES.join(', ')}, not ${name}`);
+    return suite;
+  });
   const pairs = await allPairs();
   const earlier = await readResults();
   const chosen = choosePairs(pairs, positionals);
   const missing = ({ name }: Pair): Suite[] =>
-    SUITES.filter((suite) => values.again || !isCurrent(earlier[name]?.[suite]));
+    suites.filter((suite) => values.again || !isCurrent(earlier[name]?.[suite]));
 
   // Run one build at a time, because a build uses every core. The test suites mostly wait, so they can run in parallel.
   let built: Promise<unknown> = Promise.resolve();
@@ -67,11 +74,11 @@ async function main(): Promise<void> {
   const queue = chosen.values();
   const work = async (): Promise<void> => {
     for (const pair of queue) {
-      const suites = values['build-only'] ? [] : missing(pair);
-      if (suites.length === 0 && !values['build-only']) continue;
+      const due = values['build-only'] ? [] : missing(pair);
+      if (due.length === 0 && !values['build-only']) continue;
       const assets = await build(pair);
       process.stdout.write(`${pair.name}: ${assets}\n`);
-      for (const suite of suites) await test(pair, suite, assets);
+      for (const suite of due) await test(pair, suite, assets);
     }
   };
   await Promise.all(Array.from({ length: jobs }, work));
