@@ -71,8 +71,8 @@ export function parseState(lease: Lease): StateRecord {
     if (entry) applied.set(key.slice(APPLIED_PREFIX.length), entry);
     else isGarbled = true;
   }
-  // A malformed `applied` annotation may belong to any writer. So treat all writes as possibly evicted. Otherwise a
-  // writer could miss its own annotation and wrongly conclude that its write failed.
+  // A malformed `applied` annotation may belong to any writer. So assume that any write may be missing from `applied`.
+  // Otherwise a writer could miss its own annotation and wrongly conclude that its write failed.
   return { lease, uid, kind, fields, writes, forgotten: isGarbled ? writes : forgotten, applied };
 }
 

@@ -23,7 +23,7 @@ export type Cancel = (reason: Error) => void;
 type MaybeTlsSocket = Socket & { readonly secureConnecting?: boolean };
 
 /**
- * Sends one request with Node's HTTP client, and calls `settle` exactly once.
+ * Sends one request with Node's HTTP client, and calls `onResult` exactly once.
  *
  * A failure has `sent: false` only if the request never had an established connection. Every later failure has
  * `sent: true`, including a reset of a reused keep-alive socket, because the server may have received the request.
@@ -32,7 +32,7 @@ export function sendRequest(
   endpoint: Endpoint,
   agent: Agent,
   request: HttpRequest,
-  settle: (result: HttpResponse | Unknown) => void,
+  onResult: (result: HttpResponse | Unknown) => void,
 ): Cancel {
   // Convert the body to a Buffer. With a string body, Node would encode the headers as UTF-8 instead of Latin-1.
   const body = request.body === undefined ? undefined : Buffer.from(request.body);
@@ -46,7 +46,7 @@ export function sendRequest(
       }
     : request.headers;
   const call = endpoint.call(request.method, request.path, headers, agent);
-  const finish = callOnce(settle);
+  const finish = callOnce(onResult);
   let sent = false;
   const fail = (error: Error): void => {
     finish(noResponse(Object.assign(error, { reused: call.reusedSocket }), sent));

@@ -129,8 +129,8 @@ export class Campaign {
       : 0;
     const takeAt = Math.max(this.#candidate.mayLeadFrom, freeAt);
     if (this.#now >= takeAt) return hasLeader ? this.#takeIfExpired() : this.#take(lease);
-    // The candidate is only waiting and has no write to retry, so reset the backoff. Successful reads do not reset the
-    // backoff.
+    // The candidate is only waiting and has no write to retry. Reset the backoff here, because a successful read does
+    // not reset it.
     this.#retryPolicy.reset();
     if (!this.#hasPolled) this.#pollAt = this.#now;
     const preemptAt = hasLeader ? this.#requestResignation(lease) : Number.POSITIVE_INFINITY;

@@ -172,7 +172,7 @@ export class NeighborMonitor {
   }
 
   #startWideWatch(entries: readonly Entry[]): void {
-    // The TTL of a Pod lock never ends.
+    // Skip the entries of Pods. Their TTL is practically infinite, so the wide watch would never end.
     const processes = entries.filter((entry) => !podOfEntry(entry));
     const ttl = Math.max(0, ...processes.map((entry) => entry.ttl)) * 1_000;
     this.#wideWatchUntil = this.#target.context.deps.clock.now() + WIDE_WATCH_TTLS * ttl;

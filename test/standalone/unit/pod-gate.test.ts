@@ -68,7 +68,7 @@ describe('a request to the sidecar', () => {
   });
 });
 
-describe('after a second sidecar has tried to use the same port, requests without a /pods/<UID> prefix', () => {
+describe('when two sidecars compete for one port, requests that do not name their Pod', () => {
   const REQUESTS = ['GET /healthz', 'GET /leader/x', 'POST /locks/x', 'PUT /locks/x/a'];
 
   it('cannot acquire locks for 6 minutes if the two sidecars use different namespaces', async () => {

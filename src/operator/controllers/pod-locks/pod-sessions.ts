@@ -24,7 +24,7 @@ const REUSE_MS = 60_000;
 export class PodSessions {
   readonly #context: Context;
   readonly #deletions: WorkQueue<SessionRef>;
-  /** The sessions that were created but are not known to be in a lock, by lock namespace and Pod uid. */
+  /** New sessions that no lock entry is known to refer to yet, by lock namespace and Pod uid. */
   readonly #unused = new Map<string, { readonly session: SessionRef; readonly at: number }>();
 
   constructor(context: Context) {
