@@ -46,9 +46,11 @@ export class PodLocks {
     this.#pods = new Map(list.pods.map((pod) => [pod.uid, pod]));
     const pods = list.pods.filter(({ lockNamespace }) => this.#isInScope(lockNamespace));
     // Most clusters have no such Pods, and may have ten thousand Leases.
-    const leases = pods.length === 0 ? [] : facts;
+    const leases =
+      pods.length === 0 ? facts.filter((one) => one.kind === 'lock' && hasPodEntry(one)) : facts;
     const records = leases.filter((one) => one.kind === 'lock').map(recordOf);
-    const states = podLockStates(records, { all: () => pods, get: (uid) => this.find(uid) });
+    const known = { all: () => pods, get: (uid: string) => this.find(uid) };
+    const states = podLockStates(records, known, list.listed === 'all');
     const existing = new Set(leases.map(keyOf));
     this.#states = new Map(states.map((state) => [keyOf(state), state]));
     this.withoutLease = states.filter((state) => !existing.has(keyOf(state))).map(emptyLock);

@@ -32,7 +32,10 @@ export interface Status {
   readonly queue: readonly StatusEntry[];
   /** The total number of holders. */
   readonly holding: number;
-  /** The total number of waiters. Of more than 8 waiting Pods, all are counted only if this process may list Pods. */
+  /**
+   * The total number of waiters. Gated Pods without a place in the queue count only if this process may list Pods, and
+   * another Pod holds the lock or is in its queue.
+   */
   readonly waiting: number;
   /** For a semaphore: the number of permits in use, and the limit. Otherwise `null`. */
   readonly permits: { readonly held: number; readonly limit: number } | null;

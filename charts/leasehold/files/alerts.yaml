@@ -6,7 +6,7 @@
     severity: warning
   annotations:
     summary: No metrics of the leasehold operator
-    description: Locks of killed processes are free one ttl later, not at once.
+    description: Locks of killed processes are released only after their TTL. With Pod locks, no gated Pod starts.
 - alert: LeaseholdOperatorNoLeader
   expr: max by (namespace, job) (leasehold_operator_leader) == 0
   for: 2m
@@ -14,7 +14,7 @@
     severity: warning
   annotations:
     summary: No replica of the leasehold operator in {{ $labels.namespace }} leads
-    description: Locks of killed processes are free one ttl later, not at once.
+    description: Locks of killed processes are released only after their TTL. With Pod locks, no gated Pod starts.
 - alert: LeaseholdOperatorTwoLeaders
   expr: sum by (namespace, job) (leasehold_operator_leader) > 1
   for: 5m
@@ -106,9 +106,9 @@
   labels:
     severity: critical
   annotations:
-    summary: 'Pods that hold a lock in {{ $labels.lock_namespace }} and are stuck terminating: {{ $value }}'
+    summary: 'Pods that hold a lock in {{ $labels.lock_namespace }} and whose node may be lost: {{ $value }}'
     description: >-
-      Their node may be lost, and the lock is not released until a person acts. Make sure that the node is shut down. Then taint
+      The lock is not released until a person acts. Make sure that the node is shut down. Then taint
       it with node.kubernetes.io/out-of-service=nodeshutdown:NoExecute, or delete the Node. The command leasehold doctor names
       the Pod and the node.
 - alert: LeaseholdPodLockProblem

@@ -1,4 +1,7 @@
 {{- /* Renders nothing. What would fail in the middle of an install or upgrade fails here, before anything has changed. */}}
+{{- if and (include "leasehold.podLockPolicies" .) (semverCompare "<1.30-0" .Capabilities.KubeVersion.Version) }}
+{{- fail (printf "operator.podLocks needs Kubernetes 1.30 or later, but this is %s: upgrade the cluster, or leave operator.podLocks off" .Capabilities.KubeVersion.Version) }}
+{{- end }}
 {{- $named := dict }}
 {{- with .Values.metrics.serviceMonitor }}
 {{- if and .enabled .namespace }}{{ $_ := set $named .namespace "metrics.serviceMonitor" }}{{ end }}

@@ -196,7 +196,7 @@ function stealWarning({ entry, session }: Holder, namespace: string): string {
 }
 
 function podStealWarning(pod: EntryPod): string {
-  return `WARNING: Pod ${pod.name} will keep running, and is not notified. It then runs concurrently with the next holder, and only the fencing token protects the data that they write. To free the lock safely, delete the Pod instead: ${deletePodCommand(pod)}`;
+  return `WARNING: Pod ${pod.name} will keep running, unless it has already stopped, and is not notified. It then runs concurrently with the next holder, and only the fencing token protects the data that they write. To free the lock safely, delete the Pod instead: ${deletePodCommand(pod)}`;
 }
 
 async function take(

@@ -9,6 +9,7 @@ import { deletePodCommand } from '../output/pod-advice.ts';
 import { repair, type RepairRun } from './repair-run.ts';
 import { partyName, partyText, sessionResult, sessionText } from './session-text.ts';
 import { withLocks, type HeldLock, type ReleaseFlags } from './with-locks.ts';
+import { emptyQueueText } from '../output/pod-lines.ts';
 
 const RELEASE_TIMEOUT_MS = 5_000;
 const POLL_INTERVAL_MS = 250;
@@ -148,7 +149,7 @@ async function forceRelease(
       'next',
       first
         ? `${partyName(first)}, attempt ${first.id} (${atLeast}${String(waiting)} waiting)`
-        : 'nobody waits',
+        : emptyQueueText(record),
     ],
   ]);
   run.paragraph(warning);
@@ -179,7 +180,7 @@ async function forceRelease(
       ? `Attempt ${id} does not hold lock ${name} any more${unconfirmedNote}, others do; ${next}.`
       : `Lock ${name} was released${unconfirmedNote}; ${next}.`,
   );
-  if (pod) run.line(`Pod ${pod.name} keeps running. To stop it: ${deletePodCommand(pod)}`);
+  if (pod) run.line(`If Pod ${pod.name} still runs, stop it: ${deletePodCommand(pod)}`);
   const eventWritten = await lock.note({
     type: 'Warning',
     reason: 'ReleasedByForce',

@@ -14,6 +14,7 @@ import { rejectInternalLock } from './reject-partition.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
 import type { RepairFlags } from './options.ts';
 import { repair, type RepairRun } from './repair-run.ts';
+import { emptyQueueText } from '../output/pod-lines.ts';
 
 export interface ResizeFlags extends RepairFlags {
   readonly permits: string;
@@ -98,7 +99,7 @@ function show(run: RepairRun, semaphore: SemaphoreSnapshot, permits: number): vo
 
 function queueText({ record }: SemaphoreSnapshot): string {
   const [first] = record?.queue ?? [];
-  if (!record || !first) return 'nobody waits';
+  if (!record || !first) return emptyQueueText(record);
   // The record has only the first of the waiting Pods.
   const atLeast = record.queue.some(podOfEntry) ? 'at least ' : '';
   return `${atLeast}${String(record.queue.length)} waiting, the first for ${counted(first.weight, 'permit')}`;

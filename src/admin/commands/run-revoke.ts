@@ -133,7 +133,7 @@ async function confirmAndRevoke(run: RepairRun, shown: InspectedSession): Promis
   const ours = new Set(settled.map(({ lease }) => nameOf(lease)));
   for (const lock of holds) if (!ours.has(lock)) run.line(`  ${lock}: passed on by a waiter`);
   if (shown.pod && holds.length > 0) {
-    run.line(`Pod ${shown.pod.name} keeps running. To stop it: ${deletePodCommand(shown.pod)}`);
+    run.line(`If Pod ${shown.pod.name} still runs, stop it: ${deletePodCommand(shown.pod)}`);
   }
   const failed = settled.filter(({ error }) => error !== undefined);
   const stillHolds = settled.some((lock) => isHeldBy(name, lock));
@@ -202,7 +202,7 @@ function podWarning({ pod, holds }: InspectedSession): string {
   if (!pod) return 'Its Pod no longer holds or waits for a lock. The operator deletes the session.';
   return holds.length === 0
     ? `Pod ${pod.name} will keep waiting, because the operator queues it again. To end its wait, delete the Pod instead: ${deletePodCommand(pod)}`
-    : `WARNING: Pod ${pod.name} will keep running, and is not notified. It then runs concurrently with the next holders, and only the fencing token protects the data that they write. To free the lock safely, delete the Pod instead: ${deletePodCommand(pod)}`;
+    : `WARNING: Pod ${pod.name} will keep running, unless it has already stopped, and is not notified. It then runs concurrently with the next holders, and only the fencing token protects the data that they write. To free the lock safely, delete the Pod instead: ${deletePodCommand(pod)}`;
 }
 
 function settledText(name: string, { held, holders, deleted, error }: SettledLock): string {

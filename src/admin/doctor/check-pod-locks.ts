@@ -3,7 +3,8 @@ import type { PodLockProblem } from '../../protocol/pod-lock/problems.ts';
 import { hasPodEntry, problemView } from '../../inspect/pod-locks.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import { cmd, helmCmd } from '../../cli-runtime/output/command-line.ts';
-import { counted, podText } from '../../cli-runtime/output/mode-text.ts';
+import { podText } from '../../protocol/pod-lock/pod-text.ts';
+import { counted } from '../../cli-runtime/output/mode-text.ts';
 import { describePodCommand, podRemedyCommands } from '../output/pod-advice.ts';
 import { USUAL_NAMESPACE } from './check-operator.ts';
 import type { Finding, ProblemFinding } from './finding.ts';
@@ -18,6 +19,7 @@ const LEVELS: Readonly<Record<PodLockProblem['kind'], ProblemFinding['level']>> 
   'waits-for-itself': 'bad',
   'not-processed': 'bad',
   'holder-node-lost': 'bad',
+  'holder-missing': 'warning',
   'holder-unschedulable': 'warning',
   'holder-not-ready': 'warning',
   'permits-disagree': 'warning',
@@ -45,18 +47,17 @@ export function checkPodLocks(
     problems,
     ({ lock, problem }) => `${problem.kind} ${lock?.lease ?? ''}`,
   );
+  const ended = endedHolders(snapshot).filter(({ pod }) => unreleased.has(pod.uid));
+  const endedByLock = new Map(ended.map(({ lock, pod }) => [lock, pod]));
   const findings: Finding[] = [
     ...[...groups.values()].flatMap(([first, ...others]) =>
       first ? problemFinding(first.problem, first.lock?.name, others.length, operator) : [],
     ),
-    ...endedHolders(snapshot)
-      .filter(({ pod }) => unreleased.has(pod.uid))
-      .slice(0, 1)
-      .map(({ lock, pod }) => {
-        const message = `${podText(pod, namespace)} has ended, but still holds lock ${lock}`;
-        const remedy = `to see the Pod's Events: ${describePodCommand(pod)}`;
-        return withOperator(message, remedy, operator, { kind: 'not-released', lock });
-      }),
+    ...[...endedByLock].map(([lock, pod]) => {
+      const message = `${podText(pod, namespace)} has ended, but still holds lock ${lock}`;
+      const remedy = `to see the Pod's Events: ${describePodCommand(pod)}`;
+      return withOperator(message, remedy, operator, { kind: 'not-processed', lock });
+    }),
   ];
   const isExplained = findings.some(({ data }) => data?.operatorRuns !== undefined);
   if (waiting.length > 0 && operator.data?.running === false && !isExplained) {

@@ -13,7 +13,7 @@ import type {
   LockView,
 } from '../../inspect/views.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
-import { podText } from '../../cli-runtime/output/mode-text.ts';
+import { podText } from '../../protocol/pod-lock/pod-text.ts';
 import { pauseText } from '../output/schedule-lines.ts';
 import { durationText, listed } from '../../cli-runtime/output/text.ts';
 import type { Finding, ProblemFinding } from './finding.ts';

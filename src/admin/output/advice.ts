@@ -7,7 +7,8 @@ import type {
   View,
 } from '../../inspect/views.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
-import { podHoldText, podText } from '../../cli-runtime/output/mode-text.ts';
+import { podText } from '../../protocol/pod-lock/pod-text.ts';
+import { podHoldText } from '../../cli-runtime/output/mode-text.ts';
 import type { DescribeContext } from './description.ts';
 import { deletePodCommand, podRemedyCommands } from './pod-advice.ts';
 import { serverPods } from './server-pods.ts';

@@ -1,5 +1,6 @@
 import type { Change, ChangeType } from '../../inspect/views.ts';
-import { counted, metadataText, podHoldText, podText } from '../../cli-runtime/output/mode-text.ts';
+import { podText } from '../../protocol/pod-lock/pod-text.ts';
+import { counted, metadataText, podHoldText } from '../../cli-runtime/output/mode-text.ts';
 import { paintStdout, terminalWidth, type Colour } from '../../cli-runtime/output/paint.ts';
 import { durationText, printable, shortened, widthOf } from '../../cli-runtime/output/text.ts';
 

@@ -22,6 +22,7 @@ import { listPodsCommand, podHolderFields, unlistedPodsText } from './pod-lines.
 import { leftText, notesOf, queueLines } from './queue-lines.ts';
 import { earlierLines, lastFields, momentText, planFields, runFields } from './schedule-lines.ts';
 import { durationText, formatIfSet, printable } from '../../cli-runtime/output/text.ts';
+import { MAX_POD_ENTRIES } from '../../protocol/pod-lock/enqueue.ts';
 
 /** Additional input for `leasehold describe`. The object's own Lease does not contain this information. */
 export interface DescribeContext {
@@ -148,8 +149,9 @@ function* lockLines(
   if (shown > 0) yield* queueLines({ ...view, beyondQueue }, width);
   const more = (view.waiting ?? 0) - shown;
   if (more > 0) yield `  and ${String(more)} more${view.pods ? `: ${listPodsCommand(view)}` : ''}`;
-  // Pods wait outside the record only if others are in its queue.
-  if (view.queue.some(({ podLock }) => podLock)) {
+  // Pods wait outside the record only if it has no room for them.
+  const podHolders = view.holders.filter(({ podLock }) => podLock).length;
+  if (view.queue.some(({ podLock }) => podLock) || podHolders >= MAX_POD_ENTRIES) {
     yield* fieldLines([['  Note', unlistedPodsText(view)]]);
   }
   const ignored = view.unreadableQueue.map(printable).join(', ');

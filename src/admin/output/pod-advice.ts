@@ -20,6 +20,10 @@ export function describePodCommand({ namespace, name }: NamespacedPod): string {
   return cmd`kubectl describe pod ${name} -n ${namespace}`;
 }
 
+function listOperatorsCommand(): string {
+  return cmd`kubectl get pods -A -l app.kubernetes.io/component=operator`;
+}
+
 /** Returns the commands that carry out the remedy of a problem, in order. */
 export function podRemedyCommands({
   kind,
@@ -50,6 +54,8 @@ export function podRemedyCommands({
           command: cmd`kubectl taint node ${pod.node ?? ''} ${OUT_OF_SERVICE}`,
         },
       ];
+    case 'holder-missing':
+      return [{ purpose: "to see the operator's Pods", command: listOperatorsCommand() }];
     case 'not-processed':
       return [events];
   }

@@ -2,7 +2,11 @@ import type { PodLockView } from '../../inspect/pod-locks.ts';
 import type { HolderView, LockView } from '../../inspect/views.ts';
 import { LOCK_LABEL } from '../../protocol/pod-lock/request.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
-import { podHoldText, podText } from '../../cli-runtime/output/mode-text.ts';
+import { MAX_POD_ENTRIES } from '../../protocol/pod-lock/enqueue.ts';
+import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
+import type { LockRecord } from '../../protocol/record.ts';
+import { podText } from '../../protocol/pod-lock/pod-text.ts';
+import { podHoldText } from '../../cli-runtime/output/mode-text.ts';
 import { durationText, formatIfSet, printable } from '../../cli-runtime/output/text.ts';
 
 export const PODS_NOT_LISTED = 'more Pods may wait: to see them needs the verb list on pods';
@@ -29,6 +33,12 @@ export function unlistedPodsText({ pods }: LockView): string | undefined {
   return pods.listed === 'none'
     ? PODS_NOT_LISTED
     : 'Pods of namespaces that you may not list may wait too';
+}
+
+/** Describes the queue of a record without waiters. Pods may wait outside a record that is full. */
+export function emptyQueueText(record: Pick<LockRecord, 'holders'> | undefined): string {
+  const isFull = (record?.holders.filter(podOfEntry).length ?? 0) >= MAX_POD_ENTRIES;
+  return isFull ? 'no process waits; gated Pods may' : 'nobody waits';
 }
 
 /** The command that lists all Pods of a lock. */

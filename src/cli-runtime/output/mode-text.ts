@@ -1,3 +1,4 @@
+import { podText } from '../../protocol/pod-lock/pod-text.ts';
 import type { PodLockView } from '../../inspect/pod-locks.ts';
 import type { EntryView, LockView } from '../../inspect/views.ts';
 import { durationText, printable } from './text.ts';
@@ -22,14 +23,6 @@ export function ownerText(
   lockNamespace: string,
 ): string {
   return podLock ? podText(podLock, lockNamespace) : session || '?';
-}
-
-/** Names a Pod. Adds its namespace if the lock is in another one. */
-export function podText(
-  { namespace, name }: Pick<PodLockView, 'namespace' | 'name'>,
-  lockNamespace: string,
-): string {
-  return `Pod ${namespace === lockNamespace ? '' : `${namespace}/`}${name}`;
 }
 
 /** Says how long a Pod holds its lock. */

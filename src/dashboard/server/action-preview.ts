@@ -1,7 +1,7 @@
 import { isMissing } from '../../kube/outcome.ts';
 import type { Transport } from '../../kube/transport/transport.ts';
 import { lockingPod } from '../../protocol/pod-lock/locking-pod.ts';
-import { podText } from '../../cli-runtime/output/mode-text.ts';
+import { podText } from '../../protocol/pod-lock/pod-text.ts';
 import type { PodLockView } from '../../inspect/pod-locks.ts';
 import type { SessionFacts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';

@@ -1,6 +1,6 @@
 import { core, leases, reviewAccess, type Rule } from '../../kube/access-review.ts';
 import type { Requests } from '../../kube/transport/transport.ts';
-import { podText } from '../../cli-runtime/output/mode-text.ts';
+import { podText } from '../../protocol/pod-lock/pod-text.ts';
 import type { PodLockView } from '../../inspect/pod-locks.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import type {

@@ -1,7 +1,7 @@
 import type { PodLockProblem } from '../../protocol/pod-lock/problems.ts';
 import type { PodLockState } from '../../protocol/pod-lock/states.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
-import { podText } from '../../cli-runtime/output/mode-text.ts';
+import { podText } from '../../protocol/pod-lock/pod-text.ts';
 import { listed } from '../../cli-runtime/output/text.ts';
 import { keyOf, sentenceOf, type Problem, type Subject, type Tone } from '../shared/messages.ts';
 import { deleteLockingPod } from './actions.ts';
@@ -20,6 +20,7 @@ const PROBLEM_KINDS: Readonly<Record<PodLockProblem['kind'], ProblemKind>> = {
   'holder-unschedulable': { state: 'unscheduled', tone: 'warn', offersDelete: true },
   'holder-not-ready': { state: 'not ready', tone: 'warn', offersDelete: true },
   'holder-node-lost': { state: 'node lost', tone: 'bad' },
+  'holder-missing': { state: 'Pod missing', tone: 'warn' },
   'permits-disagree': { state: 'disagreement', tone: 'warn' },
   'waits-for-itself': { state: 'deadlock', tone: 'bad' },
   'not-processed': { state: 'not processed', tone: 'bad' },
@@ -67,7 +68,7 @@ function problemOf(id: string, found: Found, rest: readonly Found[], snapshot: S
     id,
     state,
     tone,
-    since: pod.deletionDeadline ?? pod.ungatedAt ?? pod.createdAt,
+    since: pod.deletionDeadline ?? pod.ungatedAt ?? pod.createdAt ?? null,
     sentence: sentenceOf(message),
     remedy,
     isPodProblem: true,

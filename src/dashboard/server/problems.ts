@@ -16,7 +16,8 @@ import { checkServerLeases } from '../../admin/doctor/check-lock-servers.ts';
 import { checkStuck, deadlockFinding, lastingDeadlocks } from '../../admin/doctor/check-stuck.ts';
 import type { Finding } from '../../admin/doctor/finding.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
-import { counted, podHoldText, podText } from '../../cli-runtime/output/mode-text.ts';
+import { podText } from '../../protocol/pod-lock/pod-text.ts';
+import { counted, podHoldText } from '../../cli-runtime/output/mode-text.ts';
 import { listed } from '../../cli-runtime/output/text.ts';
 import { actionOn, deletePod, breakDeadlock, removeEntry, waitsSince } from './actions.ts';
 import {

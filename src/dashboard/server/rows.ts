@@ -32,6 +32,8 @@ import { isTerraform, terraformRow } from './terraform.ts';
 
 /** How many waiters of each lock are searchable. */
 const MAX_SEARCHABLE_WAITERS = 50;
+/** Limits the size of a row, which every browser receives at each change of the lock. */
+const MAX_SEARCHABLE_PODS = 1_000;
 
 const TONES: Readonly<Record<string, Tone>> = {
   held: 'good',
@@ -179,7 +181,7 @@ function lockCells(view: LockView): Cells {
     waitsSince: waits.length === 0 ? undefined : Math.min(...waits),
     searchTerms: [
       searchTermsOf([...holders, ...queue.slice(0, MAX_SEARCHABLE_WAITERS)]),
-      ...beyondQueue.map(({ podLock }) => podLock.name),
+      ...beyondQueue.slice(0, MAX_SEARCHABLE_PODS).map(({ podLock }) => podLock.name),
     ].join(' '),
   };
 }

@@ -1,7 +1,7 @@
 import type { Advice } from '../../admin/output/advice.ts';
 import type { Invocation } from '../../cli-runtime/output/command-line.ts';
 import type { TerraformLock } from '../../protocol/terraform-lock.ts';
-import { podText } from '../../cli-runtime/output/mode-text.ts';
+import { podText } from '../../protocol/pod-lock/pod-text.ts';
 import type { PodLockView } from '../../inspect/pod-locks.ts';
 import type { DeadlockView, EntryView, EventView, View } from '../../inspect/views.ts';
 

@@ -10,7 +10,7 @@ export interface StuckQueue {
 
 /**
  * Detects stuck lock queues. A queue is stuck if the lock has waiters, and its holders have not changed for too long.
- * The limit is a multiple of the first waiting process's TTL.
+ * The limit is a multiple of the TTL of the first process in the lock, preferably a waiter.
  */
 export class StuckQueues {
   readonly #clock: Clock;
@@ -37,8 +37,9 @@ export class StuckQueues {
     const now = this.#clock.now();
     for (const { lock, since } of this.#unmoved.values()) {
       const standsMs = now - since;
-      // Only waiting processes count. A Pod has no TTL, and may wait for hours by design.
-      const longest = maxStallMs(lock.queue.find(({ pod }) => !pod)?.ttl ?? Infinity, this.#ttls);
+      // Pods have no TTL, and may wait for each other for hours.
+      const process = [...lock.queue, ...lock.holders].find(({ pod }) => !pod);
+      const longest = maxStallMs(process?.ttl ?? Infinity, this.#ttls);
       if (this.#ttls > 0 && standsMs > longest) yield { lock, standsMs };
     }
   }

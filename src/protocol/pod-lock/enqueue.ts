@@ -13,7 +13,7 @@ const MAX_QUEUED_PODS = 8;
  * The maximum number of Pods that hold or wait in one Lease. The guard (admission policy) allows 128 entries, so some
  * entries remain for processes.
  */
-const MAX_POD_ENTRIES = 100;
+export const MAX_POD_ENTRIES = 100;
 const POSITION_DIGITS = 9;
 const SUFFIX_DIGITS = 8;
 

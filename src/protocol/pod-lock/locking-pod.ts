@@ -41,6 +41,8 @@ export interface LockingPod {
   readonly node: string;
   readonly phase: string;
   readonly isReady: boolean;
+  /** When the control plane marked the Pod as not ready because its node is not ready. */
+  readonly nodeNotReadySince: number | undefined;
   /** The scheduler's message, if it finds no node for the Pod. */
   readonly unschedulable: string | undefined;
   /** For a terminating Pod: when its grace period ends. */
@@ -75,6 +77,12 @@ export function lockingPod(pod: unknown): LockingPod | undefined {
   const condition = (type: string): Json =>
     list(status.conditions).find((one) => one.type === type) ?? {};
   const scheduled = condition('PodScheduled');
+  const ready = condition('Ready');
+  // The node controller clears only `Ready`. The kubelet also clears `ContainersReady`, except for a readiness gate.
+  const isNodeNotReady =
+    ready.status === 'False' &&
+    condition('ContainersReady').status === 'True' &&
+    list(spec.readinessGates).length === 0;
   const graces = [
     spec.terminationGracePeriodSeconds ?? DEFAULT_GRACE_SECONDS,
     metadata.deletionGracePeriodSeconds,
@@ -95,7 +103,8 @@ export function lockingPod(pod: unknown): LockingPod | undefined {
     ungatedAt: ungatedAt(metadata),
     node: text(spec.nodeName),
     phase: text(status.phase) || 'Pending',
-    isReady: condition('Ready').status === 'True',
+    isReady: ready.status === 'True',
+    nodeNotReadySince: isNodeNotReady ? parseTime(ready.lastTransitionTime) : undefined,
     unschedulable: scheduled.reason === 'Unschedulable' ? text(scheduled.message) : undefined,
     deletionDeadline: parseTime(metadata.deletionTimestamp),
     graceSeconds: Math.max(0, ...graces.filter((seconds) => typeof seconds === 'number')),

@@ -3,6 +3,7 @@ import type { Entry } from '../entry.ts';
 import { contradicts, mayHoldBeside } from '../mode.ts';
 import { podOfEntry, type EntryPod } from './entry.ts';
 import type { LockingPod } from './locking-pod.ts';
+import { podText } from './pod-text.ts';
 import { AT_MOST_ANNOTATION, LOCK_GATE, LOCK_LABEL, UNTIL_ANNOTATION } from './request.ts';
 import type { PodLockState } from './states.ts';
 
@@ -10,6 +11,11 @@ import type { PodLockState } from './states.ts';
 const REACTION_MS = 30_000;
 /** A holder normally starts and becomes ready within this time, including the image pull. */
 const STARTUP_MS = 300_000;
+/** By default, Kubernetes evicts the Pods of an unreachable node after this time. */
+const EVICTION_MS = 300_000;
+
+const CHECK_OPERATOR =
+  'that an operator runs with Pod locks (chart value operator.podLocks) and watches the namespaces of the Pod and the lock';
 
 export const POD_LOCK_PROBLEM_KINDS = [
   'invalid-request',
@@ -18,6 +24,7 @@ export const POD_LOCK_PROBLEM_KINDS = [
   'holder-unschedulable',
   'holder-not-ready',
   'holder-node-lost',
+  'holder-missing',
   'permits-disagree',
   'waits-for-itself',
   'not-processed',
@@ -26,8 +33,8 @@ export const POD_LOCK_PROBLEM_KINDS = [
 /** Why a Pod lock makes no progress, or does not protect a Pod. Events, `doctor` and the dashboard show it. */
 export interface PodLockProblem {
   readonly kind: (typeof POD_LOCK_PROBLEM_KINDS)[number];
-  /** The Pod to which the remedy applies. */
-  readonly pod: LockingPod;
+  /** The Pod to which the remedy applies. Of a missing Pod, only the identity is known. */
+  readonly pod: Pick<LockingPod, 'namespace' | 'name' | 'uid'> & Partial<LockingPod>;
   readonly message: string;
   readonly remedy: string;
 }
@@ -80,24 +87,33 @@ export function lockProblems(lock: PodLockState, now: number): PodLockProblem[] 
   return [
     ...ofHolders,
     notReleased(lock, holders, now),
+    missingHolder(lock, now),
     disagreement(lock),
     notQueued(lock, now),
   ].filter((problem) => problem !== undefined);
 }
 
 function lostNode(lock: PodLockState, { pod }: Holder, now: number): PodLockProblem | undefined {
-  if (now - (pod.deletionDeadline ?? Infinity) < REACTION_MS) return undefined;
+  const isStillTerminating = now - (pod.deletionDeadline ?? Infinity) >= REACTION_MS;
+  // A Pod that tolerates unreachable nodes, such as a DaemonSet's, is never evicted.
+  const isNeverEvicted =
+    pod.deletionDeadline === undefined &&
+    now - (pod.nodeNotReadySince ?? Infinity) >= EVICTION_MS + REACTION_MS;
+  if (!isStillTerminating && !isNeverEvicted) return undefined;
+  const symptom = isStillTerminating
+    ? 'is still terminating after its grace period'
+    : 'its node is not ready';
   return {
     kind: 'holder-node-lost',
     pod,
-    message: `Pod ${pod.name} holds lock ${lock.name} and is still terminating after its grace period; node ${pod.node} may be unreachable and still run it`,
+    message: `${podText(pod, lock.namespace)} holds lock ${lock.name} and ${symptom}; node ${pod.node} may be unreachable and still run it`,
     remedy:
       'make sure that the node is shut down, then taint it with node.kubernetes.io/out-of-service=nodeshutdown:NoExecute, or delete the Node',
   };
 }
 
 function waitsForItself(
-  { name, record }: PodLockState,
+  { namespace, name, record }: PodLockState,
   { entry, pod }: Holder,
 ): PodLockProblem | undefined {
   const isBlocked = (waiter: Entry): boolean =>
@@ -107,7 +123,7 @@ function waitsForItself(
   return {
     kind: 'waits-for-itself',
     pod,
-    message: `Pod ${pod.name} holds lock ${name} by its label, and a process in the Pod waits for the same lock`,
+    message: `${podText(pod, namespace)} holds lock ${name} by its label, and a process in the Pod waits for the same lock`,
     remedy: `remove the label ${LOCK_LABEL} from the Pod template, or remove the lock call from the program`,
   };
 }
@@ -118,7 +134,7 @@ function notStarted(
   now: number,
 ): PodLockProblem | undefined {
   const heldMs = now - (pod.ungatedAt ?? entry.since ?? now);
-  const holds = `Pod ${pod.name} holds lock ${lock.name}`;
+  const holds = `${podText(pod, lock.namespace)} holds lock ${lock.name}`;
   if (heldMs < REACTION_MS) return undefined;
   if (pod.isGated) return notProcessed(pod, `${holds}, but is still gated`);
   if (pod.otherGates.length > 0) {
@@ -146,7 +162,7 @@ function notStarted(
  * start while the old Pods hold the lock.
  */
 function rolloutDeadlock(
-  { name, waiting }: PodLockState,
+  { name, record, waiting }: PodLockState,
   { options, pod }: Holder,
   holders: readonly Holder[],
   now: number,
@@ -157,14 +173,18 @@ function rolloutDeadlock(
     other.namespace === pod.namespace && other.deployment?.name === deployment.name;
   const isOtherRevision = (other: LockingPod): boolean =>
     isSibling(other) && other.deployment?.revision !== deployment.revision;
-  const siblings = holders.map((holder) => holder.pod).filter(isSibling);
+  const siblings = holders.filter((holder) => isSibling(holder.pod));
   const isProgressing = siblings.some(
-    (other) => other.deletionDeadline !== undefined || isOtherRevision(other),
+    (other) => other.pod.deletionDeadline !== undefined || isOtherRevision(other.pod),
   );
   // Report each Deployment once, for its first holder.
-  if (isProgressing || siblings[0] !== pod) return undefined;
+  if (isProgressing || siblings[0]?.pod !== pod) return undefined;
   const blocked = waiting.find(isOtherRevision);
   if (!blocked || now - blocked.createdAt < REACTION_MS) return undefined;
+  // If the new Pod can hold the lock beside the old Pods, it waits only for other holders.
+  const queued = record?.queue.find((entry) => podOfEntry(entry)?.uid === blocked.uid);
+  const oldEntries = siblings.map(({ entry }) => entry);
+  if (queued && mayHoldBeside(oldEntries, queued, record?.resized)) return undefined;
   return {
     kind: 'rollout-deadlock',
     pod: blocked,
@@ -173,7 +193,8 @@ function rolloutDeadlock(
   };
 }
 
-function disagreement({ name, record, waiting }: PodLockState): PodLockProblem | undefined {
+function disagreement(lock: PodLockState): PodLockProblem | undefined {
+  const { namespace, name, record, waiting } = lock;
   const entries = [...(record?.holders ?? []), ...(record?.queue ?? [])];
   const kinds = [...new Map(entries.map((entry) => [entry.of, entry])).values()];
   const permits = (of: number | undefined): string =>
@@ -183,11 +204,11 @@ function disagreement({ name, record, waiting }: PodLockState): PodLockProblem |
     const pod = waiting.find(({ request }) => contradicts(request, entry));
     if (!pod) continue;
     const other = podOfEntry(entry);
-    const owner = other ? `Pod ${other.name}` : `session ${entry.session}`;
+    const owner = other ? podText(other, namespace) : `session ${entry.session}`;
     return {
       kind: 'permits-disagree',
       pod,
-      message: `Pod ${pod.name} states ${permits(pod.request.of)} for lock ${name}, but ${owner} states ${permits(entry.of)}, so they cannot hold it together`,
+      message: `${podText(pod, namespace)} states ${permits(pod.request.of)} for lock ${name}, but ${owner} states ${permits(entry.of)}, so they cannot hold it together`,
       remedy: 'use the same number of permits in all Pods and programs that share this lock',
     };
   }
@@ -199,7 +220,7 @@ function disagreement({ name, record, waiting }: PodLockState): PodLockProblem |
  * entry of any Pod, or an entry with a different number of permits.
  */
 function notQueued(
-  { name, record, waiting }: PodLockState,
+  { namespace, name, record, waiting }: PodLockState,
   now: number,
 ): PodLockProblem | undefined {
   const entries = [...(record?.holders ?? []), ...(record?.queue ?? [])];
@@ -208,21 +229,39 @@ function notQueued(
   if (entries.some((entry) => podOfEntry(entry) ?? contradicts(first.request, entry))) {
     return undefined;
   }
-  return notProcessed(first, `Pod ${first.name} is gated, but is not in the queue of lock ${name}`);
+  return notProcessed(
+    first,
+    `${podText(first, namespace)} is gated, but is not in the queue of lock ${name}`,
+  );
 }
 
 function notReleased(
-  { name }: PodLockState,
+  { namespace, name }: PodLockState,
   holders: readonly Holder[],
   now: number,
 ): PodLockProblem | undefined {
   const ended = holders.find(
     ({ pod }) => pod.end === 'proven' && now - (pod.lastExitAt ?? now) >= REACTION_MS,
   );
-  return (
-    ended &&
-    notProcessed(ended.pod, `Pod ${ended.pod.name} has ended, but still holds lock ${name}`)
-  );
+  if (!ended) return undefined;
+  const { pod } = ended;
+  return notProcessed(pod, `${podText(pod, namespace)} has ended, but still holds lock ${name}`);
+}
+
+/** Detects a holder whose Pod does not exist. Recent holders do not count, because the list of Pods may be stale. */
+function missingHolder(lock: PodLockState, now: number): PodLockProblem | undefined {
+  if (!lock.hasAllPods) return undefined;
+  const pod = lock.record?.holders
+    .filter(({ since = now }) => now - since >= REACTION_MS)
+    .map(podOfEntry)
+    .find((owner) => owner && !lock.findPod(owner.uid));
+  if (!pod) return undefined;
+  return {
+    kind: 'holder-missing',
+    pod,
+    message: `${podText(pod, lock.namespace)} holds lock ${lock.name}, but was not found`,
+    remedy: `wait, because a deleted Pod keeps its lock for its grace period. If the lock stays held, check ${CHECK_OPERATOR}`,
+  };
 }
 
 function notProcessed(pod: LockingPod, message: string): PodLockProblem {
@@ -230,7 +269,6 @@ function notProcessed(pod: LockingPod, message: string): PodLockProblem {
     kind: 'not-processed',
     pod,
     message,
-    remedy:
-      "check the Pod's Events, and that an operator runs with Pod locks (chart value operator.podLocks) and watches the namespaces of the Pod and the lock",
+    remedy: `check the Pod's Events, and ${CHECK_OPERATOR}`,
   };
 }

@@ -18,14 +18,18 @@ export interface PodLockState {
    */
   readonly waiting: readonly WaitingPod[];
   readonly findPod: (uid: string) => LockingPod | undefined;
+  /** False if `findPod` may miss a Pod that exists, because some namespaces could not be listed. */
+  readonly hasAllPods: boolean;
 }
 
 /** Matches Pods with their locks. Returns the state of each lock that a Pod holds or requests. */
 export function podLockStates(
   records: Iterable<LockRecord>,
   pods: { all(): Iterable<LockingPod>; get(uid: string): LockingPod | undefined },
+  hasAllPods = true,
 ): PodLockState[] {
   const findPod = (uid: string): LockingPod | undefined => pods.get(uid);
+  const lookup = { findPod, hasAllPods };
   const byKey = new Map<string, LockRecord>();
   const states = new Map<string, PodLockState & { waiting: WaitingPod[] }>();
   const withEntry = new Set<string>();
@@ -39,7 +43,7 @@ export function podLockStates(
     for (const { uid } of [...holding, ...queued]) withEntry.add(`${namespace}/${uid}`);
     const waiting = queued.flatMap(({ uid }) => findPod(uid) ?? []).filter(isWaiting);
     const name = annotations?.[NAME_ANNOTATION] ?? lease;
-    states.set(`${namespace}/${lease}`, { namespace, lease, name, record, waiting, findPod });
+    states.set(`${namespace}/${lease}`, { namespace, lease, name, record, waiting, ...lookup });
   }
   for (const pod of [...pods.all()].filter(isWaiting).sort(byArrival)) {
     const { namespace } = pod.request;
@@ -47,7 +51,7 @@ export function podLockStates(
     const { lease, original: name } = pod.request.name;
     const key = `${namespace}/${lease}`;
     const record = byKey.get(key);
-    const state = states.get(key) ?? { namespace, lease, name, record, waiting: [], findPod };
+    const state = states.get(key) ?? { namespace, lease, name, record, waiting: [], ...lookup };
     state.waiting.push(pod);
     states.set(key, state);
   }

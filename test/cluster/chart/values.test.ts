@@ -21,6 +21,13 @@ test('the example values in docs/install.md create a RoleBinding for each of the
   expect(bindings.map(({ metadata }) => metadata.namespace)).toEqual(['billing', 'shop', 'search']);
 });
 
+test('Pod locks are rejected before Kubernetes 1.30, which has no admission policies', async () => {
+  const on = (version: string) =>
+    render('--set', 'operator.podLocks=true', '--kube-version', version);
+  await expect(on('1.29.9')).rejects.toThrow('operator.podLocks needs Kubernetes 1.30');
+  expect(await on('1.30.0-gke.1')).not.toEqual([]);
+});
+
 describe('a value of an unexpected type', () => {
   test.each([4444412, true])(
     'such as %s instead of a string is rejected with a hint to quote it',

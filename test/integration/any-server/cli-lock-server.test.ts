@@ -195,7 +195,7 @@ describe('the Leases of a lock server', () => {
     expectFields(items[0], ['kind', 'namespace', 'name', 'lease', ...fields]);
     expectFields(items[0]?.servers[0], fieldsFrom(PAGE, '| one of the servers '));
     const described = await fixture().run('describe', 'orders.server');
-    expect(described.output).toMatch(/^ {2}\S+: 127\.0\.0\.1:\d+, \d+ parts?$/m);
+    expect(described.output).toMatch(/^ {2}\S+: 127\.0\.0\.1:\d+, \d+ partitions?$/m);
   });
 
   test('cannot be used as locks by `exec`, `release` or `resize`', async () => {

@@ -91,6 +91,6 @@ test('doctor reports a holder that has ended while no operator runs', async () =
     '3600s',
   );
   expect(findings.filter(({ check }) => check === 'pod-locks')).toMatchObject([
-    { level: 'bad', data: { kind: 'not-released', lock: 'backups' } },
+    { level: 'bad', data: { kind: 'not-processed', lock: 'backups' } },
   ]);
 });

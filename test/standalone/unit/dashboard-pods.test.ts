@@ -115,6 +115,7 @@ describe("Pod locks in the dashboard's problem list", () => {
       held(),
       pod('holder', { ...RUNNING, deletionDeadline: AT - 60_000 }),
     ],
+    'holder-missing': ['Pod missing', held()],
     'permits-disagree': [
       'disagreement',
       held({ mode: 'permit', weight: 1, of: 3 }),

@@ -189,6 +189,7 @@ describe('doctor', () => {
       heldBy({ metadata: { deletionTimestamp: ago(60) } }),
       'kubectl taint node node-1 node.kubernetes.io/out-of-service',
     ],
+    'holder-missing': [snapshotOf(record(holder, []), []), 'kubectl get pods -A'],
     'permits-disagree': [
       heldBy({}, [gated('next', { metadata: permits('2') })]),
       'kubectl delete pod next -n ns',
@@ -227,8 +228,13 @@ describe('doctor', () => {
     const snapshot = heldBy({ spec: {}, status: { phase: 'Failed' } });
     expect(checkPodLocks('ns', snapshot, RUNS)).toMatchObject([{ level: 'good' }]);
     expect(checkPodLocks('ns', snapshot, RUNS, new Set(['holder']))).toMatchObject([
-      { level: 'bad', data: { kind: 'not-released' } },
+      { level: 'bad', data: { kind: 'not-processed' } },
     ]);
+  });
+
+  it('does not report a missing holder if some Pods could not be listed', () => {
+    const snapshot = snapshotOf(record(holder, []), [], { listed: 'some' });
+    expect(checkPodLocks('ns', snapshot, RUNS)).toMatchObject([{ level: 'good' }]);
   });
 
   it('reports one finding for many Pods of a wrong template', () => {

@@ -49,6 +49,14 @@ function replica(revision: string, more: object = {}) {
   return { labels: { ...LABEL, 'pod-template-hash': revision }, ownerReferences, ...more };
 }
 
+function unready(containersReady: string) {
+  const conditions = [
+    { type: 'Ready', status: 'False', lastTransitionTime: CREATED },
+    { type: 'ContainersReady', status: containersReady },
+  ];
+  return { phase: 'Running', conditions };
+}
+
 describe('the problems of a Pod lock', () => {
   const waiter = pod('waiter', { spec: GATED, status: {} });
 
@@ -67,10 +75,17 @@ describe('the problems of a Pod lock', () => {
     ['holder-not-ready', 300, { status: { phase: 'Pending' } }],
     ['holder-not-ready', 300, { metadata: { annotations: { 'leasehold.dev/until': 'ready' } } }],
     ['holder-node-lost', 30, { metadata: { deletionTimestamp: CREATED } }],
+    ['holder-node-lost', 330, { status: unready('True') }],
   ])('%s is reported after %d s for the holder %j', (kind, seconds, parts) => {
     const holder = pod('holder', parts);
     expect(problems([holder], [waiter], seconds - 1)).toEqual([]);
     expect(problems([holder], [waiter], seconds)).toEqual([kind]);
+  });
+
+  test('a holder that is unready because of a container or a readiness gate has not lost its node', () => {
+    const spec = { nodeName: 'node-1', readinessGates: [{ conditionType: 'load-balancer' }] };
+    expect(problems([pod('holder', { status: unready('False') })], [waiter], 3_600)).toEqual([]);
+    expect(problems([pod('holder', { spec, status: unready('True') })], [], 3_600)).toEqual([]);
   });
 
   test('a gated Pod that no operator has queued is reported', () => {
@@ -100,6 +115,19 @@ describe('the problems of a Pod lock', () => {
     expect(behind(replica('b'))).toEqual([]);
     expect(behind(replica('a', { deletionTimestamp: '2026-01-01T00:01:30Z' }))).toEqual([]);
     expect(behind(replica('a', { annotations: { 'leasehold.dev/at-most': '5m' } }))).toEqual([]);
+  });
+
+  test('a rolling update is no deadlock if the new Pod waits for the permit of an unrelated Pod', () => {
+    const annotations = { 'leasehold.dev/permits': '2' };
+    const next = pod('new', { metadata: replica('b', { annotations }), spec: GATED });
+    const queue = {
+      'queue.leasehold.dev/b-1': formatPodEntry(next, { name: 's', uid: 'u' }, 1n, CREATED),
+    };
+    const old = pod('old', { metadata: replica('a', { annotations }) });
+    const beside = (metadata: object) =>
+      problems([old, pod('other', { metadata })], [next], 60, queue);
+    expect(beside({ annotations })).toEqual([]);
+    expect(beside(replica('a', { annotations }))).toEqual(['rollout-deadlock']);
   });
 });
 

@@ -136,11 +136,11 @@ it.each([
 it('sends the impersonation headers with every request, including watches', async () => {
   const flags = ['--as', 'jane', '--as-group', 'a', '--as-group=b', '--as-uid', '7'];
   const program = start('leasehold', '-nother', '--user=deputy', ...flags, 'watch');
-  while (!requests.some(({ url }) => url.includes('watch='))) await once(server, 'request');
+  while (!requests.some(({ url }) => /leases\?.*watch=/.test(url))) await once(server, 'request');
   program.child.kill('SIGTERM');
   expect((await program.finished).code).toBe(143);
   for (const { url, headers } of requests) {
-    expect(url).toContain('/namespaces/other/leases');
+    expect(url).toMatch(/\/namespaces\/other\/leases|\/pods\?/);
     expect(headers).toMatchObject({
       'impersonate-user': 'jane',
       'impersonate-group': 'a, b',

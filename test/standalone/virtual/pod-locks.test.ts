@@ -122,13 +122,37 @@ describe('Pods that take a lock by their label', () => {
     ]);
   });
 
+  test('get a warning while they wait for a holder that was deleted by force', async () => {
+    await world.holderAndNext();
+    await world.time.advance(60_000);
+    await world.remove('holder');
+    await world.time.advance(3_000);
+    expect(noticesAbout(operator, 'next').at(-1)).toMatch(/^HolderMissing: Pod holder holds lock/);
+    expect(noticesAbout(operator, 'holder')).not.toContainEqual(expect.stringMatching(/^Holder/));
+  });
+
+  test('count as a stuck queue behind a process, but not behind a Pod', async () => {
+    const isStuck = () => operator.reports.some(({ type }) => type === 'stuck');
+    await world.holderAndNext();
+    await world.time.advance(400_000);
+    expect(isStuck()).toBe(false);
+    const acquired = world.process('app', '').leasehold.lock('database').acquire();
+    await world.time.advance(1_000);
+    await world.exit('holder');
+    await finish('next');
+    await acquired;
+    await world.gated('last');
+    await world.time.advance(400_000);
+    expect(isStuck()).toBe(true);
+  });
+
   test('get a warning if they have no gate', async () => {
     await world.gated('job', {}, { schedulingGates: [] });
     await world.time.advance(3_000);
     expect(noticesAbout(operator, 'job')).toEqual([expect.stringMatching(/^RunningWithoutLock/)]);
   });
 
-  test('wait for Pods that state another number of permits, and get a warning', async () => {
+  test("stay gated with a warning if their number of permits differs from the holder's", async () => {
     await world.gated('old', { permits: '2' });
     await world.gated('new', { permits: '3' });
     await world.time.advance(3_000);

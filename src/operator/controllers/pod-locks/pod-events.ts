@@ -2,6 +2,7 @@ import type { Notice } from '../../../kube/kubernetes-events.ts';
 import type { Entry } from '../../../protocol/entry.ts';
 import { podOfEntry } from '../../../protocol/pod-lock/entry.ts';
 import type { LockingPod, WaitingPod } from '../../../protocol/pod-lock/locking-pod.ts';
+import { podText } from '../../../protocol/pod-lock/pod-text.ts';
 import type { PodLockProblem } from '../../../protocol/pod-lock/problems.ts';
 import type { PodLockState } from '../../../protocol/pod-lock/states.ts';
 import { pause } from '../../../util/clock.ts';
@@ -33,6 +34,7 @@ const REASONS: Readonly<Record<PodLockProblem['kind'], string | undefined>> = {
   'holder-unschedulable': 'HolderUnschedulable',
   'holder-not-ready': 'HolderNotReady',
   'holder-node-lost': 'HolderNodeLost',
+  'holder-missing': 'HolderMissing',
   'permits-disagree': 'PermitsDisagree',
   'waits-for-itself': 'WaitsForOwnLock',
   'not-processed': undefined,
@@ -94,9 +96,12 @@ export class PodEvents {
       const reason = REASONS[problem.kind];
       if (reason === undefined) continue;
       const notice = warning(reason, `${problem.message}. To fix: ${problem.remedy}`);
-      yield { pod: problem.pod, notice, updateMs: UPDATE_MS };
-      const next = lock?.waiting[0];
-      if (next && BLOCKS_ALL.has(problem.kind)) yield { pod: next, notice, updateMs: UPDATE_MS };
+      const subject = lockingPods.get(problem.pod.uid);
+      if (subject) yield { pod: subject, notice, updateMs: UPDATE_MS };
+      if (!BLOCKS_ALL.has(problem.kind)) continue;
+      // The message names the holder, so only a Pod with access to the lock gets it.
+      const next = lock?.waiting.find((pod) => this.#access.lastVerdict(pod) === 'allowed');
+      if (next) yield { pod: next, notice, updateMs: UPDATE_MS };
     }
     for (const lock of locks) {
       const holders = holdersText(lock);
@@ -141,6 +146,7 @@ const BLOCKS_ALL: ReadonlySet<PodLockProblem['kind']> = new Set([
   'holder-unschedulable',
   'holder-not-ready',
   'holder-node-lost',
+  'holder-missing',
   'waits-for-itself',
 ]);
 
@@ -155,8 +161,7 @@ function holdersText({ record, namespace }: PodLockState): string {
   }
   const nameOf = (entry: Entry): string => {
     const pod = podOfEntry(entry);
-    if (!pod) return `session ${entry.session}`;
-    return `Pod ${pod.namespace === namespace ? '' : `${pod.namespace}/`}${pod.name}`;
+    return pod ? podText(pod, namespace) : `session ${entry.session}`;
   };
   const named = holders.slice(0, MAX_NAMED_HOLDERS).map(nameOf).join(', ');
   const others = holders.length - MAX_NAMED_HOLDERS;
