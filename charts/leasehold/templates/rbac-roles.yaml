@@ -1,4 +1,5 @@
 {{- /* All of these stay after an uninstall, as applications would lose their locks with them. */}}
+{{- /* Helm releases of the same name share these roles, so their rules must not depend on values. */}}
 {{- define "leasehold.lastingRoles" }}
 {{- $name := include "leasehold.fullname" . }}
 # For Pods that use locks and elections.
@@ -40,12 +41,7 @@ rules:
     verbs: [list]
   - apiGroups: ['']
     resources: [pods]
-    {{- if .Values.operator.podLocks }}
-    # Also the Pods that wait for locks.
-    verbs: [get, list, watch]
-    {{- else }}
     verbs: [get]
-    {{- end }}
 ---
 # For people on call: leasehold release, revoke, resign, resize, pause, resume and trigger.
 apiVersion: rbac.authorization.k8s.io/v1

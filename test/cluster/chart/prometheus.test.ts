@@ -266,7 +266,7 @@ testAlerts('operator.enabled=true', 'leasehold', start, {
     within: 8,
     harmless: briefly(4, terminatingHolder, ({ world }) => new TestPods(world).delete('first', 0)),
     labels: { severity: 'critical', ...OF_LOCKS },
-    summary: 'Pods that hold a lock in default and are stuck terminating: 1',
+    summary: 'Pods that hold a lock in default and whose node may be lost: 1',
   },
   LeaseholdPodLockProblem: {
     fault: invalidPod,
