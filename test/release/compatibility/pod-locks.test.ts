@@ -92,9 +92,15 @@ it('a released operator leaves the session of a Pod alone when its container res
   await current.end();
   const before = await recordOf('reports');
 
+  const [, port = ''] = await startOperator('released').printed(/"port":(\d+)/);
+  await eventually(
+    'a synced operator',
+    async () => (await fetch(`http://127.0.0.1:${port}/readyz`)).ok,
+  );
+
   // The revocation of a process in the same Pod shows that the operator has handled the restart.
   const now = microTime(Date.now());
-  await send('POST', LEASES, {
+  const { metadata } = await send<Lease>('POST', LEASES, {
     metadata: {
       name: 'process-0a',
       labels: { 'leasehold.dev/role': 'session', 'leasehold.dev/pod-uid': uid },
@@ -108,13 +114,10 @@ it('a released operator leaves the session of a Pod alone when its container res
       renewTime: now,
     },
   });
-  const [, port = ''] = await startOperator('released').printed(/"port":(\d+)/);
-  await eventually(
-    'a synced operator',
-    async () => (await fetch(`http://127.0.0.1:${port}/readyz`)).ok,
-  );
   const second = (offset: number): string => `${microTime(Date.now() + offset).slice(0, 19)}Z`;
-  const times = { startedAt: second(-3_600_000), finishedAt: second(1_000) };
+  // Timestamps have only seconds. A termination in the second of the session's creation proves nothing.
+  await eventually('the next second', () => second(0) > (metadata.creationTimestamp ?? ''));
+  const times = { startedAt: second(-3_600_000), finishedAt: second(0) };
   const terminated = { containerID: 'containerd://1', exitCode: 137, reason: 'Error', ...times };
   const container = { name: 'main', image: 'x', imageID: '', ready: false, restartCount: 0 };
   await send('PATCH', `${PODS}/restarting/status`, {
