@@ -45,6 +45,7 @@ export class WatchedSession {
   readonly #view: LeaseView;
   /** The last observed {@link heartbeat} of the session, and the time when that heartbeat was first seen. */
   readonly #observation = new Observation();
+  /** The session of a Pod lock is never renewed, so a missing renewal does not prove its death. */
   readonly #isOfPod: boolean;
   #ttl = 0;
   #diedAt: number | undefined;

@@ -22,7 +22,15 @@ export const podLocks: Rules = {
     file: 'src/protocol/pod-lock/entry.ts',
     find: 'ttl: NEVER_EXPIRES,',
     replace: 'ttl: 3,',
-    also: [{ find: 'leaseDurationSeconds: NEVER_EXPIRES,', replace: 'leaseDurationSeconds: 3,' }],
+    also: [
+      { find: 'leaseDurationSeconds: NEVER_EXPIRES,', replace: 'leaseDurationSeconds: 3,' },
+      // Current clients never let the session of a Pod expire. Released clients rely on the TTL alone.
+      {
+        file: 'src/session/watched-session.ts',
+        find: 'this.#isOfPod = podOfEntry(entry) !== undefined;',
+        replace: 'this.#isOfPod = false;',
+      },
+    ],
     shownBy: breaks('dropped'),
   },
   'pods-queued-in-any-order': {
