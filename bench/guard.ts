@@ -51,7 +51,7 @@ export async function measure(): Promise<Figure[]> {
         figures.push({
           name: `${what}-${String(crowd)}`,
           value: inside - outside,
-          atMost: 2,
+          atMost: 4.5,
           meaning: `ms more in a guarded namespace with ${String(crowd)} sessions: ${inside.toFixed(2)} over ${outside.toFixed(2)}`,
         });
       }

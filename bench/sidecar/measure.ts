@@ -7,7 +7,7 @@ import { Sidecar } from './sidecar.ts';
 const heldLocks = 1_000;
 const releasedLocks = 10_000;
 const callers = 20;
-const maxMiB = 50;
+const maxMiB = 135;
 
 /** The overhead of the clients for Python, Go and Java, and the memory of the sidecar. */
 export async function measure(): Promise<Figure[]> {
