@@ -38,8 +38,8 @@ export class StuckQueues {
     for (const { lock, since } of this.#unmoved.values()) {
       const standsMs = now - since;
       // Pods have no TTL, and may wait for each other for hours.
-      const process = [...lock.queue, ...lock.holders].find(({ pod }) => !pod);
-      const longest = maxStallMs(process?.ttl ?? Infinity, this.#ttls);
+      const firstProcess = [...lock.queue, ...lock.holders].find(({ pod }) => !pod);
+      const longest = maxStallMs(firstProcess?.ttl ?? Infinity, this.#ttls);
       if (this.#ttls > 0 && standsMs > longest) yield { lock, standsMs };
     }
   }

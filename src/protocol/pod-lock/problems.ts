@@ -248,7 +248,10 @@ function notReleased(
   return notProcessed(pod, `${podText(pod, namespace)} has ended, but still holds lock ${name}`);
 }
 
-/** Detects a holder whose Pod does not exist. Recent holders do not count, because the list of Pods may be stale. */
+/**
+ * Detects a holder that is not among the listed Pods. It may still run, because the CLI lists only Pods with the label.
+ * Recent holders do not count, because the list may be stale.
+ */
 function missingHolder(lock: PodLockState, now: number): PodLockProblem | undefined {
   if (!lock.hasAllPods) return undefined;
   const pod = lock.record?.holders
@@ -259,7 +262,7 @@ function missingHolder(lock: PodLockState, now: number): PodLockProblem | undefi
   return {
     kind: 'holder-missing',
     pod,
-    message: `${podText(pod, lock.namespace)} holds lock ${lock.name}, but was not found`,
+    message: `${podText(pod, lock.namespace)} holds lock ${lock.name}, but was not found, or has lost its label`,
     remedy: `wait, because a deleted Pod keeps its lock for its grace period. If the lock stays held, check ${CHECK_OPERATOR}`,
   };
 }
