@@ -1,4 +1,4 @@
-// Keep the exports in the same order as in `docs/reference.md`.
+// Keep the exports in the same order as in `docs/reference/library.md`.
 export { connect } from './client/connect.ts';
 export type { ConnectOptions } from './client/options.ts';
 export type { KubeConfigLike } from './kube/config/kubeconfig-like.ts';

@@ -61,7 +61,7 @@ export async function checkPermissions(
   if (missing.length === 0) return unlisted.length === 0;
   throw new LeaseholdError(
     'FORBIDDEN',
-    `not permitted to ${missing.join(', ')} Leases in namespace ${namespace}; bind a Role there to it, with the rule ${ruleText(NEEDED)}`,
+    `not permitted to ${missing.join(', ')} Leases in namespace ${namespace}; bind a Role in that namespace to this user, with the rule ${ruleText(NEEDED)}`,
   );
 }
 

@@ -29,6 +29,7 @@ interface ElectionsContext {
   readonly locks: Locks;
   readonly identity: string;
   readonly container: string | undefined;
+  readonly podUid: string | undefined;
 }
 
 interface CachedElection {
@@ -76,9 +77,10 @@ export class Elections {
 
   #create(name: LeaseName, settings: ElectionSettings): Election {
     const { api, deps, tasks, status, principal, container } = this.#context;
-    const { announcer = SILENT, locks } = this.#context;
+    const { announcer = SILENT, locks, podUid } = this.#context;
+    const pod = podUid === undefined ? undefined : { uid: podUid, container };
     const keepListed = candidateList({ deps, locks });
-    const context = { api, deps, name, status, principal, announcer, keepListed, container };
+    const context = { api, deps, name, status, principal, announcer, keepListed, container, pod };
     const election = new Election(context, tasks, settings);
     // If the client is already closed, close the new election too, so that it rejects all calls.
     if (this.#closed) void election.close();

@@ -152,20 +152,25 @@ export class Leasehold implements AsyncDisposable {
     this.#context = context;
     this.#locks = new Locks(context);
     const forElections = { principal, announcer, locks: this.#locks };
-    this.#elections = new Elections({ ...context, ...forElections, container: identity.container });
+    this.#elections = new Elections({
+      ...context,
+      ...forElections,
+      container: identity.container,
+      podUid: identity.owner?.uid,
+    });
     this.#groups = new Groups(context);
     this.#shards = new AllShards(context);
     this.#schedules = new Schedules(context);
     this.#shared = new SharedState(context);
   }
 
-  /** Returns the lock with this name: any string of 1 to 1,024 characters. See `docs/locks.md`. */
+  /** Returns the lock with this name: any string of 1 to 1,024 characters. See `docs/guides/locks.md`. */
   lock(name: string, options: LockOptions = {}): Lock {
     checkOptions('lock', options);
     return this.#lock(name, 'exclusive', options);
   }
 
-  /** Returns the read-write lock with this name. See `docs/read-write-lock.md`. */
+  /** Returns the read-write lock with this name. See `docs/guides/semaphore.md`. */
   readWriteLock(name: string, options: LockOptions = {}): ReadWriteLock {
     checkOptions('readWriteLock', options);
     const read = this.#lock(name, 'shared', options);
@@ -174,7 +179,7 @@ export class Leasehold implements AsyncDisposable {
 
   /**
    * Returns an object that acquires all the named locks together, or none of them. Needs at least one name. The locks
-   * are the same as those of `lock(name)`. See `docs/lock-all.md`.
+   * are the same as those of `lock(name)`. See `docs/guides/deadlocks.md`.
    */
   lockAll<const N extends string>(names: readonly N[], options: LockOptions = {}): LockAll<N> {
     checkOptions('lockAll', options);
@@ -182,7 +187,7 @@ export class Leasehold implements AsyncDisposable {
   }
 
   /**
-   * Returns the semaphore with this name. All processes must pass the same number of permits; `docs/semaphore.md` shows
+   * Returns the semaphore with this name. All processes must pass the same number of permits; `docs/guides/semaphore.md` shows
    * how to change it.
    */
   semaphore(name: string, options: SemaphoreOptions): Semaphore {
@@ -190,12 +195,12 @@ export class Leasehold implements AsyncDisposable {
     const { permits } = options;
     const delay = lockDelaySeconds(options.lockDelay);
     if (isPermits(permits)) return this.#proxy.wrap(this.#locks.semaphore(name, permits, delay));
-    throw invalid(`a semaphore has from 1 to 1,000,000 permits: it is ${String(permits)}`);
+    throw invalid(`a semaphore must have 1 to 1,000,000 permits, not ${String(permits)}`);
   }
 
   /**
    * Returns a client for the lock server with this name. A lock on a lock server is independent of `lock(name)`, even
-   * if both have the same name. See `docs/lock-server.md`.
+   * if both have the same name. See `docs/guides/lock-server.md`.
    *
    * @example
    * ```ts
@@ -260,26 +265,26 @@ export class Leasehold implements AsyncDisposable {
     }
   }
 
-  /** Returns the group with this name. No lock may have the same name. See `docs/group.md`. */
+  /** Returns the group with this name. No lock may have the same name. See `docs/guides/shards.md`. */
   group(name: string): Group {
     return this.#proxy.wrap(this.#groups.group(name));
   }
 
   /**
    * Returns the shards with this name. Repeated calls with the same name return the same object. All processes must
-   * pass the same `count`; see `docs/shards.md`.
+   * pass the same `count`; see `docs/guides/shards.md`.
    */
   shards(name: string, options: ShardsOptions): Shards {
     checkOptions('shards', options);
     return this.#proxy.wrap(this.#shards.shards(name, options), { endsWithClient: true });
   }
 
-  /** Returns the counter with this name. See `docs/counter.md`. */
+  /** Returns the counter with this name. See `docs/guides/counter-latch-barrier.md`. */
   counter(name: string): Counter {
     return this.#proxy.wrap(this.#shared.counter(name));
   }
 
-  /** Returns the count-down latch with this name. All processes must pass the same count; see `docs/latch.md`. */
+  /** Returns the count-down latch with this name. All processes must pass the same count; see `docs/guides/counter-latch-barrier.md`. */
   latch(name: string, options: LatchOptions): Latch {
     checkOptions('latch', options);
     return this.#proxy.wrap(this.#shared.latch(name, options));
@@ -287,7 +292,7 @@ export class Leasehold implements AsyncDisposable {
 
   /**
    * Returns the cyclic barrier with this name. All processes must pass the same number of parties; see
-   * `docs/barrier.md`.
+   * `docs/guides/counter-latch-barrier.md`.
    */
   barrier(name: string, options: BarrierOptions): Barrier {
     checkOptions('barrier', options);
@@ -296,7 +301,7 @@ export class Leasehold implements AsyncDisposable {
 
   /**
    * Returns the election with this name. Repeated calls with the same name return the same object. Pass the options
-   * before this client becomes a candidate. Later calls must pass the same options, or none. See `docs/election.md`.
+   * before this client becomes a candidate. Later calls must pass the same options, or none. See `docs/guides/election.md`.
    *
    * @throws LeaseholdError `INVALID_ARGUMENT`; `UNSAFE_CONFIGURATION` with the condition that the durations violate
    */
@@ -305,7 +310,7 @@ export class Leasehold implements AsyncDisposable {
     return this.#proxy.wrap(this.#elections.election(name, options), { endsWithClient: true });
   }
 
-  /** Returns the scheduled job with this name. See `docs/scheduled-work.md`. */
+  /** Returns the scheduled job with this name. See `docs/guides/scheduled-work.md`. */
   job(name: string, options: OnceOptions): ScheduledJob {
     checkOptions('job', options);
     return this.#proxy.wrap(this.#schedules.job(name, options), { endsWithClient: true });
@@ -319,7 +324,7 @@ export class Leasehold implements AsyncDisposable {
   /**
    * Releases everything and closes all connections. Waiting calls fail with `CLOSED`. The signal of each `run()`
    * callback aborts, and the callback keeps its lock until it returns. Resolves when everything is done, and never
-   * rejects. See `docs/api.md`.
+   * rejects. See `docs/reference/api.md`.
    *
    * A `run()` callback may call `close()`. That call does not wait for the calling callback, nor for other callbacks
    * that await `close()`. So exit the process only after `run()` has returned.

@@ -45,13 +45,13 @@ const LINES = {
     doubt: (event) => `it is unknown whether the ${event.request} of lock ${event.lock} was done`,
     void: (event) => `attempt ${event.attempt} was abandoned: ${event.why}`,
     challenge: (event) =>
-      `asked session ${event.session} whether it knows that it holds lock ${event.lock}`,
+      `asked session ${event.session} to confirm that it holds lock ${event.lock}`,
     'server-answers': (event) => `lock server ${event.server} answers`,
     leading: (event) => `leading ${event.election}`,
     'resign-requested': (event) => `asked to resign leadership of ${event.election}`,
     'leadership-released': (event) => `resigned leadership of ${event.election}`,
     preempting: (event) =>
-      `asked ${event.leader} to hand ${event.election} over, for a higher priority`,
+      `asked ${event.leader} to hand ${event.election} over, because this candidate has a higher priority`,
     healthy: (event) => `healthy again, so it may lead ${event.election}`,
     'leader-changed': (event) => `leader of ${event.election}: ${event.leader ?? 'nobody'}`,
     'run-began': (event) =>
@@ -87,7 +87,7 @@ const LINES = {
     'leadership-warning': (event) =>
       `the renewal of ${event.election} is overdue: leadership is lost in ${seconds(event.validForMs)} unless the API server answers`,
     'duration-differs': (event) =>
-      `${event.leader} leads ${event.election} with a lease duration of ${String(event.seconds)} s, and this candidate has ${String(event.ownSeconds)} s: give all candidates the same, or two may lead at once`,
+      `${event.leader} leads ${event.election} with a lease duration of ${String(event.seconds)} s, and this candidate has ${String(event.ownSeconds)} s: give all candidates the same duration, or two may lead at once`,
     unhealthy: (event) => `not healthy, so not a candidate for ${event.election}: ${event.detail}`,
     'tick-missed': (event) =>
       `${event.schedule} was not run at ${event.tick}: ${WHY_MISSED[event.reason]}`,

@@ -22,7 +22,7 @@ export interface ConnectOptions {
   readonly identity?: string;
   /**
    * How long the locks of a dead process stay held: whole seconds from `'2s'` to `'1h'`. The default is `'15s'`. See
-   * `docs/configuration.md`.
+   * `docs/reference/configuration.md`.
    */
   readonly ttl?: Duration;
   /**
@@ -40,13 +40,13 @@ export interface ConnectOptions {
   /**
    * How long to retry while the API server cannot be reached. The default is 30 s in a Pod, and one attempt elsewhere.
    * Failures are reported as event `api-trouble`. Lasting problems, such as a missing permission, fail earlier: see
-   * `docs/configuration.md`.
+   * `docs/reference/configuration.md`.
    */
   readonly connectTimeout?: Duration;
   /**
    * Whether to call `close()` on SIGTERM, SIGINT (Ctrl-C), SIGHUP (the terminal was closed) and SIGUSR2 (nodemon).
    * Afterwards the signal terminates the process. If the application has its own listener for SIGTERM or SIGINT, the
-   * application must exit the process. See `docs/api.md`. The default is `false`.
+   * application must exit the process. See `docs/reference/api.md`. The default is `false`.
    *
    * With `'unless-handled'`, leasehold ignores any signal for which the application has a listener. The application
    * must then call `close()`.

@@ -32,9 +32,7 @@ export class SharedState {
 
   latch(name: string, { count }: LatchOptions): Latch {
     if (!isLatchCount(count)) {
-      throw invalid(
-        `a latch is counted down from 1 to 1,000,000,000: its count is ${String(count)}`,
-      );
+      throw invalid(`the count of a latch must be from 1 to 1,000,000,000, not ${String(count)}`);
     }
     const cell = this.#states.cell(name, `latch ${String(count)}`, latchKind(name, count));
     return new Latch(name, count, cell);
@@ -43,7 +41,7 @@ export class SharedState {
   barrier(name: string, { parties }: BarrierOptions): Barrier {
     if (!Number.isInteger(parties) || parties < 1 || parties > MAX_PARTIES) {
       throw invalid(
-        `a barrier has from 1 to ${String(MAX_PARTIES)} parties: it is ${String(parties)}`,
+        `a barrier must have 1 to ${String(MAX_PARTIES)} parties, not ${String(parties)}`,
       );
     }
     const cell = this.#states.cell(name, `barrier ${String(parties)}`, barrierKind(name, parties));

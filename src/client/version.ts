@@ -1,7 +1,13 @@
 import { LeaseholdError } from '../util/errors.ts';
 
 /** The version of this package; a test compares it with package.json. */
-export const VERSION = '0.2.0';
+export const VERSION = '0.3.0';
+
+/**
+ * The full hash of the commit that this package was built from, with the suffix `-dirty` if the sources differed.
+ * Undefined if the commit is unknown. The build replaces the expression `process.env.…` with a string, so keep its exact form.
+ */
+export const COMMIT: string | undefined = process.env.LEASEHOLD_BUILD_COMMIT || undefined;
 
 /** The oldest supported Node version, as major and minor number. It must match `engines` in package.json. */
 export const MIN_NODE_VERSION = [22, 19] as const;

@@ -3,7 +3,7 @@ const HELD = 'leasehold-guard/held: ';
 const SETTLE = 'leasehold-guard/settle: ';
 
 /**
- * The identity of this process for the guard (the admission policy, see `docs/guard.md`): `pod:<uid>` or `user:<name>`.
+ * The identity of this process for the guard (the admission policy, see `docs/operations/guard.md`): `pod:<uid>` or `user:<name>`.
  * The API server derives the identity from the credentials.
  *
  * A process in a Pod reads the identity from its token. Any other process learns the identity when the guard first

@@ -1,6 +1,7 @@
 import { LeaseholdError, isLeaseholdError, textOf } from '../util/errors.ts';
 import { isRedirect } from './transport/response.ts';
-import { isGuardDenial, isTemporaryGuardDenial } from './principal.ts';
+import { rejectionCause } from './rejection.ts';
+import { isTemporaryGuardDenial } from './principal.ts';
 import {
   isMissing,
   type Done,
@@ -10,19 +11,19 @@ import {
   type Unknown,
 } from './outcome.ts';
 
-const RULE_FOR_LEASES =
-  'apiGroups ["coordination.k8s.io"], resources ["leases"], verbs ["get", "watch", "create", "update", "patch", "delete"]';
+const UNKNOWN_DENIAL =
+  'the message names no missing permission: check admission control, proxies, and the roles in docs/operations/permissions.md';
 
 /**
  * Converts a failed request into a `LeaseholdError`.
  *
  * @param action - what was tried, such as `create Lease invoices in namespace default`
- * @param permission - the RBAC rule that the action needs, shown after a 403
+ * @param permission - the RBAC rule that the action needs, if that is more than the API server's denial names
  */
 export function errorOf(
   outcome: Exclude<Outcome<unknown>, { kind: 'done' }>,
   action: string,
-  permission = RULE_FOR_LEASES,
+  permission?: string,
 ): LeaseholdError {
   if (outcome.kind === 'refused') return rejectionError(outcome, action, permission);
   const message = `cannot ${action}: ${explainUnknown(outcome)}`;
@@ -47,6 +48,9 @@ function explainUnknown({ error, status }: Unknown): string {
   if (isRedirect(status)) {
     return `leasehold does not follow redirects (${textOf(error)}); check the address of the API server, or log in again if that is a login page`;
   }
+  if (textOf(error).includes('failed calling webhook')) {
+    return `the API server cannot call an admission webhook (${textOf(error)}); repair that webhook, or exempt this request from it`;
+  }
   return `the API server did not respond (${textOf(error)}); check its address and the network`;
 }
 
@@ -62,7 +66,7 @@ export function unlessNotFound<T>(read: Outcome<T>, what: string): Done<T> | und
   throw errorOf(read, `read ${what}`);
 }
 
-function rejectionError(refused: Refused, action: string, permission: string): LeaseholdError {
+function rejectionError(refused: Refused, action: string, permission?: string): LeaseholdError {
   const response = `${String(refused.status)}${refused.reason === '' ? '' : ` ${refused.reason}`}: ${refused.message}`;
   if (refused.status === 401) {
     return new LeaseholdError(
@@ -70,7 +74,8 @@ function rejectionError(refused: Refused, action: string, permission: string): L
       `cannot ${action}: the API server does not accept the credentials (${response}); log in again, or check the token or certificate and that the Pod still exists`,
     );
   }
-  if (refused.causes.some((cause) => cause.reason === 'NamespaceTerminating')) {
+  const cause = rejectionCause(refused);
+  if (cause.kind === 'terminating') {
     return new LeaseholdError(
       'NAMESPACE_TERMINATING',
       `cannot ${action}: the namespace is being deleted (${response})`,
@@ -79,26 +84,28 @@ function rejectionError(refused: Refused, action: string, permission: string): L
   if (isTemporaryGuardDenial(refused.message)) {
     return new LeaseholdError(
       'FORBIDDEN',
-      `cannot ${action}: the guard of the namespace refuses for now (${response}); wait for what the message names, or act at once with the verb steal (docs/guard.md)`,
+      `cannot ${action}: the guard of the namespace refuses for now (${response}); wait for what the message names, or act at once with the verb steal (docs/operations/guard.md)`,
     );
   }
-  if (isGuardDenial(refused.message)) {
+  if (cause.kind === 'guard') {
     return new LeaseholdError(
       'FORBIDDEN',
-      `cannot ${action}: the guard of the namespace refuses (${response}); the message names the rule, and docs/guard.md explains it`,
+      `cannot ${action}: the guard of the namespace refuses (${response}); the message names the rule, and docs/operations/guard.md explains it`,
     );
   }
-  const rule = `bind a Role with ${permission}`;
-  if (refused.mayPass) {
+  if (cause.kind === 'admission') {
     return new LeaseholdError(
-      'FORBIDDEN',
-      `cannot ${action}: not permitted for now (${response}); ${rule}; or wait, if the API server has just started: it may not know its roles yet`,
+      refused.status === 403 ? 'FORBIDDEN' : 'API_ERROR',
+      `cannot ${action}: rejected by ${cause.by} (${response}); ${cause.remedy}`,
     );
   }
-  if (refused.status === 403) {
+  if (cause.kind === 'authorization') {
+    const remedy = permission ? `bind a Role with ${permission}` : (cause.remedy ?? UNKNOWN_DENIAL);
     return new LeaseholdError(
       'FORBIDDEN',
-      `cannot ${action}: not permitted (${response}); ${rule}`,
+      refused.mayPass
+        ? `cannot ${action}: not permitted for now (${response}); ${remedy}; or wait, if the API server has just started: it may not have loaded the RBAC roles yet`
+        : `cannot ${action}: not permitted (${response}); ${remedy}`,
     );
   }
   if (refused.status === 404 && /namespaces? /.test(refused.message)) {

@@ -7,6 +7,7 @@ import {
   ENABLED,
   HOLDER_PRINCIPAL_ANNOTATION,
   LEADER_LABEL_LABEL,
+  LEADER_POD_ANNOTATION,
   PRIORITY_ANNOTATION,
   RESIGN_ANNOTATION,
   RESIGN_TO_ANNOTATION,
@@ -35,6 +36,7 @@ const NO_REQUESTS = {
 const NO_TERM_ANNOTATIONS = {
   ...NO_REQUESTS,
   [CANDIDACY_AGE_ANNOTATION]: undefined,
+  [LEADER_POD_ANNOTATION]: undefined,
   [TERM_ANNOTATION]: undefined,
   [VALUE_ANNOTATION]: undefined,
   [PRIORITY_ANNOTATION]: undefined,
@@ -183,7 +185,7 @@ export function publishedIn(lease: Lease): Published {
  * Identifies a term uniquely. Includes `acquireTime`, because `leaseTransitions` restarts at 0 when a Lease is deleted
  * and recreated.
  */
-function exactTermOf(lease: Lease): string {
+export function exactTermOf(lease: Lease): string {
   return `${termOf(lease)}/${lease.spec?.acquireTime ?? ''}`;
 }
 

@@ -36,7 +36,7 @@ export const POD_UID_LABEL = 'leasehold.dev/pod-uid';
 export const CONTAINER_ANNOTATION = 'leasehold.dev/container';
 /**
  * A special value of `CONTAINER_ANNOTATION`: programs in other containers may rely on this session. No real container
- * is named `*`. So the operator never treats a terminated container as proof that the session is dead.
+ * is named `*`. The session is dead only when all containers of its Pod have terminated.
  */
 export const ANY_CONTAINER = '*';
 export const NAME_ANNOTATION = 'leasehold.dev/name';
@@ -67,6 +67,8 @@ export const LAST_TERM_ANNOTATION = 'leasehold.dev/last-term';
  * written. Those two annotations are ignored in any other term.
  */
 export const TERM_ANNOTATION = 'leasehold.dev/term';
+/** On an election's Lease: the Pod and the container that wrote the last renewal. */
+export const LEADER_POD_ANNOTATION = 'leasehold.dev/leader-pod';
 export const VALUE_ANNOTATION = 'leasehold.dev/value';
 export const PRIORITY_ANNOTATION = 'leasehold.dev/priority';
 /** A label on an election's Lease. If it is set to `enabled`, the operator labels the leader's Pod. */

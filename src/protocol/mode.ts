@@ -1,5 +1,6 @@
 import { FORMAT_VERSION, type Entry } from './entry.ts';
-import type { PermitsOverride } from './permits.ts';
+import { isLockPaused, type PermitsOverride } from './permits.ts';
+import { podOfEntry } from './pod-lock/entry.ts';
 
 /** How an entry holds a lock. Unknown modes count as exclusive. */
 export type Mode = 'exclusive' | 'shared' | 'permit';
@@ -11,11 +12,21 @@ export function mayHoldBeside(
   resized: PermitsOverride | undefined,
 ): boolean {
   if (entry.version > FORMAT_VERSION) return false;
+  if (isPausedFor(entry, resized)) return false;
   const isAlike = (other: Entry): boolean =>
     other.version <= FORMAT_VERSION && other.mode === entry.mode && other.of === entry.of;
   if (entry.mode === 'shared') return holders.every(isAlike);
   if (entry.mode !== 'permit') return holders.length === 0;
   return holders.every(isAlike) && weightOf([...holders, entry]) <= limitOf(entry, resized);
+}
+
+/**
+ * Whether a pause keeps this entry from getting the lock. Only a process that states another number of permits is
+ * exempt, so that a drained semaphore can be replaced by a rollout with a new number.
+ */
+export function isPausedFor(entry: Entry, resized: PermitsOverride | undefined): boolean {
+  if (!isLockPaused(resized)) return false;
+  return entry.mode !== 'permit' || entry.of === resized?.stated || podOfEntry(entry) !== undefined;
 }
 
 /**

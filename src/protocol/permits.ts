@@ -22,6 +22,11 @@ export function parseResizing(text: string): PermitsOverride | undefined {
   return Math.max(resized.limit, resized.stated) <= MAX_PERMITS ? resized : undefined;
 }
 
+/** Whether the override pauses the lock. A lock of any mode can be paused. */
+export function isLockPaused(resized: PermitsOverride | undefined): boolean {
+  return resized?.limit === 0;
+}
+
 /** Whether the value is a valid number of permits for a semaphore or one of its holders. */
 export function isPermits(value: number | undefined): value is number {
   return Number.isSafeInteger(value) && Number(value) >= 1 && Number(value) <= MAX_PERMITS;

@@ -106,3 +106,12 @@ function lastWrite(
   }
   return latest;
 }
+
+/**
+ * Whether the session had already expired when it was created, as after a restore from a backup. No process renews such
+ * a copy, even if its Pod still runs. This compares two clocks, so it is no proof of death.
+ */
+export function seemsRestored({ metadata, spec }: Lease): boolean {
+  const ageMs = Date.parse(metadata.creationTimestamp ?? '') - Date.parse(spec?.renewTime ?? '');
+  return ageMs > (spec?.leaseDurationSeconds ?? Infinity) * 1_000;
+}

@@ -17,7 +17,7 @@ export interface Status {
   readonly held: boolean;
   /**
    * The state as `leasehold ls` shows it. Examples are `held` or `free` for a lock, `led` for an election, `running` or
-   * `idle` for a job, and `1 of 3 left` for a latch. See `docs/cli.md`.
+   * `idle` for a job, and `1 of 3 left` for a latch. See `docs/operations/cli.md`.
    */
   readonly state: string;
   /**
@@ -76,6 +76,8 @@ export interface StatusEntry {
     readonly name: string;
     /** Whether the Pod holds the lock until it ends, or until it is ready. */
     readonly until: 'end' | 'ready';
+    /** If set, the hold already ends when this container has exited. */
+    readonly untilExited?: string;
     readonly atMostSeconds: number | null;
   };
 }

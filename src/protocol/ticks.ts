@@ -1,5 +1,6 @@
 import { Cron } from 'croner';
 import { textOf, invalid } from '../util/errors.ts';
+import { cronRemedy } from './spring-cron.ts';
 
 /** The times at which a job is due: milliseconds since the epoch, the same for all processes. */
 export interface Ticks {
@@ -52,10 +53,10 @@ function parse(expression: string, timeZone: string): Cron {
     return new Cron(expression, { timezone: timeZone, mode: '5-or-6-parts' });
   } catch (cause) {
     const why = textOf(cause);
-    throw invalid(
-      `cron is ${JSON.stringify(expression)} (${why}): give minute, hour, day of the month, month and day of the week, such as '0 3 * * *', or a second before these`,
-      { cause },
-    );
+    const remedy =
+      cronRemedy(expression) ??
+      "give minute, hour, day of the month, month and day of the week, such as '0 3 * * *', or a second before these";
+    throw invalid(`cron is ${JSON.stringify(expression)} (${why}): ${remedy}`, { cause });
   }
 }
 

@@ -27,6 +27,7 @@ export class DeathDetector {
   readonly #sessions = new Map<string, WatchedSession>();
   readonly #listeners = new Set<() => void>();
   readonly #pendingDeletes = new Set<() => void>();
+  readonly #closing = new AbortController();
 
   constructor(api: LeaseApi, deps: Deps) {
     this.#api = api;
@@ -69,6 +70,11 @@ export class DeathDetector {
     const left = this.delayLeft(entry);
     if (left > 0) await pause(this.#deps.clock, left, signal);
     return this.isDead(entry);
+  }
+
+  /** Tries to prove that the entry's session is dead, for the benefit of later attempts. */
+  checkInBackground(entry: Entry, lock: string): void {
+    void this.#sessionOf(entry, lock).proveDead(entry, this.#closing.signal);
   }
 
   async seemsAlive(entry: Entry, signal?: AbortSignal): Promise<boolean> {
@@ -122,6 +128,7 @@ export class DeathDetector {
   }
 
   close(): void {
+    this.#closing.abort();
     for (const session of this.#sessions.values()) session.stop();
     for (const cancel of this.#pendingDeletes) cancel();
   }

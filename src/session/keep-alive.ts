@@ -3,6 +3,7 @@ import { microTime, type Lease } from '../protocol/lease.ts';
 import { validUntil } from '../protocol/validity.ts';
 import type { LeaseApi } from '../kube/lease/lease-api.ts';
 import { isConflict, isMissing, type Failure, type LeaseOutcome } from '../kube/outcome.ts';
+import { errorOf } from '../kube/status-error.ts';
 
 export interface KeepAliveTimes {
   /** After this many ms without a renewal, other processes may revoke or take over the Lease. */
@@ -66,6 +67,8 @@ export class KeepAlive {
   readonly #abort = new AbortController();
   /** The renewals with an unknown outcome. Maps each `renewTime` to the time when the request was sent. */
   readonly #unconfirmedRenewals = new Map<string, number>();
+  /** The API server's last error response since a renewal has succeeded. It explains an expiry. */
+  #lastError: string | undefined;
 
   /** @param sentAt - when the write that returned `lease` was sent */
   constructor(
@@ -151,10 +154,8 @@ export class KeepAlive {
 
   #checkExpiry(): void {
     if (this.#state === 'kept' && this.#clock.now() >= this.#validUntil) {
-      this.#lose({
-        reason: 'expired',
-        detail: 'no renewal succeeded in time',
-      });
+      const cause = this.#lastError === undefined ? '' : ` (${this.#lastError})`;
+      this.#lose({ reason: 'expired', detail: `no renewal succeeded in time${cause}` });
     }
   }
 
@@ -221,6 +222,9 @@ export class KeepAlive {
         return;
       }
       if (outcome.kind === 'refused') this.#unconfirmedRenewals.delete(renewTime);
+      if (outcome.status !== undefined && !isConflict(outcome)) {
+        this.#lastError = errorOf(outcome, `renew Lease ${this.#lease.metadata.name}`).message;
+      }
       const shouldRetry = await this.#afterFailure(outcome);
       if (!shouldRetry) return;
     }
@@ -279,6 +283,7 @@ export class KeepAlive {
   #succeeded(lease: Lease, sentAt: number): void {
     this.#lease = lease;
     this.#unconfirmedRenewals.clear();
+    this.#lastError = undefined;
     this.#validUntil = Math.max(
       this.#validUntil,
       validUntil(sentAt, this.#times.ttl, this.#times.margin),

@@ -1,4 +1,4 @@
-// Keep the exports in the same order as `docs/reference-testing.md`.
+// Keep the exports in the same order as `docs/reference/library-testing.md`.
 export { TestCluster } from './test-cluster.ts';
 export type { TestClusterOptions, Place, LockPlace, TestServerOptions } from './test-cluster.ts';
 export { TestProcess } from './test-process.ts';

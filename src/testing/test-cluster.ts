@@ -45,7 +45,7 @@ const CANDIDATE_SUFFIX = /_[0-9a-f]{8}$/;
 
 /**
  * An in-memory cluster for the tests of an application. Time is virtual and moves only by {@link TestCluster.advance}.
- * Requests are handled immediately, so acquiring a free lock does not need time to advance. See `docs/testing.md`.
+ * Requests are handled immediately, so acquiring a free lock does not need time to advance. See `docs/guides/testing.md`.
  *
  * @example
  * ```ts
@@ -173,7 +173,10 @@ export class TestCluster implements AsyncDisposable {
       },
       body: JSON.stringify({ apiVersion: 'v1', kind: 'Namespace', metadata: { name } }),
     });
-    if (answer.status !== 201) throw new TypeError(`there can be no namespace ${name}`);
+    if (answer.status !== 201)
+      throw new TypeError(
+        `cannot create namespace ${name}: check that its name is a valid DNS label`,
+      );
   }
 
   #lease(name: string, { namespace = 'default' }: Place): Lease | undefined {

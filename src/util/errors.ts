@@ -1,4 +1,4 @@
-/** The stable codes of all errors of leasehold. `docs/errors.md` lists causes and remedies. */
+/** The stable codes of all errors of leasehold. `docs/reference/errors.md` lists causes and remedies. */
 export type LeaseholdErrorCode =
   | 'INVALID_ARGUMENT'
   | 'UNSAFE_CONFIGURATION'

@@ -1,5 +1,5 @@
 /**
- * Events of locks, elections and sessions, for logs, metrics and hooks. `docs/telemetry.md` explains each event.
+ * Events of locks, elections and sessions, for logs, metrics and hooks. `docs/reference/telemetry.md` explains each event.
  *
  * Fields ending in `Ms` are milliseconds. `attempt` is the id of one try to acquire a lock. `server` is the name of the
  * lock server that manages the lock. Locks that are stored in Leases have no `server` field.

@@ -1,4 +1,4 @@
-// Keep the exports in the same order as in `docs/reference-nestjs.md`.
+// Keep the exports in the same order as in `docs/reference/library-nestjs.md`.
 export { LeaseholdModule } from './module.ts';
 export type { LeaseholdModuleOptions, LeaseholdModuleAsyncOptions } from './module.ts';
 export { Locked, LeaderOnly, Scheduled } from './decorators.ts';

@@ -59,7 +59,7 @@ export interface LeaseholdModuleAsyncOptions {
  * Connects while the application starts, and provides the client as `Leasehold`. Import this module only once.
  *
  * Call `app.enableShutdownHooks()`. Otherwise a termination signal closes the client while requests are still running.
- * See `docs/nestjs.md`.
+ * See `docs/guides/nestjs.md`.
  */
 /* eslint-disable-next-line @typescript-eslint/no-extraneous-class -- Nest needs a class for a module */
 export class LeaseholdModule {

@@ -118,7 +118,7 @@ export function readKubeconfig(
 }
 
 function missing(files: readonly string[]): string {
-  const hint = files.some((path) => path.startsWith('~')) ? ', as only shells replace ~' : '';
+  const hint = files.some((path) => path.startsWith('~')) ? ', because only a shell expands ~' : '';
   return `there is no such file${hint}`;
 }
 

@@ -3,10 +3,15 @@ import { Agent as HttpsAgent, type AgentOptions } from 'node:https';
 import { connect as connectTcp, isIP, isIPv6, type Socket } from 'node:net';
 import { unescape } from 'node:querystring';
 import type { Duplex } from 'node:stream';
-import { connect as connectTls, createSecureContext, type ConnectionOptions } from 'node:tls';
+import { connect as connectTls, type ConnectionOptions } from 'node:tls';
 import { builtins } from '../../util/builtins.ts';
 import { textOf } from '../../util/errors.ts';
-import { publicAuthorities, TCP_KEEP_ALIVE_MS, type ClusterAccess } from '../transport/sockets.ts';
+import {
+  createTlsContext,
+  publicAuthorities,
+  TCP_KEEP_ALIVE_MS,
+  type ClusterAccess,
+} from '../transport/sockets.ts';
 
 /**
  * Timeout for opening a tunnel through the proxy. It is shorter than the default request timeout of 10 s, so that the
@@ -109,7 +114,7 @@ function proxyAgents(
 function tlsToProxy({ ca = [], cert, key, rejectUnauthorized }: AgentOptions): ConnectionOptions {
   const authorities = [ca, publicAuthorities()].flat();
   return {
-    secureContext: createSecureContext({ ca: authorities, cert, key }),
+    secureContext: createTlsContext({ ca: authorities, cert, key }),
     ...(rejectUnauthorized === undefined ? {} : { rejectUnauthorized }),
   };
 }

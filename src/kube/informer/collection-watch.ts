@@ -174,7 +174,8 @@ export class CollectionWatch<Item> {
         return undefined;
       },
       broken,
-      silent: () => broken(new Error('the connection is dead: the watch did not end in its time')),
+      silent: () =>
+        broken(new Error('the connection is dead: the watch did not end at its timeout')),
       ended: (error: Error | undefined) => {
         if (!error) this.#listener.onActivity?.();
         return { missed: false, failure: error && noResponse(error), isSilent: !error && isSilent };

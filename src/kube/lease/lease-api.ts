@@ -1,5 +1,6 @@
 import type { LeaseholdError } from '../../util/errors.ts';
 import { LEASE_API_VERSION, type Lease } from '../../protocol/lease.ts';
+import type { PatchOperation } from '../../protocol/handover-patch.ts';
 import type { Lane } from '../transport/sockets.ts';
 import { asLease } from './lease-shape.ts';
 import type { Done, LeaseOutcome, Outcome } from '../outcome.ts';
@@ -63,6 +64,8 @@ export interface LeaseApi {
   /** Replaces the Lease only if its uid and resourceVersion still match. */
   replace(lease: Lease, limits?: RequestLimits): Promise<LeaseOutcome>;
   patch(name: string, patch: LeasePatch, limits?: RequestLimits): Promise<LeaseOutcome>;
+  /** Applies a JSON patch. If one of its tests fails, the API server responds with 422. */
+  jsonPatch(name: string, operations: readonly PatchOperation[]): Promise<LeaseOutcome>;
   /** Deletes the Lease only if its uid and resourceVersion still match. */
   remove(lease: Lease, limits?: RequestLimits): Promise<Outcome<unknown>>;
   openWatch(
@@ -116,6 +119,8 @@ export function leaseApi(
       const contentType = 'application/merge-patch+json';
       return send(name, { method: 'PATCH', body, contentType }, limits);
     },
+    jsonPatch: (name, body) =>
+      send(name, { method: 'PATCH', body, contentType: 'application/json-patch+json' }),
     remove: (lease, limits) => {
       const { uid, resourceVersion } = assertConditions(lease);
       const body = { preconditions: { uid, resourceVersion } };

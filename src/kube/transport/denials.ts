@@ -1,4 +1,4 @@
-import { isGuardDenial } from '../principal.ts';
+import { lacksPermission } from '../rejection.ts';
 import type { Outcome, Refused } from '../outcome.ts';
 import type { KubeRequest, Requests } from './transport.ts';
 
@@ -48,7 +48,7 @@ export class Permissions {
     probe: () => Promise<Outcome<unknown>>,
   ): Promise<Outcome<T>> {
     let outcome = await send();
-    for (let round = 1; isDenied(outcome); round += 1) {
+    for (let round = 1; outcome.kind === 'refused' && lacksPermission(outcome); round += 1) {
       if (this.#missing.has(verb)) return outcome;
       const isTransient =
         this.#had(verb) ||
@@ -105,22 +105,11 @@ export function hasNotLoadedRoles({ message }: Pick<Refused, 'message'>): boolea
 }
 
 /**
- * Whether the request was denied by authorization. A 403 from admission control does not count, because it rejects the
- * object rather than the user.
- */
-function isDenied(outcome: Outcome<unknown>): outcome is Refused {
-  if (outcome.kind !== 'refused' || outcome.status !== 403 || isGuardDenial(outcome.message)) {
-    return false;
-  }
-  if (outcome.causes.some(({ reason }) => reason === 'NamespaceTerminating')) return false;
-  return !/exceeded quota|denied (the )?request/.test(outcome.message);
-}
-
-/**
  * Whether the outcome proves that the user has the permission. Errors such as 404 or 409 are also proof, because the
  * server returns them only for authorized requests.
  */
 function isPermitted(outcome: Outcome<unknown>): boolean {
-  if (outcome.kind === 'refused') return ![401, 429].includes(outcome.status) && !isDenied(outcome);
+  if (outcome.kind === 'refused')
+    return ![401, 429].includes(outcome.status) && !lacksPermission(outcome);
   return outcome.kind === 'done';
 }

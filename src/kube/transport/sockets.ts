@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import type { ClientRequest, Agent as HttpAgent } from 'node:http';
 import type { AgentOptions } from 'node:https';
-import type { SecureContext } from 'node:tls';
+import type { SecureContext, SecureContextOptions } from 'node:tls';
 import { builtins } from '../../util/builtins.ts';
 import { inBackground, type Clock } from '../../util/clock.ts';
 
@@ -164,11 +164,17 @@ export function secureContextOf(tls: AgentOptions): SecureContext {
   const known = contexts.get(tls);
   if (known) return known;
   const needsAuthorities = tls.ca === undefined && tls.rejectUnauthorized !== false;
-  const context = builtins.tls.createSecureContext(
-    needsAuthorities ? { ...tls, ca: publicAuthorities() } : tls,
-  );
+  const context = createTlsContext(needsAuthorities ? { ...tls, ca: publicAuthorities() } : tls);
   contexts.set(tls, context);
   return context;
+}
+
+/**
+ * Creates a context that trusts every certificate in `ca`, as kubectl does. By default, OpenSSL trusts only self-signed
+ * roots, and so rejects a cluster whose CA is an intermediate of a company's PKI.
+ */
+export function createTlsContext(options: SecureContextOptions): SecureContext {
+  return builtins.tls.createSecureContext({ ...options, allowPartialTrustChain: true });
 }
 
 /** The certificate authorities of Node and of the operating system, as PEM. Takes about 50 ms. */

@@ -20,7 +20,7 @@ const MAX_NAME_LENGTH = 1_024;
 /**
  * A client for the lock servers that run as `leasehold server NAME` and keep locks in memory. Their locks are
  * independent of Lease-based locks with the same name. Create the client with {@link Leasehold.server}. See
- * `docs/lock-server.md`.
+ * `docs/guides/lock-server.md`.
  */
 export class LockServer {
   readonly name: string;
@@ -58,7 +58,7 @@ export class LockServer {
     rejectLockDelay(options as SemaphoreOptions);
     const { permits } = options;
     if (!isPermits(permits)) {
-      throw invalid(`a semaphore has from 1 to 1,000,000 permits: it is ${String(permits)}`);
+      throw invalid(`a semaphore must have 1 to 1,000,000 permits, not ${String(permits)}`);
     }
     const backend = new ServerLockBackend(this.#service, {
       lock: validateName(name),
@@ -153,7 +153,7 @@ function validateName(name: string): string {
 function rejectLockDelay({ lockDelay }: Pick<SemaphoreOptions, 'lockDelay'>): void {
   if (lockDelaySeconds(lockDelay) === undefined) return;
   throw invalid(
-    'locks of a lock server have no lockDelay: leave it out, or use a lock in a Lease, of leasehold.lock()',
+    'locks of a lock server have no lockDelay: leave it out, or use a Lease-based lock from leasehold.lock()',
   );
 }
 

@@ -312,7 +312,11 @@ export class PartitionClient {
     this.#validUntil = -Infinity;
     this.#pendingConnection = undefined;
     for (const attempt of this.#inState('holds')) this.#abortHold(attempt, reason);
-    if (isRevoked) this.#gracePeriods.endWhere((hold) => !hold.isDelegated);
+    if (isRevoked) {
+      // Locks of earlier sessions keep their grace periods, because nobody has revoked those sessions.
+      const ofSession = new Set<Hold['entry']>(this.#inState('stops'));
+      this.#gracePeriods.endWhere((hold) => ofSession.has(hold.entry) && !hold.isDelegated);
+    }
     const { connection } = this;
     // Cancel pending lock requests now. The `bye` message that ends the session may be delayed, and until then the
     // server could grant these locks to the old session.

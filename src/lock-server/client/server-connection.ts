@@ -103,16 +103,20 @@ export class ServerConnection {
    * Sends the `bye` message, which releases all locks of the session, and closes the connection. The client must no
    * longer rely on any lock.
    *
-   * @returns true if the server closed the connection in time, or if there was no connection
+   * @returns true if the message was sent, and the server then closed the connection in time
    */
   async end(): Promise<boolean> {
     this.retire();
     const channel = this.#channel;
     if (!channel || !this.isReady) {
       channel?.destroy();
-      return !channel;
+      return false;
     }
     this.send(['bye']);
+    // A close before the next tick would discard the message, and the heartbeat timer may close the connection itself.
+    // Neither must count as the server's acknowledgement.
+    this.#flush();
+    this.#cancelHeartbeat();
     return new Promise((resolve) => {
       const cancel = this.#deps.clock.schedule(GOODBYE_TIMEOUT_MS, () => {
         channel.destroy();

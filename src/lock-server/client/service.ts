@@ -186,7 +186,7 @@ export class Service {
         ? (this.#servers?.watchError?.message ??
           'this process has not yet read the list of servers from the API server')
         : connections.length === 0
-          ? 'no server of this name runs in the namespace: check its Pods, or see docs/lock-server.md#install'
+          ? 'no server of this name runs in the namespace: check its Pods, or see docs/guides/lock-server.md#install'
           : lastError !== undefined
             ? `${endpoint?.address ?? ''} cannot be used: ${lastError}`
             : this.#partitions.every(({ connection }) => connection)

@@ -399,7 +399,7 @@ export class Partition {
     if (!mayHold({ holders: later }, mode, weight, of)) return false;
     while (!mayHold(lock, mode, weight, of)) {
       const oldest = lock.holders.reduce((one, other) => (isBefore(other, one) ? other : one));
-      this.forceRelease(oldest, 'another client has a later grant of it');
+      this.forceRelease(oldest, 'the lock has since been granted to another client');
     }
     const entry = this.#add(client, claim, false);
     Object.assign(entry, { epoch, counter, holds: true });

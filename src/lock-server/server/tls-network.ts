@@ -11,7 +11,7 @@ import type { Channel, ChannelListener, Endpoint, Listening, Network } from './n
 
 const CONNECT_MS = 3_000;
 const KEEP_ALIVE_MS = 5_000;
-const SEE_MESHES = 'see docs/lock-server.md#networks-and-service-meshes';
+const SEE_MESHES = 'see docs/guides/lock-server.md#networks-and-service-meshes';
 /** The maximum size of a TLS record. */
 const READ_BUFFER_BYTES = 16_384;
 
@@ -71,7 +71,7 @@ export function dial(
   const socket = builtins.tls.connect(options);
   // Fallback for runtimes that do not support `onread`.
   socket.on('data', (bytes: Buffer) => listener.received(decoder.write(bytes)));
-  const timeoutMessage = `no response, as if a NetworkPolicy forbids it: ${SEE_MESHES}`;
+  const timeoutMessage = `no response, perhaps because a NetworkPolicy blocks the connection: ${SEE_MESHES}`;
   const timer = setTimeout(() => socket.destroy(new Error(timeoutMessage)), CONNECT_MS);
   let isHandshaking = false;
   socket.once('connect', () => (isHandshaking = true));
@@ -80,7 +80,11 @@ export function dial(
     clearTimeout(timer);
     if (keyOf(socket.getPeerX509Certificate()?.raw) === key) listener.opened?.();
     else
-      socket.destroy(new Error(`another server answers there, or a service mesh: ${SEE_MESHES}`));
+      socket.destroy(
+        new Error(
+          `unexpected certificate, from another server at that address or from a service mesh: ${SEE_MESHES}`,
+        ),
+      );
   });
   socket.once('close', () => clearTimeout(timer));
   const channel = channelOf(socket, (reason) => {
@@ -88,7 +92,7 @@ export function dial(
     listener.closed(
       hasSpecificReason
         ? reason
-        : `cut off before TLS began, by another program at that port (look at --advertise) or by a service mesh: ${SEE_MESHES}`,
+        : `closed during the TLS handshake, by another program at that port (check --advertise) or by a service mesh: ${SEE_MESHES}`,
     );
   });
   return Object.assign(channel, { write: (text: string) => writeBatched(socket, text) });

@@ -11,6 +11,7 @@ import {
   withPrincipal,
   withPublished,
 } from '../../protocol/election-lease.ts';
+import { withLeaderPod } from '../../protocol/leader-pod.ts';
 import { LeaseholdError } from '../../util/errors.ts';
 import { microTime, NAME_ANNOTATION, type Lease } from '../../protocol/lease.ts';
 import { Wakeup } from '../../util/wakeup.ts';
@@ -211,7 +212,7 @@ export class Campaign {
 
   #takenLease(lease: Lease | undefined, acquireTime: string): Lease {
     const { identity, leaseSeconds, leaderLabel, priority } = this.#candidate.settings;
-    const { api, name, principal, container } = this.#candidate.context;
+    const { api, name, principal, container, pod } = this.#candidate.context;
     const isRenamed = name.lease !== name.original;
     const created = {
       metadata: {
@@ -223,10 +224,8 @@ export class Campaign {
     };
     const taken = lease ? takenOver(lease, identity, leaseSeconds, acquireTime) : created;
     const labelled = leaderLabel ? withLeaderLabel(taken) : taken;
-    return withPrincipal(
-      withPublished(withContainer(labelled, container), { value: this.#value, priority }),
-      principal.value,
-    );
+    const located = withLeaderPod(withContainer(labelled, container), pod);
+    return withPrincipal(withPublished(located, { value: this.#value, priority }), principal.value);
   }
 
   #announce(acquireTime: string): void {

@@ -5,6 +5,7 @@ import { inBackground, pause } from '../../util/clock.ts';
 import { isFree, termOf } from '../../protocol/election-lease.ts';
 import { textOf } from '../../util/errors.ts';
 import type { Lease } from '../../protocol/lease.ts';
+import type { LeaderPod } from '../../protocol/leader-pod.ts';
 import type { LeaseName } from '../../protocol/lease-name.ts';
 import type { Deps } from '../../util/deps.ts';
 import type { Principal } from '../../kube/principal.ts';
@@ -33,6 +34,8 @@ export interface ElectionContext {
   readonly keepListed?: KeepListed;
   /** The container in which the work of this process runs, if known. */
   readonly container?: string | undefined;
+  /** Undefined unless this process runs in a Pod of the election's namespace. */
+  readonly pod?: LeaderPod | undefined;
 }
 
 /**

@@ -40,7 +40,7 @@ export interface ElectionOptions {
   /**
    * Returns whether this process may lead. It is called every `retryPeriod`. Any result except `true` means unhealthy,
    * and so does an error. An unhealthy candidate does not try to lead, and an unhealthy leader resigns: see
-   * `docs/election.md`.
+   * `docs/guides/election.md`.
    */
   readonly health?: () => boolean | Promise<boolean>;
   /** A call of `health` that takes longer than this counts as unhealthy. The default is 1 s. */
@@ -160,7 +160,7 @@ export function checkValue(value: string | undefined): void {
   const isText = typeof value === 'string' && value.isWellFormed();
   if (isText && Buffer.byteLength(value) <= MAX_VALUE_BYTES) return;
   throw invalid(
-    `a value is text of at most ${String(MAX_VALUE_BYTES)} bytes${isText ? `: this one has ${String(Buffer.byteLength(value))}; store it elsewhere and publish a reference` : ''}`,
+    `a value must be text of at most ${String(MAX_VALUE_BYTES)} bytes${isText ? `: this one has ${String(Buffer.byteLength(value))}; store it elsewhere and publish a reference` : ''}`,
   );
 }
 

@@ -10,6 +10,7 @@ import {
   type ResignRequest,
 } from '../../protocol/election-lease.ts';
 import type { TermEnding } from '../../protocol/last-term.ts';
+import { withLeaderPod } from '../../protocol/leader-pod.ts';
 import { microTime, type Lease } from '../../protocol/lease.ts';
 import { compareAndSwap } from '../../kube/lease/compare-and-swap.ts';
 import type { LeaseApi } from '../../kube/lease/lease-api.ts';
@@ -75,7 +76,8 @@ export class TermLease {
           renewal: (read, renewTime) => {
             const request = resignRequest(read);
             if (request) owner.onRequest(request);
-            return withPublished(renewed(read, leaseSeconds, renewTime), this.#published);
+            const next = withLeaderPod(renewed(read, leaseSeconds, renewTime), context.pod);
+            return withPublished(next, this.#published);
           },
           onRenewed: (stored) => this.#onRenewed(stored),
           onWarning: (until) => {

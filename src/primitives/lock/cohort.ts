@@ -19,6 +19,7 @@ import {
   type KeptHolds,
   type CancelWait,
 } from './until-held.ts';
+import { checkBlockers } from './wait-monitor.ts';
 
 /**
  * How long the watch on a lock's Lease stays open after this process last used the lock. With an open watch, the next
@@ -103,6 +104,8 @@ export class Cohort implements Granter {
   #tryCancellation: AbortController | undefined;
   /** Operations in flight that may acquire or release the lock. `close()` waits for them. */
   readonly #pending = new Set<Promise<unknown>>();
+  /** Whether the last acquisition ended without the lock. */
+  #hasGivenUp = false;
   #cancelLinger: () => void = () => undefined;
   readonly #closing = new AbortController();
   /** Set when `close()` has finished. No request may be sent after that. */
@@ -317,6 +320,7 @@ export class Cohort implements Granter {
       }
     }
     this.#acquiring = undefined;
+    this.#hasGivenUp = !grant;
     if (!grant) this.#scheduleCleanup(acquiring.attempt);
     if (grant) {
       const entry = this.#addEntry(target, grant);
@@ -390,6 +394,7 @@ export class Cohort implements Granter {
     if (this.#isClosing || this.#entries.size > 0) return;
     this.#cancelLinger = this.#clock.schedule(WATCH_LINGERS_MS, () => {
       if (this.#waiters.first || this.#entries.size > 0 || this.#pending.size > 0) return;
+      if (this.#hasGivenUp) checkBlockers(this.target);
       this.target.view.stopWatch();
       this.#onIdle();
     });

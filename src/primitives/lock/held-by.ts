@@ -1,5 +1,6 @@
 import { spanText } from '../../util/duration.ts';
 import type { Entry } from '../../protocol/entry.ts';
+import { isLockPaused } from '../../protocol/permits.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { recordIn, type LockRecord } from '../../protocol/record.ts';
 import type { LockTarget } from './context.ts';
@@ -29,12 +30,16 @@ export function heldBy(target: LockTarget): string | undefined {
  * Describes one holder for a message. Prefers a holder that seems dead, because it explains why the waiters are
  * blocked. Otherwise describes the oldest holder.
  */
-function describeHolders({ holders }: LockRecord, { context }: LockTarget): string | undefined {
+function describeHolders(
+  { holders, resized }: LockRecord,
+  { context }: LockTarget,
+): string | undefined {
   const { deaths, sessions, deps } = context;
   const silent = holders.find((entry) => seemsDead(entry, deaths.timeSinceRenewal(entry)));
   const [first = silent] = holders.toSorted((a, b) => (a.since ?? 0) - (b.since ?? 0));
   const shown = silent ?? first;
-  if (!shown) return undefined;
+  if (!shown)
+    return isLockPaused(resized) ? 'paused until somebody runs leasehold resume' : undefined;
   const who = sessions.ownerOf(shown) ? THIS_PROCESS : (podName(shown) ?? shown.session);
   const { since = NaN } = shown;
   const span = since > 0 ? ` for ${spanText(deps.clock.wall() - since)}` : '';

@@ -18,7 +18,7 @@ export interface Held extends AsyncDisposable {
   readonly name: string;
   /**
    * The fencing token, which grows with every grant of this lock. Send the token with every write that the lock
-   * protects. The receiver should reject a token that is lower than the highest token it has seen. See `docs/locks.md`.
+   * protects. The receiver should reject a token that is lower than the highest token it has seen. See `docs/guides/fencing.md`.
    */
   readonly fence: bigint;
   /** Whether this process still holds the lock, by its own clock. Computed on every read. */

@@ -8,7 +8,7 @@ import { LeaseView } from '../../kube/lease/lease-view.ts';
 import { HOLDER_PREFIX, QUEUE_PREFIX, recordIn, type LockRecord } from '../../protocol/record.ts';
 import { settle } from '../../protocol/settle.ts';
 import type { Attempt, LockTarget } from './context.ts';
-import { removeEntries, writeSettlement } from './writes.ts';
+import { handOver, removeEntries, writeSettlement } from './writes.ts';
 
 /**
  * Normally one write both releases the lock and grants it to the next waiter. After this many rejections of that write,
@@ -52,8 +52,8 @@ export async function release(
       const record = recordIn(lease);
       if (!record) return { result: 'gone' };
       if (!hasEntry(record, id)) return { result: 'absent' };
-      const maySettle = backoff.rejections < MAX_REJECTIONS;
-      return { write: () => writeRelease(target, attempt, record, maySettle), done: () => 'gone' };
+      const { rejections } = backoff;
+      return { write: () => writeRelease(target, attempt, record, rejections), done: () => 'gone' };
     });
   try {
     let end = await leave({ signal: stop ?? session.signal });
@@ -138,7 +138,7 @@ async function writeRelease(
   target: LockTarget,
   attempt: Attempt,
   record: LockRecord,
-  maySettle: boolean,
+  rejections: number,
 ): Promise<Outcome<unknown>> {
   const { deaths, deps } = target.context;
   const lock = target.name.original;
@@ -146,11 +146,13 @@ async function writeRelease(
   // If other readers still hold the lock, this write cannot grant the lock to a waiter. So remove the entry with a
   // patch, which cannot conflict with the writes of other readers.
   const isShared = target.spec.mode === 'shared' && record.holders.length > 1;
-  if (maySettle && holds && !isShared) {
+  if (rejections < MAX_REJECTIONS && holds && !isShared) {
     const settlement = settle(record, deaths.isDead, attempt.id);
     // This cannot happen: removing a holder always changes the Lease.
     if (settlement.action === 'none') throw new Error('a release that changes nothing');
-    const outcome = await writeSettlement(target, record, settlement);
+    // After a rejection, use compare-and-swap, which every version of the guard accepts.
+    const write = rejections === 0 ? handOver : writeSettlement;
+    const outcome = await write(target, record, settlement);
     if (outcome.kind === 'done' && settlement.action === 'write') {
       for (const { id } of settlement.granted) {
         deps.observe({ type: 'granted', lock, to: id });

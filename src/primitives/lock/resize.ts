@@ -1,15 +1,17 @@
 import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
 import { invalid, LeaseholdError } from '../../util/errors.ts';
 import { annotated, microTime, PERMITS_ANNOTATION, type Lease } from '../../protocol/lease.ts';
-import { limitOf } from '../../protocol/mode.ts';
+import { isPausedFor, limitOf } from '../../protocol/mode.ts';
 import { leaseName, newMetadata, type LeaseName } from '../../protocol/lease-name.ts';
 import {
   formatResizing,
   isLimit,
+  isLockPaused,
   isPermits,
   isSameResizing,
   type PermitsOverride,
 } from '../../protocol/permits.ts';
+import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { parseRecord, type LockRecord } from '../../protocol/record.ts';
 import { lockSpec } from '../../protocol/settle.ts';
 import { writeRecord } from '../../kube/lease/write-record.ts';
@@ -64,7 +66,7 @@ export async function findSemaphore(
   stated?: number,
 ): Promise<SemaphoreSnapshot | undefined> {
   if (stated !== undefined && !isPermits(stated)) {
-    throw outOfRange('the number of permits that its programs state', 1, stated);
+    throw outOfRange('the number of permits that its programs are configured with', 1, stated);
   }
   const named = leaseName(name);
   const read = unlessNotFound(await casContext.api.get(named.lease), `semaphore ${name}`);
@@ -73,9 +75,39 @@ export async function findSemaphore(
       ? undefined
       : { name: named, record: undefined, stated, limit: stated };
   }
-  const record = semaphoreOf(read.body, name);
-  const of = stated ?? (await statedIn(casContext, record, name));
-  return { name: named, record, stated: of, limit: limitOf({ of }, record.resized) };
+  const record = parseRecord(read.body);
+  // A resize to the stated number resumes a paused lock of any mode.
+  if (!isLockPaused(record.resized)) checkIsSemaphore(record, name);
+  return snapshotOf(named, record, stated ?? (await statedIn(casContext, record, name)));
+}
+
+/**
+ * Reads a lock of any mode in order to pause it. The lock need not have a Lease. The stated number matters only to
+ * processes that use the lock as a semaphore, so it defaults to 1.
+ */
+export async function findLockToPause(
+  casContext: Pick<CasContext, 'api'>,
+  name: string,
+  stated?: number,
+): Promise<SemaphoreSnapshot> {
+  const named = leaseName(name);
+  const read = unlessNotFound(await casContext.api.get(named.lease), `lock ${name}`);
+  const record = read && parseRecord(read.body);
+  if (!record || stated !== undefined) return snapshotOf(named, record, stated ?? 1);
+  const withPermits = entriesOf(record).filter(({ of }) => of !== undefined);
+  const of = withPermits.every(podOfEntry)
+    ? (withPermits[0]?.of ?? record.resized?.stated ?? 1)
+    : await statedIn(casContext, record, name);
+  return snapshotOf(named, record, of);
+}
+
+export function snapshotOf(
+  name: LeaseName,
+  record: LockRecord | undefined,
+  stated: number,
+): SemaphoreSnapshot {
+  const isPaused = record && entriesOf(record).some((entry) => isPausedFor(entry, record.resized));
+  return { name, record, stated, limit: isPaused ? 0 : limitOf({ of: stated }, record?.resized) };
 }
 
 /**
@@ -96,7 +128,8 @@ export async function resize(
   const wanted = permits === stated ? undefined : { limit: permits, stated };
   const known = { lease: snapshot.record?.lease };
   return compareAndSwap<ResizeResult>(casContext, name.lease, known, (lease, inDoubt) => {
-    const record = lease && semaphoreOf(lease, name.original);
+    const record = lease && parseRecord(lease);
+    if (record && wanted && !isLockPaused(wanted)) checkIsSemaphore(record, name.original);
     if (hasPermits(record, stated, permits)) {
       if (!inDoubt) return { result: { kind: 'already' } };
       return { result: outcomeOf(snapshot.record, lease, false) };
@@ -121,6 +154,7 @@ export function hasPermits(
   const text = record?.lease.metadata.annotations?.[PERMITS_ANNOTATION];
   if (text === undefined || !record) return permits === stated;
   if (permits !== stated) return isSameResizing(record.resized, { limit: permits, stated });
+  if (isLockPaused(record.resized)) return false;
   // The caller wants to restore the declared number of permits. Nothing needs to change if the resize annotation
   // applies to a different declared number. An annotation that cannot be parsed must still be removed.
   return record.resized !== undefined && record.resized.stated !== stated;
@@ -170,17 +204,17 @@ function outcomeOf(
   return { kind: 'resized', lease, created: !before, deleted: !now, confirmed };
 }
 
-function semaphoreOf(lease: Lease, name: string): LockRecord {
-  const record = parseRecord(lease);
+function checkIsSemaphore(record: LockRecord, name: string): void {
   const entries = entriesOf(record).filter(({ version }) => version <= FORMAT_VERSION);
   const [other] = entries;
   if (other && !entries.some(({ mode }) => mode === 'permit')) {
+    const user = podOfEntry(other) ? 'a Pod' : 'a process';
+    const hint = isLockPaused(record.resized) ? '; to end its pause, use leasehold resume' : '';
     throw new LeaseholdError(
       'FOREIGN_LEASE',
-      `${name} is not a semaphore: a process uses it as a lock, in mode ${other.mode}`,
+      `${name} is not a semaphore: ${user} uses it as a lock, in mode ${other.mode}${hint}`,
     );
   }
-  return record;
 }
 
 /** Determines the declared number of permits from the record. */
@@ -198,7 +232,7 @@ async function statedIn(
   if (first === undefined) {
     if (record.resized) return record.resized.stated;
     throw invalid(
-      `the Lease of semaphore ${name} does not show how many permits its programs state: name that number (--stated)`,
+      `the Lease of semaphore ${name} does not show how many permits its programs are configured with: pass that number (--stated)`,
     );
   }
   const living: { readonly of: number; readonly entry: Entry }[] = [];
@@ -211,7 +245,7 @@ async function statedIn(
   const descriptions = living.map(({ of, entry }) => `${String(of)} (${entry.session})`);
   const known = descriptions.length > 0 ? descriptions : [...numbers.keys()].map(String);
   throw invalid(
-    `the programs of semaphore ${name} state different numbers of permits, ${known.join(' and ')}: choose one of them (--stated)`,
+    `the programs of semaphore ${name} are configured with different numbers of permits, ${known.join(' and ')}: choose one of them (--stated)`,
   );
 }
 

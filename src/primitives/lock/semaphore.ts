@@ -11,7 +11,7 @@ import { tryHold, untilHeld, type DetectDeadlock, type LockBackend } from './unt
 export interface SemaphoreOptions {
   /**
    * The number of permits in the whole cluster, from 1 to 1,000,000. Up to about 1,000 calls can hold permits at the
-   * same time; see `docs/semaphore.md`.
+   * same time; see `docs/guides/semaphore.md`.
    */
   readonly permits: number;
   /** See `LockOptions.lockDelay`. */
@@ -101,7 +101,7 @@ export class Semaphore {
 
   /**
    * Changes the number of permits. The change applies to all programs that passed the same `permits` option to
-   * `semaphore()` as this program. To undo the change, resize to that original number. See `docs/semaphore.md`.
+   * `semaphore()` as this program. To undo the change, resize to that original number. See `docs/guides/semaphore.md`.
    *
    * Sends one GET and one PUT, or a CREATE or DELETE if no permit is held.
    *

@@ -68,7 +68,7 @@ export function currentCaller(
  */
 export type CancelWait = () => Promise<unknown> | undefined;
 
-/** Whether a wait fails with `DEADLOCK` if it is part of a deadlock; see `docs/deadlocks.md`. */
+/** Whether a wait fails with `DEADLOCK` if it is part of a deadlock; see `docs/guides/deadlocks.md`. */
 export type DetectDeadlock =
   | boolean
   | {

@@ -1,6 +1,6 @@
 import { Observation } from '../../util/observation.ts';
 import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
-import type { LockRecord } from '../../protocol/record.ts';
+import { recordIn, type LockRecord } from '../../protocol/record.ts';
 import { settle, type RecordChange } from '../../protocol/settle.ts';
 import type { LeaseView } from '../../kube/lease/lease-view.ts';
 import { FollowedSessions } from '../../session/followed-sessions.ts';
@@ -199,6 +199,19 @@ export class WaitMonitor {
 
   get #now(): number {
     return this.#target.context.deps.clock.now();
+  }
+}
+
+/**
+ * Checks the sessions that still block a lock after its callers have given up. Waits that are too short to observe
+ * the holders, and too rare to share a {@link HolderHistory}, would otherwise never get past a dead holder.
+ */
+export function checkBlockers({ context, name, view }: LockTarget): void {
+  const record = recordIn(view.state()?.lease);
+  if (!record) return;
+  for (const entry of [...record.holders, ...record.queue.slice(0, OBSERVED_WAITERS)]) {
+    if (entry.version > FORMAT_VERSION || context.sessions.isCurrentEntry(entry)) continue;
+    context.deaths.checkInBackground(entry, name.original);
   }
 }
 

@@ -1,4 +1,5 @@
 import { formatEntry, parseEntry } from '../../protocol/entry.ts';
+import { handoverPatch } from '../../protocol/handover-patch.ts';
 import { microTime, versionOf } from '../../protocol/lease.ts';
 import { newMetadata } from '../../protocol/lease-name.ts';
 import {
@@ -10,6 +11,7 @@ import {
 import { lockSpec, settle, type RecordChange } from '../../protocol/settle.ts';
 import type { Failure, LeaseOutcome, Outcome } from '../../kube/outcome.ts';
 import { writeRecord } from '../../kube/lease/write-record.ts';
+import { isGuardDenial } from '../../kube/principal.ts';
 import type { Attempt, Grant, LockTarget } from './context.ts';
 
 /** A CREATE of the lock that was rejected, or whose outcome is unknown. */
@@ -146,4 +148,21 @@ export async function writeSettlement(
     view.removed(lease ? versionOf(lease) : record.version);
   }
   return outcome;
+}
+
+/** Like {@link writeSettlement} for the release of a holder, but does not conflict with joins where that is safe. */
+export async function handOver(
+  target: LockTarget,
+  record: LockRecord,
+  settlement: RecordChange,
+): Promise<Outcome<unknown>> {
+  const { context, name, view } = target;
+  const patch = handoverPatch(record, settlement, microTime(context.deps.clock.wall()));
+  if (!patch) return writeSettlement(target, record, settlement);
+  const outcome = await context.api.jsonPatch(name.lease, patch);
+  if (outcome.kind === 'done') view.wrote(outcome.body);
+  if (outcome.kind !== 'refused') return outcome;
+  // A failed test or a denial by the guard means that the record has changed, so retry at once, as after a conflict.
+  const hasChanged = outcome.status === 422 || isGuardDenial(outcome.message);
+  return hasChanged ? { ...outcome, status: 409 } : outcome;
 }

@@ -125,13 +125,13 @@ export class LiveRun implements ScheduledRun {
     if (this.#clock.now() < this.#until) return undefined;
     return new LeaseholdError(
       'TIMEOUT',
-      `the run of ${this.name} has taken longer than atMost (${this.#limitText()}): stop its work, as another run may begin; give more time if it needs that`,
+      `the run of ${this.name} has taken longer than atMost (${this.#limitText()}): stop its work, as another run may begin; raise atMost if it needs more time`,
     );
   }
 
   #limitText(): string {
     const { atMost, tryNumber } = this.#begun.run;
-    return `${String(atMost)} ms${tryNumber === 1 ? '' : ', which earlier tries have left'}`;
+    return `${String(atMost)} ms${tryNumber === 1 ? '' : ' left after the earlier tries'}`;
   }
 
   #end<T>(value: T | undefined, thrown: { readonly error: unknown } | undefined): RunEnd<T> {

@@ -2,6 +2,7 @@ import { foreignCron, hasAmbiguousWeekdays } from '../../protocol/cron-dialects.
 import { secondsHint, milliseconds, textOfDuration, type Duration } from '../../util/duration.ts';
 import { invalid } from '../../util/errors.ts';
 import type { Plan } from '../../protocol/schedule.ts';
+import { springDifference, standardCron } from '../../protocol/spring-cron.ts';
 import { ticksOf, type Ticks } from '../../protocol/ticks.ts';
 
 /** When a job runs, and for how long. Give either `every` or `cron`. */
@@ -13,7 +14,7 @@ export interface OnceOptions {
   readonly every?: Duration;
   /**
    * A cron expression: minute, hour, day of the month, month and day of the week, with an optional first field for the
-   * second. `L`, `W` and `#` are supported.
+   * second. `L`, `W`, `#`, `?` and steps such as `0/5` are supported.
    */
   readonly cron?: string;
   /** The IANA time zone of `cron`, such as `'Europe/Berlin'`. The default is UTC. */
@@ -66,20 +67,14 @@ export function planOf(
     fail('set either every or cron: exactly one of them');
   }
   if (timeZone !== undefined && cron === undefined) {
-    fail('timeZone works only with cron: every counts from 1970 in UTC');
+    fail('timeZone works only with cron: the option every is aligned to the Unix epoch, in UTC');
   }
   const foreign = cron === undefined ? undefined : foreignCron(cron);
   if (foreign) {
     fail(`${JSON.stringify(cron)} is written as for ${foreign.of}: write ${foreign.options}`);
   }
-  if (cron !== undefined && hasAmbiguousWeekdays(cron) && !warnedCrons.has(cron)) {
-    warnedCrons.add(cron);
-    process.emitWarning(
-      `leasehold: job ${name}: 1 is Monday in ${JSON.stringify(cron)}, and Sunday in Quartz: write names, such as MON`,
-    );
-  }
   // Validate at run time, because JavaScript callers have no type checks.
-  if (!['skip', 'last'].includes(catchUp)) fail(`catchUp is 'skip' or 'last'`);
+  if (!['skip', 'last'].includes(catchUp)) fail(`catchUp must be 'skip' or 'last'`);
   const every = options.every === undefined ? undefined : milliseconds(options.every, 'every');
   if (every !== undefined && (every < MIN_DURATION_MS || !Number.isInteger(every))) {
     const hint = secondsHint(options.every) ?? "give '1s' or more, in whole milliseconds";
@@ -92,13 +87,22 @@ export function planOf(
   }
   const atLeast = Math.ceil(milliseconds(options.atLeast ?? 0, 'atLeast'));
   if (!Number.isInteger(retries) || retries < 0 || retries > MAX_RETRIES) {
-    fail(`retries is a whole number from 0 to ${String(MAX_RETRIES)}`);
+    fail(`retries must be a whole number from 0 to ${String(MAX_RETRIES)}`);
   }
   const backoff = Math.ceil(milliseconds(options.backoff ?? DEFAULT_BACKOFF, 'backoff'));
-  const plan = { every, cron, timeZone, atMost, atLeast, catchUp, retries, backoff };
+  const plan = {
+    every,
+    cron: cron && standardCron(cron),
+    timeZone,
+    atMost,
+    atLeast,
+    catchUp,
+    retries,
+    backoff,
+  };
   const ticks = ticksOf(plan);
   const shortest = shortestGap(ticks, now);
-  if (shortest === undefined) fail(`the moment of cron ${JSON.stringify(cron)} never comes`);
+  if (shortest === undefined) fail(`cron ${JSON.stringify(cron)} never matches a date`);
   else if (atLeast >= shortest) {
     fail(
       `atLeast is ${String(atLeast)} ms, and there are ticks ${String(shortest)} ms apart: give a shorter one, or ticks would be skipped`,
@@ -110,7 +114,20 @@ export function planOf(
       `backoff is ${String(backoff)} ms, but a retry has to start within ${String(retryWindow)} ms, before ${retryWindow === atMost ? 'atMost is over' : 'the next tick'}: give a shorter one`,
     );
   }
+  if (cron !== undefined) warnIfAmbiguous(name, cron);
   return { plan, ticks };
+}
+
+/** Warns once about an expression that means something else in another scheduler. */
+function warnIfAmbiguous(name: string, cron: string): void {
+  const quoted = JSON.stringify(cron);
+  const difference = springDifference(cron);
+  const warning = hasAmbiguousWeekdays(cron)
+    ? `1 is Monday in ${quoted}, and Sunday in Quartz: write names, such as MON`
+    : difference && `${quoted} ${difference}`;
+  if (warning === undefined || warnedCrons.has(cron)) return;
+  warnedCrons.add(cron);
+  process.emitWarning(`leasehold: job ${name}: ${warning}`);
 }
 
 /**

@@ -11,6 +11,7 @@ import {
 } from '../../protocol/schedule.ts';
 import { withPausing, withRequest } from '../../protocol/schedule-writes.ts';
 import { compareAndSwap, type CasContext } from '../../kube/lease/compare-and-swap.ts';
+import type { Lease } from '../../protocol/lease.ts';
 import { unlessNotFound } from '../../kube/status-error.ts';
 
 /** A snapshot of a scheduled job, as shown to the user. */
@@ -24,13 +25,12 @@ export interface JobSnapshot {
 export type JobChange = 'changed' | 'already' | 'missing';
 
 export type RequestOutcome =
-  /**
-   * A process has started the requested run. `run` is undefined if the run was already gone from the job's Lease at the
-   * time of the read.
-   */
-  | { readonly kind: 'began'; readonly run: Pick<RunEntry, 'process' | 'tick'> | undefined }
+  /** A process has started the requested run. */
+  | { readonly kind: 'began'; readonly run: Pick<RunEntry, 'process' | 'tick'> }
   /** No process started the run in time, and none will, because the request was withdrawn. */
-  | { readonly kind: 'not-begun' };
+  | { readonly kind: 'not-begun' }
+  /** The job's Lease was deleted, and the request with it. A process may have started the run just before. */
+  | { readonly kind: 'missing' };
 
 const POLL_MS = 200;
 
@@ -113,32 +113,42 @@ export function requestRun(
  * Waits until a process has started the requested run. Withdraws the request if it expires first. Sends a GET every 200
  * ms.
  *
+ * @param job - the job's Lease, as read before the request
  * @throws LeaseholdError if the Lease cannot be read or written
  */
 export async function awaitRun(
   casContext: CasContext,
-  name: string,
+  job: Lease,
   request: RunRequest,
 ): Promise<RequestOutcome> {
+  const { name, uid } = job.metadata;
   const { api, clock } = casContext;
   const until = clock.now() + MAX_START_DELAY_MS;
   while (clock.now() < until) {
     const found = unlessNotFound(await api.get(name), `job ${name}`);
     const record = found && parseSchedule(found.body);
-    if (record?.request?.id !== request.id) return { kind: 'began', run: runOf(record, request) };
+    if (record?.request?.id !== request.id) return outcomeOf(record, request, uid);
     await pause(clock, POLL_MS);
   }
-  return compareAndSwap<RequestOutcome>(casContext, name, undefined, (lease, inDoubt) => {
+  return compareAndSwap<RequestOutcome>(casContext, name, undefined, (lease) => {
     const record = lease && parseSchedule(lease);
-    if (record?.request?.id !== request.id) {
-      const run = runOf(record, request);
-      return { result: inDoubt && !run ? { kind: 'not-begun' } : { kind: 'began', run } };
-    }
+    if (record?.request?.id !== request.id) return { result: outcomeOf(record, request, uid) };
     return {
       write: () => api.replace(withRequest(record, undefined)),
       done: () => ({ kind: 'not-begun' }),
     };
   });
+}
+
+/** Explains why the request is no longer in the job's Lease. Another caller that shares it may have withdrawn it. */
+function outcomeOf(
+  record: ScheduleRecord | undefined,
+  request: RunRequest,
+  uid: string | undefined,
+): RequestOutcome {
+  const run = runOf(record, request);
+  if (run) return { kind: 'began', run };
+  return { kind: record && record.lease.metadata.uid === uid ? 'not-begun' : 'missing' };
 }
 
 function runOf(record: ScheduleRecord | undefined, { id }: RunRequest) {

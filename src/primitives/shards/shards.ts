@@ -76,7 +76,7 @@ export class Shards {
    * Makes this process a member, and calls `work` for each shard that the member owns. When `signal` aborts or the
    * client is closed, the member stops its work and hands its shards over. Then `run` resolves.
    *
-   * `work` must stop when its `signal` aborts, because the next owner cannot start before then. `docs/shards.md` says
+   * `work` must stop when its `signal` aborts, because the next owner cannot start before then. `docs/guides/shards.md` says
    * what happens if `work` returns earlier or throws.
    *
    * @example
@@ -158,7 +158,7 @@ function shardName(name: string, shard: number): string {
 /** @throws LeaseholdError `INVALID_ARGUMENT` */
 function checkCount(count: number): void {
   if (Number.isSafeInteger(count) && count >= 1 && count <= MAX_SHARDS) return;
-  throw invalid(`there are from 1 to ${String(MAX_SHARDS)} shards: count is ${String(count)}`);
+  throw invalid(`the shard count must be from 1 to ${String(MAX_SHARDS)}, not ${String(count)}`);
 }
 
 /** All shards of one process in one namespace. */

@@ -77,7 +77,7 @@ export class Barrier {
 
   /**
    * Resets the barrier to the number of parties that this program declares. Waiting calls fail with `BROKEN`. See
-   * `docs/barrier.md`.
+   * `docs/guides/counter-latch-barrier.md`.
    *
    * @throws LeaseholdError as {@link Counter.add}
    */

@@ -55,7 +55,7 @@ export class Latch {
   async countDown(n = 1, options: WaitOptions = {}): Promise<number> {
     if (!isLatchCount(n)) {
       throw invalid(
-        `a latch is counted down by a whole number from 1 to 1,000,000,000: this is ${String(n)}`,
+        `a latch must be counted down by a whole number from 1 to 1,000,000,000, not ${String(n)}`,
       );
     }
     return this.#cell().change({ do: 'down', n }, options);
@@ -83,7 +83,7 @@ export class Latch {
   }
 
   /**
-   * Closes the latch and resets it to the count that this program declares. See `docs/latch.md`.
+   * Closes the latch and resets it to the count that this program declares. See `docs/guides/counter-latch-barrier.md`.
    *
    * @throws LeaseholdError as {@link Latch.countDown}, except `STATE_DISAGREES`
    */

@@ -45,6 +45,8 @@ export function freePlaces(record: LockRecord | undefined): number {
  * fail.
  */
 export function mayEnqueue(record: LockRecord | undefined, pod: WaitingPod): boolean {
+  // A Pod that waits for another controller, such as Kueue, would hold the lock without being able to start.
+  if (pod.otherGates.length > 0) return false;
   return [...(record?.holders ?? []), ...(record?.queue ?? [])].every((entry) => {
     const owner = podOfEntry(entry);
     return owner ? owner.uid !== pod.uid : !contradicts(pod.request, entry);

@@ -4,6 +4,7 @@ import { sessionPrefix } from '../lease-name.ts';
 import { ANY_CONTAINER, CONTAINER_ANNOTATION, ROLE_LABEL, type Lease } from '../lease.ts';
 import { NEVER_EXPIRES } from '../record.ts';
 import type { LockingPod, WaitingPod } from './locking-pod.ts';
+import { formatUntil, parseUntil } from './request.ts';
 
 /**
  * The label of a session that the operator has created for a Pod. The value is the Pod's uid. Such a session must not
@@ -24,27 +25,37 @@ export interface EntryPod {
   readonly uid: string;
   /** The Pod's `terminationGracePeriodSeconds`. It is needed after the Pod is deleted. */
   readonly graceSeconds: number;
+  /** The namespace of the lock that the entry was written to. Entries of older operators have none. */
+  readonly lockNamespace?: string;
   readonly untilReady: boolean;
+  readonly untilExited: string | undefined;
   readonly atMostSeconds: number | undefined;
 }
 
+/** Entries are immutable, and the operator's diagnosis reads each one many times, every few seconds. */
+const parsedPods = new WeakMap<object, EntryPod | undefined>();
+
 /** Returns the Pod that this holder or waiter entry belongs to. Undefined if the entry belongs to a process. */
-export function podOfEntry({
-  version,
-  text,
-}: Pick<Entry, 'version' | 'text'>): EntryPod | undefined {
-  if (version > FORMAT_VERSION || !text.includes(' pod=')) return undefined;
+export function podOfEntry(entry: Pick<Entry, 'version' | 'text'>): EntryPod | undefined {
+  if (entry.version > FORMAT_VERSION || !entry.text.includes(' pod=')) return undefined;
+  if (!parsedPods.has(entry)) parsedPods.set(entry, parsePod(entry.text));
+  return parsedPods.get(entry);
+}
+
+function parsePod(text: string): EntryPod | undefined {
   const fields = parsePairs(text);
   const uid = fields?.get('pod');
   const [, namespace, name] =
     /^([a-z0-9-]+)\/([a-z0-9][a-z0-9.-]*)$/.exec(fields?.get('name') ?? '') ?? [];
   if (!fields || !uid || !namespace || !name) return undefined;
+  const lockNamespace = fields.get('in');
   return {
     namespace,
     name,
     uid,
     graceSeconds: positiveInteger(fields.get('grace')) ?? 0,
-    untilReady: fields.get('until') === 'ready',
+    ...(lockNamespace !== undefined && { lockNamespace }),
+    ...parseUntil(fields.get('until')),
     atMostSeconds: positiveInteger(fields.get('atmost')),
   };
 }
@@ -64,7 +75,8 @@ export function formatPodEntry(
     pod: uid,
     name: `${namespace}/${name}`,
     grace: Math.min(graceSeconds, NEVER_EXPIRES),
-    until: request.untilReady ? 'ready' : undefined,
+    in: request.namespace,
+    until: formatUntil(request),
     atmost: request.atMostSeconds,
   };
   return formatEntry({

@@ -1,6 +1,7 @@
 import { list, objectAt, parseTime, text, type Json } from '../../util/lenient-json.ts';
-import { hasEnded } from '../container-state.ts';
 import { parseVersion } from '../lease.ts';
+import { podLifecycle, type PodLifecycle } from './pod-end.ts';
+import { podHealth, type PodHealth } from './pod-health.ts';
 import {
   FENCE_ANNOTATION,
   LOCK_GATE,
@@ -16,7 +17,7 @@ export const POD_LOCK_FIELD_MANAGER = 'leasehold-pod-locks';
 const DEFAULT_GRACE_SECONDS = 30;
 
 /** The fields of a Pod that matter for Pod locks. Times are in milliseconds since the epoch, by the API server's clock. */
-export interface LockingPod {
+export interface LockingPod extends PodLifecycle, PodHealth {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
@@ -41,22 +42,24 @@ export interface LockingPod {
   readonly node: string;
   readonly phase: string;
   readonly isReady: boolean;
-  /** When the control plane marked the Pod as not ready because its node is not ready. */
-  readonly nodeNotReadySince: number | undefined;
   /** The scheduler's message, if it finds no node for the Pod. */
   readonly unschedulable: string | undefined;
+  readonly deletedAt: number | undefined;
   /** For a terminating Pod: when its grace period ends. */
   readonly deletionDeadline: number | undefined;
   readonly graceSeconds: number;
-  /**
-   * Undefined while the Pod may start or restart a container. `proven`: no container runs, or ever will. `unproven`:
-   * the phase is terminal, but the kubelet has not confirmed that all containers have exited.
-   */
-  readonly end: 'proven' | 'unproven' | undefined;
+  readonly finalizers: readonly string[];
   /** When the last container exited, by the node's clock. Undefined if none has. */
   readonly lastExitAt: number | undefined;
-  /** The Deployment that owns the Pod, and the hash of the Pod's template. */
-  readonly deployment: { readonly name: string; readonly revision: string } | undefined;
+  readonly workload: Workload | undefined;
+}
+
+/** The owner of a Pod that replaces it in a rolling update. */
+export interface Workload {
+  readonly kind: 'Deployment' | 'StatefulSet' | 'DaemonSet';
+  readonly name: string;
+  /** The hash of the Pod's template. */
+  readonly revision: string;
 }
 
 /** Returns undefined if the object is not a Pod. */
@@ -73,16 +76,14 @@ export function lockingPod(pod: unknown): LockingPod | undefined {
   const gates = list(spec.schedulingGates).map((gate) => text(gate.name));
   const isGated = gates.includes(LOCK_GATE);
   const parsed =
-    parseRequest(namespace, labels, annotations) ?? (isGated ? GATE_WITHOUT_LABEL : undefined);
+    parseRequest(namespace, labels, annotations, spec) ??
+    (isGated ? GATE_WITHOUT_LABEL : undefined);
   const condition = (type: string): Json =>
     list(status.conditions).find((one) => one.type === type) ?? {};
   const scheduled = condition('PodScheduled');
   const ready = condition('Ready');
-  // The node controller clears only `Ready`. The kubelet also clears `ContainersReady`, except for a readiness gate.
-  const isNodeNotReady =
-    ready.status === 'False' &&
-    condition('ContainersReady').status === 'True' &&
-    list(spec.readinessGates).length === 0;
+  const deletionDeadline = parseTime(metadata.deletionTimestamp);
+  const deletionGraceMs = (Number(metadata.deletionGracePeriodSeconds) || 0) * 1_000;
   const graces = [
     spec.terminationGracePeriodSeconds ?? DEFAULT_GRACE_SECONDS,
     metadata.deletionGracePeriodSeconds,
@@ -99,18 +100,21 @@ export function lockingPod(pod: unknown): LockingPod | undefined {
     lockNamespace: text(annotations[LOCK_NAMESPACE_ANNOTATION]) || namespace,
     isGated,
     otherGates: gates.filter((gate) => gate !== LOCK_GATE),
-    fence: text(annotations[FENCE_ANNOTATION]) || undefined,
+    // A Pod that was restored from a backup still has the token of the original.
+    fence: isGated ? undefined : text(annotations[FENCE_ANNOTATION]) || undefined,
     ungatedAt: ungatedAt(metadata),
     node: text(spec.nodeName),
     phase: text(status.phase) || 'Pending',
     isReady: ready.status === 'True',
-    nodeNotReadySince: isNodeNotReady ? parseTime(ready.lastTransitionTime) : undefined,
+    ...podHealth(spec, status),
     unschedulable: scheduled.reason === 'Unschedulable' ? text(scheduled.message) : undefined,
-    deletionDeadline: parseTime(metadata.deletionTimestamp),
+    deletedAt: deletionDeadline && deletionDeadline - deletionGraceMs,
+    deletionDeadline,
     graceSeconds: Math.max(0, ...graces.filter((seconds) => typeof seconds === 'number')),
-    end: endOf(metadata, spec, status),
+    finalizers: Array.isArray(metadata.finalizers) ? metadata.finalizers.map(text) : [],
+    ...podLifecycle(metadata, spec, status),
     lastExitAt: lastExitAt(status),
-    deployment: deploymentOf(metadata, labels),
+    workload: workloadOf(metadata, labels),
   };
 }
 
@@ -134,51 +138,6 @@ export function byArrival(
   return Number(parseVersion(a.resourceVersion) - parseVersion(b.resourceVersion));
 }
 
-function endOf(metadata: Json, spec: Json, status: Json): LockingPod['end'] {
-  const isTerminal = status.phase === 'Succeeded' || status.phase === 'Failed';
-  if (text(spec.nodeName) === '') {
-    // An unscheduled Pod never runs if it is terminating or in a terminal phase. The API server does not bind a
-    // terminating Pod to a node, and no kubelet starts a Pod in a terminal phase.
-    return isTerminal || text(metadata.deletionTimestamp) !== '' ? 'proven' : undefined;
-  }
-  if (!isTerminal) return undefined;
-  return isPhaseFromKubelet(metadata) && haveAllExited(spec, status) ? 'proven' : 'unproven';
-}
-
-/**
- * Whether the writer of the container statuses also wrote the phase. The control plane sets the phase `Failed` for the
- * Pods of a lost node. Their container statuses are then stale, and a terminated container may have restarted.
- */
-function isPhaseFromKubelet(metadata: Json): boolean {
-  return list(metadata.managedFields).some(({ fieldsV1 }) => {
-    const fields = objectAt(fieldsV1, 'f:status');
-    return 'f:phase' in fields && 'f:containerStatuses' in fields;
-  });
-}
-
-/** Whether each container has exited, or never started because an init container failed. */
-function haveAllExited(spec: Json, status: Json): boolean {
-  const statuses = [
-    ...list(status.initContainerStatuses),
-    ...list(status.containerStatuses),
-    ...list(status.ephemeralContainerStatuses),
-  ];
-  const stateOf = ({ name }: Json): Json =>
-    objectAt(
-      statuses.find((one) => one.name === name),
-      'state',
-    );
-  const initContainers = list(spec.initContainers);
-  const hasInitFailed = initContainers.some((container) => {
-    const state = stateOf(container);
-    const isSidecar = container.restartPolicy === 'Always';
-    return !isSidecar && hasEnded(state) && objectAt(state, 'terminated').exitCode !== 0;
-  });
-  return [...initContainers, ...list(spec.containers), ...list(spec.ephemeralContainers)]
-    .map(stateOf)
-    .every((state) => hasEnded(state) || (hasInitFailed && state.waiting !== undefined));
-}
-
 function lastExitAt(status: Json): number | undefined {
   const times = [...list(status.initContainerStatuses), ...list(status.containerStatuses)].flatMap(
     ({ state }) => parseTime(objectAt(state, 'terminated').finishedAt) ?? [],
@@ -193,10 +152,14 @@ function ungatedAt(metadata: Json): number | undefined {
   return parseTime(write?.time);
 }
 
-function deploymentOf(metadata: Json, labels: Json): LockingPod['deployment'] {
+function workloadOf(metadata: Json, labels: Json): Workload | undefined {
+  for (const { kind, name } of list(metadata.ownerReferences)) {
+    if (kind !== 'StatefulSet' && kind !== 'DaemonSet') continue;
+    return { kind, name: text(name), revision: text(labels['controller-revision-hash']) };
+  }
   const revision = text(labels['pod-template-hash']);
   const owner = list(metadata.ownerReferences).find(({ kind }) => kind === 'ReplicaSet');
   const replicaSet = text(owner?.name);
   if (revision === '' || !replicaSet.endsWith(`-${revision}`)) return undefined;
-  return { name: replicaSet.slice(0, -revision.length - 1), revision };
+  return { kind: 'Deployment', name: replicaSet.slice(0, -revision.length - 1), revision };
 }

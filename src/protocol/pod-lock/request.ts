@@ -1,5 +1,5 @@
 import { MAX_TIMER_MS } from '../../util/duration.ts';
-import { text, type Json } from '../../util/lenient-json.ts';
+import { list, text, type Json } from '../../util/lenient-json.ts';
 import { leaseName, type LeaseName } from '../lease-name.ts';
 import { PERMITS_ANNOTATION } from '../lease.ts';
 import type { Mode } from '../mode.ts';
@@ -9,9 +9,14 @@ import { isPermits } from '../permits.ts';
 export const LOCK_LABEL = 'leasehold.dev/lock';
 /** The scheduling gate that keeps a Pod from starting until it holds its lock. */
 export const LOCK_GATE = 'leasehold.dev/lock';
+/**
+ * The finalizer of a holder whose grace period is 0. Without it, any deletion would remove the Pod at once, even an
+ * eviction from an unreachable node where it still runs.
+ */
+export const LOCK_FINALIZER = 'leasehold.dev/lock';
 export const MODE_ANNOTATION = 'leasehold.dev/mode';
 export const UNTIL_ANNOTATION = 'leasehold.dev/until';
-export const AT_MOST_ANNOTATION = 'leasehold.dev/at-most';
+const AT_MOST_ANNOTATION = 'leasehold.dev/at-most';
 export const LOCK_NAMESPACE_ANNOTATION = 'leasehold.dev/lock-namespace';
 /** The fencing token. The operator sets it in the same write that removes the gate. */
 export const FENCE_ANNOTATION = 'leasehold.dev/fence';
@@ -25,6 +30,8 @@ export interface PodLockRequest {
   /** In mode `permit`: the total number of permits. Each Pod takes one permit. */
   readonly of: number | undefined;
   readonly untilReady: boolean;
+  /** The container whose final exit ends the hold. */
+  readonly untilExited: string | undefined;
   readonly atMostSeconds: number | undefined;
 }
 
@@ -33,7 +40,8 @@ export interface InvalidRequest {
   readonly invalid: string;
 }
 
-const UNIT_SECONDS: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3_600 };
+const EXITED_PREFIX = 'exited:';
+const DURATION = /^(?=[1-9])(?:([0-9]{1,3})h)?(?:([0-9]{1,5})m)?(?:([0-9]{1,7})s)?$/;
 const DNS_LABEL = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
 
 /** Reads a Pod's label and annotations. Returns undefined if the Pod does not have the label. */
@@ -41,6 +49,7 @@ export function parseRequest(
   podNamespace: string,
   labels: Json,
   annotations: Json,
+  spec: Json = {},
 ): PodLockRequest | InvalidRequest | undefined {
   if (!(LOCK_LABEL in labels)) return undefined;
   const name = text(labels[LOCK_LABEL]);
@@ -62,11 +71,12 @@ export function parseRequest(
     return invalid(MODE_ANNOTATION, `remove it, or remove ${PERMITS_ANNOTATION}`);
   }
   const until = option(UNTIL_ANNOTATION) ?? 'end';
-  if (until !== 'ready' && until !== 'end') return invalid(UNTIL_ANNOTATION, 'use ready or end');
+  const untilFix = fixOfUntil(until, spec);
+  if (untilFix !== undefined) return invalid(UNTIL_ANNOTATION, untilFix);
   const atMost = option(AT_MOST_ANNOTATION);
   const atMostSeconds = atMost === undefined ? undefined : secondsOf(atMost);
   if (atMost !== undefined && atMostSeconds === undefined) {
-    return invalid(AT_MOST_ANNOTATION, 'use a duration such as 90s, 10m or 2h, up to 596h');
+    return invalid(AT_MOST_ANNOTATION, 'use a duration such as 90s, 10m or 1h30m, up to 596h');
   }
   const namespace = option(LOCK_NAMESPACE_ANNOTATION) ?? podNamespace;
   if (!DNS_LABEL.test(namespace)) {
@@ -79,13 +89,39 @@ export function parseRequest(
     name: leaseName(name),
     mode: permits === undefined ? lockMode : 'permit',
     of: permits === undefined ? undefined : Number(permits),
-    untilReady: until === 'ready',
+    ...parseUntil(until),
     atMostSeconds,
   };
 }
 
+type Until = Pick<PodLockRequest, 'untilReady' | 'untilExited'>;
+
+export function parseUntil(until = 'end'): Until {
+  const container = until.startsWith(EXITED_PREFIX) ? until.slice(EXITED_PREFIX.length) : '';
+  return { untilReady: until === 'ready', untilExited: container || undefined };
+}
+
+/** Returns undefined for the default, `end`. */
+export function formatUntil({ untilReady, untilExited }: Until): string | undefined {
+  return untilReady ? 'ready' : untilExited && EXITED_PREFIX + untilExited;
+}
+
+/** Returns undefined if the value is valid for this Pod. */
+function fixOfUntil(until: string, spec: Json): string | undefined {
+  if (until === 'end' || until === 'ready') return undefined;
+  const { untilExited } = parseUntil(until);
+  if (untilExited === undefined) return 'use end, ready or exited:<container>';
+  if (!list(spec.containers).some(({ name }) => name === untilExited)) {
+    return "name one of the Pod's containers";
+  }
+  if (spec.restartPolicy === 'Never' || spec.restartPolicy === 'OnFailure') return undefined;
+  return 'set restartPolicy to Never or OnFailure, because the container would restart';
+}
+
 function secondsOf(duration: string): number | undefined {
-  const [, count, unit = ''] = /^([1-9][0-9]{0,6})([smh])$/.exec(duration) ?? [];
-  const seconds = Number(count) * (UNIT_SECONDS[unit] ?? Number.NaN);
-  return seconds * 1_000 <= MAX_TIMER_MS ? seconds : undefined;
+  const match = DURATION.exec(duration);
+  if (!match) return undefined;
+  const [, hours = 0, minutes = 0, seconds = 0] = match;
+  const total = Number(hours) * 3_600 + Number(minutes) * 60 + Number(seconds);
+  return total * 1_000 <= MAX_TIMER_MS ? total : undefined;
 }

@@ -104,7 +104,7 @@ export class ApiServer implements AsyncDisposable {
   }
 
   /**
-   * Starts a server, which takes about 20 ms.
+   * Starts a server.
    *
    * @throws Error with the code `EADDRINUSE` if the port is taken
    * @throws TypeError if `initialResourceVersion` is invalid

@@ -123,7 +123,7 @@ interface Operation {
  *
  * @throws StatusError 422 if an operation fails
  */
-function jsonPatch(target: Json, operations: readonly Operation[]): unknown {
+export function jsonPatch(target: Json, operations: readonly Operation[]): unknown {
   const document = { whole: copyOf(target) };
   for (const operation of operations) applyOperation(document, operation);
   return document.whole;

@@ -1,0 +1,63 @@
+import { PERMITS_ANNOTATION } from './lease.ts';
+import { RELEASE_PREFIX, type LockRecord } from './record.ts';
+import { settledLease, type Settlement } from './settle.ts';
+
+/** An operation of a JSON patch (RFC 6902). A `test` for `null` passes if the path does not exist. */
+export type PatchOperation =
+  | { readonly op: 'test' | 'add'; readonly path: string; readonly value: unknown }
+  | { readonly op: 'remove'; readonly path: string };
+
+/**
+ * Processes that have left a full queue rejoin at its front, where a patch would often overtake them. So a long queue
+ * is served by compare-and-swap.
+ */
+const MAX_QUEUE_LENGTH = 32;
+
+/**
+ * Returns a JSON patch by which an exclusive holder releases a lock and grants it to the next waiters. The patch tests
+ * what the grant depends on instead of the resourceVersion, so it does not conflict with a process that joins the
+ * queue. See "Handover" in docs/protocol.md.
+ *
+ * @param settlement - the result of `settle()` with the holder leaving
+ * @returns undefined if the settlement needs a compare-and-swap
+ */
+export function handoverPatch(
+  record: LockRecord,
+  settlement: Settlement,
+  now: string,
+): readonly PatchOperation[] | undefined {
+  const [holder] = record.holders;
+  if (settlement.action !== 'write' || settlement.granted.length === 0) return undefined;
+  if (holder?.mode !== 'exclusive' || record.holders.length > 1) return undefined;
+  // The guard compares the new token with the holder's. The creator's entry has none.
+  if (holder.fence === undefined || record.queue.length > MAX_QUEUE_LENGTH) return undefined;
+
+  const { metadata, spec } = record.lease;
+  const settled = settledLease(record, settlement, now);
+  const before = metadata.annotations ?? {};
+  const after = settled.metadata.annotations ?? {};
+  const changed = Object.keys({ ...before, ...after }).filter((key) => before[key] !== after[key]);
+  const tested = new Set([...changed, PERMITS_ANNOTATION, RELEASE_PREFIX + holder.id]);
+  return [
+    test('/metadata/uid', record.uid),
+    test('/metadata/labels', metadata.labels),
+    // Every other settlement changes the spec.
+    test('/spec', spec),
+    ...[...tested].map((key) => test(annotationPath(key), before[key])),
+    ...changed.map((key) => set(annotationPath(key), after[key])),
+    set('/spec', settled.spec),
+  ];
+}
+
+function test(path: string, value: unknown): PatchOperation {
+  return { op: 'test', path, value: value ?? null };
+}
+
+function set(path: string, value: unknown): PatchOperation {
+  return value === undefined ? { op: 'remove', path } : { op: 'add', path, value };
+}
+
+/** Returns the JSON pointer of an annotation. Its key cannot contain `~`, so only `/` is escaped. */
+function annotationPath(key: string): string {
+  return `/metadata/annotations/${key.replace('/', '~1')}`;
+}

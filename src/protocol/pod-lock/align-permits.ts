@@ -1,0 +1,31 @@
+import { positiveInteger, withField, type Entry } from '../entry.ts';
+import { parsePairs } from '../../util/pairs.ts';
+import { annotated, type Lease } from '../lease.ts';
+import { limitOf } from '../mode.ts';
+import { HOLDER_PREFIX, QUEUE_PREFIX, type LockRecord } from '../record.ts';
+import { podOfEntry } from './entry.ts';
+
+/**
+ * Lets Pods with different numbers of permits share a lock, as they must while a manifest changes. Entries hold together
+ * only if their `of` is equal. So this sets each `of` to the strictest number, and keeps the Pod's own in `permits`.
+ *
+ * @returns undefined if nothing changes, or if a process uses the lock: its number cannot be changed
+ */
+export function alignedLease({ lease, holders, queue, resized }: LockRecord): Lease | undefined {
+  const entries = [...holders, ...queue].filter(({ mode }) => mode === 'permit');
+  if (!entries.every(podOfEntry)) return undefined;
+  const limit = (of: number): number => limitOf({ of }, resized);
+  const [strictest] = entries.map(statedPermits).sort((a, b) => limit(a) - limit(b) || a - b);
+  const changes = entries
+    .filter(({ of }) => of !== strictest)
+    .map((entry) => {
+      const key = (holders.includes(entry) ? HOLDER_PREFIX : QUEUE_PREFIX) + entry.id;
+      const text = withField(entry.text, 'permits', String(statedPermits(entry)));
+      return [key, withField(text, 'of', String(strictest))] as const;
+    });
+  return changes.length === 0 ? undefined : annotated(lease, Object.fromEntries(changes));
+}
+
+function statedPermits({ text, of = 1 }: Entry): number {
+  return positiveInteger(parsePairs(text)?.get('permits')) ?? of;
+}
