@@ -7,6 +7,7 @@ import tseslint from 'typescript-eslint';
 const LAYERS = [
   'util',
   'protocol',
+  'diagnosis',
   'kube',
   'session',
   'primitives',

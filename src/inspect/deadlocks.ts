@@ -6,10 +6,11 @@ import {
 } from '../protocol/deadlock.ts';
 import type { LockFacts, SessionFacts } from './facts.ts';
 import { namesOf, type Snapshot } from './snapshot.ts';
+import type { DeadlockMemberView, DeadlockView } from './views.ts';
 
 /**
  * The certainty levels of a deadlock, highest first. Each level lists the kinds of waits that are allowed in the
- * deadlock's cycle. See `docs/deadlocks.md`.
+ * deadlock's cycle. See `docs/guides/deadlocks.md`.
  */
 const PROOFS: readonly ['certain' | 'likely' | 'possible', readonly SessionWait['kind'][]][] = [
   ['certain', ['awaited', 'yields']],
@@ -19,9 +20,9 @@ const PROOFS: readonly ['certain' | 'likely' | 'possible', readonly SessionWait[
 
 /**
  * Finds cycles of processes that wait for each other's locks, the most certain first. A cycle is omitted if one of its
- * waiters is already part of a reported cycle. See `docs/deadlocks.md`.
+ * waiters is already part of a reported cycle. See `docs/guides/deadlocks.md`.
  */
-export function deadlocksIn(snapshot: Snapshot) {
+export function deadlocksIn(snapshot: Snapshot): DeadlockView[] {
   const liveLocks = snapshot.facts
     .filter((one) => one.kind === 'lock')
     .map(withLiveEntries(snapshot));
@@ -85,20 +86,18 @@ function processWaits(locks: readonly ContendedLock[]): SessionWait[] {
   );
 }
 
-function participantOf(snapshot: Snapshot, { wait, holds, waitsFor }: Participant) {
+function participantOf(
+  snapshot: Snapshot,
+  { wait, holds, waitsFor }: Participant,
+): DeadlockMemberView {
   const { process, pod } = snapshot.sessionNamed(wait.namespace, wait.session) ?? {};
   const entry = waitsFor.queue.find(({ id }) => id === wait.behind);
   return {
     session: wait.session,
     process: process ?? null,
     pod: pod ?? null,
-    /** The lock that this process holds. The previous process in the cycle waits for this lock. */
     holds: namesOf(holds),
     waitsFor: namesOf(waitsFor),
-    /**
-     * The attempt id of the waiter. If the lock is held by another task of the same process, this is the attempt id of
-     * that holding task.
-     */
     attempt: wait.behind,
     waitedSeconds: snapshot.age(entry?.since),
   };

@@ -57,6 +57,8 @@ export interface LiveViewListener {
   touched?(facts: Facts): void;
   /** A Pod that requests a lock was listed, written or deleted. */
   podsChanged?(): void;
+  /** Called when the watch of Pods fails although that of Leases works, and with undefined when it works again. */
+  podWatchFailed?(failure: string | undefined): void;
   /** Called when the view becomes stale. The view stays stale until `listed()` or `resumed()` is called. */
   stale(failure: Failure): void;
   resumed(): void;
@@ -76,6 +78,7 @@ export class LiveView {
   readonly #pods: PodWatch;
   readonly #podChanges: PodChanges;
   #havePodsChanged = false;
+  #isPodWatchFailing = false;
   readonly #heartbeats = new Heartbeats();
   /**
    * The sessions and leaders that seem to have missed a renewal and still need a confirming read. The value is the
@@ -243,6 +246,11 @@ export class LiveView {
   }
 
   #reportPods(): void {
+    const { failure } = this.#pods;
+    if (this.#isPodWatchFailing !== (failure !== undefined)) {
+      this.#isPodWatchFailing = failure !== undefined;
+      this.#listener.podWatchFailed?.(failure);
+    }
     if (!this.#havePodsChanged && !this.#podChanges.hasUnreported) return;
     this.#havePodsChanged = false;
     this.#podChanges.compare(this.snapshot());

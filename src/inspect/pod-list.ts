@@ -2,6 +2,8 @@ import { isAborted } from '../util/abort.ts';
 import type { Clock, Random } from '../util/clock.ts';
 import { CollectionWatch } from '../kube/informer/collection-watch.ts';
 import { collect, type Collection } from '../kube/informer/collection.ts';
+import { lacksPermission } from '../kube/rejection.ts';
+import { errorOf } from '../kube/status-error.ts';
 import type { Requests } from '../kube/transport/transport.ts';
 import { podOfEntry } from '../protocol/pod-lock/entry.ts';
 import { lockingPod, type LockingPod } from '../protocol/pod-lock/locking-pod.ts';
@@ -13,6 +15,8 @@ export interface PodList {
   readonly pods: readonly LockingPod[];
   /** Whether the Pods of all namespaces, of some, or of none could be listed. */
   readonly listed: 'all' | 'some' | 'none';
+  /** Why Pods are missing from the list. Undefined if none are, or if the user may not list them. */
+  readonly failure?: string | undefined;
   /** The namespace whose Leases were read; all if undefined. The locks of other namespaces are unknown. */
   readonly namespace: string | undefined;
 }
@@ -40,15 +44,18 @@ export async function listPods(
     openWatch: (...request) => requests.openWatch(...request),
     close: () => requests.close(),
   };
+  let failure: string | undefined;
   const list = async (within: string | undefined) => {
     const outcome = await collect(limited, podCollection(within, lock), lockingPod, signal);
-    return outcome.kind === 'done' ? outcome.body.items : undefined;
+    if (outcome.kind === 'done') return outcome.body.items;
+    if (!lacksPermission(outcome)) failure ??= errorOf(outcome, 'list Pods').message;
+    return undefined;
   };
   const all = await list(undefined);
   if (all) return { pods: all, listed: 'all', namespace };
   const lists = await Promise.all([...podNamespaces(namespace, facts)].map(list));
   const allowed = lists.filter((pods) => pods !== undefined);
-  return { pods: allowed.flat(), listed: allowed.length > 0 ? 'some' : 'none', namespace };
+  return { pods: allowed.flat(), listed: allowed.length > 0 ? 'some' : 'none', failure, namespace };
 }
 
 interface WatchDeps {
@@ -57,13 +64,15 @@ interface WatchDeps {
   readonly random: Random;
 }
 
-/** Keeps the result of {@link listPods} up to date. Failures are not reported: the last known Pods stay. */
+/** Keeps the result of {@link listPods} up to date. While a watch fails, its Pods count as not listed. */
 export class PodWatch {
   readonly #deps: WatchDeps;
   readonly #namespace: string | undefined;
   readonly #onChange: () => void;
   /** The Pods by uid, for each namespace that could be listed. The key of the cluster-wide list is undefined. */
   readonly #lists = new Map<string | undefined, Map<string, LockingPod>>();
+  /** Why each failing watch fails, with the same keys. */
+  readonly #failures = new Map<string | undefined, string>();
   /** The namespaces to watch if the cluster-wide list is forbidden. */
   readonly #fallbacks: Set<string>;
   #watchFallback: ((namespace: string) => void) | undefined;
@@ -81,8 +90,13 @@ export class PodWatch {
     return {
       pods: lists.flatMap((pods) => [...pods.values()]),
       listed: all ? 'all' : lists.length > 0 ? 'some' : 'none',
+      failure: this.failure,
       namespace: this.#namespace,
     };
+  }
+
+  get failure(): string | undefined {
+    return this.#lists.has(undefined) ? undefined : [...this.#failures.values()][0];
   }
 
   /** Watches until the signal aborts. */
@@ -108,6 +122,7 @@ export class PodWatch {
     let pods = new Map<string, LockingPod>();
     const publish = (): void => {
       this.#lists.set(namespace, pods);
+      this.#failures.delete(namespace);
       this.#onChange();
     };
     const watch = new CollectionWatch(this.#deps, podCollection(namespace), lockingPod, {
@@ -124,11 +139,14 @@ export class PodWatch {
         publish();
       },
       resumed: publish,
-      interrupted: (failure) => {
-        if (failure.kind !== 'refused' || failure.status !== 403) return;
-        // A user may have the verb `list` without `watch`. That list would stay stale for ever.
-        if (this.#lists.delete(namespace)) this.#onChange();
-        onForbidden?.();
+      interrupted: (failure, everListed) => {
+        // A user who has the verb `list` without `watch` needs to know which one is missing.
+        if (lacksPermission(failure) && !everListed) this.#failures.delete(namespace);
+        else this.#failures.set(namespace, errorOf(failure, 'watch Pods').message);
+        // Stale Pods beside current Leases would look like problems of the locks.
+        this.#lists.delete(namespace);
+        this.#onChange();
+        if (lacksPermission(failure)) onForbidden?.();
       },
     });
     void watch.run(signal);

@@ -3,11 +3,12 @@ import { entryOf, isPaused, type LastRun, type RunEntry } from '../protocol/sche
 import { ticksOf } from '../protocol/ticks.ts';
 import type { ScheduleFacts } from './facts.ts';
 import type { Snapshot } from './snapshot.ts';
+import type { LastRunView, RunView, ScheduleView } from './views.ts';
 
 /** The latest time that `Date` supports: milliseconds since the epoch. */
 const MAX_DATE_MS = 8.64e15;
 
-export function scheduleView(facts: ScheduleFacts, snapshot: Snapshot) {
+export function scheduleView(facts: ScheduleFacts, snapshot: Snapshot): ScheduleView {
   const { namespace, name, lease, plan, run, last, earlier, unreadable } = facts;
   const running = run ? runView(namespace, run, snapshot) : null;
   const next = nextTick(facts, snapshot.at);
@@ -33,7 +34,7 @@ export function scheduleView(facts: ScheduleFacts, snapshot: Snapshot) {
     lastRuns,
     next: next === undefined ? null : rfc3339(next),
     nextSeconds: next === undefined ? null : Math.ceil((next - snapshot.at) / 1_000),
-  } as const;
+  };
 }
 
 /** Whether the job is paused, and by whom, since when and why. */
@@ -48,13 +49,13 @@ export function pauseView(job: Pick<ScheduleFacts, 'pausing'>) {
   };
 }
 
-function stateOf(run: ReturnType<typeof runView> | null) {
+function stateOf(run: RunView | null): ScheduleView['state'] {
   if (!run) return 'idle';
   if (run.void) return 'void';
   return run.sessionState === 'live' ? 'running' : run.sessionState;
 }
 
-function runView(namespace: string, run: RunEntry, snapshot: Snapshot) {
+function runView(namespace: string, run: RunEntry, snapshot: Snapshot): RunView {
   const own = snapshot.entry(namespace, entryOf(run), run.began);
   return {
     tick: rfc3339(run.tick),
@@ -73,7 +74,7 @@ function runView(namespace: string, run: RunEntry, snapshot: Snapshot) {
   };
 }
 
-function lastView(last: LastRun, snapshot: Snapshot) {
+function lastView(last: LastRun, snapshot: Snapshot): LastRunView {
   const { tick, began, ended, process, session, outcome, message } = last;
   return {
     tick: rfc3339(tick),

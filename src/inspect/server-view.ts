@@ -3,6 +3,7 @@ import { PARTITIONS } from '../lock-server/server/messages.ts';
 import { membersOf, serviceNames } from '../lock-server/server/service-names.ts';
 import type { Facts, ServerFacts } from './facts.ts';
 import type { Snapshot } from './snapshot.ts';
+import type { LockServerView } from './views.ts';
 
 /** The set of internal locks that lock servers use for membership and partition ownership. */
 export class InternalLocks {
@@ -29,7 +30,10 @@ function shardsOf(server: string): readonly string[] {
 }
 
 /** The members of a lock server and the partitions that each one owns, derived from the server's internal locks. */
-export function serverView({ namespace, name, lease }: ServerFacts, snapshot: Snapshot) {
+export function serverView(
+  { namespace, name, lease }: ServerFacts,
+  snapshot: Snapshot,
+): LockServerView {
   const holdersIn = (lock: string) => {
     const facts = snapshot.lockNamed(namespace, lock);
     return facts ? snapshot.lock(facts).holders : [];
@@ -60,5 +64,5 @@ export function serverView({ namespace, name, lease }: ServerFacts, snapshot: Sn
     servers,
     parts: PARTITIONS,
     partsWithoutServer,
-  } as const;
+  };
 }

@@ -1,7 +1,7 @@
 import { byPriority, candidateOf, candidatesOf } from '../protocol/candidates.ts';
 import type { Entry } from '../protocol/entry.ts';
 import { isMember, metadataOf } from '../protocol/metadata.ts';
-import { limitOf, weightOf } from '../protocol/mode.ts';
+import { isPausedFor, limitOf, weightOf } from '../protocol/mode.ts';
 import { leaseName } from '../protocol/lease-name.ts';
 import type {
   ElectionFacts,
@@ -18,7 +18,22 @@ import { NO_PODS, type PodList } from './pod-list.ts';
 import { PodLocks } from './pod-locks.ts';
 import { scheduleView } from './schedule-view.ts';
 import { InternalLocks, serverView } from './server-view.ts';
-import type { EntryView, LeaseNames, LockState, SessionState, View } from './views.ts';
+import type {
+  ElectionView,
+  EntryView,
+  HolderView,
+  LeaseNames,
+  LockServerView,
+  LockState,
+  LockView,
+  OtherView,
+  ScheduleView,
+  SessionState,
+  SessionView,
+  StateView,
+  View,
+  WaiterView,
+} from './views.ts';
 
 /** Holder states, worst first. The state of a lock is the worst state among its holders. */
 const WORST_FIRST: readonly LockState[] = ['void', 'blank', 'missing', 'overdue'];
@@ -31,8 +46,7 @@ interface SessionLocks {
 
 /**
  * The state of all Leases at one moment. The methods build views, and each view combines a Lease with its referenced
- * sessions. `leasehold ls` and `leasehold describe` print these views as JSON. That format is stable (see
- * `docs/cli-json.md`), so do not rename a field or change its type.
+ * sessions. `leasehold ls` and `leasehold describe` print these views as JSON.
  */
 export class Snapshot {
   /** The Leases, and the locks without a Lease for which Pods wait. */
@@ -78,7 +92,10 @@ export class Snapshot {
     if (namespaces.length === 1) return new Map(namespaces.map((namespace) => [namespace, this]));
     return new Map(
       namespaces.map((namespace) => {
-        const own = pods.filter((pod) => [pod.namespace, pod.lockNamespace].includes(namespace));
+        const named = this.podLocks.namedIn(namespace);
+        const own = pods.filter(
+          (pod) => [pod.namespace, pod.lockNamespace].includes(namespace) || named.has(pod.uid),
+        );
         const podList = { ...this.#podList, pods: own, namespace };
         return [namespace, new Snapshot(leases.get(namespace) ?? [], this.at, podList)];
       }),
@@ -124,9 +141,9 @@ export class Snapshot {
     return this.#locks.get(keyOf(namespace, leaseName(name).lease));
   }
 
-  lock(facts: LockFacts) {
+  lock(facts: LockFacts): LockView {
     const { namespace, unreadableHolders, unreadableQueue, served } = facts;
-    const holders = facts.holders.map((entry) => {
+    const holders = facts.holders.map((entry): HolderView => {
       // `grantedAt` is the time of the most recent grant. With several holders, that time does not apply to all of
       // them, so use it only for a single holder.
       const alone = facts.holders.length === 1 ? facts.grantedAt : undefined;
@@ -134,15 +151,7 @@ export class Snapshot {
       const fence = entry.fence === undefined ? null : String(entry.fence);
       return {
         ...this.entry(namespace, entry, since),
-        /**
-         * The value that is stored in the entry. If the holder created the Lease, this field is null until the Lease is
-         * next rewritten.
-         */
         fence,
-        /**
-         * The token that the holder has received. The application's `held.fence` may be higher, because that token also
-         * counts handovers within the process.
-         */
         fencingToken: served ? fence : this.podLocks.fencingToken(entry),
         releaseRequested: facts.releaseRequests.get(entry.id) ?? null,
         heldSeconds: this.age(since),
@@ -165,15 +174,11 @@ export class Snapshot {
       longestWaitSeconds: waits.length === 0 ? null : Math.max(...waits),
       unreadableHolders,
       unreadableQueue,
-      /**
-       * The probable sessions of the holders whose annotation cannot be parsed. Each session is guessed from the
-       * holder's attempt id. Omits holders that match no session.
-       */
       probableHolders: unreadableHolders.flatMap((id) => this.#probableHolder(namespace, id)),
       pods,
       ...(next && { waiting: queue.length + beyondQueue.length }),
       ...(served && { server: served.server, holding: served.holding, waiting: served.waiting }),
-    } as const;
+    };
   }
 
   /** Guesses the session of an unreadable holder from its attempt id. */
@@ -186,14 +191,14 @@ export class Snapshot {
     return [{ attempt, session: lease, sessionState, process, pod }];
   }
 
-  #queue(namespace: string, entries: readonly Entry[]) {
+  #queue(namespace: string, entries: readonly Entry[]): WaiterView[] {
     return entries.map((entry) => ({
       ...this.entry(namespace, entry, entry.since),
       waitedSeconds: this.age(entry.since),
     }));
   }
 
-  entry(namespace: string, entry: Entry, since: number | undefined) {
+  entry(namespace: string, entry: Entry, since: number | undefined): EntryView {
     const session = this.sessionOf(namespace, entry);
     const ttl = Math.max(entry.ttl, session?.ttlSeconds ?? 0);
     const podLock = this.podLocks.entryView(entry);
@@ -209,7 +214,6 @@ export class Snapshot {
       ttlSeconds: ttl,
       silentSeconds: isRenewed ? this.#silentSeconds(session, ttl) : null,
       process: podLock?.name ?? session?.process ?? null,
-      /** A Pod in the lock's namespace. For a Pod in another namespace, only `podLock` is set. */
       pod: podLock?.namespace === namespace ? podLock.name : (session?.pod ?? null),
       podLock,
       mode: entry.mode,
@@ -222,10 +226,10 @@ export class Snapshot {
       void: session?.voided.has(entry.id) ?? false,
       challenged: session?.challenge === entry.id,
       since: rfc3339(since),
-    } as const;
+    };
   }
 
-  election(facts: ElectionFacts) {
+  election(facts: ElectionFacts): ElectionView {
     const { leader, transitions, durationSeconds, last } = facts;
     const renewedAgo = this.age(facts.renewedAt);
     const isOverdue = renewedAgo === null || renewedAgo > Math.max(1, durationSeconds);
@@ -258,7 +262,7 @@ export class Snapshot {
       value: facts.value ?? null,
       priority: facts.priority ?? null,
       candidates: this.#candidates(facts),
-    } as const;
+    };
   }
 
   #candidates({ namespace, lease }: ElectionFacts) {
@@ -273,7 +277,7 @@ export class Snapshot {
     return candidates.sort(byPriority);
   }
 
-  session(facts: SessionFacts) {
+  session(facts: SessionFacts): SessionView {
     const { process, pod, ttlSeconds } = facts;
     const roles = this.#locksBySession.get(sessionKey(facts.namespace, facts.lease, facts.uid));
     const podLock = facts.lockingPod !== undefined;
@@ -283,7 +287,6 @@ export class Snapshot {
       state: this.#stateOf(facts, ttlSeconds),
       process: process ?? null,
       pod: pod ?? null,
-      /** Whether the operator has created the session for a Pod. `process` is then the Pod's name. */
       podLock,
       started: rfc3339(facts.startedAt),
       ageSeconds: this.age(facts.startedAt),
@@ -296,18 +299,18 @@ export class Snapshot {
       waitsFor: [...(roles?.waitsFor ?? [])],
       voidAttempts: [...facts.voided],
       challenge: facts.challenge ?? null,
-    } as const;
+    };
   }
 
-  schedule(facts: ScheduleFacts) {
+  schedule(facts: ScheduleFacts): ScheduleView {
     return scheduleView(facts, this);
   }
 
-  server(facts: ServerFacts) {
+  server(facts: ServerFacts): LockServerView {
     return serverView(facts, this);
   }
 
-  state(facts: StateFacts) {
+  state(facts: StateFacts): StateView {
     const { what, says, writes } = facts;
     return {
       kind: 'State',
@@ -318,10 +321,10 @@ export class Snapshot {
       changed: rfc3339(facts.changedAt),
       changedAgoSeconds: this.age(facts.changedAt),
       queue: this.#queue(facts.namespace, facts.parties),
-    } as const;
+    };
   }
 
-  other(facts: OtherFacts) {
+  other(facts: OtherFacts): OtherView {
     const { description, holder } = facts;
     return {
       kind: 'Other',
@@ -330,7 +333,7 @@ export class Snapshot {
       holder: holder ?? null,
       renewed: rfc3339(facts.renewedAt),
       renewedAgoSeconds: this.age(facts.renewedAt),
-    } as const;
+    };
   }
 
   #stateOf(session: SessionFacts, ttl: number): Exclude<SessionState, 'missing'> {
@@ -398,17 +401,18 @@ function modeOf({ holders, queue, resized }: LockFacts): string | null {
   return queue[0]?.mode ?? (resized ? 'permit' : null);
 }
 
-function permitsOf(facts: LockFacts) {
+function permitsOf(facts: LockFacts): LockView['permits'] {
   if (modeOf(facts) !== 'permit') return null;
   const { holders, queue, resized, served } = facts;
-  const stated = (holders[0] ?? queue[0])?.of ?? resized?.stated;
+  const first = holders[0] ?? queue[0];
+  const isPaused = first !== undefined && isPausedFor(first, resized);
+  const stated = first?.of ?? resized?.stated;
   if (stated === undefined) return null;
   return {
     held: served?.weight ?? weightOf(holders),
-    /** The current number of permits. After a resize to fewer permits, `held` may exceed this limit. */
-    limit: limitOf({ of: stated }, resized),
+    limit: isPaused ? 0 : limitOf({ of: stated }, resized),
     stated,
-    resized: resized?.stated === stated,
+    resized: isPaused || resized?.stated === stated,
   };
 }
 

@@ -284,6 +284,7 @@ function entryOf(view: EntryView): StatusEntry {
 
 function withPodLock(entry: StatusEntry, podLock: EntryView['podLock']): StatusEntry {
   if (!podLock) return entry;
-  const { namespace, name, until, atMostSeconds } = podLock;
-  return { ...entry, podLock: { namespace, name, until, atMostSeconds } };
+  const { namespace, name, until, untilExited, atMostSeconds } = podLock;
+  const container = untilExited === undefined ? {} : { untilExited };
+  return { ...entry, podLock: { namespace, name, until, ...container, atMostSeconds } };
 }

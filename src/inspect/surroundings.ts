@@ -1,8 +1,9 @@
 import type { CoreV1Event, V1Pod } from '@kubernetes/client-node';
 import type { Wire } from '../protocol/wire.ts';
 import { isMissing } from '../kube/outcome.ts';
-import type { Transport } from '../kube/transport/transport.ts';
+import type { Requests, Transport } from '../kube/transport/transport.ts';
 import type { SessionFacts } from './facts.ts';
+import type { EventView } from './views.ts';
 
 /**
  * Timeout for reading the Events and Pods related to a Lease. It is short, because these reads are optional and must
@@ -15,14 +16,23 @@ const MAX_EVENTS = 100;
 type KubernetesEvent = Wire<CoreV1Event>;
 
 /** The Events about a Lease, oldest first. Undefined if they cannot be read. Sends one GET; needs `list` on events. */
-export async function eventsOf(transport: Transport, namespace: string, lease: string) {
+export function eventsOf(transport: Transport, namespace: string, lease: string) {
+  return listEvents(transport, namespace, `involvedObject.kind=Lease,involvedObject.name=${lease}`);
+}
+
+/** Like {@link eventsOf}, for a Pod. */
+export function eventsOfPod(
+  transport: Requests,
+  pod: { readonly namespace: string; readonly uid: string },
+) {
+  return listEvents(transport, pod.namespace, `involvedObject.uid=${pod.uid}`);
+}
+
+async function listEvents(transport: Requests, namespace: string, fieldSelector: string) {
   const outcome = await transport.request<{ readonly items?: readonly KubernetesEvent[] }>({
     method: 'GET',
     path: `/api/v1/namespaces/${namespace}/events`,
-    query: {
-      fieldSelector: `involvedObject.kind=Lease,involvedObject.name=${lease}`,
-      limit: String(MAX_EVENTS),
-    },
+    query: { fieldSelector, limit: String(MAX_EVENTS) },
     deadline: DEADLINE_MS,
   });
   if (outcome.kind !== 'done') return undefined;
@@ -30,7 +40,7 @@ export async function eventsOf(transport: Transport, namespace: string, lease: s
   return events.sort((a, b) => ((a.time ?? '') < (b.time ?? '') ? -1 : 1));
 }
 
-function eventView(event: KubernetesEvent) {
+function eventView(event: KubernetesEvent): EventView {
   const { series, lastTimestamp, eventTime, firstTimestamp } = event;
   const time = series?.lastObservedTime ?? lastTimestamp ?? eventTime ?? firstTimestamp;
   const moment = Date.parse(time ?? '');

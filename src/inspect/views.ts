@@ -1,62 +1,166 @@
+/**
+ * The JSON that `ls`, `describe` and `watch` print. The format is stable (see `docs/reference/cli-json.md`), so do not rename a
+ * field or change its type.
+ */
 import type { Metadata } from '../protocol/metadata.ts';
-import type { deadlocksIn } from './deadlocks.ts';
-import type { Facts } from './facts.ts';
+import type { LastRun, Plan } from '../protocol/schedule.ts';
+import type { EntryView, LeaseNames, LockView, SessionState, WaiterView } from './lock-views.ts';
 import type { PodLockView } from './pod-locks.ts';
-import type { Snapshot } from './snapshot.ts';
-import type { eventsOf } from './surroundings.ts';
 
-export interface LeaseNames {
-  readonly namespace: string;
-  /**
-   * The name that applications use. If this is not a valid Kubernetes name, `lease` has a sanitized form of the name.
-   */
-  readonly name: string;
-  readonly lease: string;
+export type * from './lock-views.ts';
+export type { LockPodsView } from './pod-locks.ts';
+
+export type View =
+  LockView | ElectionView | SessionView | ScheduleView | StateView | LockServerView | OtherView;
+
+type SessionFields = Pick<
+  EntryView,
+  'session' | 'sessionState' | 'sessionRemainingSeconds' | 'pod'
+>;
+
+export interface LastTermView {
+  readonly leader: string;
+  readonly since: string | null;
+  readonly ended: string;
+  readonly endedAgoSeconds: number;
+  readonly reason: string;
+}
+
+interface CandidateView extends SessionFields {
+  readonly identity: string;
+  readonly priority: number;
+}
+
+export interface ElectionView extends LeaseNames {
+  readonly kind: 'Election';
+  readonly state: 'led' | 'free' | 'overdue';
+  readonly leader: string | null;
+  readonly since: string | null;
+  readonly ledSeconds: number | null;
+  readonly transitions: number;
+  readonly renewed: string | null;
+  readonly renewedAgoSeconds: number | null;
+  readonly released: string | null;
+  readonly leaseDurationSeconds: number;
+  readonly last: LastTermView | null;
+  readonly transferTo: string | null;
+  readonly resignRequested: boolean;
+  readonly resignTo: string | null;
+  readonly strategy: string | null;
+  readonly preferredHolder: string | null;
+  readonly value: string | null;
+  readonly priority: number | null;
+  readonly candidates: readonly CandidateView[];
+}
+
+export interface SessionView extends LeaseNames {
+  readonly kind: 'Session';
+  readonly state: Exclude<SessionState, 'missing'>;
+  readonly process: string | null;
+  readonly pod: string | null;
+  /** Whether the operator has created the session for a Pod. `process` is then the Pod's name. */
+  readonly podLock: boolean;
+  readonly started: string | null;
+  readonly ageSeconds: number | null;
+  readonly renewed: string | null;
+  readonly renewedAgoSeconds: number | null;
+  readonly ttlSeconds: number;
+  readonly remainingSeconds: number | null;
+  readonly holds: readonly string[];
+  readonly waitsFor: readonly string[];
+  readonly voidAttempts: readonly string[];
+  readonly challenge: string | null;
+}
+
+interface RunFields {
+  readonly tick: string;
+  readonly began: string;
+  readonly process: string;
+  readonly session: string;
+  readonly tryNumber: number;
+  readonly triggered: boolean;
+}
+
+export interface RunView extends RunFields, SessionFields {
+  readonly ranSeconds: number;
+  readonly attempt: string;
+  readonly void: boolean;
+  readonly fence: string;
+}
+
+export interface LastRunView extends RunFields {
+  readonly beganAgoSeconds: number;
+  readonly ended: string | null;
+  readonly tookSeconds: number | null;
+  readonly outcome: LastRun['outcome'];
+  readonly message: string | null;
+}
+
+export interface ScheduleView extends LeaseNames {
+  readonly kind: 'Schedule';
+  readonly state: 'idle' | 'running' | 'void' | 'unreadable' | Exclude<SessionState, 'live'>;
+  readonly unreadable: string | null;
+  readonly everySeconds: number | null;
+  readonly cron: string | null;
+  readonly timeZone: string | null;
+  readonly atMostSeconds: number | null;
+  readonly atLeastSeconds: number | null;
+  readonly catchUp: Plan['catchUp'] | null;
+  readonly retries: number | null;
+  readonly backoffSeconds: number | null;
+  readonly paused: boolean;
+  readonly pausedSince: string | null;
+  readonly pausedBy: string | null;
+  readonly pausedReason: string | null;
+  readonly run: RunView | null;
+  readonly last: LastRunView | null;
+  readonly lastRuns: readonly LastRunView[];
+  readonly next: string | null;
+  readonly nextSeconds: number | null;
+}
+
+export interface StateView extends LeaseNames {
+  readonly kind: 'State';
+  readonly what: string | null;
+  readonly says: string;
+  readonly writes: number;
+  readonly changed: string | null;
+  readonly changedAgoSeconds: number | null;
+  readonly queue: readonly WaiterView[];
+}
+
+interface ServerMemberView extends Pick<EntryView, 'session' | 'sessionState' | 'process' | 'pod'> {
+  readonly address: string | null;
+  readonly parts: number;
+}
+
+export interface LockServerView extends LeaseNames {
+  readonly kind: 'LockServer';
+  readonly state: 'serving' | 'partial' | 'down';
+  readonly servers: readonly ServerMemberView[];
+  readonly parts: number;
+  readonly partsWithoutServer: readonly number[];
+}
+
+export interface OtherView extends LeaseNames {
+  readonly kind: 'Other';
+  readonly description: string;
+  readonly holder: string | null;
+  readonly renewed: string | null;
+  readonly renewedAgoSeconds: number | null;
+}
+
+export interface EventView {
+  readonly time: string | null;
+  readonly type: string;
+  readonly reason: string;
+  readonly message: string;
+  readonly count: number;
+  readonly source: string;
 }
 
 /**
- * The state of a session as other processes see it.
- *
- * - `overdue`: the session was not renewed for its TTL, so a waiter may revoke it.
- * - `blank`: the session was revoked.
- * - `missing`: no session with this name and uid exists.
- */
-export type SessionState = 'live' | 'overdue' | 'blank' | 'missing';
-
-/**
- * The state of a lock.
- *
- * - `held`: the holder is alive.
- * - `free`: there is no holder.
- * - `unreadable`: the annotation of a holder cannot be parsed, which blocks the lock.
- * - `void`: the Lease lists a holder, but the holder's process has canceled that acquisition.
- *
- * Any other value is the worst {@link SessionState} among the holders.
- */
-export type LockState = 'held' | 'free' | 'overdue' | 'blank' | 'missing' | 'void' | 'unreadable';
-
-export type EntryView = ReturnType<Snapshot['entry']>;
-export type LockView = ReturnType<Snapshot['lock']>;
-export type HolderView = LockView['holders'][number];
-export type WaiterView = LockView['queue'][number];
-export type LockPodsView = NonNullable<LockView['pods']>;
-export type ElectionView = ReturnType<Snapshot['election']>;
-export type LastTermView = NonNullable<ElectionView['last']>;
-export type SessionView = ReturnType<Snapshot['session']>;
-export type ScheduleView = ReturnType<Snapshot['schedule']>;
-export type RunView = NonNullable<ScheduleView['run']>;
-export type LastRunView = ScheduleView['lastRuns'][number];
-export type StateView = ReturnType<Snapshot['state']>;
-export type LockServerView = ReturnType<Snapshot['server']>;
-export type OtherView = ReturnType<Snapshot['other']>;
-export type View = ReturnType<Snapshot[Facts['kind']]>;
-
-export type EventView = NonNullable<Awaited<ReturnType<typeof eventsOf>>>[number];
-export type DeadlockView = ReturnType<typeof deadlocksIn>[number];
-export type DeadlockMemberView = DeadlockView['members'][number];
-
-/**
- * One change, as `leasehold watch -o json` prints it. The format is stable and documented in `docs/cli-json.md`. `null`
+ * One change, as `leasehold watch -o json` prints it. The format is stable and documented in `docs/reference/cli-json.md`. `null`
  * means that a field does not apply or is unknown. Seconds have at most three decimals.
  */
 export interface Change extends LeaseNames {

@@ -14,8 +14,8 @@ import { eventsOf } from '../../inspect/surroundings.ts';
 import type { CasContext } from '../../kube/lease/compare-and-swap.ts';
 import { listError } from '../../kube/lease/lease-list.ts';
 import { writeReleaseRequests } from '../../primitives/lock/release-request.ts';
-import { deletePodCommand } from '../output/pod-advice.ts';
-import { PODS_NOT_LISTED } from '../output/pod-lines.ts';
+import { deletePodAdvice } from '../output/pod-advice.ts';
+import { podsNotListed } from '../output/pod-lines.ts';
 import {
   findHolder,
   holderIds,
@@ -65,7 +65,7 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): LockBackend {
         end() {
           const hasPods = (one: Facts): boolean => one.kind === 'lock' && hasPodEntry(one);
           if (snapshot.podLocks.listed === 'none' && facts.some(hasPods)) {
-            printMessage(PODS_NOT_LISTED);
+            printMessage(podsNotListed(snapshot.podLocks.failure));
           }
           return 0;
         },
@@ -115,6 +115,8 @@ export function leaseLocks(cluster: Cluster, flags: ClusterFlags): LockBackend {
         },
         stale: (failure) =>
           viewer.onInterrupted(listError(failure, { namespace }, ['watch']).message),
+        podWatchFailed: (failure) =>
+          printMessage(failure ? `${podsNotListed(failure)}; trying again` : 'watching Pods again'),
         resumed: () => void viewer.onConnected(where),
       };
       const deps = { requests: transport, clock, random: Math.random };
@@ -176,7 +178,7 @@ function summary(facts: readonly Facts[]): string {
 /** Explains what happens if the lock is taken from this holder. */
 function stealWarning({ entry, session }: Holder, namespace: string): string {
   const pod = entry && podOfEntry(entry);
-  if (pod && session?.state !== 'blank') return podStealWarning(pod);
+  if (pod && session?.state !== 'blank') return podStealWarning(pod, namespace);
   if (session?.state === 'blank') {
     const delay = entry ? lockDelayOf(entry) : 0;
     const when = delay > 0 ? ` ${seconds(delay)} later, because of its lock-delay` : '';
@@ -195,8 +197,8 @@ function stealWarning({ entry, session }: Holder, namespace: string): string {
     : `Its process is dead, paused or partitioned. If it is not dead, it may continue for another ${seconds(left)}, and only the fencing token protects the data that it and the next holder write. ${all}`;
 }
 
-function podStealWarning(pod: EntryPod): string {
-  return `WARNING: Pod ${pod.name} will keep running, unless it has already stopped, and is not notified. It then runs concurrently with the next holder, and only the fencing token protects the data that they write. To free the lock safely, delete the Pod instead: ${deletePodCommand(pod)}`;
+function podStealWarning(pod: EntryPod, namespace: string): string {
+  return `WARNING: Pod ${pod.name} will keep running, unless it has already stopped, and is not notified. It then runs concurrently with the next holder, and only the fencing token protects the data that they write. ${deletePodAdvice('To free the lock safely, delete the Pod instead', pod, namespace)}`;
 }
 
 async function take(

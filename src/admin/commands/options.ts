@@ -31,13 +31,10 @@ export function addRepair(
   load: () => Promise<(name: string, flags: never) => Promise<number>>,
 ): void {
   command
-    .option('-y, --yes', 'do not ask')
+    .option('-y, --yes', 'do not ask for confirmation')
     .option('--dry-run', 'show what would be done, but do nothing')
     .addOption(
-      new Option('-o, --output <format>', 'print the result for programs').choices([
-        'json',
-        'yaml',
-      ]),
+      new Option('-o, --output <format>', 'machine-readable output').choices(['json', 'yaml']),
     );
   addClusterOptions(command)
     .addHelpText('after', manual + plainExitCodesHelp([...EXIT_CODES, ...exitCodes]))

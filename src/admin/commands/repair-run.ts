@@ -8,6 +8,7 @@ import { writeEvent, type Notice } from '../../kube/kubernetes-events.ts';
 import { leaseApi } from '../../kube/lease/lease-api.ts';
 import { listAllLeases } from '../../kube/lease/lease-list.ts';
 import { userName } from '../../kube/access-review.ts';
+import { lacksPermission } from '../../kube/rejection.ts';
 import { errorOf } from '../../kube/status-error.ts';
 import type { ListLeases } from '../repair/revoke.ts';
 import { openCluster } from '../../cli-runtime/open-cluster.ts';
@@ -151,8 +152,7 @@ export class RepairRun {
     const attributed = { ...notice, message };
     const outcome = await writeEvent(transport, subject, attributed, clock.wall());
     if (outcome.kind === 'done') return true;
-    const isForbidden = outcome.kind === 'refused' && outcome.status === 403;
-    const why = isForbidden
+    const why = lacksPermission(outcome)
       ? 'not permitted; the rule to add is { apiGroups: [""], resources: ["events"], verbs: ["create"] }'
       : errorOf(outcome, 'write it').message;
     this.printError(`it was done, but writing an Event about it failed: ${why}`);

@@ -1,7 +1,7 @@
+import { Diagnosis } from '../../inspect/diagnosis.ts';
 import { withoutLease } from '../../inspect/served.ts';
 import { hasRestarted, readPods } from '../../inspect/surroundings.ts';
 import type { View } from '../../inspect/views.ts';
-import { checkDeadlocks } from '../doctor/check-stuck.ts';
 import type { ClusterFlags } from '../../cli-runtime/connection-options.ts';
 import { EXIT } from '../../cli-runtime/exit-codes.ts';
 import { openCluster } from '../../cli-runtime/open-cluster.ts';
@@ -36,9 +36,7 @@ export async function describe(name: string, flags: DescribeFlags): Promise<numb
         const pod = pods.get(session.pod ?? '');
         return pod !== undefined && hasRestarted(session, pod);
       });
-    const deadlock = checkDeadlocks(snapshot).find(
-      ({ data }) => view.kind === 'Lock' && (data?.locks as string[]).includes(view.name),
-    );
+    const diagnosis = new Diagnosis(snapshot, new Set(restarted.map(({ lease }) => lease)));
     const events = all?.slice(-MAX_EVENTS);
     await printLines(
       flags.output === 'json'
@@ -48,13 +46,7 @@ export async function describe(name: string, flags: DescribeFlags): Promise<numb
             nodes: Object.fromEntries(nodes),
             events: events ?? null,
           })
-        : description(view, {
-            nodes,
-            events,
-            at,
-            deadlock,
-            restarted: new Set(restarted.map(({ lease }) => lease)),
-          }),
+        : description(view, { nodes, events, at, problems: diagnosis.of(facts) }),
     );
     return 0;
   });

@@ -1,4 +1,7 @@
 import { randomBytes } from 'node:crypto';
+import { LeaseholdError } from '../../util/errors.ts';
+import { unlessNotFound } from '../../kube/status-error.ts';
+import { recordIn } from '../../protocol/record.ts';
 import { checkReason } from '../../protocol/metadata.ts';
 import { leaseName } from '../../protocol/lease-name.ts';
 import { isPaused, type ScheduleRecord } from '../../protocol/schedule.ts';
@@ -16,16 +19,19 @@ import { pauseText } from '../output/schedule-lines.ts';
 import { durationText } from '../../cli-runtime/output/text.ts';
 import type { RepairFlags } from './options.ts';
 import { repair, type RepairRun } from './repair-run.ts';
+import { resumeLock } from './run-resize.ts';
 
 export interface PauseFlags extends RepairFlags {
   readonly reason?: string;
 }
 
-/** `leasehold pause` and `leasehold resume`. */
+type JobAction = (run: RepairRun, job: JobSnapshot) => Promise<number>;
+
+/** `leasehold pause` and `leasehold resume`. The latter also resumes a paused lock. */
 export function runPause(name: string, flags: PauseFlags, isPause: boolean): Promise<number> {
   const { reason: given = '' } = flags;
   checkReason(given);
-  return withJob(name, flags, async (run, { record, now }) => {
+  const onJob: JobAction = async (run, { record, now }) => {
     run.about(isPause ? 'Pause' : 'Resumption', {
       job: name,
       ...(isPause ? { reason: given } : {}),
@@ -63,11 +69,21 @@ export function runPause(name: string, flags: PauseFlags, isPause: boolean): Pro
     });
     await run.report({ result: isPause ? 'paused' : 'resumed', eventWritten });
     return 0;
+  };
+  return repair(flags, async (run) => {
+    const read = unlessNotFound(await run.casContext.api.get(leaseName(name).lease), `job ${name}`);
+    const lock = recordIn(read?.body);
+    if (!lock) return withJob(run, name, onJob);
+    if (!isPause) return resumeLock(run, name, lock);
+    throw new LeaseholdError(
+      'FOREIGN_LEASE',
+      `${name} is a lock, not a job. To pause it: ${cmd`leasehold resize ${name} --permits 0 -n ${run.namespace}`}`,
+    );
   });
 }
 
 export function runTrigger(name: string, flags: RepairFlags): Promise<number> {
-  return withJob(name, flags, async (run, job) => {
+  const onJob: JobAction = async (run, job) => {
     const { record, now } = job;
     const lease = record.lease.metadata.name;
     run.about('Trigger', { job: name });
@@ -88,7 +104,14 @@ export function runTrigger(name: string, flags: RepairFlags): Promise<number> {
       message: 'the job was triggered by leasehold trigger',
     });
     run.line('The run was requested; waiting for a process to start it.');
-    const outcome = await awaitRun(run.casContext, lease, request);
+    const outcome = await awaitRun(run.casContext, record.lease, request);
+    if (outcome.kind === 'missing') {
+      run.printError(
+        `the Lease of job ${name} was deleted before a run was seen: check in its logs whether it ran, and otherwise trigger it again`,
+      );
+      await run.report({ result: 'missing', eventWritten });
+      return EXIT.noSuchName;
+    }
     if (outcome.kind === 'not-begun') {
       run.printError(
         `no process started the run within a minute, so the request was withdrawn: check that a process with a leasehold newer than 0.1.0 runs job ${name}, and that no other run is in progress: ${cmd`leasehold describe ${name} -n ${run.namespace}`}`,
@@ -96,33 +119,28 @@ export function runTrigger(name: string, flags: RepairFlags): Promise<number> {
       await run.report({ result: 'not-begun', eventWritten });
       return EXIT.timeout;
     }
-    const process = outcome.run?.process;
-    run.line(`Job ${name} runs${process === undefined ? '' : ` in ${process}`}.`);
+    const { process, tick } = outcome.run;
+    run.line(`Job ${name} runs in ${process}.`);
     await run.report({
       result: 'began',
-      process: process ?? null,
-      tick: outcome.run ? new Date(outcome.run.tick).toISOString() : null,
+      process,
+      tick: new Date(tick).toISOString(),
       eventWritten,
     });
     return 0;
-  });
+  };
+  return repair(flags, (run) => withJob(run, name, onJob));
 }
 
-function withJob(
-  name: string,
-  flags: RepairFlags,
-  act: (run: RepairRun, job: JobSnapshot) => Promise<number>,
-): Promise<number> {
-  return repair(flags, async (run) => {
-    const { lease } = leaseName(name);
-    const job = await findJob(run.casContext, lease);
-    if (job) return act(run, job);
-    return run.notFound(
-      `there is no job ${name}, so no Lease ${lease}, in namespace ${run.namespace}: check the name and -n`,
-      'schedule',
-      ['describe', name],
-    );
-  });
+async function withJob(run: RepairRun, name: string, act: JobAction): Promise<number> {
+  const { lease } = leaseName(name);
+  const job = await findJob(run.casContext, lease);
+  if (job) return act(run, job);
+  return run.notFound(
+    `there is no job ${name}, so no Lease ${lease}, in namespace ${run.namespace}: check the name and -n`,
+    'schedule',
+    ['describe', name],
+  );
 }
 
 function show(run: RepairRun, name: string, { record, now }: JobSnapshot): void {

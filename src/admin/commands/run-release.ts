@@ -5,7 +5,7 @@ import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import { EXIT } from '../../cli-runtime/exit-codes.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
 import { counted } from '../../cli-runtime/output/mode-text.ts';
-import { deletePodCommand } from '../output/pod-advice.ts';
+import { deletePodAdvice } from '../output/pod-advice.ts';
 import { repair, type RepairRun } from './repair-run.ts';
 import { partyName, partyText, sessionResult, sessionText } from './session-text.ts';
 import { withLocks, type HeldLock, type ReleaseFlags } from './with-locks.ts';
@@ -45,7 +45,7 @@ async function requestRelease(
   if (pod) {
     const others = otherPods.length === 0 ? '' : ` and ${counted(otherPods.length, 'more Pod')}`;
     run.printError(
-      `Pod ${pod.name}${others} cannot be asked to release lock ${name}: a Pod holds it by its label, not by a program. To free it, delete the Pod: ${deletePodCommand(pod)}`,
+      `Pod ${pod.name}${others} cannot be asked to release lock ${name}: a Pod holds it by its label, not by a program. ${deletePodAdvice('To free it, delete the Pod', pod, run.namespace)}`,
     );
     if (holders.length === 0) return EXIT.unchanged;
   }
@@ -69,7 +69,7 @@ async function requestRelease(
   );
   const emptyResult = { result: 'gone', asked: [], kept: [] };
   run.about('ReleaseRequest', { lock: name, server, reason: given, ...emptyResult });
-  const declined = await run.confirm('Ask for the lock?');
+  const declined = await run.confirm('Request the release?');
   if (declined !== undefined) return declined;
   const reason = run.reason(given);
   const asked = await lock.ask(reason, holders);
@@ -174,13 +174,13 @@ async function forceRelease(
       ? `granted to ${granted.map(partyText).join(', ')}`
       : deleted
         ? 'nobody waited, so it is free'
-        : 'nobody was granted';
+        : 'no waiter was granted the lock';
   run.line(
     others > 0
       ? `Attempt ${id} does not hold lock ${name} any more${unconfirmedNote}, others do; ${next}.`
       : `Lock ${name} was released${unconfirmedNote}; ${next}.`,
   );
-  if (pod) run.line(`If Pod ${pod.name} still runs, stop it: ${deletePodCommand(pod)}`);
+  if (pod) run.line(deletePodAdvice(`If Pod ${pod.name} still runs, stop it`, pod, run.namespace));
   const eventWritten = await lock.note({
     type: 'Warning',
     reason: 'ReleasedByForce',

@@ -1,15 +1,20 @@
 import { invalid } from '../../util/errors.ts';
+import { leaseName } from '../../protocol/lease-name.ts';
+import type { LockRecord } from '../../protocol/record.ts';
 import { weightOf } from '../../protocol/mode.ts';
-import { isLimit, isPermits, type PermitsOverride } from '../../protocol/permits.ts';
+import { isLimit, isLockPaused, isPermits, type PermitsOverride } from '../../protocol/permits.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import {
+  findLockToPause,
   findSemaphore,
   hasPermits,
   resize,
+  snapshotOf,
   type ResizeResult,
   type SemaphoreSnapshot,
 } from '../../primitives/lock/resize.ts';
 import { counted } from '../../cli-runtime/output/mode-text.ts';
+import { pauseExceptions, resumeCommand, showLock } from './lock-pause-text.ts';
 import { rejectInternalLock } from './reject-partition.ts';
 import { cmd } from '../../cli-runtime/output/command-line.ts';
 import type { RepairFlags } from './options.ts';
@@ -26,7 +31,8 @@ export function runResize(name: string, flags: ResizeFlags): Promise<number> {
     const permits = numberOf('--permits', flags.permits, 0);
     const stated = flags.stated === undefined ? undefined : numberOf('--stated', flags.stated, 1);
     await rejectInternalLock(run.casContext.api, name);
-    const semaphore = await findSemaphore(run.casContext, name, stated);
+    const find = permits === 0 ? findLockToPause : findSemaphore;
+    const semaphore = await find(run.casContext, name, stated);
     if (semaphore) return confirmAndResize(run, semaphore, permits);
     return run.notFound(
       `nobody holds or waits for permits of ${name}, so there is no Lease in namespace ${run.namespace}: check the name and -n, or add --stated N with the limit that its programs are configured with`,
@@ -34,6 +40,19 @@ export function runResize(name: string, flags: ResizeFlags): Promise<number> {
       ['resize', name, '--permits', flags.permits],
     );
   });
+}
+
+/** `leasehold resume` for a lock: removes the pause, whatever number of permits its users state. */
+export function resumeLock(run: RepairRun, name: string, record: LockRecord): Promise<number> {
+  const stated = (record.holders[0] ?? record.queue[0])?.of ?? record.resized?.stated ?? 1;
+  const lock = snapshotOf(leaseName(name), record, stated);
+  return confirmAndResize(run, lock, isLockPaused(record.resized) ? stated : lock.limit);
+}
+
+/** Whether nothing shows that the lock is a semaphore, so that the change is only a pause or its end. */
+function isPlainLock({ record, stated, limit }: SemaphoreSnapshot, permits: number): boolean {
+  const entries = record ? [...record.holders, ...record.queue] : [];
+  return Math.max(stated, limit, permits) === 1 && entries.every(({ of }) => of === undefined);
 }
 
 async function confirmAndResize(
@@ -54,8 +73,7 @@ async function confirmAndResize(
     await run.report({ result: 'already' });
     return 0;
   }
-  show(run, semaphore, permits);
-  const declined = await run.confirm(`Change it to ${counted(permits, 'permit')}?`);
+  const declined = await run.confirm(preview(run, semaphore, permits));
   if (declined !== undefined) return declined;
   const resized = await resize(run.casContext, semaphore, permits);
   if (resized.kind === 'already') {
@@ -67,14 +85,30 @@ async function confirmAndResize(
     return run.unchanged(conflictText(name.original, resized.resized), { result: resized.kind });
   }
   run.line(resizedText(semaphore, permits, resized));
+  if (permits === 0) run.line(`To resume it: ${resumeCommand(semaphore, run.namespace)}`);
   const eventWritten = await run.note(resized.lease, {
     type: 'Normal',
     reason: 'Resized',
-    message: `from ${String(limit)} to ${counted(permits, 'permit')} by leasehold resize; its programs state ${String(stated)}`,
+    message: isPlainLock(semaphore, permits)
+      ? `the lock was ${permits === 0 ? 'paused' : 'resumed'}`
+      : `from ${String(limit)} to ${counted(permits, 'permit')} by leasehold resize; its programs are configured with ${String(stated)}`,
   });
   const { created, deleted, confirmed } = resized;
   await run.report({ result: 'resized', created, deleted, confirmed, eventWritten });
   return 0;
+}
+
+/** Shows the change and its consequences, and returns the prompt for the confirmation. */
+function preview(run: RepairRun, semaphore: SemaphoreSnapshot, permits: number): string {
+  if (!isPlainLock(semaphore, permits)) {
+    show(run, semaphore, permits);
+    return `Change it to ${counted(permits, 'permit')}?`;
+  }
+  showLock(run, semaphore, queueText(semaphore));
+  if (permits > 0) return 'Resume it?';
+  run.paragraph('No waiter is admitted until you resume it. Current holders keep the lock.');
+  run.paragraph(pauseExceptions(semaphore));
+  return 'Pause it?';
 }
 
 function show(run: RepairRun, semaphore: SemaphoreSnapshot, permits: number): void {
@@ -95,6 +129,9 @@ function show(run: RepairRun, semaphore: SemaphoreSnapshot, permits: number): vo
     ['back', undoCommand],
   ]);
   for (const text of consequences(semaphore, permits)) run.paragraph(text);
+  if (limit === 0 && permits > 0 && permits !== stated) {
+    run.line(`To end the pause without a new limit: ${resumeCommand(semaphore, run.namespace)}`);
+  }
 }
 
 function queueText({ record }: SemaphoreSnapshot): string {
@@ -102,7 +139,8 @@ function queueText({ record }: SemaphoreSnapshot): string {
   if (!record || !first) return emptyQueueText(record);
   // The record has only the first of the waiting Pods.
   const atLeast = record.queue.some(podOfEntry) ? 'at least ' : '';
-  return `${atLeast}${String(record.queue.length)} waiting, the first for ${counted(first.weight, 'permit')}`;
+  const wanted = first.of === undefined ? '' : `, the first for ${counted(first.weight, 'permit')}`;
+  return `${atLeast}${String(record.queue.length)} waiting${wanted}`;
 }
 
 function consequences(semaphore: SemaphoreSnapshot, permits: number): string[] {
@@ -112,6 +150,7 @@ function consequences(semaphore: SemaphoreSnapshot, permits: number): string[] {
   if (permits === 0) {
     texts.push(
       'No waiter is admitted until the limit is raised. Current holders keep their permits.',
+      pauseExceptions(semaphore),
     );
   } else if (permits < limit) {
     const wait =
@@ -120,7 +159,7 @@ function consequences(semaphore: SemaphoreSnapshot, permits: number): string[] {
         : '';
     texts.push(`Current holders keep their permits${wait}.`);
   } else if (record && record.queue.length > 0) {
-    texts.push('Waiters are admitted in the order of the queue, as far as there is room.');
+    texts.push('Waiters are admitted in queue order, while permits are free.');
   }
   const large = record?.queue.find(({ of, weight }) => of === stated && weight > permits);
   if (large && permits > 0) {
@@ -129,20 +168,20 @@ function consequences(semaphore: SemaphoreSnapshot, permits: number): string[] {
     );
   }
   const entries = record ? [...record.holders, ...record.queue] : [];
-  if (entries.length > 0 && !entries.some(({ of }) => of === stated)) {
+  if (permits > 0 && entries.length > 0 && !entries.some(({ of }) => of === stated)) {
     texts.push(
-      `No holder or waiter states ${String(stated)}. The change counts only for programs that do.`,
+      `No holder or waiter is configured with ${counted(stated, 'permit')}. The change applies only to programs that are.`,
     );
   }
   const other = record?.resized;
-  if (entries.length === 0 && other?.stated === stated) {
+  if (permits > 0 && entries.length === 0 && other?.stated === stated) {
     texts.push(
-      `The change counts only for programs that state ${String(stated)}, as they did at the last change. Nobody uses it now: if they state another number, add --stated with that.`,
+      `The change applies only to programs that are configured with ${counted(stated, 'permit')}, as at the last resize. The semaphore is unused now: if their number has changed, pass it with --stated.`,
     );
   }
   if (other && other.stated !== stated && permits !== stated) {
     texts.push(
-      `This replaces another change: ${counted(other.limit, 'permit')} for programs that state ${String(other.stated)}.`,
+      `This replaces another change: ${counted(other.limit, 'permit')} for programs configured with ${String(other.stated)}.`,
     );
   }
   if (permits === stated) {
@@ -154,27 +193,38 @@ function consequences(semaphore: SemaphoreSnapshot, permits: number): string[] {
 }
 
 function resizedText(
-  { name, stated }: SemaphoreSnapshot,
+  semaphore: SemaphoreSnapshot,
   permits: number,
   { deleted, confirmed }: Extract<ResizeResult, { kind: 'resized' }>,
 ): string {
   const unconfirmedNote = confirmed ? '' : ' (the response was lost, but the Lease confirms it)';
+  const { name, stated } = semaphore;
+  if (isPlainLock(semaphore, permits)) {
+    return `Lock ${name.original} is ${permits === 0 ? 'paused' : 'resumed'}${unconfirmedNote}.`;
+  }
   const rest = deleted
-    ? 'its programs state that, and nobody uses it, so its Lease was deleted'
+    ? 'its programs are configured with that number, and nobody uses it, so its Lease was deleted'
     : permits === stated
-      ? 'as its programs state'
-      : `its programs state ${String(stated)}`;
+      ? 'as configured in its programs'
+      : `its programs are configured with ${String(stated)}`;
   return `Semaphore ${name.original} has ${counted(permits, 'permit')} now${unconfirmedNote}; ${rest}.`;
 }
 
-function unchangedText({ name, limit, stated }: SemaphoreSnapshot): string {
-  const why = limit === stated ? 'as its programs state' : `its programs state ${String(stated)}`;
+function unchangedText(semaphore: SemaphoreSnapshot): string {
+  const { name, limit, stated } = semaphore;
+  if (isPlainLock(semaphore, limit)) {
+    return `Nothing was changed: lock ${name.original} is ${limit === 0 ? 'paused already' : 'not paused'}.`;
+  }
+  const why =
+    limit === stated
+      ? 'as configured in its programs'
+      : `its programs are configured with ${String(stated)}`;
   return `Nothing was changed: semaphore ${name.original} has ${counted(limit, 'permit')} already, ${why}.`;
 }
 
 function conflictText(name: string, resized: PermitsOverride | undefined): string {
   const now = resized
-    ? `it was changed to ${counted(resized.limit, 'permit')} for programs that state ${String(resized.stated)}`
+    ? `it was changed to ${counted(resized.limit, 'permit')} for programs configured with ${String(resized.stated)}`
     : 'a change was cancelled';
   return `somebody else has changed semaphore ${name} meanwhile: ${now}; check it, and run this again`;
 }

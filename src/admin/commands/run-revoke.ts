@@ -2,7 +2,7 @@ import { textOf } from '../../util/errors.ts';
 import { NAME_ANNOTATION, ROLE_LABEL, type Lease } from '../../protocol/lease.ts';
 import { lockDelayOf } from '../../protocol/lock-delay.ts';
 import { isPodSession, podOfEntry, type EntryPod } from '../../protocol/pod-lock/entry.ts';
-import { deletePodCommand } from '../output/pod-advice.ts';
+import { deletePodAdvice } from '../output/pod-advice.ts';
 import { isSilent } from '../repair/release-by-force.ts';
 import {
   deleteRevokedSession,
@@ -133,7 +133,9 @@ async function confirmAndRevoke(run: RepairRun, shown: InspectedSession): Promis
   const ours = new Set(settled.map(({ lease }) => nameOf(lease)));
   for (const lock of holds) if (!ours.has(lock)) run.line(`  ${lock}: passed on by a waiter`);
   if (shown.pod && holds.length > 0) {
-    run.line(`If Pod ${shown.pod.name} still runs, stop it: ${deletePodCommand(shown.pod)}`);
+    run.line(
+      deletePodAdvice(`If Pod ${shown.pod.name} still runs, stop it`, shown.pod, run.namespace),
+    );
   }
   const failed = settled.filter(({ error }) => error !== undefined);
   const stillHolds = settled.some((lock) => isHeldBy(name, lock));
@@ -185,7 +187,7 @@ function warning(shown: InspectedSession): string {
   if (session.state === 'blank') {
     return 'It was revoked before. This frees its remaining locks.';
   }
-  if (isPodSession(session.lease)) return podWarning(shown);
+  if (isPodSession(session.lease)) return podWarning(shown, session.lease.metadata.namespace ?? '');
   if (isAlive) {
     const lives = isObserved
       ? 'its process is alive. It'
@@ -198,15 +200,16 @@ function warning(shown: InspectedSession): string {
     : `It does not renew. If its process is paused or partitioned rather than dead, it may rely on its locks for another ${seconds(left)}. Until then only the fencing token protects the data that it and the next holders write.`;
 }
 
-function podWarning({ pod, holds }: InspectedSession): string {
+function podWarning({ pod, holds }: InspectedSession, namespace: string): string {
   if (!pod) return 'Its Pod no longer holds or waits for a lock. The operator deletes the session.';
   return holds.length === 0
-    ? `Pod ${pod.name} will keep waiting, because the operator queues it again. To end its wait, delete the Pod instead: ${deletePodCommand(pod)}`
-    : `WARNING: Pod ${pod.name} will keep running, unless it has already stopped, and is not notified. It then runs concurrently with the next holders, and only the fencing token protects the data that they write. To free the lock safely, delete the Pod instead: ${deletePodCommand(pod)}`;
+    ? `Pod ${pod.name} will keep waiting, because the operator queues it again. ${deletePodAdvice('To end its wait, delete the Pod instead', pod, namespace)}`
+    : `WARNING: Pod ${pod.name} will keep running, unless it has already stopped, and is not notified. It then runs concurrently with the next holders, and only the fencing token protects the data that they write. ${deletePodAdvice('To free the lock safely, delete the Pod instead', pod, namespace)}`;
 }
 
 function settledText(name: string, { held, holders, deleted, error }: SettledLock): string {
-  if (error !== undefined) return `not settled (${textOf(error)}); a waiter will do that`;
+  if (error !== undefined)
+    return `could not be updated (${textOf(error)}); a waiter will update it`;
   if (!held) return 'does not wait any more';
   if (deleted) return 'free, as nobody waits';
   const left = holders.find(({ session }) => session === name);

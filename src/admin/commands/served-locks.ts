@@ -74,7 +74,7 @@ export async function withServer(
   const members = group ? parseRecord(group.body).holders : [];
   if (members.length === 0) {
     printMessage(
-      `no server of ${printable(name)} runs; see why its Pods do not: ${serverPods(name, namespace).show}`,
+      `no server of ${printable(name)} runs; check why its Pods are not running: ${serverPods(name, namespace).show}`,
     );
     return EXIT.unreachable;
   }
@@ -152,7 +152,7 @@ function servedLocks(
           }
           if (recovering.length > 0) {
             printMessage(
-              `${partitionsText(recovering.length)} changed servers a moment ago: locks may be missing above, run this again`,
+              `${partitionsText(recovering.length)} just moved to another server, so the list may be incomplete: run this again`,
             );
           }
           if (missing === 0) return 0;

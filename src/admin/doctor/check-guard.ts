@@ -30,7 +30,7 @@ const MARK_LABEL = 'leasehold.dev/settles';
 const NEVER_GUARDED = ['kube-system', 'kube-node-lease', 'kube-public'];
 
 function installRemedy(): string {
-  return `install the chart with guard.enabled=true (docs/guard.md), or: ${cmd`kubectl apply -f deploy/guard`}`;
+  return `install the chart with guard.enabled=true (docs/operations/guard.md), or: ${cmd`kubectl apply -f deploy/guard`}`;
 }
 
 export interface GuardState {
@@ -82,7 +82,7 @@ export function judgeGuard({ missing, label }: GuardState, namespace: string): F
   const installed = missing === undefined ? null : missing.length === 0;
   const base = { check: 'guard', data: { installed, enforced: enforced ?? null } };
   if (missing === undefined) {
-    const labelled = enforced === true ? `; namespace ${namespace} has its label` : '';
+    const labelled = enforced === true ? `; namespace ${namespace} is labelled to enforce it` : '';
     const message = `the guard: whether it is installed cannot be seen from here${labelled}`;
     const remedy = `ask an administrator: ${cmd`kubectl get validatingadmissionpolicies`}`;
     return { ...base, level: 'info', message, remedy };
@@ -92,7 +92,7 @@ export function judgeGuard({ missing, label }: GuardState, namespace: string): F
       enforced === true
         ? ([
             'warning',
-            `the guard: namespace ${namespace} has its label ${LABEL}=enforced, but it is not installed, so nothing is refused`,
+            `the guard: namespace ${namespace} has the label ${LABEL}=enforced, but the guard is not installed, so nothing is refused`,
           ] as const)
         : ([
             'info',
@@ -109,7 +109,7 @@ export function judgeGuard({ missing, label }: GuardState, namespace: string): F
     return { ...base, level: 'info', message };
   }
   if (enforced === true) {
-    return { ...base, level: 'good', message: `the guard guards namespace ${namespace}` };
+    return { ...base, level: 'good', message: `the guard is enforced in namespace ${namespace}` };
   }
   if (label === 'warn') {
     const message = `the guard only warns in namespace ${namespace}, and refuses nothing`;

@@ -4,6 +4,7 @@ import { microTime, type Lease } from '../../protocol/lease.ts';
 import { MARGIN } from '../../protocol/validity.ts';
 import { leaseApi, type LeaseApi } from '../../kube/lease/lease-api.ts';
 import { isMissing, type Outcome } from '../../kube/outcome.ts';
+import { lacksPermission } from '../../kube/rejection.ts';
 import { errorOf } from '../../kube/status-error.ts';
 import type { Finding } from './finding.ts';
 
@@ -89,7 +90,7 @@ export function checkTtl(ttl: number, latency: Latency | undefined): Finding {
   // renewal and ends just after a failed retry. So subtract one renewal interval and one retry interval.
   const left = ttl * (1 - MARGIN) - renewEvery - retryEvery - 2 * (latency?.p99 ?? 0);
   const tolerated = Math.max(0, left);
-  const message = `with a ttl of ${seconds(ttl)}, locks are lost in outages of the API server of over ${seconds(tolerated)}, and a crash blocks a lock for ${seconds(ttl)}`;
+  const message = `with a ttl of ${seconds(ttl)}, locks are lost if the API server is down for more than ${seconds(tolerated)}, and a crash blocks a lock for ${seconds(ttl)}`;
   const data = { ttlSeconds: ttl / 1_000, toleratedOutageSeconds: tolerated / 1_000 };
   const base = { check: 'ttl', message, data };
   if (tolerated >= USUAL_OUTAGE_MS) return { ...base, level: 'good' };
@@ -162,7 +163,7 @@ function failed(
   outcome: Exclude<Outcome<unknown>, { kind: 'done' }>,
   action: string,
 ): Finding {
-  const isForbidden = outcome.kind === 'refused' && outcome.status === 403;
+  const isForbidden = lacksPermission(outcome);
   return {
     check,
     level: isForbidden ? 'info' : 'bad',

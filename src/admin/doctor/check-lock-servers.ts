@@ -1,3 +1,4 @@
+import { diagnoseLockServer } from '../../diagnosis/lock-servers.ts';
 import { isLeaseholdError } from '../../util/errors.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import type { LockServerView } from '../../inspect/views.ts';
@@ -11,7 +12,7 @@ import { counted } from '../../cli-runtime/output/mode-text.ts';
 import { serverPods } from '../output/server-pods.ts';
 import { describeUnreachable } from '../output/server-problems.ts';
 import { durationText, listed } from '../../cli-runtime/output/text.ts';
-import type { Finding, ProblemFinding } from './finding.ts';
+import { findingOf, type Finding, type ProblemFinding } from './finding.ts';
 
 /**
  * The doctor reports a partition whose recovery from a server crash takes longer than this. Recovery normally takes
@@ -27,14 +28,22 @@ const WARNING_FRACTION = 0.8;
  */
 export async function checkLockServers(
   flags: ClusterFlags,
-  namespace: string,
   snapshot: Snapshot,
 ): Promise<Finding[]> {
   const views = snapshot.facts
     .filter(({ kind }) => kind === 'server')
     .map((one) => snapshot.view(one)) as LockServerView[];
   const running = views.filter((view) => liveServers(view).length > 0);
-  const findings = views.flatMap((view) => checkAvailability(view, namespace) ?? []);
+  const findings: Finding[] = [];
+  // A single server is a risk but not a current failure, so it is reported last.
+  const risks: Finding[] = [];
+  for (const view of views) {
+    const data = { server: view.name, servers: liveServers(view).length };
+    for (const problem of diagnoseLockServer(view)) {
+      const list = problem.kind === 'single-server' ? risks : findings;
+      list.push(findingOf('lock-server', problem, snapshot.at, data));
+    }
+  }
   if (running.length === 0) return findings;
   try {
     await using leasehold = await openForServers(flags);
@@ -47,12 +56,7 @@ export async function checkLockServers(
       message: `the lock servers were not queried: ${error.message}`,
     });
   }
-  return [...findings, ...running.flatMap((view) => checkRedundancy(view, namespace) ?? [])];
-}
-
-/** Checks a lock server from its Leases alone, without connecting to it. */
-export function checkServerLeases(view: LockServerView, namespace: string): Finding | undefined {
-  return checkAvailability(view, namespace) ?? checkRedundancy(view, namespace);
+  return [...findings, ...risks];
 }
 
 /**
@@ -61,47 +65,6 @@ export function checkServerLeases(view: LockServerView, namespace: string): Find
  */
 function liveServers({ servers }: LockServerView): LockServerView['servers'] {
   return servers.filter(({ sessionState }) => sessionState === 'live');
-}
-
-function checkAvailability(view: LockServerView, namespace: string): Finding | undefined {
-  const { name, partsWithoutServer } = view;
-  const servers = liveServers(view);
-  const { show } = serverPods(name, namespace);
-  const about = { check: 'lock-server', data: { server: name, servers: servers.length } };
-  if (servers.length === 0) {
-    return {
-      ...about,
-      level: 'bad',
-      message: `no server of ${name} runs: applications wait for its locks`,
-      remedy: `see why its Pods do not: ${show}; only if it was uninstalled permanently: delete the Leases whose names begin with ${view.lease}`,
-    };
-  }
-  if (partsWithoutServer.length === 0) return undefined;
-  return {
-    ...about,
-    level: 'warning',
-    message: `${String(partsWithoutServer.length)} of ${String(view.parts)} partitions of ${name} have no server: applications wait for their locks`,
-    remedy:
-      'if a server has just ended, others take over within seconds; otherwise check their logs',
-  };
-}
-
-/**
- * Warns if only one server runs. A single server is a risk but not a current failure, so this warning is reported last.
- */
-function checkRedundancy(view: LockServerView, namespace: string): Finding | undefined {
-  const { name } = view;
-  const [server, ...others] = liveServers(view);
-  if (!server || others.length > 0) return undefined;
-  const { show, add } = serverPods(name, namespace);
-  const where = server.pod ? `, in Pod ${server.pod}` : '';
-  return {
-    check: 'lock-server',
-    level: 'warning',
-    message: `a single server of ${name} runs${where}: if it ends, applications wait for locks until another one has started`,
-    remedy: `see why no other Pod does: ${show}; to have more Pods: ${add}`,
-    data: { server: name, servers: 1 },
-  };
 }
 
 async function checkByQuery(
@@ -121,7 +84,7 @@ async function checkByQuery(
       ...about,
       level: 'warning',
       message: `${counted(unreachable.length, 'server')} of ${name} cannot be reached from here (${listed(describeUnreachable(unreachable), 3)})`,
-      remedy: `nothing if it is unreachable only from outside the cluster. If applications report it too, read the log of that server${log}; then see docs/lock-server.md#networks-and-service-meshes`,
+      remedy: `nothing if it is unreachable only from outside the cluster. If applications report it too, read the log of that server${log}; then see docs/guides/lock-server.md#networks-and-service-meshes`,
     };
   }
   const states = await Promise.all(
@@ -179,10 +142,16 @@ export function recoveryOf(
 export function limitWarnings(state: PartitionStats): string[] {
   const { limits, connections, ofBusiestClient, longestQueue, entries } = state;
   const near = (used: number, limit: number, what: string): string[] =>
-    used < WARNING_FRACTION * limit ? [] : [`${String(used)} ${what}, of ${String(limit)} at most`];
+    used < WARNING_FRACTION * limit
+      ? []
+      : [`${String(used)} ${what} (the limit is ${String(limit)})`];
   return [
     ...near(connections, limits.connections, 'connections to one server'),
-    ...near(ofBusiestClient, limits.ofClient, 'locks of one client in a partition'),
+    ...near(
+      ofBusiestClient,
+      limits.ofClient,
+      'locks that one client holds or awaits in one partition',
+    ),
     ...near(longestQueue, limits.ofLock, 'callers wait for one lock'),
     ...near(entries, limits.ofPartition, 'holders and waiters in a partition'),
   ];

@@ -1,4 +1,6 @@
+import { buildText, parseBuild } from '../../client/build-info.ts';
 import type { Cluster } from '../../kube/cluster.ts';
+import { publishedIn } from '../../protocol/election-lease.ts';
 import { LEASE_API_VERSION, type Lease } from '../../protocol/lease.ts';
 import { renewedAtServer } from '../../protocol/session-lease.ts';
 import { isMissing, type Outcome } from '../../kube/outcome.ts';
@@ -6,7 +8,7 @@ import { cmd, helmCmd } from '../../cli-runtime/output/command-line.ts';
 import type { Finding } from './finding.ts';
 
 const ELECTION = 'leasehold-operator';
-/** The namespace in which `docs/install.md` installs the operator. */
+/** The namespace in which `docs/operations/install.md` installs the operator. */
 export const USUAL_NAMESPACE = 'leasehold';
 const GROUP = `/apis/${LEASE_API_VERSION}`;
 /**
@@ -40,29 +42,37 @@ export function judgeOperator(
   const found = running ?? leases[0];
   if (!found && namespaces !== undefined) return unknownFinding(namespaces);
   const where = found?.metadata.namespace ?? null;
-  const data = { installed: found !== undefined, running: running !== undefined, namespace: where };
+  const build = running && parseBuild(publishedIn(running).value);
+  const data = {
+    installed: found !== undefined,
+    running: running !== undefined,
+    namespace: where,
+    version: build?.version ?? null,
+    commit: build?.commit ?? null,
+  };
   const base = { check: 'operator', data };
   if (running) {
     const elsewhere =
       where === namespace
         ? ''
         : `; it also watches ${namespace}, unless its --namespace excludes it`;
-    const message = `the operator runs in namespace ${where ?? ''}: ${running.spec?.holderIdentity ?? ''} leads${elsewhere}`;
+    const version = build ? `with version ${buildText(build)}` : 'and does not report its version';
+    const message = `the operator runs in namespace ${where ?? ''}: ${running.spec?.holderIdentity ?? ''} leads, ${version}${elsewhere}`;
     return { ...base, level: 'good', message };
   }
   if (found) {
     const of = where ?? '';
-    const message = `the operator of namespace ${of} does not run: ${lastSeen(found, at)}. The locks of crashed containers wait for their ttl`;
+    const message = `the operator of namespace ${of} does not run: ${lastSeen(found, at)}. The locks of crashed containers are freed only after their ttl`;
     const remedy = `see why: ${cmd`kubectl get pods -n ${of} -l app.kubernetes.io/component=operator`}; if it was removed permanently: ${cmd`kubectl delete lease ${ELECTION} -n ${of}`}`;
     return { ...base, level: 'warning', message, remedy };
   }
-  const message = `the operator: no namespace has its election ${ELECTION}. It is optional: with it the locks of a crashed container are free within a second`;
+  const message = `the operator: not found, as no namespace has the Lease ${ELECTION}. It is optional: with it the locks of a crashed container are free within a second`;
   return { ...base, level: 'info', message, remedy: installRemedy() };
 }
 
 function installRemedy(): string {
   const command = helmCmd`helm install leasehold charts/leasehold -n ${USUAL_NAMESPACE} --create-namespace --set image.repository=...`;
-  return `install the chart (docs/install.md)${command === undefined ? '' : `: ${command}`}`;
+  return `install the chart (docs/operations/install.md)${command === undefined ? '' : `: ${command}`}`;
 }
 
 async function findElections({
@@ -132,8 +142,8 @@ function unknownFinding(namespaces?: readonly string[]): Finding {
   return {
     check: 'operator',
     level: 'info',
-    message: `the operator: whether it runs cannot be seen from here${without}, and to list Leases of all namespaces is not permitted`,
+    message: `the operator: whether it runs cannot be seen from here${without}, and you may not list Leases in all namespaces`,
     remedy: `ask an administrator: ${cmd`kubectl get leases -A --field-selector metadata.name=${ELECTION}`}`,
-    data: { installed: null, running: null, namespace: null },
+    data: { installed: null, running: null, namespace: null, version: null, commit: null },
   };
 }

@@ -1,64 +1,52 @@
+import { confirmationKey, type PodLockProblem } from '../../diagnosis/pod-locks/kinds.ts';
+import { unreleasedHolders, type LocatedProblem } from '../../diagnosis/pod-locks/problems.ts';
+import { unreadyOnLostNodes } from '../../diagnosis/pod-locks/unready-holders.ts';
+import { remedyText } from '../../diagnosis/problem.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
-import type { PodLockProblem } from '../../protocol/pod-lock/problems.ts';
 import { hasPodEntry, problemView } from '../../inspect/pod-locks.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
-import { cmd, helmCmd } from '../../cli-runtime/output/command-line.ts';
-import { podText } from '../../protocol/pod-lock/pod-text.ts';
+import { cmd, commandText, helmCmd } from '../../cli-runtime/output/command-line.ts';
 import { counted } from '../../cli-runtime/output/mode-text.ts';
-import { describePodCommand, podRemedyCommands } from '../output/pod-advice.ts';
 import { USUAL_NAMESPACE } from './check-operator.ts';
 import type { Finding, ProblemFinding } from './finding.ts';
 
 const CHECK = 'pod-locks';
 
-/** A problem is `bad` if it never ends by itself. */
-const LEVELS: Readonly<Record<PodLockProblem['kind'], ProblemFinding['level']>> = {
-  'invalid-request': 'bad',
-  'not-gated': 'bad',
-  'rollout-deadlock': 'bad',
-  'waits-for-itself': 'bad',
-  'not-processed': 'bad',
-  'holder-node-lost': 'bad',
-  'holder-missing': 'warning',
-  'holder-unschedulable': 'warning',
-  'holder-not-ready': 'warning',
-  'permits-disagree': 'warning',
-};
+/** What `doctor` has read besides the snapshot. */
+export interface PodEvidence {
+  /** The `suspectedProblems()` of an earlier snapshot, by their confirmation keys. */
+  readonly suspected: ReadonlySet<string | undefined>;
+  /** The operator's last error about a Pod, by the Pod's uid. */
+  readonly errors: ReadonlyMap<string, string>;
+  /** Since when the nodes of unready holders have not been ready, by name. */
+  readonly lostNodes?: ReadonlyMap<string, number>;
+}
 
 /**
  * Finds the problems of the Pod locks in one namespace. Returns nothing if no Pod uses a lock.
  *
  * @param operator - the finding of `checkOperator()`
- * @param unreleased - the uids of Pods that have ended, and whose locks the operator does not release
  */
 export function checkPodLocks(
   namespace: string,
   snapshot: Snapshot,
   operator: Finding,
-  unreleased: ReadonlySet<string> = new Set(),
+  evidence?: PodEvidence,
 ): Finding[] {
   const { podLocks } = snapshot;
   const { waiting } = podLocks;
   const hasEntries = snapshot.facts.some((one) => one.kind === 'lock' && hasPodEntry(one));
-  // The holders in `unreleased` get a finding of their own below.
-  const problems = podLocks.problems().filter(({ problem }) => !unreleased.has(problem.pod.uid));
+  const problems = evidence ? confirmedProblems(snapshot, evidence) : podLocks.problems();
   // One wrong template may have thousands of Pods.
   const groups = Map.groupBy(
     problems,
     ({ lock, problem }) => `${problem.kind} ${lock?.lease ?? ''}`,
   );
-  const ended = endedHolders(snapshot).filter(({ pod }) => unreleased.has(pod.uid));
-  const endedByLock = new Map(ended.map(({ lock, pod }) => [lock, pod]));
-  const findings: Finding[] = [
-    ...[...groups.values()].flatMap(([first, ...others]) =>
-      first ? problemFinding(first.problem, first.lock?.name, others.length, operator) : [],
-    ),
-    ...[...endedByLock].map(([lock, pod]) => {
-      const message = `${podText(pod, namespace)} has ended, but still holds lock ${lock}`;
-      const remedy = `to see the Pod's Events: ${describePodCommand(pod)}`;
-      return withOperator(message, remedy, operator, { kind: 'not-processed', lock });
-    }),
-  ];
+  const findings: Finding[] = [...groups.values()].flatMap(([first, ...others]) =>
+    first
+      ? problemFinding(first, others.length, operator, evidence?.errors.get(first.problem.pod.uid))
+      : [],
+  );
   const isExplained = findings.some(({ data }) => data?.operatorRuns !== undefined);
   if (waiting.length > 0 && operator.data?.running === false && !isExplained) {
     const message = `${counted(waiting.length, 'Pod')} cannot start before an operator removes the scheduling gate`;
@@ -66,8 +54,15 @@ export function checkPodLocks(
   }
   if (hasEntries && podLocks.listed === 'none') {
     const message = 'Pods use locks here, but were not checked, because they cannot be listed';
-    const remedy = 'add to a Role: { apiGroups: [""], resources: ["pods"], verbs: ["list"] }';
+    const remedy =
+      podLocks.failure ??
+      'add to a Role: { apiGroups: [""], resources: ["pods"], verbs: ["list"] }';
     return [...findings, { check: CHECK, level: 'info', message, remedy }];
+  }
+  for (const other of unlistedNamespaces(snapshot)) {
+    const message = `holders of namespace ${other} were not checked: they are gone, or cannot be listed`;
+    const remedy = `run this as a user who may list Pods in all namespaces: ${cmd`leasehold doctor -n ${namespace}`}`;
+    findings.push({ check: CHECK, level: 'info', message, remedy });
   }
   const isUsed = hasEntries || podLocks.withoutLease.length > 0;
   if (findings.length === 0 && isUsed) {
@@ -76,34 +71,65 @@ export function checkPodLocks(
   return [...findings, ...otherNamespaces(snapshot)];
 }
 
-/** The holders whose containers have all exited. A running operator releases their locks at once. */
-export function endedHolders({ facts, podLocks }: Snapshot) {
-  return facts
-    .filter((one) => one.kind === 'lock')
-    .flatMap(({ name, holders }) =>
-      holders.flatMap((entry) => {
-        const pod = podLocks.find(podOfEntry(entry)?.uid ?? '');
-        return pod?.end === 'proven' ? [{ lock: name, pod }] : [];
-      }),
-    );
+function confirmedProblems(
+  snapshot: Snapshot,
+  { suspected, lostNodes }: PodEvidence,
+): LocatedProblem[] {
+  const { podLocks, at } = snapshot;
+  const lost = lostNodes ? unreadyOnLostNodes(podLocks.locks, lostNodes, at) : [];
+  // A lost node explains the other problems of its Pods, and their remedies would not help.
+  const lostPods = new Set(lost.map(({ problem }) => problem.pod.uid));
+  const others = [
+    ...podLocks.problems().filter(({ problem }) => !problem.needsConfirmation),
+    ...suspectedProblems(snapshot).filter(({ problem }) => suspected.has(confirmationKey(problem))),
+  ];
+  return [...lost, ...others.filter(({ problem }) => !lostPods.has(problem.pod.uid))];
 }
 
+/** The problems that count only if a second read shows them too. That includes a holder that has only just ended. */
+export function suspectedProblems({ podLocks }: Snapshot): LocatedProblem[] {
+  const all = [...podLocks.problems(), ...unreleasedHolders(podLocks.locks)].filter(
+    ({ problem }) => problem.needsConfirmation,
+  );
+  return [...new Map(all.map((one) => [confirmationKey(one.problem), one])).values()];
+}
+
+/** The namespaces of the holders that an incomplete list of Pods lacks. */
+function unlistedNamespaces({ podLocks }: Snapshot): Set<string> {
+  const holders = podLocks.locks
+    .filter(({ hasAllPods }) => !hasAllPods)
+    .flatMap(({ record }) => record?.holders ?? [])
+    .flatMap((entry) => podOfEntry(entry) ?? []);
+  return new Set(holders.filter(({ uid }) => !podLocks.find(uid)).map((pod) => pod.namespace));
+}
+
+/** @param error - the operator's last error about the Pod */
 function problemFinding(
-  problem: PodLockProblem,
-  lock: string | undefined,
+  { problem, lock }: LocatedProblem,
   others: number,
   operator: Finding,
+  error: string | undefined,
 ): ProblemFinding {
-  const { kind, pod, ...text } = problemView(problem);
-  const commands = podRemedyCommands({ kind, pod })
-    .map(({ purpose, command }) => `${purpose}: ${command}`)
-    .join('; ');
+  const { kind, pod } = problemView(problem);
   const more = others === 0 ? '' : `. The same applies to ${counted(others, 'more Pod')}`;
-  const message = text.message + more;
-  const data = { kind, lock: lock ?? null, pod, pods: others + 1 };
-  if (kind === 'not-processed') return withOperator(message, commands, operator, data);
-  const remedy = `${text.remedy}; ${commands}`;
-  return { check: CHECK, level: LEVELS[kind], message, remedy, data };
+  const message = problem.cause + more;
+  const data = { kind, lock: lock?.name ?? null, pod, pods: others + 1 };
+  const finding = { check: CHECK, level: problem.severity, message, data };
+  if (kind !== 'not-processed')
+    return { ...finding, remedy: remedyText(problem.remedy, commandText) };
+  if (error === undefined || operator.data?.running === false) {
+    return withOperator(message, commandsText(problem), operator, data);
+  }
+  return {
+    ...finding,
+    message: `${message}. Its last error: ${error}`,
+    remedy: remedyText([{ text: 'fix that error' }, ...problem.remedy.slice(1)], commandText),
+    data: { ...data, operatorRuns: operator.data?.running ?? null },
+  };
+}
+
+function commandsText({ remedy: [, first, ...rest] }: PodLockProblem): string | undefined {
+  return first && remedyText([first, ...rest], commandText);
 }
 
 /** Reports that the operator does not do its part, and says why, as far as its election shows that. */
@@ -116,7 +142,7 @@ function withOperator(
   const { why, remedy } = operatorCause(operator);
   return {
     check: CHECK,
-    level: LEVELS['not-processed'],
+    level: 'bad',
     message: `${message}: ${why}`,
     remedy: lastRemedy === undefined ? remedy : `${remedy}; ${lastRemedy}`,
     data: { ...data, operatorRuns: operator.data?.running ?? null },
@@ -142,20 +168,21 @@ function operatorCause({ data = {} }: Finding): { why: string; remedy: string } 
     };
   }
   const upgrade = helmCmd`helm upgrade ${chart} --reuse-values ${enabled}`;
-  const which = data.running ? `the operator of namespace ${namespace}` : 'no operator runs, or it';
   return {
-    why: `${which} runs without --pod-locks, does not watch this namespace, or was denied a request`,
-    remedy: `turn on the chart value operator.podLocks${orNothing(upgrade)}`,
+    why: data.running
+      ? `the operator of namespace ${namespace} runs, and the cause is unknown`
+      : 'the cause is unknown',
+    remedy: `read the Pod's Events. If leasehold has written none, check that an operator runs, that operator.namespaces has this namespace, and that operator.podLocks is on${orNothing(upgrade)}`,
   };
 }
 
-/** Points to the namespaces in whose locks the Pods of this namespace wait. */
+/** Points to the namespaces whose locks the Pods of this namespace use. */
 function otherNamespaces({ podLocks }: Snapshot): Finding[] {
-  const elsewhere = podLocks.waiting.filter((pod) => pod.lockNamespace !== pod.namespace);
+  const elsewhere = podLocks.unfinished.filter((pod) => pod.lockNamespace !== pod.namespace);
   return [...Map.groupBy(elsewhere, (pod) => pod.lockNamespace)].map(([namespace, pods]) => ({
     check: CHECK,
     level: 'info',
-    message: `the locks of ${counted(pods.length, 'waiting Pod')} are in namespace ${namespace}`,
+    message: `the locks of ${counted(pods.length, 'Pod')} are in namespace ${namespace}`,
     remedy: `to check them: ${cmd`leasehold doctor -n ${namespace}`}`,
   }));
 }

@@ -1,5 +1,6 @@
 import { identityOf, podClaims } from '../../client/identity.ts';
-import { MIN_NODE_VERSION, VERSION } from '../../client/version.ts';
+import { BUILD, buildText } from '../../client/build-info.ts';
+import { MIN_NODE_VERSION } from '../../client/version.ts';
 import type { Cluster } from '../../kube/cluster.ts';
 import {
   isMissing,
@@ -84,8 +85,8 @@ export function checkVersion({ response }: VersionProbe): Finding {
     return {
       ...base,
       level: 'info',
-      message: `${name}: fencing tokens are made of resourceVersions, whose order Kubernetes promises from 1.${String(COMPARABLE_SINCE)} on; before that it holds wherever etcd is the storage`,
-      remedy: `nothing where etcd is the storage; else use Kubernetes 1.${String(COMPARABLE_SINCE)} or later`,
+      message: `${name}: fencing tokens rely on increasing resourceVersions. Kubernetes guarantees that order since 1.${String(COMPARABLE_SINCE)}; earlier versions keep it if they store their data in etcd`,
+      remedy: `nothing if the cluster uses etcd; otherwise use Kubernetes 1.${String(COMPARABLE_SINCE)} or later`,
     };
   }
   return { ...base, level: 'good', message: name };
@@ -159,8 +160,8 @@ export function checkProgram(nodeVersion: string): Finding {
   const isOld = major < oldestMajor || (major === oldestMajor && minor < oldestMinor);
   const base = {
     check: 'program',
-    message: `leasehold ${VERSION} on Node ${nodeVersion}`,
-    data: { version: VERSION, node: nodeVersion },
+    message: `leasehold ${buildText(BUILD)} on Node ${nodeVersion}`,
+    data: { version: BUILD.version, commit: BUILD.commit ?? null, node: nodeVersion },
   };
   if (!isOld) return { ...base, level: 'good' };
   const remedy = `use Node ${String(oldestMajor)}.${String(oldestMinor)} or later`;
@@ -208,8 +209,8 @@ export async function checkOwner(cluster: Cluster): Promise<Finding> {
           remedy: `in a Pod of this namespace without a mounted token, set POD_NAME, POD_UID and POD_NAMESPACE by the downward API; elsewhere, after a crash: ${cmd`leasehold revoke ${name}-... -n ${namespace}`}`,
         }),
     message: owner
-      ? `a session of this process is ${name}'s, and is removed with that Pod`
-      : `a session of this process is ${name}'s; no Pod of namespace ${namespace} owns it, so after a crash its Lease is left behind (this needs no permission on Pods)`,
+      ? `a session of this process would be owned by Pod ${owner.name}, and deleted with that Pod`
+      : `a session of this process would have the identity ${name} and no owner Pod in namespace ${namespace}, so after a crash its Lease is left behind (setting an owner needs no permission on Pods)`,
     data: { identity: name, pod: owner?.name ?? null },
   };
 }

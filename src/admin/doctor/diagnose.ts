@@ -3,6 +3,7 @@ import { pause } from '../../util/clock.ts';
 import { ttlSeconds } from '../../util/duration.ts';
 import { isLeaseholdError } from '../../util/errors.ts';
 import { listSnapshot } from '../../inspect/list.ts';
+import { blockingSessions } from '../../inspect/observe-lock.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import { restartedSessions } from '../../inspect/surroundings.ts';
 import { openCluster } from '../../cli-runtime/open-cluster.ts';
@@ -16,12 +17,14 @@ import { print, printLines } from '../../cli-runtime/output/stdout.ts';
 import { printable } from '../../cli-runtime/output/text.ts';
 import { wrapped } from '../../cli-runtime/output/wrapped.ts';
 import { checkTokens } from './check-tokens.ts';
+import { checkWorkloads } from './check-workloads.ts';
 import type { Finding, Level } from './finding.ts';
 import { checkGuard } from './check-guard.ts';
 import { checkReads, checkTtl, checkWrites } from './check-latency.ts';
 import { checkOperator } from './check-operator.ts';
 import { checkPermissions } from './check-permissions.ts';
-import { checkPodLocks, endedHolders } from './check-pod-locks.ts';
+import { checkPodLocks } from './check-pod-locks.ts';
+import { readPodEvidence } from './pod-evidence.ts';
 import {
   checkClock,
   checkConfiguration,
@@ -34,7 +37,7 @@ import {
 } from './check-server.ts';
 import { checkLeases } from './check-leases.ts';
 import { checkLockServers } from './check-lock-servers.ts';
-import { blockingSessions, checkDeadlocks, checkStuck } from './check-stuck.ts';
+import { checkDeadlocks, checkStuck } from './check-stuck.ts';
 
 export interface DoctorFlags extends ClusterFlags {
   readonly ttl: string;
@@ -115,6 +118,10 @@ async function* diagnose(flags: DoctorFlags, ttl: number): AsyncGenerator<Findin
     yield* await checkPermissions(cluster);
     const operator = await checkOperator(cluster);
     yield* await checkAllLeases(cluster, flags, operator);
+    yield* await checkWorkloads(
+      cluster.transport,
+      flags.allNamespaces ? undefined : cluster.namespace,
+    );
     const { finding, latency } = await checkReads(cluster, ttl);
     yield finding;
     if (flags.write) yield await checkWrites(cluster, ttl);
@@ -139,27 +146,30 @@ async function checkAllLeases(
     const list = async (): Promise<Snapshot> =>
       (await listSnapshot(transport, clock, scope)).snapshot;
     let snapshot = await list();
-    // Read again, because a Pod may have ended just now.
-    const ended = new Set(endedHolders(snapshot).map(({ pod }) => pod.uid));
-    if (ended.size > 0) snapshot = await pause(clock, RELEASE_MS).then(list);
+    const evidence = await readPodEvidence(transport, snapshot);
+    // Read again, because the lock of a Pod may have been handed over just now.
+    if (evidence.suspected.size > 0) snapshot = await pause(clock, RELEASE_MS).then(list);
     const findings: Finding[] = checkDeadlocks(snapshot);
     const isDeadlocked = findings.length > 0;
     const namespaces = isAllNamespaces ? snapshot.byNamespace() : [[namespace, snapshot] as const];
     for (const [name, one] of namespaces) {
-      const pods = checkPodLocks(name, one, operator, ended);
+      const pods = checkPodLocks(name, one, operator, evidence);
       const isUnused = pods.length === 0 && one.facts.every(({ kind }) => kind === 'other');
       if (isAllNamespaces && isUnused) continue;
-      const leases = checkLeases(name, one);
+      const leases = checkLeases(one);
       const restarted = await restartedSessions(
         transport,
         blockingSessions(one).slice(0, MAX_PODS),
       );
-      const isBlocked = isDeadlocked || [...leases, ...pods].some(({ level }) => level === 'bad');
+      const isBlocked =
+        isDeadlocked ||
+        [...leases, ...pods].some(({ level }) => level === 'bad') ||
+        pods.some(({ level }) => level === 'warning');
       const found = [
         ...leases,
         ...pods,
-        ...checkStuck(name, one, isBlocked, restarted),
-        ...(await checkLockServers({ ...flags, namespace: name }, name, one)),
+        ...checkStuck(one, isBlocked, restarted),
+        ...(await checkLockServers({ ...flags, namespace: name }, one)),
       ];
       for (const finding of found)
         findings.push(isAllNamespaces ? inNamespace(name, finding) : finding);

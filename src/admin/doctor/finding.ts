@@ -1,3 +1,6 @@
+import { causeText, remedyText, type Problem } from '../../diagnosis/problem.ts';
+import { commandText } from '../../cli-runtime/output/command-line.ts';
+
 /** The severity of a finding. `good` and `info` need no action. */
 export type Level = 'good' | 'info' | 'warning' | 'bad';
 
@@ -20,4 +23,14 @@ interface OkFinding extends FindingBase {
 export interface ProblemFinding extends FindingBase {
   readonly level: 'warning' | 'bad';
   readonly remedy: string;
+}
+
+export function findingOf(
+  check: string,
+  problem: Problem,
+  now: number,
+  data: NonNullable<Finding['data']>,
+): Finding {
+  const remedy = remedyText(problem.remedy, commandText);
+  return { check, level: problem.severity, message: causeText(problem, now), remedy, data };
 }

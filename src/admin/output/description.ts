@@ -1,3 +1,4 @@
+import type { Problem } from '../../diagnosis/problem.ts';
 import type { TermEnding } from '../../protocol/last-term.ts';
 import type {
   ElectionView,
@@ -12,7 +13,6 @@ import type {
   StateView,
   View,
 } from '../../inspect/views.ts';
-import type { ProblemFinding } from '../doctor/finding.ts';
 import { advice, MAX_POD_PROBLEMS } from './advice.ts';
 import { hangingLines } from '../../cli-runtime/output/wrapped.ts';
 import { scheduleState, stateCell } from './listing.ts';
@@ -27,10 +27,7 @@ import { MAX_POD_ENTRIES } from '../../protocol/pod-lock/enqueue.ts';
 /** Additional input for `leasehold describe`. The object's own Lease does not contain this information. */
 export interface DescribeContext {
   readonly nodes: ReadonlyMap<string, string>;
-  /** Sessions whose container has restarted, which proves that their process has exited. */
-  readonly restarted?: ReadonlySet<string>;
-  /** The deadlock that the lock is involved in, if any. */
-  readonly deadlock?: Pick<ProblemFinding, 'message' | 'remedy'> | undefined;
+  readonly problems: readonly Problem[];
   /** The object's Kubernetes Events. Undefined if they cannot be read. */
   readonly events: readonly EventView[] | undefined;
   /** The API server's time, in milliseconds since the epoch. */
@@ -85,7 +82,7 @@ export function* description(
       break;
   }
   yield* eventLines(context, width);
-  const todo = advice(view, context);
+  const todo = advice(view, context.problems, context.at);
   if (todo.length === 0) return;
   yield '';
   yield paintStdout('bold', 'What to do');
@@ -125,7 +122,7 @@ function* lockLines(
       ['  Delay', delay ? `stays taken for ${durationText(delay)} after its death` : undefined],
       ['  Metadata', metadataText(holder)],
       ['  Asked', reason === null ? undefined : `to release it${why}`],
-      ['  Fence', holder.fencingToken ?? 'not in the record yet'],
+      ['  Fence', holder.fencingToken ?? 'not stored in the Lease yet'],
       ...notesOf(holder).map((note): Field => ['  Note', note]),
     ]);
   }
@@ -171,8 +168,9 @@ function holdersFields(view: LockView): Field[] {
   const { mode, permits, holders, holding = holders.length } = view;
   if (permits) {
     const { held, limit, stated, resized } = permits;
-    const excess = held > limit ? `, ${String(held - limit)} too many: they are kept` : '';
-    const change = `to ${counted(limit, 'permit')}; its programs state ${String(stated)}`;
+    const excess =
+      held > limit ? `, ${String(held - limit)} over the limit: their holders keep them` : '';
+    const change = `to ${counted(limit, 'permit')}; its programs are configured with ${String(stated)}`;
     return [
       ['Permits', `${String(held)} of ${String(limit)} held${excess}`],
       ['Resized', resized ? change : undefined],
@@ -180,7 +178,9 @@ function holdersFields(view: LockView): Field[] {
   }
   if (isGroup({ holders })) return [['Members', String(holders.length)]];
   if (mode !== 'shared' || holders.length === 0) return [];
-  return [['Readers', `${String(holding)}; a writer waits until there is none`]];
+  return [
+    ['Readers', `${String(holding)}; a writer waits until all readers have released the lock`],
+  ];
 }
 
 function attemptText(entry: EntryView): string {
@@ -193,7 +193,7 @@ function waiting({ queue, longestWaitSeconds, waiting: all = queue.length }: Loc
     longestWaitSeconds,
     (wait) => `, the longest for ${durationText(wait)}`,
   );
-  return `${String(all)} waiting${longest ?? ''}; they go in this order`;
+  return `${String(all)} waiting${longest ?? ''}; in queue order`;
 }
 
 function* scheduleLines(view: ScheduleView): Generator<string> {
@@ -252,7 +252,13 @@ function electionFields(view: ElectionView): Field[] {
     ['Before', formatIfSet(last, ({ leader: who }) => printable(who))],
     ['  Ended', formatIfSet(last, lastTermText)],
     ['Changes', `${String(view.transitions)} of leader so far`],
-    ['Transfer', formatIfSet(view.transferTo, (to) => `the last leader asks for ${printable(to)}`)],
+    [
+      'Transfer',
+      formatIfSet(
+        view.transferTo,
+        (to) => `the last leader requested a handover to ${printable(to)}`,
+      ),
+    ],
     ['Resign', view.resignRequested ? `the leader was asked to${whom}` : undefined],
     [
       'Strategy',
@@ -285,7 +291,7 @@ function lastTermText({ endedAgoSeconds, ended, reason }: LastTermView): string 
 function* candidateLines({ candidates, leader }: ElectionView): Generator<string> {
   if (candidates.length === 0) return;
   yield '';
-  const listed = `${String(candidates.length)} with a priority, the best first`;
+  const listed = `${String(candidates.length)} with a priority, highest first`;
   yield* fieldLines([['Candidates', listed]]);
   for (const { identity, priority, session, sessionState } of candidates) {
     const leads = identity === leader ? ', leads' : '';
@@ -339,7 +345,7 @@ function otherFields(view: OtherView): Field[] {
   return [
     ['Lease', view.lease],
     ['Namespace', view.namespace],
-    ['What', `${view.description}: no lock, election or session`],
+    ['What', `${view.description}: not a lock, election or session`],
     ['Holder', formatIfSet(view.holder, printable) ?? 'none'],
     ['Renewed', agoText(view.renewedAgoSeconds, view.renewed)],
   ];
@@ -408,7 +414,7 @@ function* eventLines(
   { events, at }: DescribeContext,
   width: number | undefined,
 ): Generator<string> {
-  const known = events?.length === 0 ? 'none' : 'the latest last';
+  const known = events?.length === 0 ? 'none' : 'oldest first';
   const forbidden = 'cannot be read; that needs the verb list on events';
   yield '';
   yield* fieldLines([['Events', events ? known : forbidden]]);

@@ -9,7 +9,10 @@ import { podText } from '../../protocol/pod-lock/pod-text.ts';
 import { podHoldText } from '../../cli-runtime/output/mode-text.ts';
 import { durationText, formatIfSet, printable } from '../../cli-runtime/output/text.ts';
 
-export const PODS_NOT_LISTED = 'more Pods may wait: to see them needs the verb list on pods';
+/** @param failure - why the Pods are not listed, unless the user may not list them */
+export function podsNotListed(failure = 'to see them, you need the verb list on pods'): string {
+  return `more Pods may wait: ${printable(failure)}`;
+}
 
 /** The fields that `leasehold describe` shows for a Pod that holds a lock. */
 export function podHolderFields(
@@ -30,15 +33,15 @@ export function podHolderFields(
 /** Says which waiting Pods the user cannot see. Returns undefined if the queue is complete. */
 export function unlistedPodsText({ pods }: LockView): string | undefined {
   if (!pods || pods.listed === 'all') return undefined;
-  return pods.listed === 'none'
-    ? PODS_NOT_LISTED
-    : 'Pods of namespaces that you may not list may wait too';
+  return pods.listed === 'none' || pods.failure !== undefined
+    ? podsNotListed(pods.failure)
+    : 'more Pods may be waiting in namespaces where you cannot list Pods';
 }
 
 /** Describes the queue of a record without waiters. Pods may wait outside a record that is full. */
 export function emptyQueueText(record: Pick<LockRecord, 'holders'> | undefined): string {
   const isFull = (record?.holders.filter(podOfEntry).length ?? 0) >= MAX_POD_ENTRIES;
-  return isFull ? 'no process waits; gated Pods may' : 'nobody waits';
+  return isFull ? 'no process is waiting, but gated Pods may be waiting' : 'nobody waits';
 }
 
 /** The command that lists all Pods of a lock. */

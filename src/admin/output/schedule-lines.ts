@@ -25,12 +25,12 @@ export function planFields(view: ScheduleView): Fields {
   const { atMostSeconds, atLeastSeconds, catchUp, next, nextSeconds } = view;
   const { retries, backoffSeconds, paused } = view;
   const limits = [
-    formatIfSet(atMostSeconds, (most) => `a run may take ${durationText(most)}`) ?? [],
+    formatIfSet(atMostSeconds, (most) => `a run may take at most ${durationText(most)}`) ?? [],
     atLeastSeconds ? `the next begins ${durationText(atLeastSeconds)} later at the earliest` : [],
   ].flat();
-  const missed = catchUp === 'last' ? 'the last of them is run late' : 'left out';
+  const missed = catchUp === 'last' ? 'the most recent missed run is caught up' : 'skipped';
   const pause = spanText(backoffSeconds ?? 0);
-  const again = `up to ${String(retries)} of a run that fails, the first after ${pause}`;
+  const again = `up to ${String(retries)} per failed run, the first after ${pause}`;
   const due = next === null ? '' : `in ${durationText(nextSeconds ?? 0)}, at ${momentText(next)}`;
   return [
     ['Paused', pauseText(view) || undefined],

@@ -2,7 +2,7 @@ import { isMissing } from '../../kube/outcome.ts';
 import type { Transport } from '../../kube/transport/transport.ts';
 import { lockingPod } from '../../protocol/pod-lock/locking-pod.ts';
 import { podText } from '../../protocol/pod-lock/pod-text.ts';
-import type { PodLockView } from '../../inspect/pod-locks.ts';
+import { mayBeCopied, type PodLockView } from '../../inspect/pod-locks.ts';
 import type { SessionFacts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import { restartedSessions } from '../../inspect/surroundings.ts';
@@ -105,17 +105,24 @@ async function previewTakeFromPod(
   if (pod?.end === 'proven') {
     return { facts, said: [], risk: { tone: 'quiet', text: `${name} has ended.` } };
   }
+  if (pod ? pod.lockNamespace !== lock.namespace : mayBeCopied(holder, lock)) {
+    const said = [
+      `${name} ${pod ? 'uses' : 'may use'} the lock of another namespace. If this Lease was restored from a backup, its entry is only a copy, and safe to remove.`,
+      'Otherwise the Pod keeps running concurrently with the next holder.',
+    ];
+    return { facts, said, risk: UNSAFE };
+  }
   const token = 'Only the fencing token then protects your data.';
   if (pod?.deletionDeadline !== undefined) {
     const said = [
-      `${name} is terminating, but may keep running beside the next holder. ${token}`,
+      `${name} is terminating, but may keep running concurrently with the next holder. ${token}`,
       `Make sure first that the Pod has stopped, or that node ${pod.node} is shut down.`,
     ];
     return { facts, said, risk: UNSAFE };
   }
   const effect = pod?.phase === 'Pending' ? 'may still start' : 'will keep running';
   const said = [
-    `${name} ${effect} beside the next holder, and will not notice that it has lost the lock. ${token}`,
+    `${name} ${effect} concurrently with the next holder, and will not notice that it has lost the lock. ${token}`,
     'Delete the Pod instead: the operator passes the lock on when the Pod has ended.',
   ];
   return { facts, said, risk: UNSAFE, first: deleteLockingPod(holder, lock) };

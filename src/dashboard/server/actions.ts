@@ -1,7 +1,7 @@
 import { core, leases, reviewAccess, type Rule } from '../../kube/access-review.ts';
 import type { Requests } from '../../kube/transport/transport.ts';
 import { podText } from '../../protocol/pod-lock/pod-text.ts';
-import type { PodLockView } from '../../inspect/pod-locks.ts';
+import { mayBeCopied, type PodLockView } from '../../inspect/pod-locks.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import type {
   DeadlockMemberView,
@@ -126,7 +126,7 @@ function lockActions(view: LockView): Action[] {
   const processes = holders.filter(({ podLock }) => !podLock);
   const lockingPods = holders
     .flatMap(({ podLock }) => podLock ?? [])
-    .filter(({ status }) => status !== 'Terminating');
+    .filter((pod) => pod.status !== 'Terminating' && !mayBeCopied(pod, view));
   return [
     ...(processes.length > 0 ? [actionOn('ask', view)] : []),
     ...lockingPods.map((pod): Action => ({

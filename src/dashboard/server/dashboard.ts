@@ -3,7 +3,6 @@ import { isLeaseholdError } from '../../util/errors.ts';
 import { userName } from '../../kube/access-review.ts';
 import type { Cluster } from '../../kube/cluster.ts';
 import { isNamespaceMissing } from '../../inspect/surroundings.ts';
-import { advice } from '../../admin/output/advice.ts';
 import { invocation } from '../../cli-runtime/output/command-line.ts';
 import { Permissions } from './actions.ts';
 import { Dialogs } from './dialogs.ts';
@@ -178,11 +177,17 @@ export class Dashboard implements Handlers {
     const [from, search = ''] = segments.slice(3);
     const query = { from: Math.floor(Number(from)) || 0, search };
     const snapshot = this.#feed.snapshot();
-    const page = pageOf(snapshot, subject, this.#feed.history.of(subject), query);
+    const page = pageOf(
+      snapshot,
+      subject,
+      this.#feed.history.of(subject),
+      query,
+      this.#feed.restarted,
+    );
     if (subject.kind === 'served') {
-      const { view, served } = await this.#servers.page(subject);
+      const { view, served, advice = [] } = await this.#servers.page(subject);
       const queue = queuePage(waitersOf(view, snapshot), query);
-      return { ...page, view, served, queue, advice: view ? advice(view) : [] };
+      return { ...page, view, served, queue, advice };
     }
     const actions = this.#isReadOnly
       ? []

@@ -188,4 +188,9 @@ export class Feed {
   podsOf(subject: SubjectId): ServicePods | undefined {
     return this.#podContext.pods.get(keyOf(subject));
   }
+
+  /** Sessions whose container has restarted. */
+  get restarted(): ReadonlySet<string> {
+    return this.#podContext.restarted;
+  }
 }

@@ -1,9 +1,11 @@
+import { advice, type Advice } from '../../admin/output/advice.ts';
 import { connectTo } from '../../client/connect.ts';
 import { pause } from '../../util/clock.ts';
 import { textOf } from '../../util/errors.ts';
 import type { Cluster } from '../../kube/cluster.ts';
 import { Transport } from '../../kube/transport/transport.ts';
 import type { Leasehold } from '../../index.ts';
+import { Diagnosis } from '../../inspect/diagnosis.ts';
 import type { ServerFacts } from '../../inspect/facts.ts';
 import {
   entriesOf,
@@ -29,6 +31,11 @@ import type {
 } from '../shared/messages.ts';
 import { countLiveServers, lockRow } from './rows.ts';
 import { servedNames, servedSubject } from './subjects.ts';
+
+interface ServedLock {
+  readonly view: LockView;
+  readonly advice: Advice[];
+}
 
 /** How long a query result is cached and shared between pages. */
 const CACHE_TTL_MS = 1_000;
@@ -71,15 +78,15 @@ export class LockServerQueries {
   async page({
     namespace,
     lease,
-  }: SubjectId): Promise<{ view?: LockView; served: ServedLockStatus }> {
+  }: SubjectId): Promise<Partial<ServedLock> & { served: ServedLockStatus }> {
     const names = servedNames(lease);
     const service = this.#running(namespace).find(({ name }) => name === names?.server);
     if (!names || !service) {
       return { served: { problem: `lock server ${names?.server ?? lease} is not running` } };
     }
     try {
-      const view = await this.#lock(service, names.lock);
-      return view ? { view, served: { row: rowOf(view) } } : { served: {} };
+      const lock = await this.#lock(service, names.lock);
+      return lock ? { ...lock, served: { row: rowOf(lock.view) } } : { served: {} };
     } catch (error) {
       return { served: { problem: textOf(error) } };
     }
@@ -98,9 +105,9 @@ export class LockServerQueries {
           ]),
         ),
     );
-    const views = results.flatMap((one) => (one.status === 'fulfilled' ? (one.value ?? []) : []));
+    const locks = results.flatMap((one) => (one.status === 'fulfilled' ? (one.value ?? []) : []));
     return {
-      rows: views.flatMap((view) => (view ? [rowOf(view)] : [])),
+      rows: locks.flatMap((lock) => (lock ? [rowOf(lock.view)] : [])),
       problems: results.flatMap((one) => (one.status === 'rejected' ? [textOf(one.reason)] : [])),
     };
   }
@@ -130,14 +137,19 @@ export class LockServerQueries {
       .filter((one) => countLiveServers(snapshot.view(one)) > 0);
   }
 
-  async #lock({ namespace, name }: ServerFacts, lock: string): Promise<LockView | undefined> {
+  async #lock({ namespace, name }: ServerFacts, lock: string): Promise<ServedLock | undefined> {
     const key = `lock ${JSON.stringify([namespace, name, lock])}`;
     const locksInfo = await this.#cached(key, CACHE_TTL_MS, async () => {
       const server = (await this.#client(namespace)).server(name);
       await server.reach(lock);
       return findServerLock(server, lock);
     });
-    return locksInfo ? this.#views(namespace, name, [locksInfo])[0] : undefined;
+    if (!locksInfo) return undefined;
+    const { snapshot, locks } = this.#withSessions(namespace, name, [locksInfo]);
+    const [facts] = locks;
+    if (!facts) return undefined;
+    const view = snapshot.view(facts);
+    return { view, advice: advice(view, new Diagnosis(snapshot).of(facts), snapshot.at) };
   }
 
   async #list({ namespace, name }: ServerFacts): Promise<ServerLockList> {
@@ -157,14 +169,15 @@ export class LockServerQueries {
     );
     const known = ends.flat();
     const until = known.length === 0 ? null : Math.max(...known);
+    const { snapshot, locks } = this.#withSessions(namespace, name, locksInfo);
     return {
-      rows: this.#views(namespace, name, locksInfo).map(rowOf),
+      rows: locks.map((one) => rowOf(snapshot.view(one))),
       total,
       recovering: recovering.length === 0 ? null : { parts: recovering.length, until },
     };
   }
 
-  #views(namespace: string, server: string, locksInfo: readonly LockSnapshot[]): LockView[] {
+  #withSessions(namespace: string, server: string, locksInfo: readonly LockSnapshot[]) {
     const { facts, at } = this.#snapshot();
     const sessions = new Map(
       facts
@@ -177,8 +190,7 @@ export class LockServerQueries {
     for (const { session } of locksInfo.flatMap(entriesOf)) {
       if (!sessions.has(session)) sessions.set(session, placeholderSession(session, namespace, at));
     }
-    const { snapshot, locks } = serverLockSnapshot(locksInfo, { namespace, server }, sessions, at);
-    return locks.map((one) => snapshot.view(one));
+    return serverLockSnapshot(locksInfo, { namespace, server }, sessions, at);
   }
 
   /** Runs the query, or returns its cached result. The result is cached for `ttlMs` after it arrives. */

@@ -2,8 +2,8 @@ import { unlessThrown } from '../../util/errors.ts';
 import { ticksOf } from '../../protocol/ticks.ts';
 import type { Facts, ScheduleFacts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
-import type { Change, DeadlockView, LockView, View } from '../../inspect/views.ts';
-import { lastingDeadlocks } from '../../admin/doctor/check-stuck.ts';
+import type { Change, View } from '../../inspect/views.ts';
+import { Diagnosis } from '../../inspect/diagnosis.ts';
 import { advice } from '../../admin/output/advice.ts';
 import { describePodCommand } from '../../admin/output/pod-advice.ts';
 import { actionsOf, breakDeadlock } from './actions.ts';
@@ -30,10 +30,12 @@ export function pageOf(
   subject: Subject,
   history: readonly Change[],
   query = FIRST_QUEUE_PAGE,
+  restarted?: ReadonlySet<string>,
 ): Page {
+  const diagnosis = new Diagnosis(snapshot, restarted);
   const facts = factsOf(snapshot, subject);
   const view = facts && facts.kind !== 'other' ? snapshot.view(facts) : undefined;
-  const deadlock = view?.kind === 'Lock' ? deadlockOf(snapshot, view) : undefined;
+  const deadlock = facts?.kind === 'lock' ? diagnosis.deadlockOf(facts)?.cycle : undefined;
   const deadlockAction = deadlock && breakDeadlock(deadlock, snapshot);
   const others = view
     ? actionsOf(view).filter(({ repair }) => !deadlockAction || repair !== 'delete-pod')
@@ -46,7 +48,7 @@ export function pageOf(
     spans: spansOf(changes, view),
     waits: waitsOf(changes, waiters.slice(0, QUEUE_PAGE_SIZE)),
     queue: queuePage(waiters, query),
-    advice: view ? advice(view) : [],
+    advice: facts && view ? advice(view, diagnosis.of(facts), snapshot.at) : [],
     deadlock,
     ticks: facts?.kind === 'schedule' ? nextTicks(facts, snapshot.at) : [],
     shards: subject.kind === 'shards' ? shardOwners(snapshot, subject) : [],
@@ -77,18 +79,6 @@ export function factsOf(snapshot: Snapshot, subject: SubjectId): Facts | undefin
   const facts = snapshot.facts.find((one) => one.lease === lease && one.namespace === namespace);
   if (!facts || facts.kind === 'other') return kind === 'terraform' ? facts : undefined;
   return subjectOf(snapshot.view(facts)).kind === kind ? facts : undefined;
-}
-
-function deadlockOf(
-  snapshot: Snapshot,
-  { namespace, lease, holders, queue }: LockView,
-): DeadlockView | undefined {
-  // Deadlock detection scans all locks, so skip it where possible. A lock without holders or without waiters cannot be
-  // part of a deadlock.
-  if (holders.length === 0 || queue.length === 0) return undefined;
-  return lastingDeadlocks(snapshot).find(({ members }) =>
-    members.some(({ holds }) => holds.lease === lease && holds.namespace === namespace),
-  );
 }
 
 function nextTicks({ plan }: ScheduleFacts, at: number): number[] {

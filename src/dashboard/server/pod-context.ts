@@ -12,7 +12,7 @@ import type { Snapshot } from '../../inspect/snapshot.ts';
 import { eventsOf, readPods, restartedSessions } from '../../inspect/surroundings.ts';
 import type { View } from '../../inspect/views.ts';
 import { collectionPath } from '../../kube/lease/lease-list.ts';
-import { blockingSessions } from '../../admin/doctor/check-stuck.ts';
+import { blockingSessions } from '../../inspect/observe-lock.ts';
 import {
   keyOf,
   parseTimestamp,

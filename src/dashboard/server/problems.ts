@@ -1,4 +1,12 @@
-import { upcomingProblems } from '../../protocol/job-problems.ts';
+import { diagnoseJob, type ScheduleProblem } from '../../diagnosis/jobs.ts';
+import { diagnoseLockServer, type LockServerProblem } from '../../diagnosis/lock-servers.ts';
+import {
+  causeText,
+  needsAttention,
+  remedyText,
+  type Problem as Diagnosed,
+} from '../../diagnosis/problem.ts';
+import { Diagnosis, type Deadlock } from '../../inspect/diagnosis.ts';
 import { ticksOf } from '../../protocol/ticks.ts';
 import type { Facts, ScheduleFacts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
@@ -6,62 +14,47 @@ import type {
   DeadlockView,
   ElectionView,
   LockServerView,
-  LockView,
   ScheduleView,
   SessionView,
   View,
 } from '../../inspect/views.ts';
-import { checkLeases } from '../../admin/doctor/check-leases.ts';
-import { checkServerLeases } from '../../admin/doctor/check-lock-servers.ts';
-import { checkStuck, deadlockFinding, lastingDeadlocks } from '../../admin/doctor/check-stuck.ts';
-import type { Finding } from '../../admin/doctor/finding.ts';
-import { cmd } from '../../cli-runtime/output/command-line.ts';
+import { commandText } from '../../cli-runtime/output/command-line.ts';
 import { podText } from '../../protocol/pod-lock/pod-text.ts';
-import { counted, podHoldText } from '../../cli-runtime/output/mode-text.ts';
+import { counted } from '../../cli-runtime/output/mode-text.ts';
 import { listed } from '../../cli-runtime/output/text.ts';
-import { actionOn, deletePod, breakDeadlock, removeEntry, waitsSince } from './actions.ts';
+import { actionOn, breakDeadlock, waitsSince } from './actions.ts';
 import {
   keyOf,
   parseTimestamp,
   nameInLock,
   nameOfProcess,
   sentenceOf,
-  type UnreadableEntry,
   type ServicePods,
   type Subject,
   type Problem,
 } from '../shared/messages.ts';
+import { presentLockProblem, type Presentation } from './lock-problems.ts';
 import { countLiveServers, subjectOf } from './rows.ts';
 import type { PodContext } from './pod-context.ts';
 import { podProblems } from './pod-problems.ts';
 import { isTerraform, terraformProblem } from './terraform.ts';
 
-/** A queue is reported after making no progress for this many TTLs: a minute with the default TTL of 15 s. */
-const STUCK_AFTER_TTLS = 4;
-/** A live holder that blocks others for this long counts as hung. */
-const HUNG_AFTER_SECONDS = 300;
 /** How long the dashboard shows the warning that a leader stopped renewing and was replaced. */
 const SHOW_TAKEOVER_SECONDS = 600;
 const MAX_SKIPPED = 1_000;
 
-/** Finds the problems in all Leases, sorted by severity and then newest first. */
+/** Lists the most important problem of each Lease, sorted by severity and then newest first. */
 export function findProblems(snapshot: Snapshot, podContext: PodContext): Problem[] {
-  const deadlocks = lastingDeadlocks(snapshot);
-  const blocked = new Set(deadlocks.flatMap(locksIn));
-  const ofPods = podProblems(snapshot);
-  // A problem of a Pod explains why its lock makes no progress. An unreadable entry is a cause of its own.
-  const explained = new Set(ofPods.map(keyOf));
-  const others = [...snapshot.byNamespace().values()]
-    .filter(({ facts }) => facts.some(({ kind }) => kind !== 'other'))
-    .flatMap((namespace) => problemsInNamespace(namespace, podContext))
-    .filter((problem) => !blocked.has(keyOf(problem)))
-    .filter((problem) => problem.state === 'blocked' || !explained.has(keyOf(problem)));
+  const diagnosis = new Diagnosis(snapshot, podContext.restarted);
+  const others = snapshot
+    .withoutInternalLocks(snapshot.facts)
+    .flatMap((facts) => problemsOf(facts, diagnosis, podContext));
   const terraform = snapshot.facts
     .filter(isTerraform)
     .flatMap((facts) => terraformProblem(facts, snapshot.at) ?? []);
   return [
-    ...deadlocks.map((one) => deadlock(one, snapshot)),
-    ...ofPods,
+    ...diagnosis.deadlocks.map((one) => deadlock(one, snapshot)),
+    ...podProblems(snapshot),
     ...others,
     ...terraform,
   ].sort((a, b) => severity(b) - severity(a) || (b.since ?? 0) - (a.since ?? 0));
@@ -71,68 +64,58 @@ function severity({ tone }: Problem): number {
   return tone === 'bad' ? 1 : 0;
 }
 
-/** Runs the checks of `leasehold doctor` on one namespace. */
-function problemsInNamespace(snapshot: Snapshot, podContext: PodContext): Problem[] {
-  const { facts } = snapshot;
-  const namespace = facts[0]?.namespace ?? '';
-  const findings = [
-    ...checkLeases(namespace, snapshot),
-    ...checkStuck(namespace, snapshot, false, podContext.restarted, STUCK_AFTER_TTLS),
-  ].filter(({ level }) => level === 'bad' || level === 'warning');
-  const named = new Map(
-    findings.length === 0 ? [] : facts.map((one) => [`${one.kind} ${one.name}`, one]),
-  );
-  const viewOf = (kind: Facts['kind'], name: unknown): View[] => {
-    const found = typeof name === 'string' ? named.get(`${kind} ${name}`) : undefined;
-    return found ? [snapshot.view(found)] : [];
+function problemsOf(facts: Facts, diagnosis: Diagnosis, { damage, pods }: PodContext): Problem[] {
+  const { snapshot } = diagnosis;
+  const { at } = snapshot;
+  const first = <One extends Diagnosed>(
+    problems: readonly One[],
+    present: (problem: One) => Presentation | undefined,
+  ): Problem[] => {
+    const problem = problems.find(needsAttention);
+    const presentation = problem && present(problem);
+    if (!problem || !presentation) return [];
+    const sentence = sentenceOf(causeText(problem, at));
+    const since = problem.since ?? null;
+    return [
+      {
+        ...baseProblem(snapshot.view(facts)),
+        ...toneAndRemedy(problem),
+        sentence,
+        since,
+        ...presentation,
+      },
+    ];
   };
-  const problems = [
-    ...findings.flatMap((finding) => problemsOfFinding(finding, viewOf, podContext)),
-    ...facts.flatMap((one) => problemsOfFacts(one, snapshot, findings, podContext)),
-  ];
-  // Keep only the first problem of each object, because the more informative checks run first.
-  return [...Map.groupBy(problems, keyOf).values()].flatMap(([first]) => first ?? []);
-}
-
-function problemsOfFinding(
-  finding: Finding,
-  viewOf: (kind: Facts['kind'], name: unknown) => View[],
-  podContext: PodContext,
-): Problem[] {
-  const { check, data = {}, remedy = '' } = finding;
-  if (check === 'sessions') {
-    return (data.silent as string[])
-      .flatMap((name) => viewOf('session', name))
-      .flatMap((view) => (view.kind === 'Session' ? overdueSession(view) : []));
+  switch (facts.kind) {
+    case 'lock':
+      return first(diagnosis.ofLock(facts), (problem) =>
+        presentLockProblem(snapshot.view(facts), problem, at, damage.get(keyOf(facts))),
+      );
+    case 'session':
+      return first(diagnosis.of(facts), () => overdueSession(snapshot.view(facts)));
+    case 'election': {
+      const view = snapshot.view(facts);
+      return [...first(diagnosis.of(facts), () => withoutLeader(view)), ...replacedLeader(view)];
+    }
+    case 'schedule':
+      return first(diagnoseJob(facts, at), (problem) => jobProblem(problem, facts, snapshot));
+    case 'server': {
+      const view = snapshot.view(facts);
+      return first(diagnoseLockServer(view), (problem) =>
+        serverProblem(view, problem, pods.get(keyOfView(view))),
+      );
+    }
+    case 'state':
+    case 'other':
+      return [];
   }
-  return [
-    ...[data.lock, data.orphaned, data.locks].flat().flatMap((name) => viewOf('lock', name)),
-    ...viewOf('election', data.election),
-  ].flatMap((view) => {
-    if (view.kind === 'Election') return withoutLeader(view, remedy);
-    if (view.kind !== 'Lock') return [];
-    if (check === 'unreadable')
-      return unreadable(view, remedy, podContext.damage.get(keyOfView(view)));
-    return check === 'locks' ? orphanedLock(view, remedy) : stuckLock(view, finding, remedy);
-  });
 }
 
-/**
- * Finds the problems of jobs, elections and lock servers. These checks are separate from `leasehold doctor`, because
- * the dashboard uses other texts and reports more problems.
- */
-function problemsOfFacts(
-  facts: Facts,
-  snapshot: Snapshot,
-  findings: readonly Finding[],
-  podContext: PodContext,
-): Problem[] {
-  if (facts.kind === 'schedule') return jobProblems(facts, snapshot, findings);
-  if (facts.kind === 'election') return replacedLeader(snapshot.view(facts));
-  if (facts.kind !== 'server') return [];
-  const view = snapshot.view(facts);
-  const finding = checkServerLeases(view, facts.namespace);
-  return finding ? [serverProblem(view, finding, podContext.pods.get(keyOfView(view)))] : [];
+function toneAndRemedy(problem: Diagnosed): Pick<Problem, 'tone' | 'remedy'> {
+  return {
+    tone: problem.severity === 'bad' ? 'bad' : 'warn',
+    remedy: remedyText(problem.remedy, commandText),
+  };
 }
 
 function keyOfView(view: View): string {
@@ -158,11 +141,11 @@ function locksIn({ members }: DeadlockView): string[] {
   return members.map(({ holds }) => keyOf({ kind: 'lock', ...holds }));
 }
 
-function deadlock(view: DeadlockView, snapshot: Snapshot): Problem {
+function deadlock(problem: Deadlock, snapshot: Snapshot): Problem {
+  const view = problem.cycle;
   const { members } = view;
   const names = members.map(nameOfProcess);
   const all = [names.slice(0, -1).join(', '), names.at(-1)].join(' and ');
-  const { remedy } = deadlockFinding(view);
   const action = breakDeadlock(view, snapshot);
   const every = members.map(({ holds }): Subject => ({ kind: 'lock', ...holds }));
   // Remove duplicates: several processes may hold the same lock.
@@ -174,9 +157,8 @@ function deadlock(view: DeadlockView, snapshot: Snapshot): Problem {
     name,
     lease,
     locks,
-    remedy,
+    ...toneAndRemedy(problem),
     id: `deadlock/${locksIn(view).sort().join()}`,
-    tone: 'bad',
     state: 'deadlock',
     since: Math.max(...members.map((member) => waitsSince(member, snapshot))),
     sentence: `${all} wait for each other.`,
@@ -185,99 +167,22 @@ function deadlock(view: DeadlockView, snapshot: Snapshot): Problem {
   };
 }
 
-function unreadable(
-  view: LockView,
-  remedy: string,
-  [damage]: readonly UnreadableEntry[] = [],
-): Problem {
-  const [attempt] = view.unreadableHolders;
-  const base = { ...baseProblem(view), remedy, since: damage?.at ?? null };
-  if (attempt === undefined) {
-    const sentence = 'An entry in its queue cannot be read and is ignored.';
-    return { ...base, tone: 'warn', state: 'damaged', sentence };
-  }
-  const what = damage?.by ? `Its entry was edited by ${damage.by} and` : 'The entry of its holder';
-  const holder = view.probableHolders.find(({ sessionState }) => sessionState === 'live');
-  const lives = holder ? ` ${nameOfProcess(holder)} is alive and probably holds it.` : '';
+/** Shows an overdue session only if it holds a lock. A session without locks cannot block other processes. */
+function overdueSession(view: SessionView): Presentation | undefined {
+  if (view.holds.length === 0) return undefined;
   return {
-    ...base,
-    tone: 'bad',
-    state: 'blocked',
-    sentence: `${what} cannot be read. The lock cannot be acquired.${lives}`,
-    action: holder?.pod ? deletePod(view.namespace, holder.pod) : removeEntry(view, attempt),
+    state: 'overdue',
+    sentence: 'It stopped renewing: its process has died or is cut off.',
+    affected: `Holds: ${listed(view.holds, 2)}`,
+    action: actionOn('revoke', view),
   };
 }
 
-function stuckLock(view: LockView, { message, data }: Finding, remedy: string): Problem {
-  const { namespace, name, holders, queue, state, waiting = queue.length } = view;
-  const [holder] = holders;
-  const base = {
-    ...baseProblem(view),
-    remedy,
-    since: parseTimestamp(holder?.since),
-    tone: 'warn' as const,
-  };
-  const ended = holders.find(({ session }) => session === data?.session);
-  if (ended) {
-    const sentence = `${nameOfProcess(ended)} holds it, but has ended or stopped renewing.`;
-    const action = actionOn('revoke', { namespace, lease: ended.session });
-    return { ...base, state: 'deserted', sentence, action };
-  }
-  if (!holder || state !== 'held') return { ...base, state, sentence: sentenceOf(message) };
-  const { pod, podLock } = holder;
-  if (podLock) {
-    const sentence = `Held by ${podText(podLock, namespace)}, ${podHoldText(podLock)}. ${String(waiting)} waiting.`;
-    // A Job may run for hours, so this is never more than a warning, and offers no button.
-    return { ...base, state: 'held long', sentence };
-  }
-  const who = pod ? `Pod ${pod}` : nameOfProcess(holder);
+function withoutLeader(view: ElectionView): Presentation {
   return {
-    ...base,
-    tone: Number(data?.seconds) >= HUNG_AFTER_SECONDS ? 'bad' : 'warn',
-    state: 'held long',
-    sentence: `Held by ${who}, which is alive. ${String(waiting)} waiting.`,
-    action: pod ? deletePod(namespace, pod, { lock: name }) : actionOn('ask', view),
-  };
-}
-
-function orphanedLock(view: LockView, remedy: string): Problem {
-  const next =
-    view.queue.length === 0
-      ? 'The next process that wants the lock gets it after one TTL.'
-      : 'The first waiter gets the lock after one TTL.';
-  const sentence = `The session of its holder was deleted. ${next}`;
-  const since = parseTimestamp(view.holders[0]?.since);
-  return { ...baseProblem(view), since, tone: 'warn', state: 'deserted', sentence, remedy };
-}
-
-/**
- * Reports an overdue session only if the session holds a lock. A session without locks cannot block other processes.
- */
-function overdueSession(view: SessionView): Problem[] {
-  const { holds, lease, namespace, renewed } = view;
-  if (holds.length === 0) return [];
-  return [
-    {
-      ...baseProblem(view),
-      since: parseTimestamp(renewed),
-      tone: 'warn',
-      state: 'overdue',
-      sentence: 'It stopped renewing: its process has died or is cut off.',
-      affected: `Holds: ${listed(holds, 2)}`,
-      remedy: cmd`leasehold revoke ${lease} -n ${namespace}`,
-      action: actionOn('revoke', view),
-    },
-  ];
-}
-
-function withoutLeader(view: ElectionView, remedy: string): Problem {
-  return {
-    ...baseProblem(view),
     since: parseTimestamp(view.renewed),
-    tone: 'bad',
     state: 'no leader',
     sentence: `${view.leader ?? 'The leader'} stopped renewing, and no candidate takes over.`,
-    remedy,
   };
 }
 
@@ -297,37 +202,20 @@ function replacedLeader(view: ElectionView): Problem[] {
   ];
 }
 
-function jobProblems(
+function jobProblem(
+  { kind }: ScheduleProblem,
   facts: ScheduleFacts,
   snapshot: Snapshot,
-  findings: readonly Finding[],
-): Problem[] {
-  const view = snapshot.view(facts);
-  if (view.unreadable !== null) {
-    const remedy = cmd`leasehold describe ${view.name} -n ${view.namespace}`;
-    const sentence = sentenceOf(view.unreadable);
-    return [{ ...baseProblem(view), tone: 'bad', state: 'blocked', sentence, remedy }];
-  }
-  const remedies = findings.filter(({ data }) => data?.schedule === facts.name);
-  return upcomingProblems(facts)
-    .filter(({ from }) => snapshot.at > from)
-    .map(({ kind, since }, index) => {
-      const base = { ...baseProblem(view), since, remedy: remedies[index]?.remedy ?? '' };
-      if (kind === 'paused') return { ...base, ...paused(view, facts, snapshot.at) };
-      return { ...base, ...(kind === 'late' ? late(view) : failing(view)) };
-    });
+): Presentation {
+  if (kind === 'job-unreadable') return { state: 'blocked' };
+  return { paused, late, failing }[kind](snapshot.view(facts), facts, snapshot.at);
 }
 
-type ProblemDescription = Pick<Problem, 'tone' | 'state' | 'sentence' | 'action'> & {
-  affected?: string;
-};
-
-function paused(view: ScheduleView, facts: ScheduleFacts, at: number): ProblemDescription {
+function paused(view: ScheduleView, facts: ScheduleFacts, at: number): Presentation {
   const by = view.pausedBy === null ? '' : ` by ${view.pausedBy}`;
   const reason = view.pausedReason === null ? '' : `: ‘${view.pausedReason}’`;
   const skipped = skippedTicks(facts, at);
   return {
-    tone: 'warn',
     state: 'paused',
     sentence: `Paused${by}${reason}.`,
     affected: `${skipped === MAX_SKIPPED ? 'over ' : ''}${counted(skipped, 'run')} skipped`,
@@ -351,32 +239,31 @@ function skippedTicks({ plan, pausing }: ScheduleFacts, at: number): number {
   return count;
 }
 
-function late({ last }: ScheduleView): ProblemDescription {
+function late({ last }: ScheduleView): Presentation {
   const by = last ? ` ${last.process} ran it last.` : '';
-  return { tone: 'bad', state: 'late', sentence: `It is due, but no process starts it.${by}` };
+  return { state: 'late', sentence: `It is due, but no process starts it.${by}` };
 }
 
-function failing(view: ScheduleView): ProblemDescription {
+function failing(view: ScheduleView): Presentation {
   const message = view.last?.message ? `: ${view.last.message}` : '';
   const sentence = `Its last run failed${message}. It is not retried.`;
-  return { tone: 'bad', state: 'failed', sentence, action: actionOn('trigger', view) };
+  return { state: 'failed', sentence, action: actionOn('trigger', view) };
 }
 
 function serverProblem(
   view: LockServerView,
-  { message, level, remedy = '' }: Finding,
+  { kind, cause }: LockServerProblem,
   { expected = null, ended = null, stuck = null }: Partial<ServicePods> = {},
-): Problem {
+): Presentation {
   const liveCount = countLiveServers(view);
-  const base = { ...baseProblem(view), tone: level === 'bad' ? 'bad' : 'warn', remedy } as const;
   const why = stuck
     ? ` Pod ${stuck.pod} does not start: ${stuck.why}.`
     : ended
       ? ` Last termination, in Pod ${ended.pod}: ${ended.why}.`
       : '';
-  if (liveCount === 0) {
+  if (kind === 'no-server') {
     const affected = 'all clients of this lock server';
-    return { ...base, state: 'down', sentence: sentenceOf(message) + why, affected };
+    return { state: 'down', sentence: sentenceOf(cause) + why, affected };
   }
   const all = Math.max(liveCount, expected ?? view.servers.length);
   const run =
@@ -384,11 +271,11 @@ function serverProblem(
       ? 'Only one server is running'
       : `${String(liveCount)} of ${String(all)} servers ${liveCount === 1 ? 'is' : 'are'} running`;
   const missing = view.partsWithoutServer.length;
-  if (missing > 0) {
+  if (kind === 'partitions-unserved') {
     const sentence = `${run}. Locks in ${String(missing)} of ${String(view.parts)} partitions are unavailable for a few seconds, until other servers take over.`;
-    return { ...base, state: 'partial', sentence: sentence + why };
+    return { state: 'partial', sentence: sentence + why };
   }
   const pod = view.servers[0]?.pod;
   const sentence = `${run}${pod ? `, in Pod ${pod}` : ''}. If it stops, locks are unavailable until another server starts.`;
-  return { ...base, state: 'one server', sentence: sentence + why };
+  return { state: 'one server', sentence: sentence + why };
 }

@@ -46,7 +46,7 @@ const TONES: Readonly<Record<string, Tone>> = {
   revoked: 'quiet',
   unreadable: 'bad',
   blocked: 'bad',
-  'no leader': 'bad',
+  'no leader': 'warn',
   broken: 'bad',
   down: 'bad',
 };

@@ -35,5 +35,5 @@ export function parseSubject([word, namespace = '', lease = '']: readonly string
   // returns it unchanged.
   if (kind && kind !== 'served' && leaseName(lease).lease === lease)
     return { kind, namespace, name: lease, lease };
-  throw invalid('the address has to name a kind and a Lease');
+  throw invalid('the URL must contain a valid kind and Lease name');
 }

@@ -1,3 +1,4 @@
+import { Confirmation } from '../../diagnosis/pod-locks/confirmation.ts';
 import type { Facts } from '../../inspect/facts.ts';
 import type { Snapshot } from '../../inspect/snapshot.ts';
 import { keyOf, type Row, type Problem } from '../shared/messages.ts';
@@ -16,6 +17,7 @@ const MAX_RELEASED_LOCKS = 1_000;
 export class ViewModel {
   readonly #rows = new Map<string, Row>();
   readonly #rowCache = new WeakMap<Facts, Row>();
+  readonly #confirmation = new Confirmation();
   #problems: readonly Problem[] = [];
 
   get rows(): Row[] {
@@ -51,7 +53,11 @@ export class ViewModel {
   /** Updates the problems, which is slower than updating the rows. Returns undefined if they have not changed. */
   updateProblems(snapshot: Snapshot, podContext: PodContext): readonly Problem[] | undefined {
     const { at } = snapshot;
-    const found = findProblems(snapshot, podContext);
+    const found = this.#confirmation.filter(
+      findProblems(snapshot, podContext),
+      at,
+      (one) => one.confirmationKey,
+    );
     const ids = new Set(found.map(({ id }) => id));
     const resolved = this.#problems
       .filter(({ id }) => !ids.has(id))

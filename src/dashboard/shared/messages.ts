@@ -82,6 +82,8 @@ export interface Problem extends Subject {
   readonly remedy: string;
   /** Set for a problem of Pod locks. No button replaces its remedy, so the remedy is always shown. */
   readonly isPodProblem?: true;
+  /** Set if the problem is shown only once it has lasted for some seconds with the same key. */
+  readonly confirmationKey?: string;
   readonly affected: string;
   readonly action?: CheckedAction;
   /** Set if the remedy is just one command. */

@@ -17,7 +17,9 @@ export function QueueSection({ view, page }: { view: LockView; page: QueuePage }
   // A lock server truncates the queue, so use the total that it reports.
   const { waiting = view.queue.length } = view;
   const { search } = queueQuery.value;
-  const unlisted = UNLISTED_PODS[view.pods?.listed ?? 'all'];
+  const unlisted = view.pods?.failure
+    ? `More Pods may be waiting: ${view.pods.failure}.`
+    : UNLISTED_PODS[view.pods?.listed ?? 'all'];
   return (
     <Section title={waiting === 0 ? 'Queue' : `Queue of ${numberText(waiting)}`}>
       {(waiting > QUEUE_PAGE_SIZE || search !== '') && <Pager page={page} />}
@@ -75,7 +77,11 @@ function Pager({ page: { from, matches, waiters } }: { page: QueuePage }) {
 
 function WaiterLine({ waiter, lock }: { waiter: Waiter; lock: LockView }) {
   const { position, name, permits, mode, since, podLock, entry } = waiter;
-  const hasOptions = podLock && (podLock.until === 'ready' || podLock.atMostSeconds !== null);
+  const hasOptions =
+    podLock &&
+    (podLock.until !== 'end' ||
+      podLock.untilExited !== undefined ||
+      podLock.atMostSeconds !== null);
   const notes = [
     // Each Pod takes one permit.
     permits !== null && !podLock && counted(permits, 'permit'),

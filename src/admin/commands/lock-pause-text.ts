@@ -1,0 +1,31 @@
+import { cmd } from '../../cli-runtime/output/command-line.ts';
+import { counted } from '../../cli-runtime/output/mode-text.ts';
+import type { SemaphoreSnapshot } from '../../primitives/lock/resize.ts';
+import type { RepairRun } from './repair-run.ts';
+
+/** Shows a lock that is about to be paused or resumed. It need not be a semaphore, so permits are left out. */
+export function showLock(run: RepairRun, { name, record }: SemaphoreSnapshot, queue: string): void {
+  run.line(`Lock ${name.original} in namespace ${run.namespace}`);
+  const held = record
+    ? `by ${counted(record.holders.length, 'holder')}`
+    : 'no: it has no Lease. If you expected a holder, check the name and -n';
+  run.facts([
+    ['held', held],
+    ['queue', queue],
+  ]);
+}
+
+/** Says whom a pause does not stop. */
+export function pauseExceptions({ stated }: SemaphoreSnapshot): string {
+  return `The pause stops Pods of every mode, unless the operator is older than this command. It does not stop programs whose semaphore is not configured with ${counted(stated, 'permit')} (pass their number with --stated), or that use a lock with an older leasehold. A program that holds a lock may still pass it between its own calls.`;
+}
+
+/** The command that undoes a pause. It restores an earlier resize, which the pause has replaced. */
+export function resumeCommand(
+  { name, stated, limit }: SemaphoreSnapshot,
+  namespace: string,
+): string {
+  return limit === stated || limit === 0
+    ? cmd`leasehold resume ${name.original} -n ${namespace}`
+    : cmd`leasehold resize ${name.original} --permits ${String(limit)} -n ${namespace}`;
+}

@@ -1,0 +1,90 @@
+import type { LockProblem, LockProblemKind } from '../../diagnosis/locks/lock-problem.ts';
+import { causeText } from '../../diagnosis/problem.ts';
+import type { HolderView, LockView } from '../../inspect/views.ts';
+import { podText } from '../../protocol/pod-lock/pod-text.ts';
+import { podHoldText } from '../../cli-runtime/output/mode-text.ts';
+import {
+  nameOfProcess,
+  parseTimestamp,
+  type Problem,
+  type UnreadableEntry,
+} from '../shared/messages.ts';
+import { actionOn, deletePod, removeEntry } from './actions.ts';
+
+const LOCK_STATES: Readonly<Record<LockProblemKind, string>> = {
+  'session-silent': 'deserted',
+  'session-overdue': 'deserted',
+  'session-restarted': 'deserted',
+  'session-revoked': 'deserted',
+  'session-abandoned': 'deserted',
+  'session-missing': 'deserted',
+  'holder-newer': 'deserted',
+  'holder-unreadable': 'blocked',
+  'waiter-unreadable': 'damaged',
+  'waiter-ended': 'not taken',
+  unexplained: 'not taken',
+  'lock-paused': 'paused',
+  'too-few-permits': 'no permits',
+  'held-long': 'held long',
+  'left-behind': 'left behind',
+};
+
+/** How the page presents a problem. The tone and the remedy always come from the diagnosis. */
+export type Presentation = Pick<Problem, 'state'> &
+  Partial<Pick<Problem, 'sentence' | 'action' | 'affected' | 'since'>>;
+
+export function presentLockProblem(
+  view: LockView,
+  problem: LockProblem,
+  now: number,
+  [damage]: readonly UnreadableEntry[] = [],
+): Presentation {
+  const { kind, entry, remedy } = problem;
+  const state = LOCK_STATES[kind];
+  if (kind === 'holder-unreadable') return { state, ...unreadable(view, damage) };
+  const holder = view.holders.find(({ attempt }) => attempt === entry?.id);
+  if (!holder) return { state };
+  if (kind === 'held-long') return { state, ...heldLong(view, holder) };
+  const revokes = remedy.some(({ command }) => command?.[1] === 'revoke');
+  return {
+    state,
+    // The cause starts with the holder's name, which must not be capitalized.
+    sentence: `${causeText(problem, now)}.`,
+    ...(revokes && {
+      action: actionOn('revoke', { namespace: view.namespace, lease: holder.session }),
+    }),
+  };
+}
+
+function unreadable(
+  view: LockView,
+  damage: UnreadableEntry | undefined,
+): Omit<Presentation, 'state'> {
+  const [attempt = ''] = view.unreadableHolders;
+  const what = damage?.by ? `Its entry was edited by ${damage.by} and` : 'The entry of its holder';
+  const holder = view.probableHolders.find(({ sessionState }) => sessionState === 'live');
+  const lives = holder ? ` ${nameOfProcess(holder)} is alive and probably holds it.` : '';
+  return {
+    since: damage?.at ?? null,
+    sentence: `${what} cannot be read. The lock cannot be acquired.${lives}`,
+    action: holder?.pod ? deletePod(view.namespace, holder.pod) : removeEntry(view, attempt),
+  };
+}
+
+function heldLong(view: LockView, holder: HolderView): Omit<Presentation, 'state'> {
+  const { namespace, name, queue, waiting = queue.length } = view;
+  const { pod, podLock } = holder;
+  const since = parseTimestamp(holder.since);
+  if (podLock) {
+    // A Job may run for hours, so there is no button.
+    return {
+      since,
+      sentence: `Held by ${podText(podLock, namespace)}, ${podHoldText(podLock)}. ${String(waiting)} waiting.`,
+    };
+  }
+  return {
+    since,
+    sentence: `Held by ${pod ? `Pod ${pod}` : nameOfProcess(holder)}, which is alive. ${String(waiting)} waiting.`,
+    action: pod ? deletePod(namespace, pod, { lock: name }) : actionOn('ask', view),
+  };
+}

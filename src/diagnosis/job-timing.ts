@@ -1,0 +1,77 @@
+import { unlessThrown } from '../util/errors.ts';
+import { MAX_START_DELAY_MS, nextTry } from '../protocol/pending-run.ts';
+import { isPaused, type LastRun, type ScheduleRecord } from '../protocol/schedule.ts';
+import { ticksOf } from '../protocol/ticks.ts';
+
+/** The fields of a schedule that determine whether its job has a problem. */
+export interface Job extends Pick<ScheduleRecord, 'plan' | 'run' | 'last' | 'earlier' | 'pausing'> {
+  /** When the job's Lease was created, as Unix time in ms. */
+  readonly createdAt: number | undefined;
+}
+
+/**
+ * A problem of a scheduled job. `late`: a run is due, but no process has started it. `paused`: a due run was skipped
+ * because the job is paused. `failing`: the last run failed and has no retry left.
+ */
+export interface JobProblem {
+  readonly kind: 'late' | 'paused' | 'failing';
+  /**
+   * When the problem began, as Unix time in ms. This is the scheduled time of the first missed run, or the end of the
+   * earliest known failed run.
+   */
+  readonly since: number;
+}
+
+/** A problem that applies only from the time `from`, which may be in the future. */
+export interface UpcomingProblem extends JobProblem {
+  readonly from: number;
+}
+
+/**
+ * Returns the current problems of a job, and the problems that it will have unless its Lease changes. Callers can cache
+ * the result until the Lease changes.
+ */
+export function upcomingProblems(job: Job): UpcomingProblem[] {
+  const due = dueTick(job);
+  const kind = isPaused(job) ? 'paused' : 'late';
+  const failed = kind === 'paused' ? undefined : failedSince(job);
+  return [
+    ...(due === undefined ? [] : [{ kind, since: due, from: due + MAX_START_DELAY_MS } as const]),
+    ...(failed === undefined ? [] : [{ kind: 'failing', since: failed, from: failed } as const]),
+  ];
+}
+
+/** The next scheduled time (tick) for which no process has started a run. It may be in the past or in the future. */
+function dueTick({ plan, run, last, pausing, createdAt }: Job): number | undefined {
+  const latest = run ?? last;
+  // Ticks that were skipped during a pause are not run later, so count from the time of the last pause or resume.
+  const changed = pausing?.until ?? pausing?.since;
+  const begins = latest ? latest.began + (plan?.atLeast ?? 0) : createdAt;
+  const known = [latest?.tick, endOf(run, last), begins, changed].filter((at) => at !== undefined);
+  if (!plan || known.length === 0) return undefined;
+  // `ticksOf()` throws if a manual edit has made the stored schedule invalid.
+  return unlessThrown(() => ticksOf(plan).next(Math.max(...known)));
+}
+
+/**
+ * When the latest run ended, or when the current run must end. Ticks before that time are skipped, so they do not count
+ * as late.
+ */
+function endOf(run: ScheduleRecord['run'], last: LastRun | undefined): number | undefined {
+  return run ? run.began + run.atMost : (last?.ended ?? last?.began);
+}
+
+/**
+ * Returns the end time of the first run in the current series of failures. All tries of a tick count as one failure. If
+ * only one tick has failed and can still be retried, returns the deadline for that retry instead.
+ */
+function failedSince({ plan, last, earlier, pausing }: Job): number | undefined {
+  if (!plan || !last) return undefined;
+  const runs = [last, ...earlier];
+  const good = runs.findIndex(({ outcome }) => outcome === 'done' || outcome === 'stopped');
+  const first = runs.slice(0, good === -1 ? undefined : good).at(-1);
+  if (!first) return undefined;
+  // If only one tick has failed, the job does not count as failing while that tick can still be retried.
+  const again = first.tick === last.tick && nextTry({ run: undefined, last, pausing }, plan);
+  return again ? again.until : (first.ended ?? first.began);
+}

@@ -1,0 +1,71 @@
+import { isPaused } from '../protocol/schedule.ts';
+import { durationText } from '../util/text.ts';
+import { upcomingProblems, type Job, type JobProblem } from './job-timing.ts';
+import type { Problem } from './problem.ts';
+
+interface ObservedJob extends Job {
+  readonly namespace: string;
+  readonly name: string;
+  /** Why the job's Lease cannot be parsed. */
+  readonly unreadable: string | undefined;
+}
+
+export type ScheduleProblem = Problem<JobProblem['kind'] | 'job-unreadable'>;
+type Explanation = Pick<Problem, 'cause' | 'remedy'>;
+
+export function diagnoseJob(job: ObservedJob, now: number): ScheduleProblem[] {
+  if (job.unreadable !== undefined) {
+    const cause = `this version cannot run job ${job.name}: ${job.unreadable}`;
+    const text =
+      'correct its annotations, or use the version that wrote them. Without them, or without the Lease, a tick may run twice';
+    return [{ kind: 'job-unreadable', severity: 'warning', cause, remedy: [{ text }] }];
+  }
+  const current = upcomingProblems(job).filter(({ from }) => now > from);
+  if (current.length === 0 && isPaused(job))
+    return [{ kind: 'paused', severity: 'info', ...paused(job) }];
+  return current.map(({ kind, since }) => ({
+    kind,
+    severity: 'warning',
+    since,
+    ...{ late, paused, failing }[kind](job, durationText((now - since) / 1_000)),
+  }));
+}
+
+function late({ name, namespace }: ObservedJob, duration: string): Explanation {
+  return {
+    cause: `job ${name} has been due for ${duration}, and no process starts it`,
+    remedy: [
+      {
+        text: 'check whether a process that runs it is up',
+        command: ['kubectl', 'get', 'pods', '-n', namespace],
+      },
+    ],
+  };
+}
+
+function paused({ name, namespace, pausing }: ObservedJob, duration?: string): Explanation {
+  const details = [pausing?.by && `by ${pausing.by}`, pausing?.reason].filter(Boolean).join(': ');
+  const skipped = duration === undefined ? '' : `, and has skipped its ticks for ${duration}`;
+  return {
+    cause: `job ${name} is paused${details && ` (${details})`}${skipped}`,
+    remedy: [
+      {
+        text: 'if the pause is no longer needed',
+        command: ['leasehold', 'resume', name, '-n', namespace],
+      },
+    ],
+  };
+}
+
+function failing({ name, namespace, last }: ObservedJob): Explanation {
+  return {
+    cause: `the last run of job ${name} ended with outcome ${String(last?.outcome)}${last?.message ? ` (${last.message})` : ''}, and is not retried`,
+    remedy: [
+      { text: `find the reason in the log of ${last?.process ?? 'its process'}` },
+      {
+        text: 'when it is fixed, run the job',
+        command: ['leasehold', 'trigger', name, '-n', namespace],
+      },
+    ],
+  };
+}

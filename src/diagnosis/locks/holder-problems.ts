@@ -1,0 +1,132 @@
+import { FORMAT_VERSION } from '../../protocol/entry.ts';
+import { durationText } from '../../util/text.ts';
+import type { RemedyStep } from '../problem.ts';
+import { revokeSession } from '../remedies.ts';
+import { removeHolder, type LockProblem } from './lock-problem.ts';
+import {
+  mayBeAlive,
+  ownerName,
+  waitingText,
+  type Liveness,
+  type ObservedEntry,
+  type ObservedLock,
+} from './observed-lock.ts';
+import { REACTION_MS } from './stall.ts';
+
+type NotLive = Exclude<Liveness, 'live'>;
+
+/** Returns a problem unless the holder is visibly working, that is, renews its session. */
+export function holderProblem(
+  lock: ObservedLock,
+  entry: ObservedEntry,
+  now: number,
+): LockProblem | undefined {
+  const { liveness } = entry;
+  // A lock server has its own heartbeats, so a missed renewal of the session means nothing there.
+  if (liveness === 'live' || (liveness === 'silent' && lock.server !== undefined)) return undefined;
+  const cause = `${ownerName(entry, lock)} holds lock ${lock.name}, ${symptom(liveness, entry, now)}; ${waitingText(lock)}`;
+  const base = {
+    kind: `session-${liveness}`,
+    severity: 'info',
+    cause,
+    entry,
+    since: entry.since,
+  } as const;
+  if (lock.server !== undefined) {
+    const text =
+      'nothing: the server frees it after a few seconds without a heartbeat from that process';
+    return { ...base, remedy: [{ text }] };
+  }
+  const waiter = lock.queue.find(mayBeAlive);
+  if (entry.version > FORMAT_VERSION) {
+    const text =
+      'use the version of leasehold that wrote the entry: older versions never change it';
+    return {
+      ...base,
+      kind: 'holder-newer',
+      severity: waiter ? 'warning' : 'info',
+      remedy: [{ text }],
+    };
+  }
+  const step = remedyStep(liveness, entry, lock);
+  if (!waiter) {
+    const text = 'no action is needed, because the next waiter frees the lock';
+    return {
+      ...base,
+      severity: liveness === 'missing' ? 'warning' : 'info',
+      remedy: [{ text }, step],
+    };
+  }
+  const until = removedAt(liveness, entry, waiter, now);
+  if (now - until > REACTION_MS) {
+    const late = `${cause}. ${ownerName(waiter, lock)} should have taken it over by now, and the reason is unknown`;
+    return { ...base, severity: 'warning', cause: late, remedy: [step] };
+  }
+  const isNotable = liveness === 'missing' || liveness === 'restarted' || until - now > REACTION_MS;
+  return { ...base, severity: isNotable ? 'warning' : 'info', until, remedy: [step] };
+}
+
+function symptom(liveness: NotLive, { renewedAt, lockDelay }: ObservedEntry, now: number): string {
+  const renewal =
+    renewedAt === undefined
+      ? 'it never renewed'
+      : `it renewed ${durationText((now - renewedAt) / 1_000)} ago`;
+  const delay = lockDelay === 0 ? '' : ` (its lockDelay is ${durationText(lockDelay)})`;
+  switch (liveness) {
+    case 'silent':
+    case 'overdue':
+      return `and has probably ended: ${renewal}${delay}`;
+    case 'restarted':
+      return `and has ended: its container was restarted${delay}`;
+    case 'revoked':
+      return `but its session was revoked${delay}`;
+    case 'missing':
+      return `but its session is missing${delay}`;
+    case 'abandoned':
+      return 'but has abandoned that attempt';
+  }
+}
+
+function remedyStep(liveness: NotLive, entry: ObservedEntry, lock: ObservedLock): RemedyStep {
+  const { id, session, lockDelay } = entry;
+  if (liveness === 'abandoned') return removeHolder('to free it now', lock, id);
+  // A revocation does not shorten the delay.
+  if (lockDelay > 0)
+    return removeHolder(
+      'only if its process is gone and none of its writes can still arrive',
+      lock,
+      id,
+    );
+  switch (liveness) {
+    case 'silent':
+      return revokeSession(session, lock.namespace, '--now');
+    case 'overdue':
+      return revokeSession(session, lock.namespace);
+    case 'restarted':
+      return { ...revokeSession(session, lock.namespace, '--now'), text: 'to free all its locks' };
+    case 'revoked':
+    case 'missing':
+      return removeHolder('if its process is gone', lock, id);
+  }
+}
+
+/**
+ * Estimates when the waiter removes the holder. The time of a revocation or deletion is not stored, so it is assumed to
+ * be now.
+ */
+function removedAt(
+  liveness: NotLive,
+  holder: ObservedEntry,
+  waiter: ObservedEntry,
+  now: number,
+): number {
+  if (liveness === 'abandoned') return now;
+  const delayMs = holder.lockDelay * 1_000;
+  if (liveness === 'revoked') return now + delayMs;
+  // A waiter does not trust timestamps, and watches the session for a whole TTL.
+  const watchedFrom =
+    liveness === 'missing'
+      ? now
+      : Math.max(holder.renewedAt ?? 0, holder.since ?? 0, waiter.since ?? now);
+  return watchedFrom + holder.sessionTtl * 1_000 + delayMs;
+}

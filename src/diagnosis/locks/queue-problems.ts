@@ -1,0 +1,153 @@
+import { isPausedFor, limitOf, mayHoldBeside } from '../../protocol/mode.ts';
+import { isLockPaused } from '../../protocol/permits.ts';
+import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
+import { durationText, listed } from '../../util/text.ts';
+import type { Remedy, RemedyStep } from '../problem.ts';
+import { revokeSession, stopProcess } from '../remedies.ts';
+import { releaseCommand, removeHolder, removeWaiter, type LockProblem } from './lock-problem.ts';
+import {
+  mayBeAlive,
+  ownerName,
+  waitingText,
+  type ObservedEntry,
+  type ObservedLock,
+} from './observed-lock.ts';
+import { REACTION_MS } from './stall.ts';
+
+/** Waits that are shorter than this need no explanation. */
+const SHORT_WAIT_MS = 10_000;
+
+/**
+ * Explains why the queue of a lock does not advance although all its holders are working. Every wait that is not short
+ * gets an explanation, if only `unexplained`.
+ */
+export function queueProblem(lock: ObservedLock, now: number): LockProblem | undefined {
+  const { holders, queue, resized, movedAt: since = now } = lock;
+  const [first] = queue;
+  const next = queue.find(mayBeAlive);
+  // `pod-locks` warns about Pods that the operator does not admit.
+  const isLate = next !== undefined && !podOfEntry(next) && now - since > REACTION_MS;
+  const base = { severity: isLate ? 'warning' : 'info', since } as const;
+  if (next ? isPausedFor(next, resized) : isLockPaused(resized))
+    return { ...base, ...paused(lock) };
+  if (!first) return undefined;
+  if (next?.mode === 'permit' && next.weight > limitOf(next, resized)) {
+    return { ...base, ...tooFewPermits(lock, next) };
+  }
+  if (now - Math.min(since, first.since ?? now) < SHORT_WAIT_MS) return undefined;
+  const stalled = `the queue of lock ${lock.name} has not moved for ${durationText((now - since) / 1_000)}`;
+  const [oldest] = holders.toSorted((a, b) => (a.since ?? now) - (b.since ?? now));
+  // A lock server lists only some of the holders.
+  if (next && oldest && (lock.server !== undefined || !mayHoldBeside(holders, next, resized))) {
+    const names = holders.map((holder) => ownerName(holder, lock));
+    return {
+      kind: 'held-long',
+      severity: 'info',
+      since,
+      entry: oldest,
+      cause: `${stalled}: ${listed(names, 3)} ${names.length === 1 ? 'holds' : 'hold'} it, and ${waitingText(lock)}`,
+      remedy: heldLongRemedy(lock, oldest),
+    };
+  }
+  const who = ownerName(first, lock);
+  if (first !== next) {
+    const cause = `${stalled}: its first waiter ${who} has probably ended`;
+    return {
+      ...base,
+      kind: 'waiter-ended',
+      entry: first,
+      cause,
+      remedy: [endedWaiterStep(lock, first)],
+    };
+  }
+  const cause = `${stalled}: no holder blocks ${who}, but it does not take the lock, and the reason is unknown`;
+  return {
+    ...base,
+    kind: 'unexplained',
+    entry: first,
+    cause,
+    remedy: unexplainedRemedy(lock, first),
+  };
+}
+
+function paused(lock: ObservedLock): Omit<LockProblem, 'severity'> {
+  const { name, lease, namespace } = lock;
+  return {
+    kind: 'lock-paused',
+    cause: `lock ${name} is paused, and ${waitingText(lock)}`,
+    remedy: [
+      {
+        text: 'when the pause is no longer needed',
+        command: ['leasehold', 'resume', lease, '-n', namespace],
+      },
+    ],
+  };
+}
+
+function tooFewPermits(lock: ObservedLock, entry: ObservedEntry): Omit<LockProblem, 'severity'> {
+  const { name, lease, namespace, resized } = lock;
+  const stated = String(Math.max(entry.weight, entry.of ?? 0));
+  return {
+    kind: 'too-few-permits',
+    entry,
+    cause: `lock ${name} has too few permits (${String(limitOf(entry, resized))}): its next waiter ${ownerName(entry, lock)} needs ${String(entry.weight)}`,
+    remedy: [
+      {
+        text: 'if that limit is no longer needed',
+        command: ['leasehold', 'resize', lease, '--permits', stated, '-n', namespace],
+      },
+    ],
+  };
+}
+
+function heldLongRemedy(lock: ObservedLock, holder: ObservedEntry): Remedy {
+  const who = ownerName(holder, lock);
+  const pod = podOfEntry(holder);
+  if (pod) {
+    const target = ['pod', pod.name, '-n', pod.namespace];
+    // The entry may have been restored from another namespace's backup. Its Pod then works under another lock.
+    return pod.namespace === lock.namespace
+      ? [
+          {
+            text: `if ${who} should have finished by now, delete it`,
+            command: ['kubectl', 'delete', ...target],
+          },
+        ]
+      : [
+          {
+            text: `check that ${who} uses the lock of namespace ${lock.namespace}, and whether it should have finished by now`,
+            command: ['kubectl', 'describe', ...target],
+          },
+        ];
+  }
+  const text = lock.releaseRequests.has(holder.id)
+    ? `a release was already requested, and is up to ${who}. To request it again`
+    : `if ${who} should have finished by now, request a release`;
+  return [
+    { text, command: releaseCommand(lock, '--ask') },
+    stopProcess('if it hangs, replace its process', holder, lock.namespace),
+    removeHolder('only if it has ended and still holds the lock', lock, holder.id),
+  ];
+}
+
+function endedWaiterStep(lock: ObservedLock, { id, session, liveness }: ObservedEntry): RemedyStep {
+  if (lock.server !== undefined) return { text: 'nothing: the server removes it within seconds' };
+  // The process of an abandoned attempt is alive, and may hold other locks.
+  return liveness === 'missing' || liveness === 'abandoned'
+    ? removeWaiter('remove its entry', lock, id)
+    : revokeSession(session, lock.namespace);
+}
+
+function unexplainedRemedy({ namespace }: ObservedLock, waiter: ObservedEntry): Remedy {
+  if (podOfEntry(waiter)) {
+    const text = 'if this persists, check that the operator runs with Pod locks enabled';
+    return [{ text, command: ['leasehold', 'doctor', '-n', namespace] }];
+  }
+  const text = 'look for failed requests in its log';
+  return [
+    waiter.pod === null
+      ? { text }
+      : { text, command: ['kubectl', 'logs', waiter.pod, '-n', namespace] },
+    stopProcess('if there are none, replace its process', waiter, namespace),
+  ];
+}

@@ -1,0 +1,63 @@
+import { processName, stopProcess } from '../remedies.ts';
+import { removeHolder, removeWaiter, type LockProblem } from './lock-problem.ts';
+import type { ObservedLock } from './observed-lock.ts';
+import { REACTION_MS } from './stall.ts';
+
+export function unreadableHolder(lock: ObservedLock): LockProblem | undefined {
+  const { name, namespace, unreadableHolders, probableHolder: holder } = lock;
+  const [attempt] = unreadableHolders;
+  if (attempt === undefined) return undefined;
+  const who = holder ? `. ${processName(holder)} probably holds it, and is alive` : '';
+  return {
+    kind: 'holder-unreadable',
+    severity: 'bad',
+    cause: `lock ${name} is blocked: the annotation of its holder ${unreadableHolders.join(', ')} cannot be read${who}`,
+    remedy: holder
+      ? [
+          stopProcess('stop it first, or the lock could have two holders', holder, namespace),
+          removeHolder('when it has ended', lock, attempt),
+        ]
+      : [removeHolder('find out who wrote it, and then', lock, attempt)],
+  };
+}
+
+export function unreadableWaiter(lock: ObservedLock): LockProblem | undefined {
+  const [attempt] = lock.unreadableQueue;
+  if (attempt === undefined) return undefined;
+  return {
+    kind: 'waiter-unreadable',
+    severity: 'warning',
+    cause: `an entry in the queue of lock ${lock.name} cannot be read, and is ignored`,
+    remedy: [removeWaiter('remove the annotation', lock, attempt)],
+  };
+}
+
+/** Detects a Lease without entries. Normally the last process that uses a lock deletes the Lease immediately. */
+export function leftBehind(lock: ObservedLock, now: number): LockProblem | undefined {
+  const {
+    name,
+    namespace,
+    holders,
+    queue,
+    unreadableHolders,
+    unreadableQueue,
+    movedAt = now,
+  } = lock;
+  const isEmpty = [holders, queue, unreadableHolders, unreadableQueue].every(
+    ({ length }) => length === 0,
+  );
+  if (!isEmpty || lock.resized || lock.beyondQueue > 0 || now - movedAt <= REACTION_MS)
+    return undefined;
+  const account = `system:serviceaccount:${namespace}:NAME`;
+  return {
+    kind: 'left-behind',
+    severity: 'warning',
+    cause: `nobody uses lock ${name}, and nobody deletes its Lease: its programs may lack the verb delete on leases, and then cannot take it`,
+    remedy: [
+      {
+        text: 'compare their role with docs/operations/permissions.md',
+        command: ['kubectl', 'auth', 'can-i', 'delete', 'leases', '-n', namespace, '--as', account],
+      },
+    ],
+  };
+}

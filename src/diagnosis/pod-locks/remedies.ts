@@ -1,0 +1,34 @@
+import type { Command, RemedyStep } from '../problem.ts';
+import { podProblem, type PodLockProblem, type ProblemPod } from './kinds.ts';
+
+export const CHECK_OPERATOR =
+  'that an operator runs with Pod locks (chart value operator.podLocks) and watches the namespaces of the Pod and the lock';
+
+export function deletion({ namespace, name }: ProblemPod): Command {
+  return ['kubectl', 'delete', 'pod', name, '-n', namespace];
+}
+
+export function showEvents({ namespace, name }: ProblemPod): RemedyStep {
+  return {
+    text: "to see the Pod's Events",
+    command: ['kubectl', 'describe', 'pod', name, '-n', namespace],
+  };
+}
+
+export function passLockOn(pod: ProblemPod): RemedyStep {
+  return { text: 'to pass the lock on', command: deletion(pod) };
+}
+
+export function replacePod(pod: ProblemPod): RemedyStep {
+  return { text: 'when the template is corrected, delete the Pod', command: deletion(pod) };
+}
+
+/** The operator has not done its next step for this Pod. Pods and Leases do not show why. */
+export function notProcessed(
+  pod: ProblemPod,
+  cause: string,
+  ...more: RemedyStep[]
+): PodLockProblem {
+  const text = `fix the error in the Pod's Event LockFailed or LockForbidden. If it has neither, check ${CHECK_OPERATOR}`;
+  return podProblem('not-processed', pod, { cause, remedy: [{ text }, showEvents(pod), ...more] });
+}

@@ -1,0 +1,52 @@
+import type { LockingPod } from '../../protocol/pod-lock/locking-pod.ts';
+import { podText } from '../../protocol/pod-lock/pod-text.ts';
+import { LOCK_GATE, LOCK_LABEL } from '../../protocol/pod-lock/request.ts';
+import type { PodLockState } from '../../protocol/pod-lock/states.ts';
+import { podProblem, REACTION_MS, type PodLockProblem } from './kinds.ts';
+import { deletion, replacePod } from './remedies.ts';
+
+/** Returns a problem if the Pod's lock request is invalid, or if no operator has removed its missing gate. */
+export function requestProblem(pod: LockingPod): PodLockProblem | undefined {
+  if (pod.end !== undefined || (pod.request ?? pod.invalid) === undefined) return undefined;
+  if (pod.invalid !== undefined && (pod.isGated || pod.fence !== undefined)) {
+    return podProblem('invalid-request', pod, {
+      cause: `Pod ${pod.name} ${pod.isGated ? 'cannot start, because' : 'may run without its lock, and'} ${pod.invalid}`,
+      remedy: [{ text: 'correct the Pod template, and replace the Pod' }, replacePod(pod)],
+    });
+  }
+  if (pod.isGated || pod.fence !== undefined) return undefined;
+  const text = `add "schedulingGates: [{ name: ${LOCK_GATE} }]" to the Pod template, and replace the Pod. If it had the gate, stop whatever removed it`;
+  return podProblem('not-gated', pod, {
+    cause: `Pod ${pod.name} has the label ${LOCK_LABEL} but no scheduling gate, so it runs without the lock`,
+    remedy: [{ text }, replacePod(pod)],
+  });
+}
+
+/** Finds the Pods that have a fencing token and may run, but are no holders, whatever the cause. */
+export function lostLocks(lock: PodLockState, now: number): PodLockProblem[] {
+  const text =
+    'delete the Pod, because it cannot get the lock back. Its replacement waits for the lock';
+  return (
+    lock.formerHolders
+      // The Lease may have been read before a recent grant.
+      .filter((pod) => now - (pod.ungatedAt ?? pod.createdAt) >= REACTION_MS)
+      .filter((pod) => !mayHaveEndedByOption(pod, now))
+      .map((pod) =>
+        podProblem('lock-lost', pod, {
+          cause: `${podText(pod, lock.namespace)} runs without lock ${lock.name}. The lock may have been released by force or its Lease deleted, or the Pod was relabelled or restored from a backup`,
+          remedy: [{ text }, { text: 'to stop it', command: deletion(pod) }],
+        }),
+      )
+  );
+}
+
+function mayHaveEndedByOption(pod: LockingPod, now: number): boolean {
+  const { untilReady, untilExited = '', atMostSeconds = Infinity } = pod.request ?? {};
+  // `at-most` counts from the Pod's start, which is after the ungating. The margin allows for a wrong clock.
+  const earliestLimit = (pod.ungatedAt ?? pod.createdAt) + atMostSeconds * 1_000 - REACTION_MS;
+  return (
+    (untilReady === true && !pod.wasNeverReady) ||
+    pod.finishedContainers.includes(untilExited) ||
+    (pod.phase !== 'Pending' && now >= earliestLimit)
+  );
+}

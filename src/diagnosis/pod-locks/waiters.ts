@@ -1,0 +1,122 @@
+import type { Entry } from '../../protocol/entry.ts';
+import { contradicts, limitOf, mayHoldBeside, weightOf } from '../../protocol/mode.ts';
+import { isLockPaused } from '../../protocol/permits.ts';
+import { freePlaces, mayEnqueue } from '../../protocol/pod-lock/enqueue.ts';
+import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
+import type { WaitingPod } from '../../protocol/pod-lock/locking-pod.ts';
+import { podText } from '../../protocol/pod-lock/pod-text.ts';
+import type { PodLockState } from '../../protocol/pod-lock/states.ts';
+import { podProblem, REACTION_MS, type PodLockProblem } from './kinds.ts';
+import { notProcessed, replacePod, showEvents } from './remedies.ts';
+
+/** Another controller's gate is reported after this time. Shorter waits for a quota are normal. */
+const OTHER_GATE_MS = 300_000;
+
+/** Finds the Pods that wait for something other than a holder. */
+export function waiterProblems(lock: PodLockState, now: number): PodLockProblem[] {
+  const stalled = isLockPaused(lock.record?.resized)
+    ? paused(lock)
+    : (notGranted(lock, now) ?? notQueued(lock, now));
+  return [disagreement(lock), stalled, otherGate(lock, now)].filter((one) => one !== undefined);
+}
+
+function entriesOf({ record }: PodLockState): Entry[] {
+  return [...(record?.holders ?? []), ...(record?.queue ?? [])];
+}
+
+function paused(lock: PodLockState): PodLockProblem | undefined {
+  const { namespace, name, lease } = lock;
+  const inRecord = entriesOf(lock).flatMap(
+    (entry) => lock.findPod(podOfEntry(entry)?.uid ?? '') ?? [],
+  );
+  const pod = inRecord.find(({ isGated }) => isGated) ?? lock.waiting[0];
+  if (!pod) return undefined;
+  return podProblem('paused', pod, {
+    cause: `lock ${name} is paused, so ${podText(pod, namespace)} waits until somebody resumes it`,
+    remedy: [
+      { text: 'resume the lock when the maintenance is over' },
+      { text: 'to resume it', command: ['leasehold', 'resume', lease, '-n', namespace] },
+    ],
+  });
+}
+
+function otherGate(
+  { namespace, name, waiting }: PodLockState,
+  now: number,
+): PodLockProblem | undefined {
+  const pod = waiting.find(
+    (one) => one.otherGates.length > 0 && now - one.createdAt >= OTHER_GATE_MS,
+  );
+  if (!pod) return undefined;
+  const text =
+    'check the controller of that gate. If it also waits until all other gates are removed, exempt the Pod template from that controller, and replace the Pod';
+  return podProblem('other-gate', pod, {
+    cause: `${podText(pod, namespace)} cannot queue for lock ${name} until its scheduling gate ${pod.otherGates.join(', ')} is removed`,
+    remedy: [{ text }, showEvents(pod), replacePod(pod)],
+  });
+}
+
+function disagreement(lock: PodLockState): PodLockProblem | undefined {
+  const { namespace, name, waiting } = lock;
+  const entries = entriesOf(lock);
+  // The operator lets Pods share the lock at their smallest number, unless a process states one.
+  const isAligned = entries.every((entry) => entry.mode !== 'permit' || podOfEntry(entry));
+  const permits = (of: number | undefined): string =>
+    of === undefined ? 'no permits' : `${String(of)} ${of === 1 ? 'permit' : 'permits'}`;
+  // The holders come first. So the report names a waiter that disagrees with the holders, if there is one.
+  for (const entry of new Map(entries.map((one) => [one.of, one])).values()) {
+    const pod = waiting.find(
+      ({ request }) => contradicts(request, entry) && !(isAligned && request.mode === entry.mode),
+    );
+    if (!pod) continue;
+    const other = podOfEntry(entry);
+    const owner = other ? podText(other, namespace) : `session ${entry.session}`;
+    const text = 'use the same number of permits in all Pods and programs that share this lock';
+    return podProblem('permits-disagree', pod, {
+      cause: `${podText(pod, namespace)} states ${permits(pod.request.of)} for lock ${name}, but ${owner} states ${permits(entry.of)}, so they cannot hold it together`,
+      remedy: [{ text }, replacePod(pod)],
+    });
+  }
+  return undefined;
+}
+
+/** The first in the queue is a Pod, and no holder excludes it. */
+function notGranted(
+  { namespace, name, record }: PodLockState,
+  now: number,
+): PodLockProblem | undefined {
+  const first = record?.queue[0];
+  const pod = first && podOfEntry(first);
+  if (!pod || now - (first.since ?? 0) < REACTION_MS || record.unreadableHolders.length > 0)
+    return undefined;
+  if (record.holders.length > 0 && !mayHoldBeside(record.holders, first, record.resized))
+    return undefined;
+  return notProcessed(
+    pod,
+    `lock ${name} is free for ${podText(pod, namespace)}, but is not granted`,
+  );
+}
+
+/**
+ * A Pod is outside a queue that has room. That is normal for a moment after each handover, so it counts only if no Pod
+ * is in the lock, if a younger Pod is, or if the Pod could hold the lock now.
+ */
+function notQueued(lock: PodLockState, now: number): PodLockProblem | undefined {
+  const { namespace, name, record, waiting } = lock;
+  if (freePlaces(record) === 0) return undefined;
+  const pod = waiting.find((one) => mayEnqueue(record, one));
+  if (!pod || now - pod.createdAt < REACTION_MS) return undefined;
+  const others = entriesOf(lock).flatMap((entry) => podOfEntry(entry) ?? []);
+  const isOvertaken = others.some(({ uid }) => (lock.findPod(uid)?.createdAt ?? 0) > pod.createdAt);
+  if (others.length > 0 && !isOvertaken && !couldShare(lock, pod)) return undefined;
+  return notProcessed(
+    pod,
+    `${podText(pod, namespace)} is gated, but is not in the queue of lock ${name}`,
+  );
+}
+
+function couldShare(lock: PodLockState, { request }: WaitingPod): boolean {
+  const entries = entriesOf(lock);
+  if (!entries.every(({ mode, of }) => mode === request.mode && of === request.of)) return false;
+  return request.mode === 'shared' || weightOf(entries) < limitOf(request, lock.record?.resized);
+}

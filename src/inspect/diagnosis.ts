@@ -1,0 +1,91 @@
+import { diagnoseCycle, type DeadlockProblem } from '../diagnosis/deadlocks.ts';
+import { diagnoseElection } from '../diagnosis/elections.ts';
+import { diagnoseJob } from '../diagnosis/jobs.ts';
+import { diagnoseLockServer } from '../diagnosis/lock-servers.ts';
+import type { LockProblem } from '../diagnosis/locks/lock-problem.ts';
+import { diagnoseLock } from '../diagnosis/locks/problems.ts';
+import type { Problem } from '../diagnosis/problem.ts';
+import { diagnoseSession } from '../diagnosis/sessions.ts';
+import type { Entry } from '../protocol/entry.ts';
+import { podOfEntry } from '../protocol/pod-lock/entry.ts';
+import { deadlocksIn } from './deadlocks.ts';
+import type { Facts, LockFacts } from './facts.ts';
+import { observeLock } from './observe-lock.ts';
+import type { Snapshot } from './snapshot.ts';
+import type { DeadlockView, LeaseNames } from './views.ts';
+
+export interface Deadlock extends DeadlockProblem {
+  readonly cycle: DeadlockView;
+}
+
+/** Runs the functions of `diagnosis` on a snapshot. The problems of Pods are in `snapshot.podLocks`. */
+export class Diagnosis {
+  readonly snapshot: Snapshot;
+  readonly #restarted: ReadonlySet<string> | undefined;
+  #deadlocks: readonly Deadlock[] | undefined;
+
+  /** @param restarted - sessions whose container has restarted */
+  constructor(snapshot: Snapshot, restarted?: ReadonlySet<string>) {
+    this.snapshot = snapshot;
+    this.#restarted = restarted;
+  }
+
+  get deadlocks(): readonly Deadlock[] {
+    const { snapshot } = this;
+    return (this.#deadlocks ??= deadlocksIn(snapshot).flatMap((cycle) => {
+      const problem = diagnoseCycle(
+        cycle,
+        ({ session, waitsFor }) =>
+          snapshot.sessionNamed(waitsFor.namespace, session)?.ttlSeconds ?? Infinity,
+      );
+      return problem ? [{ ...problem, cycle }] : [];
+    }));
+  }
+
+  deadlockOf({ namespace, lease, holders, queue }: LockFacts): Deadlock | undefined {
+    // Detection scans all locks, so skip it where possible. A task that waits behind its own process has no entry.
+    const isWaiting = (holder: Entry): boolean =>
+      Boolean(this.snapshot.sessionOf(namespace, holder)?.waits.length);
+    if (queue.length === 0 && !holders.some(isWaiting)) return undefined;
+    const isThis = (lock: LeaseNames): boolean =>
+      lock.lease === lease && lock.namespace === namespace;
+    return this.deadlocks.find(({ cycle }) => cycle.members.some(({ holds }) => isThis(holds)));
+  }
+
+  /** The problems of a lock. Omits a mere symptom if a deadlock or a problem of a Pod is its cause. */
+  ofLock(facts: LockFacts): LockProblem[] {
+    const { snapshot } = this;
+    return diagnoseLock(observeLock(snapshot, facts, this.#restarted), snapshot.at).filter(
+      (problem) => !this.#isExplained(facts, problem),
+    );
+  }
+
+  /** The problems of any Lease, the most important first. */
+  of(facts: Facts): Problem[] {
+    const { snapshot } = this;
+    switch (facts.kind) {
+      case 'lock': {
+        const deadlock = this.deadlockOf(facts);
+        return [...(deadlock ? [deadlock] : []), ...this.ofLock(facts)];
+      }
+      case 'session':
+        return diagnoseSession(facts, snapshot.at);
+      case 'election':
+        return diagnoseElection(snapshot.view(facts));
+      case 'schedule':
+        return diagnoseJob(facts, snapshot.at);
+      case 'server':
+        return diagnoseLockServer(snapshot.view(facts));
+      case 'state':
+      case 'other':
+        return [];
+    }
+  }
+
+  #isExplained(facts: LockFacts, { kind, entry }: LockProblem): boolean {
+    if (kind !== 'held-long' && kind !== 'unexplained') return false;
+    const isOfPod = entry !== undefined && podOfEntry(entry) !== undefined;
+    if (isOfPod && this.snapshot.podLocks.lockView(facts)?.problems.length) return true;
+    return this.deadlockOf(facts) !== undefined;
+  }
+}
