@@ -12,13 +12,16 @@ import { errorOf } from '../kube/status-error.ts';
 import type { Requests } from '../kube/transport/transport.ts';
 import type { Lease } from '../protocol/lease.ts';
 import type { Clock, Random } from '../util/clock.ts';
+import type { CachedJob } from './cache/cached-job.ts';
 import type { HolderChanges } from './cache/holder-changes.ts';
 import type { LockStore } from './cache/lock-store.ts';
 import type { LockingPodStore } from './cache/locking-pod-store.ts';
 import type { PodStore } from './cache/pod-store.ts';
+import type { Store } from './cache/store.ts';
 import type { StuckQueues } from './cache/stuck-queues.ts';
 import type { Settler } from './controllers/locks/settler.ts';
 import type { Reporter } from './events/report.ts';
+import type { WorkMonitor } from './work-monitor.ts';
 
 /** The clients, stores and settings that the manager passes to every controller. */
 export interface Context {
@@ -32,9 +35,11 @@ export interface Context {
   readonly pods: PodStore;
   readonly lockingPods: LockingPodStore;
   readonly lockStore: LockStore;
+  readonly jobs: Store<CachedJob>;
   readonly holderChanges: HolderChanges;
   readonly stuck: StuckQueues;
   readonly settler: Settler;
+  readonly monitor: WorkMonitor;
   readonly report: Reporter;
 }
 

@@ -1,3 +1,4 @@
+import { BUILD, formatBuild } from '../client/build-info.ts';
 import { leaseApi, type LeaseApi } from '../kube/lease/lease-api.ts';
 import type { Requests } from '../kube/transport/transport.ts';
 import type { Election } from '../primitives/election/election.ts';
@@ -18,6 +19,9 @@ import { TermController } from './controllers/terms/term-controller.ts';
 import { deduplicateDoubts, type Reporter } from './events/report.ts';
 import { holderPatterns } from './proofs/holder-identity.ts';
 import type { Context } from './context.ts';
+import { Liveness } from './liveness.ts';
+import { limitPerNamespace } from './namespace-limiter.ts';
+import { WorkMonitor } from './work-monitor.ts';
 
 const REQUEST_DEADLINE_MS = 5_000;
 
@@ -47,6 +51,9 @@ export interface ManagerOptions {
  */
 export class Manager {
   readonly cache: Cache;
+  readonly liveness: Liveness;
+  readonly monitor: WorkMonitor;
+  readonly #context: Context;
   readonly #garbageCollector: GarbageCollector;
   /** Returns the controllers for one term as leader, in the order in which they start. */
   readonly #controllers: () => Controller[];
@@ -54,8 +61,19 @@ export class Manager {
   constructor(options: ManagerOptions) {
     const report = deduplicateDoubts(options.report);
     const namespaces = options.namespaces ?? [undefined];
-    this.cache = new Cache({ ...options, namespaces, report });
-    const context = createContext(options, this.cache, namespaces, report);
+    const liveness = new Liveness(options.clock);
+    const requests = liveness.observe(options.requests);
+    this.liveness = liveness;
+    this.monitor = new WorkMonitor(options.clock, liveness);
+    this.cache = new Cache({ ...options, requests, namespaces, report, liveness });
+    const limited = limitPerNamespace(requests, options.clock);
+    const context = createContext(
+      { ...options, requests: limited, report },
+      this.cache,
+      namespaces,
+      this.monitor,
+    );
+    this.#context = context;
 
     // The next three controllers are created only once, so they keep their state from one leadership term to the next.
     // All other controllers are created again for each term.
@@ -85,16 +103,21 @@ export class Manager {
    * Starts the informers, campaigns in the election, and runs the controllers during each term as leader. Resigns and
    * resolves when the signal aborts.
    *
+   * @param namespace - the namespace of the election
    * @param onLeadership - called when this replica starts or stops leading
    */
   async run(
     election: Election,
+    namespace: string,
     onLeadership: (isLeader: boolean) => void,
     signal: AbortSignal,
   ): Promise<void> {
     const stopInformers = new AbortController();
     const informersFailed = new AbortController();
-    const informers = this.runInformers(stopInformers.signal);
+    const informers = Promise.all([
+      this.runInformers(stopInformers.signal),
+      this.#releaseDeadLeaders(election, namespace, stopInformers.signal),
+    ]);
     // After an unexpected error in an informer, shut down cleanly so that another replica takes over.
     informers.catch(() => informersFailed.abort());
     const runTerm = async (term: { signal: AbortSignal }): Promise<void> => {
@@ -106,7 +129,11 @@ export class Manager {
       }
     };
     try {
-      await election.run(runTerm, { signal: AbortSignal.any([signal, informersFailed.signal]) });
+      await election.run(runTerm, {
+        signal: AbortSignal.any([signal, informersFailed.signal]),
+        // `leasehold doctor` reads the version from the Lease, because its users may not be allowed to read Pods.
+        value: formatBuild(BUILD),
+      });
     } finally {
       stopInformers.abort();
     }
@@ -123,13 +150,25 @@ export class Manager {
     await this.cache.waitForSync(signal);
     await Promise.all(this.#controllers().map((controller) => controller.run(signal)));
   }
+
+  /** Runs on every replica, because only a standby can release the Lease of the operator's own dead leader. */
+  async #releaseDeadLeaders(
+    election: Election,
+    namespace: string,
+    signal: AbortSignal,
+  ): Promise<void> {
+    await this.cache.waitForSync(signal);
+    const isLeader = (): boolean => election.leadership !== undefined;
+    const own = { namespace, name: election.name, isLeader };
+    await new TermController(this.#context, own).run(signal);
+  }
 }
 
 function createContext(
-  { requests, clock, random, patterns = holderPatterns() }: ManagerOptions,
-  { pods, lockingPods, locks: lockStore, holderChanges, stuck }: Cache,
+  { requests, clock, random, report, patterns = holderPatterns() }: ManagerOptions,
+  { pods, lockingPods, locks: lockStore, jobs, holderChanges, stuck }: Cache,
   namespaces: Context['namespaces'],
-  report: Reporter,
+  monitor: WorkMonitor,
 ): Context {
   const apis = new Map<string, LeaseApi>();
   const apiOf = (namespace: string): LeaseApi => {
@@ -148,9 +187,11 @@ function createContext(
     pods,
     lockingPods,
     lockStore,
+    jobs,
     holderChanges,
     stuck,
     settler,
+    monitor,
     report,
   };
 }

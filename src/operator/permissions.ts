@@ -29,8 +29,8 @@ const LABEL_RULES: readonly Rule[] = [
 ];
 
 /**
- * The additional permissions for Pod locks. Locks in other namespaces also need `create` on SubjectAccessReviews. That
- * permission is optional, because it needs a ClusterRole.
+ * The additional permissions for Pod locks. Locks in other namespaces also need `create` on SubjectAccessReviews, and the
+ * out-of-service taint needs `get` on Nodes. Those permissions are optional, because they need a ClusterRole.
  */
 const POD_LOCK_RULES: readonly Rule[] = [core('pods', 'get', 'patch'), leases('create')];
 

@@ -13,7 +13,7 @@ import { checkOperatorPermissions } from './permissions.ts';
 
 export const ELECTION = 'leasehold-operator';
 /**
- * The timing of the operator's own election. If the leading replica is killed, another replica leads within about 8 s.
+ * The timing of the operator's own election. If the leading replica's node is lost, another replica leads within about 8 s.
  * That is well below the default session TTL of 15 s.
  */
 export const ELECTION_TIMES = {
@@ -62,7 +62,16 @@ export async function runOperator(
   const manager = new Manager({ ...deps, namespaces, patterns, leaderLabel, podLocks, stuckAfter });
   metrics.observe(manager);
   const { registry } = metrics;
-  const probes = await serveProbes({ isReady: () => manager.cache.synced, registry }, port);
+  const livenessProblem = (): string | undefined => {
+    const problem = manager.liveness.problem();
+    // The kubelet does not record the body of a failed probe.
+    if (problem !== undefined) logger.error({ event: 'wedged' }, problem);
+    return problem;
+  };
+  const probes = await serveProbes(
+    { isReady: () => manager.cache.synced, livenessProblem, registry },
+    port,
+  );
   const leasehold = await connectTo(() => Promise.resolve({ ...cluster, transport }), {
     checkPermissions: false,
     logger,
@@ -71,7 +80,7 @@ export async function runOperator(
     const where = namespaces?.join(', ') ?? 'all namespaces';
     logger.info({ event: 'started', port: probes.port }, `watching ${where}`);
     const election = leasehold.election(ELECTION, ELECTION_TIMES);
-    await manager.run(election, (isLeader) => metrics.leads(isLeader), signal);
+    await manager.run(election, namespace, (isLeader) => metrics.leads(isLeader), signal);
   } finally {
     events.stop();
     await probes.stop();

@@ -8,6 +8,7 @@ import { lockingPod, type LockingPod } from '../../protocol/pod-lock/locking-pod
 import { STATE_ROLE } from '../../protocol/state.ts';
 import { unlessAborted } from '../../util/abort.ts';
 import type { Context } from '../context.ts';
+import type { Liveness } from '../liveness.ts';
 import { cachedJob, type CachedJob } from './cached-job.ts';
 import { HolderChanges } from './holder-changes.ts';
 import { cachedLock, LockStore, type CachedLock } from './lock-store.ts';
@@ -26,6 +27,7 @@ interface CacheOptions extends Pick<
   /** A lock's queue counts as stuck if the holders have not changed for this many TTLs. 0 disables the check. */
   readonly stuckAfter: number;
   readonly podLocks?: boolean | undefined;
+  readonly liveness: Liveness;
 }
 
 /** One Pod, in the forms for the two Pod stores. `locking` is undefined unless Pod locks are enabled. */
@@ -171,9 +173,15 @@ export class Cache {
     this.#unsynced.add(collection);
     const health = { kind, receivedAt: 0, lists: 0, interruptions: 0, isForbidden: false };
     this.watches.push(health);
+    const setForbidden = (isForbidden: boolean): void => {
+      health.isForbidden = isForbidden;
+      if (kind === 'pods' && namespace) this.lockingPods.setForbidden(namespace, isForbidden);
+    };
+    const task = this.#options.liveness.begin(`the watch of ${collection.path}`);
     const onData = (): void => {
+      task.progress();
       health.receivedAt = this.#options.clock.wall();
-      health.isForbidden = false;
+      setForbidden(false);
     };
     const watch = new CollectionWatch(this.#options, collection, transform, {
       listed: ({ items }) => {
@@ -185,12 +193,13 @@ export class Cache {
       written: (item) => store.update(item),
       deleted: (item) => store.delete(item),
       interrupted: (failure) => {
+        task.progress();
         health.interruptions += 1;
         // A 403 for a single namespace probably means that the namespace was deleted, along with its RBAC rules. Mark
         // this informer as synced, so that the cache does not wait for it forever.
         const isForbidden = failure.kind === 'refused' && failure.status === 403;
         if (isForbidden && namespace !== undefined) {
-          health.isForbidden = true;
+          setForbidden(true);
           this.#markSynced(collection);
         }
         const [what, error] =
@@ -202,6 +211,7 @@ export class Cache {
       onActivity: onData,
     });
     await watch.run(signal);
+    task.end();
   }
 
   /** Called when the collection has been listed, or when listing it is forbidden. */

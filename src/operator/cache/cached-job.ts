@@ -2,7 +2,7 @@ import {
   upcomingProblems,
   type UpcomingProblem,
   type JobProblem,
-} from '../../protocol/job-problems.ts';
+} from '../../diagnosis/job-timing.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import { isSchedule, parseSchedule } from '../../protocol/schedule.ts';
 import { unlessThrown } from '../../util/errors.ts';
@@ -16,6 +16,8 @@ export interface CachedJob {
    * Lease is not a job.
    */
   readonly troubles: readonly UpcomingProblem[];
+  /** The uid of the session that runs the job now. */
+  readonly runningSession?: string | undefined;
 }
 
 /** The longest-lasting problem of one kind among all jobs of a namespace. */
@@ -31,8 +33,11 @@ interface WorstProblem extends Pick<JobProblem, 'kind'> {
 export function cachedJob(lease: Lease): CachedJob | undefined {
   const { namespace = '', name } = lease.metadata;
   if (!isSchedule(lease)) return { namespace, name, troubles: [] };
-  const troubles = unlessThrown(() => upcomingProblems(parseSchedule(lease)));
-  return troubles && { namespace, name, troubles };
+  return unlessThrown(() => {
+    const record = parseSchedule(lease);
+    const runningSession = record.run?.sessionUid;
+    return { namespace, name, troubles: upcomingProblems(record), runningSession };
+  });
 }
 
 /**

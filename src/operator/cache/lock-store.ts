@@ -2,6 +2,7 @@ import { belongsTo } from '../../admin/repair/revoke.ts';
 import { REVOKER } from '../../kube/lease/lease-api.ts';
 import { FORMAT_VERSION, type Entry } from '../../protocol/entry.ts';
 import type { Lease } from '../../protocol/lease.ts';
+import { mayHoldBeside } from '../../protocol/mode.ts';
 import { podOfEntry, type EntryPod } from '../../protocol/pod-lock/entry.ts';
 import { recordIn, type LockRecord } from '../../protocol/record.ts';
 import { Store } from './store.ts';
@@ -13,7 +14,8 @@ export interface SessionRef {
   readonly uid: string;
 }
 
-type CachedEntryField = 'id' | 'session' | 'sessionUid' | 'ttl' | 'lockDelay' | 'seen' | 'since';
+type CachedEntryField =
+  'id' | 'session' | 'sessionUid' | 'mode' | 'ttl' | 'lockDelay' | 'seen' | 'since';
 
 export interface CachedEntry extends Pick<Entry, CachedEntryField> {
   /**
@@ -35,6 +37,8 @@ export interface CachedLock {
   readonly holders: readonly CachedEntry[];
   readonly queue: readonly CachedEntry[];
   readonly isUnreadable: boolean;
+  /** Whether the first waiter could get the lock now. False if nobody waits, or if a pause or resize blocks it. */
+  readonly isGrantable: boolean;
   /** Field manager and time of the last write that did not come from a holder or waiter. */
   readonly foreignWrite: string | undefined;
   /**
@@ -50,6 +54,7 @@ export function cachedLock(lease: Lease, keepsRecord = false): CachedLock | unde
   const { namespace, name, uid = '' } = metadata;
   const record = recordIn({ ...lease, metadata });
   if (!record || typeof namespace !== 'string' || typeof name !== 'string') return undefined;
+  const [next] = record.queue;
   return {
     namespace,
     name,
@@ -57,15 +62,27 @@ export function cachedLock(lease: Lease, keepsRecord = false): CachedLock | unde
     holders: record.holders.map(cachedEntry),
     queue: record.queue.map(cachedEntry),
     isUnreadable: record.unreadableHolders.length > 0,
+    isGrantable: next !== undefined && mayHoldBeside(record.holders, next, record.resized),
     foreignWrite: foreignWrite(lease),
     record: keepsRecord ? record : undefined,
   };
 }
 
 function cachedEntry(entry: Entry): CachedEntry {
-  const { version, id, session, sessionUid, ttl, lockDelay, seen, since } = entry;
+  const { version, id, session, sessionUid, mode, ttl, lockDelay, seen, since } = entry;
   const isNewer = version > FORMAT_VERSION;
-  return { id, session, sessionUid, ttl, lockDelay, seen, since, isNewer, pod: podOfEntry(entry) };
+  return {
+    id,
+    session,
+    sessionUid,
+    mode,
+    ttl,
+    lockDelay,
+    seen,
+    since,
+    isNewer,
+    pod: podOfEntry(entry),
+  };
 }
 
 /** The field managers that leasehold uses when it removes another process from a lock. */

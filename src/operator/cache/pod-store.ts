@@ -22,11 +22,21 @@ export class PodStore extends Store<ObservedPod> {
   readonly #maybeRunning = new Map<string, ObservedPod>();
   /** Pods evicted from {@link #maybeRunning}, without their containers. Only the oldest Pod of each name is kept. */
   readonly #names = new Map<string, ObservedPod>();
+  /** The existing Pods by namespace, and then by uid. */
+  readonly #byNamespace = new Map<string, Map<string, ObservedPod>>();
+  /** The number of existing Pods on each node that has any. */
+  readonly #podsOnNode = new Map<string, number>();
 
   constructor() {
     super(({ uid }) => uid);
     this.subscribe((before, after) => {
-      if (!after && before) this.#remember(before);
+      if (before) this.#countOnNode(before, -1);
+      if (after) this.#countOnNode(after, 1);
+      if (after) this.#addToIndex(after);
+      else if (before) {
+        this.#removeFromIndex(before);
+        this.#remember(before);
+      }
     });
   }
 
@@ -52,34 +62,34 @@ export class PodStore extends Store<ObservedPod> {
   }
 
   /**
-   * Returns the data needed to map a holder identity to its Pod.
+   * Returns the data needed to map a holder identity to its Pod. `elsewhere` needs a scan of all Pods, so it is
+   * computed on first use. Most callers never use it.
    *
    * @param listed - a fresh LIST of the namespace's Pods, for callers that cannot accept a stale cache
    */
   known(namespace: string, listed?: readonly ObservedPod[]): KnownPods {
     const isWithin = (pod: ObservedPod): boolean => pod.namespace === namespace;
-    const watched = [...this.all()];
+    const watched = [...this.#podsIn(namespace)];
     const present = listed
       ? listed.map((pod) => withReportTimes(pod, this.find(pod.uid), false))
-      : watched.filter(isWithin);
+      : watched;
     const uids = new Set(present.map(({ uid }) => uid));
     const deletedPods = [this.#terminated, this.#maybeRunning, this.#names].flatMap((pods) => [
       ...pods.values(),
     ]);
     const gone = [...watched, ...deletedPods].filter((pod) => isWithin(pod) && !uids.has(pod.uid));
+    let elsewhere: readonly ObservedPod[] | undefined;
     return {
       pods: [...present, ...gone],
-      elsewhere: watched.filter((pod) => !isWithin(pod)),
+      elsewhere: () => (elsewhere ??= [...this.all()].filter((pod) => !isWithin(pod))),
       isPresent: (uid) => uids.has(uid),
-      nodes: new Set([...watched, ...present].map(({ node }) => node)),
+      isNode: (name) => this.#podsOnNode.has(name) || present.some(({ node }) => node === name),
     };
   }
 
-  /** Finds a Pod by name. This is a linear search, so call it rarely. */
+  /** Finds a Pod by name. This is a linear search of the namespace, so call it rarely. */
   findByName(namespace: string, name: string): ObservedPod | undefined {
-    for (const pod of this.all()) {
-      if (pod.name === name && pod.namespace === namespace) return pod;
-    }
+    for (const pod of this.#podsIn(namespace)) if (pod.name === name) return pod;
     return undefined;
   }
 
@@ -99,6 +109,27 @@ export class PodStore extends Store<ObservedPod> {
   override delete(last: ObservedPod): void {
     this.update(last, true);
     super.delete(last);
+  }
+
+  #podsIn(namespace: string): Iterable<ObservedPod> {
+    return this.#byNamespace.get(namespace)?.values() ?? [];
+  }
+
+  #countOnNode({ node }: ObservedPod, change: number): void {
+    const count = (this.#podsOnNode.get(node) ?? 0) + change;
+    if (count > 0) this.#podsOnNode.set(node, count);
+    else this.#podsOnNode.delete(node);
+  }
+
+  #addToIndex(pod: ObservedPod): void {
+    const pods = this.#byNamespace.get(pod.namespace) ?? new Map<string, ObservedPod>();
+    this.#byNamespace.set(pod.namespace, pods.set(pod.uid, pod));
+  }
+
+  #removeFromIndex({ namespace, uid }: ObservedPod): void {
+    const pods = this.#byNamespace.get(namespace);
+    pods?.delete(uid);
+    if (pods?.size === 0) this.#byNamespace.delete(namespace);
   }
 
   #remember(pod: ObservedPod): void {

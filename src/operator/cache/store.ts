@@ -15,6 +15,7 @@ type ChangeListener<Item> = (
 export class Store<Item extends NamespacedName> {
   readonly #keyOf: (item: Item) => string;
   readonly #items = new Map<string, Item>();
+  readonly #listed = new Set<string | undefined>();
   readonly #listeners = new Set<ChangeListener<Item>>();
 
   /** @param keyOf - defaults to namespace and name, so a recreated object counts as the same object */
@@ -44,8 +45,14 @@ export class Store<Item extends NamespacedName> {
     return this.#items.get(key);
   }
 
+  /** Whether this namespace has been listed. Until then, an object that is not stored may still exist. */
+  hasListed(namespace: string): boolean {
+    return this.#listed.has(undefined) || this.#listed.has(namespace);
+  }
+
   /** Replaces the stored objects of `namespace` with `items`. If `namespace` is undefined, replaces all objects. */
   replace(items: readonly Item[], namespace: string | undefined): void {
+    this.#listed.add(namespace);
     const present = new Set(items.map(this.#keyOf));
     for (const item of items) this.update(item, true);
     for (const [key, item] of this.#items) {

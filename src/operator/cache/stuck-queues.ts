@@ -1,4 +1,4 @@
-import { maxStallMs } from '../../protocol/queue-stall.ts';
+import { maxStallMs } from '../../diagnosis/locks/stall.ts';
 import type { Clock } from '../../util/clock.ts';
 import type { CachedLock } from './lock-store.ts';
 
@@ -10,7 +10,6 @@ export interface StuckQueue {
 
 /**
  * Detects stuck lock queues. A queue is stuck if the lock has waiters, and its holders have not changed for too long.
- * The limit is a multiple of the TTL of the first process in the lock, preferably a waiter.
  */
 export class StuckQueues {
   readonly #clock: Clock;
@@ -37,9 +36,7 @@ export class StuckQueues {
     const now = this.#clock.now();
     for (const { lock, since } of this.#unmoved.values()) {
       const standsMs = now - since;
-      // Pods have no TTL, and may wait for each other for hours.
-      const firstProcess = [...lock.queue, ...lock.holders].find(({ pod }) => !pod);
-      const longest = maxStallMs(firstProcess?.ttl ?? Infinity, this.#ttls);
+      const longest = maxStallMs(lock, ({ pod }) => pod, this.#ttls);
       if (this.#ttls > 0 && standsMs > longest) yield { lock, standsMs };
     }
   }

@@ -14,7 +14,7 @@ import type { Clock } from '../../util/clock.ts';
 import type { ContainerEnd } from '../proofs/death.ts';
 import { RateLimiter } from '../rate-limiter.ts';
 import { podLockNotices } from './pod-lock-notices.ts';
-import type { LockRef, PodRef, Report, StuckBehind } from './report.ts';
+import type { LockRef, PodRef, Report } from './report.ts';
 
 /** Maximum number of queued Events. Further Events are dropped. */
 const MAX_QUEUED = 2_000;
@@ -198,7 +198,7 @@ interface SubjectNotice {
 
 type ReportOf<Type extends Report['type']> = Extract<Report, { type: Type }>;
 
-/** Converts a report into Events. `docs/operator.md` explains each reason. */
+/** Converts a report into Events. `docs/operations/operator.md` explains each reason. */
 export function noticesOf(report: Report): SubjectNotice[] {
   switch (report.type) {
     case 'revoked':
@@ -288,31 +288,11 @@ function lost({
   ];
 }
 
-const STUCK_REASON_TEXTS: Readonly<Record<StuckBehind, string>> = {
-  alive: 'which renews, so its process is at work or hangs',
-  silent: 'which does not renew but was not revoked',
-  blank: 'which was revoked, but its lock was not settled',
-  missing: 'which does not exist',
-  pod: 'whose Pod holds the lock by its label',
-  nobody: 'although nobody holds the lock',
-  unreadable: 'as its holder cannot be read: see leasehold doctor',
-};
-
-function stuck({
-  session,
-  pod,
-  waiting,
-  behind,
-  holder,
-  ...report
-}: ReportOf<'stuck'>): SubjectNotice[] {
-  const others = waiting > 1 ? ` (${String(waiting)} wait)` : '';
-  const what = `${holder === undefined ? '' : `behind session ${holder}, `}${STUCK_REASON_TEXTS[behind]}`;
-  const message = `the queue does not move: session ${session} is next${others}, ${what}`;
-  const onPod = `first in the queue of lock ${report.lock}, which does not move: ${what}`;
+function stuck({ pod, cause, remedy, ...report }: ReportOf<'stuck'>): SubjectNotice[] {
+  const message = `${cause}. Remedy: ${remedy}`;
   return [
     aboutLock(report, warning('WaiterStuck', message)),
-    ...aboutPod(report.namespace, pod, warning('WaiterStuck', onPod)),
+    ...aboutPod(report.namespace, pod, warning('WaiterStuck', message)),
   ];
 }
 

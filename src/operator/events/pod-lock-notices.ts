@@ -6,8 +6,12 @@ import type { NamespacedPod, PodReleaseReason, Report } from './report.ts';
 const RELEASE_TEXTS: Readonly<Record<PodReleaseReason, string | undefined>> = {
   // The normal case needs no explanation.
   ended: undefined,
+  // The Pod still holds the original lock.
+  copied: undefined,
   ready: 'the Pod is ready',
+  exited: 'the container named in leasehold.dev/until has exited',
   'at-most': 'its at-most time has passed; the Pod keeps running without the lock',
+  'out-of-service': 'its node is unreachable, and has the out-of-service taint',
   unconfirmed: 'its grace period has passed, although the kubelet did not confirm its end',
 };
 
@@ -25,7 +29,7 @@ export function podLockNotices(report: Report): { subject: EventSubject; notice:
   if (report.type === 'pod-released') {
     const why = RELEASE_TEXTS[report.reason];
     if (why === undefined) return [];
-    const type = report.reason === 'ready' ? 'Normal' : 'Warning';
+    const type = report.reason === 'ready' || report.reason === 'exited' ? 'Normal' : 'Warning';
     const message = `released lock ${report.lock}: ${why}`;
     return about(report.pod, { type, reason: 'LockReleased', message });
   }

@@ -1,8 +1,9 @@
+import type { LockProblemKind } from '../../diagnosis/locks/lock-problem.ts';
 import type { Notice } from '../../kube/kubernetes-events.ts';
 import type { Entry } from '../../protocol/entry.ts';
 import type { Lease } from '../../protocol/lease.ts';
 import type { CachedLock, SessionRef } from '../cache/lock-store.ts';
-import type { TermEnd } from '../controllers/terms/term-controller.ts';
+import type { TermEnd } from '../proofs/term-end.ts';
 import type { ContainerEnd, Doubt, Proof } from '../proofs/death.ts';
 
 export interface PodRef {
@@ -17,9 +18,11 @@ export interface NamespacedPod extends PodRef {
 /**
  * Why the operator released a Pod's lock. `ended`: none of the Pod's containers runs. `unconfirmed`: the Pod is missing
  * or in a terminal phase, and its grace period has passed. The kubelet has not confirmed that the containers have
- * exited.
+ * exited. `copied`: the entry was copied from a lock in another namespace. `out-of-service`: a taint states that the
+ * Pod's node is shut down.
  */
-export type PodReleaseReason = 'ended' | 'ready' | 'at-most' | 'unconfirmed';
+export type PodReleaseReason =
+  'ended' | 'ready' | 'exited' | 'at-most' | 'unconfirmed' | 'copied' | 'out-of-service';
 
 /** Identifies a lock, and a Pod that requests the lock through its label. `namespace` is the lock's namespace. */
 interface PodLockRef extends Omit<LockRef, 'lockUid'> {
@@ -120,6 +123,9 @@ export type Report =
       readonly waiting: number;
       readonly standsMs: number;
       readonly behind: StuckBehind;
+      readonly problem: LockProblemKind;
+      readonly cause: string;
+      readonly remedy: string;
       readonly holder: string | undefined;
     })
   /**

@@ -5,7 +5,9 @@ import { worstProblems } from '../cache/cached-job.ts';
 import type { CachedLock } from '../cache/lock-store.ts';
 import type { Report } from '../events/report.ts';
 import type { Manager } from '../manager.ts';
+import { registerBuildInfo } from './build-info.ts';
 import { computed, NAMESPACE_LABELS, namespaceLabels, type Sample } from './computed.ts';
+import { observeControllers } from './controller-metrics.ts';
 import { observePodLocks } from './pod-lock-metrics.ts';
 
 /** Histogram buckets in seconds: from a handover within milliseconds to a lock that is held for a day. */
@@ -15,7 +17,7 @@ const SHORT_BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 15, 
 /** How often the event loop's delay is measured. The default of 10 ms would keep an idle process busy. */
 const TICK_MS = 250;
 
-/** The metrics of the operator. `docs/metrics.md` explains each one. */
+/** The metrics of the operator. `docs/reference/metrics.md` explains each one. */
 export class Metrics {
   readonly registry = new Registry();
   readonly #clock: Clock;
@@ -91,8 +93,8 @@ export class Metrics {
   );
   readonly #podReleases = this.#counter(
     'leasehold_pod_lock_releases_total',
-    'Locks that the operator released for Pods: ended, ready, at-most or unconfirmed.',
-    { reason: ['ended', 'ready', 'at-most', 'unconfirmed'] },
+    'Locks that the operator released for Pods, by reason.',
+    { reason: ['ended', 'ready', 'exited', 'at-most', 'unconfirmed', 'copied', 'out-of-service'] },
   );
   readonly #leads: Gauge;
   /** For each histogram, the namespaces whose series have been initialized. */
@@ -102,6 +104,7 @@ export class Metrics {
     this.#clock = clock;
     const registers = [this.registry];
     collectDefaultMetrics({ register: this.registry, eventLoopMonitoringPrecision: TICK_MS });
+    registerBuildInfo(this.registry);
     this.#leads = new Gauge({
       name: 'leasehold_operator_leader',
       help: '1 while this operator leads.',
@@ -161,6 +164,7 @@ export class Metrics {
   /** Registers the metrics that are computed from the operator's state. */
   observe(manager: Manager): void {
     observeState(this.registry, manager, this.#clock);
+    observeControllers(this.registry, manager.monitor);
     manager.cache.locks.subscribe((_, lock) => {
       if (lock) this.#initNamespace(lock.namespace, [this.#waits, this.#holds]);
     });

@@ -1,14 +1,21 @@
+import type { PodLockDiagnosis } from '../../diagnosis/pod-locks/problems.ts';
 import { podOfEntry } from '../../protocol/pod-lock/entry.ts';
 import type { PodLockState } from '../../protocol/pod-lock/states.ts';
 import type { Clock } from '../../util/clock.ts';
 import type { Cache } from '../cache/cache.ts';
-import { podLockOverview, type PodLockOverview } from '../cache/pod-lock-overview.ts';
+import { podLockOverview } from '../cache/pod-lock-overview.ts';
 import { NAMESPACE_LABELS, namespaceLabels, type ComputedMetric } from './computed.ts';
 
 /** Registers the gauges of Pod locks. They have no series unless Pods hold or request locks. */
 export function observePodLocks(gauge: ComputedMetric, cache: Cache, clock: Clock): void {
-  const overview = (): PodLockOverview =>
-    podLockOverview(cache.locks, cache.lockingPods, clock.wall());
+  let current: PodLockDiagnosis | undefined;
+  // A scrape collects all gauges synchronously, so they can share one scan of the Pods.
+  const overview = (): PodLockDiagnosis => {
+    if (current) return current;
+    queueMicrotask(() => (current = undefined));
+    current = podLockOverview(cache.locks, cache.lockingPods, clock.wall());
+    return current;
+  };
   const lockGauge = (name: string, help: string, count: (lock: PodLockState) => number): void =>
     gauge(name, help, NAMESPACE_LABELS, () =>
       overview().locks.map((lock) => [namespaceLabels(lock.namespace), count(lock)]),
@@ -31,7 +38,9 @@ export function observePodLocks(gauge: ComputedMetric, cache: Cache, clock: Cloc
     () =>
       [...Map.groupBy(overview().locks, ({ namespace }) => namespace)].map(([namespace, locks]) => {
         const now = clock.wall();
-        const oldest = Math.min(...locks.map(({ waiting }) => waiting[0]?.createdAt ?? now));
+        const oldest = locks
+          .flatMap(({ waiting }) => waiting)
+          .reduce((min, pod) => Math.min(min, pod.createdAt), now);
         return [namespaceLabels(namespace), Math.max(0, now - oldest) / 1_000];
       }),
   );

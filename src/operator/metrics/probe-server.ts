@@ -2,6 +2,13 @@ import type { AddressInfo } from 'node:net';
 import type { Registry } from 'prom-client';
 import { builtins } from '../../util/builtins.ts';
 
+interface ProbeSources {
+  readonly isReady: () => boolean;
+  /** Describes why the process needs a restart. Without this function, `/healthz` always succeeds. */
+  readonly livenessProblem?: () => string | undefined;
+  readonly registry: Registry;
+}
+
 interface Probes {
   readonly port: number;
   stop(): Promise<void>;
@@ -13,15 +20,17 @@ interface Probes {
  * @param port - 0 for any free port
  */
 export async function serveProbes(
-  { isReady, registry }: { readonly isReady: () => boolean; readonly registry: Registry },
+  { isReady, livenessProblem, registry }: ProbeSources,
   port: number,
 ): Promise<Probes> {
   const server = builtins.http.createServer((request, response) => {
     const end = (status: number, type: string, body: string): void =>
       void response.writeHead(status, { 'content-type': type }).end(body);
     const path = (request.url ?? '').split('?')[0];
-    if (path === '/healthz') end(200, 'text/plain', 'ok\n');
-    else if (path === '/readyz') {
+    if (path === '/healthz') {
+      const problem = livenessProblem?.();
+      end(problem === undefined ? 200 : 500, 'text/plain', `${problem ?? 'ok'}\n`);
+    } else if (path === '/readyz') {
       if (isReady()) end(200, 'text/plain', 'ok\n');
       else end(503, 'text/plain', 'not synced yet\n');
     } else if (path === '/metrics') {

@@ -1,4 +1,4 @@
-import { CONTAINER_ANNOTATION, type Lease } from '../../protocol/lease.ts';
+import { ANY_CONTAINER, CONTAINER_ANNOTATION, type Lease } from '../../protocol/lease.ts';
 import {
   heartbeat,
   isSessionRevoked,
@@ -130,7 +130,7 @@ interface Ending {
 /**
  * Finds the container that was running at `start` and has since terminated.
  *
- * @param container - the container's name; if undefined, all containers of the Pod must have terminated
+ * @param container - the container's name; if undefined or `ANY_CONTAINER`, all containers of the Pod must have terminated
  * @param start - by the node's clock
  */
 export function endSince(
@@ -138,6 +138,7 @@ export function endSince(
   container: string | undefined,
   start: number,
 ): Ending | undefined {
+  if (container === ANY_CONTAINER) return endOfPod(pod, start);
   if (container !== undefined) {
     const [named, another] = pod.containers.filter((one) => one.name === container);
     return named && !another ? endOfRun(pod, named, start) : undefined;
@@ -155,14 +156,37 @@ export function endSince(
   return last && { ...last, ends };
 }
 
+/**
+ * Returns the Pod's last termination, if no program can still rely on a sidecar that ran at `start`. All containers must
+ * be terminated in the same status, because a restarted one may have got a lock before the sidecar died.
+ */
+function endOfPod(pod: ObservedPod, start: number): Ending | undefined {
+  const { containers, hostname } = pod;
+  // A sidecar that uses the host network, or is alone in its Pod, may serve programs outside the Pod.
+  if (hostname === undefined || containers.length < 2) return undefined;
+  if (containers.some(({ mayRun }) => mayRun)) return undefined;
+  if (!containers.some((one) => endOfRun(pod, one, start))) return undefined;
+  const endings = containers.flatMap(({ name, terminations }) =>
+    terminations.map((run) => endingOf(pod, name, run)),
+  );
+  return endings.toSorted((a, b) => b.end.finishedAt - a.end.finishedAt)[0];
+}
+
 /** Returns the termination of the container instance that was running at the time `start`. */
 function endOfRun(
-  { name: pod, uid: podUid }: ObservedPod,
-  { name: container, terminations }: ObservedContainer,
+  pod: ObservedPod,
+  { name, terminations }: ObservedContainer,
   start: number,
 ): Ending | undefined {
   const run = terminations.find((one) => isDuring(start, one));
-  if (!run) return undefined;
+  return run && endingOf(pod, name, run);
+}
+
+function endingOf(
+  { name: pod, uid: podUid }: ObservedPod,
+  container: string,
+  run: Termination,
+): Ending {
   const { containerID, reason, exitCode, finishedAt } = run;
   const end = { pod, podUid, container, containerID, reason, exitCode, finishedAt };
   return { end, ends: [run] };

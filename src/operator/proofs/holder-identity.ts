@@ -7,9 +7,9 @@ export interface KnownPods {
   readonly pods: readonly ObservedPod[];
   readonly isPresent: (uid: string) => boolean;
   /** Pods in the other namespaces that the operator watches. */
-  readonly elsewhere: readonly ObservedPod[];
-  /** Names of the nodes that Pods run on. */
-  readonly nodes: ReadonlySet<string>;
+  readonly elsewhere: () => readonly ObservedPod[];
+  /** Whether a Pod runs on a node of this name. */
+  readonly isNode: (name: string) => boolean;
 }
 
 interface NamedHolder {
@@ -76,23 +76,37 @@ interface Holders {
  */
 export function holdersOf(
   identity: string,
-  { pods, elsewhere, nodes }: KnownPods,
+  { pods, elsewhere, isNode }: KnownPods,
   patterns: readonly RegExp[],
 ): Holders {
   const named = namedHolder(identity, patterns);
-  if (!named || nodes.has(named.pod)) return { candidates: [], elsewhere: [], isUnique: false };
-  const matches = ({ name, hostname, longHostname }: ObservedPod): boolean =>
-    name === named.pod ||
-    hostname === named.pod ||
-    (longHostname !== undefined && named.pod.startsWith(longHostname));
+  if (!named || isNode(named.pod)) return { candidates: [], elsewhere: [], isUnique: false };
+  const matches = isNamedBy(named);
   const candidates = pods.filter(matches);
   const isOfPod =
-    [...pods, ...elsewhere].some(({ uid }) => contains(uid, named.unique)) ||
+    [...pods, ...elsewhere()].some(({ uid }) => contains(uid, named.unique)) ||
     candidates.some(({ name, hostname = '' }) => {
       return contains(name, named.unique) || contains(hostname, named.unique);
     });
   const isUnique = named.unique !== '' && !isOfPod;
-  return { candidates, elsewhere: elsewhere.filter(matches), isUnique };
+  return { candidates, elsewhere: elsewhere().filter(matches), isUnique };
+}
+
+/** Returns only the `candidates` of {@link holdersOf}, which needs no scan of the other namespaces. */
+export function candidatesOf(
+  identity: string,
+  { pods, isNode }: KnownPods,
+  patterns: readonly RegExp[],
+): readonly ObservedPod[] {
+  const named = namedHolder(identity, patterns);
+  return named && !isNode(named.pod) ? pods.filter(isNamedBy(named)) : [];
+}
+
+function isNamedBy({ pod }: NamedHolder): (candidate: ObservedPod) => boolean {
+  return ({ name, hostname, longHostname }) =>
+    name === pod ||
+    hostname === pod ||
+    (longHostname !== undefined && pod.startsWith(longHostname));
 }
 
 /**

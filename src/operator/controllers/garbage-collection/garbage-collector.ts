@@ -7,6 +7,7 @@ import {
   isSessionRevoked,
   isSession,
   renewedAtServer,
+  seemsRestored,
 } from '../../../protocol/session-lease.ts';
 import { readSession } from '../../../session/session-state.ts';
 import { isAborted } from '../../../util/abort.ts';
@@ -58,7 +59,7 @@ interface ListedSession {
 /**
  * Periodically lists all sessions and cleans up (a sweep). The first sweep runs when this replica becomes the leader,
  * and finds processes that died while there was no leader. Later sweeps run every five minutes, and remove leftover
- * sessions and lock entries. The rules are in `docs/operator.md`.
+ * sessions and lock entries. The rules are in `docs/operations/operator.md`.
  */
 export class GarbageCollector implements Controller<Context['namespaces']> {
   readonly #context: Context;
@@ -95,14 +96,16 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, random, namespaces } = this.#context;
+    const { clock, random, namespaces, monitor } = this.#context;
     // Discard what this replica observed during an earlier term as leader. Another replica may have led since, so those
     // observations are outdated.
     this.#silent.clear();
     this.#unused.clear();
     this.#missing = new MissingSessions(this.#context);
     for (let sweeps = 0; !signal.aborted;) {
-      const done = await this.reconcile(namespaces, signal);
+      const done = await monitor.reconcile('garbage-collection', () =>
+        this.reconcile(namespaces, signal),
+      );
       if (done && sweeps % SWEEPS_PER_ORPHAN_SCAN === 0) await this.#orphans.scan(signal);
       if (done) sweeps += 1;
       await pause(clock, done ? SWEEP_INTERVAL_MS * (0.9 + random() / 5) : RETRY_MS, signal);
@@ -198,7 +201,8 @@ export class GarbageCollector implements Controller<Context['namespaces']> {
       ttl: (lease.spec?.leaseDurationSeconds ?? Infinity) * 1_000,
       beat: heartbeat(lease, uid),
       renewedAt: renewedAtServer(lease),
-      mayRun: present !== undefined && !isSuspect && mayRunIn(present, lease),
+      mayRun:
+        present !== undefined && !isSuspect && !seemsRestored(lease) && mayRunIn(present, lease),
       blank: isSessionRevoked(lease) ? { ...lease, metadata } : undefined,
       ofPod: isPodSession(lease) ? { ...lease, metadata } : undefined,
       suspect: isSuspect ? { lease, pod } : undefined,

@@ -39,19 +39,25 @@ interface CachedElection {
 
 /** The cached elections. An election whose leader has stopped renewing is stored without a holder. */
 export class ElectionStore extends Store<CachedElection> {
-  readonly #context: Pick<Context, 'apiOf' | 'clock'>;
+  readonly #context: Pick<Context, 'apiOf' | 'clock' | 'monitor'>;
   /** A delaying queue of election keys. Each key becomes due when the leader of that election may have expired. */
   readonly #expiryChecks: WorkQueue<string>;
 
-  constructor(context: Pick<Context, 'apiOf' | 'clock'>) {
+  constructor(context: Pick<Context, 'apiOf' | 'clock' | 'monitor'>) {
     super();
     this.#context = context;
-    this.#expiryChecks = new WorkQueue(context.clock);
+    this.#expiryChecks = new WorkQueue(context, {
+      controller: 'leader-expiry',
+      namespaceOf: (key) => key.slice(0, key.indexOf('/')),
+    });
   }
 
   /** Detects expired leaders until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    await this.#expiryChecks.run(signal, async ([key = '']) => this.#check(key));
+    await this.#expiryChecks.run(signal, async ([key = '']) => {
+      const isDone = await this.#check(key);
+      this.#context.monitor.emit({ type: 'result', controller: 'leader-expiry', isDone });
+    });
   }
 
   /** Converts a Lease into its cached form. Returns undefined if the Lease is malformed. */
@@ -89,27 +95,29 @@ export class ElectionStore extends Store<CachedElection> {
     if (holder !== '') this.#expiryChecks.addAfter(key, election.duration);
   }
 
-  async #check(key: string): Promise<void> {
+  /** @returns false if the Lease could not be read */
+  async #check(key: string): Promise<boolean> {
     const election = this.get(key);
-    if (!election || election.holder === '') return;
+    if (!election || election.holder === '') return true;
     const { namespace, name, beat, since, duration } = election;
     const left = since + duration - this.#context.clock.now();
     if (left > 0) {
       this.#expiryChecks.addAfter(key, left);
-      return;
+      return true;
     }
     // The cache may be stale, so read the Lease before treating its leader as expired.
     const read = await this.#context.apiOf(namespace).get(name);
     // Stop if the watch has delivered a renewal during the GET.
-    if (this.get(key)?.beat !== beat) return;
+    if (this.get(key)?.beat !== beat) return true;
     if (read.kind !== 'done' && !isMissing(read)) {
       this.#expiryChecks.addAfter(key, RETRY_MS);
-      return;
+      return false;
     }
     const now = read.kind === 'done' && isLabeled(read.body) ? this.read(read.body) : undefined;
     if (!now) this.deleteKey(key);
     else if (now.beat !== beat) this.update(now);
     else super.update({ ...now, holder: '', vacantSince: now.since, since });
+    return true;
   }
 }
 

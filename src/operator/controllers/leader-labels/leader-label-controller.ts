@@ -13,7 +13,7 @@ import {
 } from '../../cache/observed-pod.ts';
 import { bodyOf, type Context } from '../../context.ts';
 import type { Controller } from '../controller.ts';
-import { holdersOf, type KnownPods } from '../../proofs/holder-identity.ts';
+import { candidatesOf, type KnownPods } from '../../proofs/holder-identity.ts';
 import { WorkQueue } from '../../work-queue.ts';
 import { LABELED_ELECTIONS, ElectionStore } from './election-store.ts';
 import { haveEndpointsMoved } from './moved-endpoints.ts';
@@ -60,7 +60,11 @@ export class LeaderLabelController implements Controller<string> {
 
   constructor(context: Context) {
     this.#context = context;
-    this.#queue = new WorkQueue(context.clock, { maxRetries: Infinity });
+    this.#queue = new WorkQueue<string>(context, {
+      controller: 'leader-labels',
+      namespaceOf: String,
+      maxRetries: Infinity,
+    });
     this.#elections = new ElectionStore(context);
   }
 
@@ -300,7 +304,7 @@ export function podOfLeader(
   known: KnownPods,
   patterns: readonly RegExp[],
 ): ObservedPod | undefined {
-  const { candidates } = holdersOf(identity, known, patterns);
+  const candidates = candidatesOf(identity, known, patterns);
   const present = candidates.filter(({ uid }) => known.isPresent(uid));
   const named = present.find(({ uid }) => principal === `pod:${uid}`);
   return named ?? (present.length === 1 ? present[0] : undefined);

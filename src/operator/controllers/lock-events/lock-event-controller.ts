@@ -1,8 +1,6 @@
 import { REVOKER } from '../../../kube/lease/lease-api.ts';
-import { isMissing } from '../../../kube/outcome.ts';
 import type { Lease } from '../../../protocol/lease.ts';
 import { isSessionRevoked, isSession, revokerOf } from '../../../protocol/session-lease.ts';
-import { sessionState } from '../../../session/session-state.ts';
 import { isAborted } from '../../../util/abort.ts';
 import { pause } from '../../../util/clock.ts';
 import type { HolderChange } from '../../cache/holder-changes.ts';
@@ -10,8 +8,9 @@ import { sessionOf, type CachedEntry, type SessionRef } from '../../cache/lock-s
 import type { StuckQueue } from '../../cache/stuck-queues.ts';
 import type { Context } from '../../context.ts';
 import type { Controller } from '../controller.ts';
-import { lockRef, type PodRef, type Report, type StuckBehind } from '../../events/report.ts';
+import { lockRef, type PodRef, type Report } from '../../events/report.ts';
 import { RateLimiter } from '../../rate-limiter.ts';
+import { readStuckCause } from './stuck-cause.ts';
 
 /**
  * An Event is emitted for a lock grant only if the new holder has waited at least this long. Most waits take
@@ -82,7 +81,11 @@ export class LockEventController implements Controller<EndedHold> {
     this.#lastReconcile = this.#lastReconcile.then(async () => {
       this.#pending -= 1;
       await this.#rate.wait(signal);
-      if (!signal.aborted) await this.reconcile(change);
+      if (signal.aborted) return;
+      await this.#context.monitor.reconcile('lock-events', async () => {
+        await this.reconcile(change);
+        return true;
+      });
     });
   }
 
@@ -91,7 +94,9 @@ export class LockEventController implements Controller<EndedHold> {
     const { pod: owner } = change.entry;
     if (!owner || foreignWriterOf(change) !== undefined) return false;
     const pod = this.#context.lockingPods.get(owner.uid);
-    return !pod || pod.end !== undefined || owner.untilReady || owner.atMostSeconds !== undefined;
+    const mayEndEarly =
+      owner.untilReady || owner.untilExited !== undefined || owner.atMostSeconds !== undefined;
+    return !pod || pod.end !== undefined || mayEndEarly;
   }
 
   /**
@@ -170,29 +175,18 @@ export class LockEventController implements Controller<EndedHold> {
     }
   }
 
-  /** @returns false if the holder's session could not be read */
+  /** @returns false if the lock could not be diagnosed */
   async #reportStuck(
     { lock, standsMs }: StuckQueue,
     next: CachedEntry,
     signal: AbortSignal,
   ): Promise<boolean> {
-    const [holder] = lock.holders;
-    let behind: StuckBehind = lock.isUnreadable ? 'unreadable' : 'nobody';
-    if (holder?.pod) {
-      behind = 'pod';
-    } else if (holder) {
+    const read = async (name: string) => {
       await this.#rate.wait(signal);
-      const read = await this.#context.apiOf(lock.namespace).get(holder.session);
-      if (read.kind !== 'done' && !isMissing(read)) return false;
-      behind = 'missing';
-      if (read.kind === 'done') {
-        const state = sessionState(read.body, read.serverTime, holder.sessionUid);
-        if (state.state === 'blank') behind = 'blank';
-        if (state.state === 'present') {
-          behind = (state.renewedAgo ?? 0) > state.ttl ? 'silent' : 'alive';
-        }
-      }
-    }
+      return this.#context.apiOf(lock.namespace).get(name);
+    };
+    const cause = await readStuckCause({ lock, standsMs }, read, this.#context.clock.wall());
+    if (!cause) return false;
     this.#context.report({
       type: 'stuck',
       ...lockRef(lock),
@@ -200,8 +194,8 @@ export class LockEventController implements Controller<EndedHold> {
       pod: this.#podNamed(lock.namespace, next),
       waiting: lock.queue.length,
       standsMs,
-      behind,
-      holder: holder?.session,
+      ...cause,
+      holder: lock.holders[0]?.session,
     });
     return true;
   }
@@ -238,14 +232,14 @@ function mayBeLost(change: EndedHold): boolean {
 
 /**
  * Whether a person or another tool seems to have removed the holder. Such a removal leaves a lock with waiters but no
- * holder. leasehold normally removes a holder and grants the lock in one write. But a release by patch can leave the
- * same state, for example if the last two readers release at once. `managedFields` cannot identify the writer, because
- * a write that only removes fields is not recorded there.
+ * holder. leasehold normally removes a holder and grants the lock in one write. `managedFields` cannot identify the
+ * writer, because a write that only removes fields is not recorded there.
  */
-function isRemovedByHand({ after, isAfterGap }: EndedHold): boolean {
+function isRemovedByHand({ after, entry, isAfterGap }: EndedHold): boolean {
   if (!after || isAfterGap || after.isUnreadable) return false;
-  const [next] = after.queue;
-  return after.holders.length === 0 && next !== undefined && !next.isNewer;
+  // A process that believes that other readers remain releases by a patch, which leaves the same state.
+  if (entry.mode === 'shared' && !entry.pod) return false;
+  return after.holders.length === 0 && after.isGrantable;
 }
 
 function isDeletedWhileAwaited({ before, after, isAfterGap }: EndedHold): boolean {

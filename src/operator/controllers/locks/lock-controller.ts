@@ -23,7 +23,7 @@ export class LockController implements Controller<CachedLock> {
 
   /** Removes the entries of dead sessions from the lock, and grants the lock to the next waiters. */
   async reconcile(lock: CachedLock): Promise<void> {
-    const { settler } = this.#context;
-    if (settler.needsSettling(lock)) await settler.settle(lock);
+    const { settler, monitor } = this.#context;
+    if (settler.needsSettling(lock)) await monitor.reconcile('locks', () => settler.settle(lock));
   }
 }

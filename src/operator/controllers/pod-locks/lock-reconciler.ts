@@ -4,6 +4,8 @@ import { unlessNotFound } from '../../../kube/status-error.ts';
 import type { Entry } from '../../../protocol/entry.ts';
 import { FENCE_SCALE } from '../../../protocol/fence.ts';
 import { microTime, type Lease } from '../../../protocol/lease.ts';
+import { isLockPaused } from '../../../protocol/permits.ts';
+import { alignedLease } from '../../../protocol/pod-lock/align-permits.ts';
 import {
   createdLease,
   enqueuedLease,
@@ -12,25 +14,20 @@ import {
   type Newcomer,
 } from '../../../protocol/pod-lock/enqueue.ts';
 import { podOfEntry } from '../../../protocol/pod-lock/entry.ts';
-import type { WaitingPod } from '../../../protocol/pod-lock/locking-pod.ts';
 import { parseRecord, type LockRecord } from '../../../protocol/record.ts';
-import { settle } from '../../../protocol/settle.ts';
+import { settle, type Settlement } from '../../../protocol/settle.ts';
 import type { DeathDetector } from '../../../session/death-detector.ts';
 import { keyOfName, type NamespacedName } from '../../cache/store.ts';
 import { failFastContext, type Context } from '../../context.ts';
 import type { NamespacedPod } from '../../events/report.ts';
 import { HoldEnds } from './hold-ends.ts';
-import { REVIEW_TTL_MS, type LockAccess } from './lock-access.ts';
-import { ungate } from './pod-api.ts';
+import type { LockAccess } from './lock-access.ts';
+import { ensureFinalizer, ungate } from './pod-api.ts';
+import { PodSelector } from './pod-selector.ts';
 import type { PodSessions } from './pod-sessions.ts';
 import { ProcessObserver } from './process-observer.ts';
-import type { Arrival, WaitingPods } from './waiting-pods.ts';
-
-/**
- * How long to wait before the same Pod is queued again. If the cache of Pods is stale, the Pod may have ended, and
- * another operator then removes each new entry at once.
- */
-const ENQUEUE_BACKOFF_MS = 5_000;
+import { UngateCheck } from './ungate-check.ts';
+import type { WaitingPods } from './waiting-pods.ts';
 
 export interface ReconcilerDeps {
   readonly waiting: WaitingPods;
@@ -54,8 +51,8 @@ export class LockReconciler {
   readonly #cas: CasContext;
   readonly #ends: HoldEnds;
   readonly #processes: ProcessObserver;
-  /** When each recently queued Pod may be queued again, by uid. */
-  readonly #backoffs = new Map<string, number>();
+  readonly #ungating: UngateCheck;
+  readonly #selector: PodSelector;
   /** The latest known state of the lock; undefined if the lock has no Lease. */
   #record: LockRecord | undefined;
   /** The cache is behind this reconciler's own reads and writes until it has reached this resourceVersion. */
@@ -69,7 +66,9 @@ export class LockReconciler {
     this.#deps = deps;
     this.#lock = lock;
     this.#cas = failFastContext(context.apiOf(lock.namespace), context.clock);
-    this.#ends = new HoldEnds(context);
+    this.#ends = new HoldEnds(context, lock.namespace);
+    this.#ungating = new UngateCheck(context);
+    this.#selector = new PodSelector(context, { ...deps, ungating: this.#ungating }, lock);
     this.#processes = new ProcessObserver(deps.deaths, context.clock, lock.name, requeue);
   }
 
@@ -89,11 +88,13 @@ export class LockReconciler {
   async reconcile(signal: AbortSignal): Promise<ReconcileResult> {
     this.#isDone = true;
     this.#requeueAt = Infinity;
+    this.#ungating.expire();
     if (!(await this.#attempt(() => this.#load()))) return { isDone: false, requeueAt: Infinity };
     const steps = [
       () => this.#settle(),
       () => this.#ungateHolders(),
       () => this.#enqueue(),
+      () => this.#alignPermits(),
       () => this.#ends.observe(this.#record),
     ];
     for (const step of steps) if (!signal.aborted) await this.#attempt(step);
@@ -140,11 +141,10 @@ export class LockReconciler {
 
   /** Removes the Pods whose hold has ended and the dead processes, and grants the lock to the next waiters. */
   async #settle(): Promise<void> {
-    const isOver = (entry: Entry): boolean =>
-      this.#ends.reasonFor(entry) !== undefined || this.#processes.isDead(entry);
+    await this.#checkNextHolders();
     await compareAndSwap(this.#cas, this.#lock.name, { lease: this.#record?.lease }, (lease) => {
       const record = this.#update(lease);
-      const settlement = record && settle(record, isOver);
+      const settlement = record && this.#settlementOf(record);
       if (!record || !settlement || settlement.action === 'none') return { result: undefined };
       return {
         write: async () => (await writeRecord(this.#cas, record, settlement)).outcome,
@@ -154,6 +154,31 @@ export class LockReconciler {
         },
       };
     });
+  }
+
+  #settlementOf(record: LockRecord): Settlement {
+    const isRejectedWaiter = (entry: Entry): boolean =>
+      record.queue.includes(entry) && this.#ungating.wasRejected(podOfEntry(entry)?.uid ?? '');
+    return settle(
+      record,
+      (entry) =>
+        this.#ends.reasonFor(entry) !== undefined ||
+        this.#processes.isDead(entry) ||
+        isRejectedWaiter(entry),
+    );
+  }
+
+  /** Checks that the Pods that get the lock next can be ungated. Admission rules may have changed while they waited. */
+  async #checkNextHolders(): Promise<void> {
+    const settlement = this.#record && this.#settlementOf(this.#record);
+    if (settlement?.action !== 'write') return;
+    const rejections = await Promise.all(
+      settlement.granted
+        .flatMap((entry) => this.#context.lockingPods.get(podOfEntry(entry)?.uid ?? '') ?? [])
+        .filter(({ isGated }) => isGated)
+        .map((pod) => this.#ungating.isRejected(pod)),
+    );
+    if (rejections.includes(true)) await this.#checkNextHolders();
   }
 
   #reportIfReleased(entry: Entry): void {
@@ -178,9 +203,12 @@ export class LockReconciler {
     const { lockingPods, requests, clock, report } = this.#context;
     const { namespace, name: lock } = this.#lock;
     const pod = lockingPods.get(podOfEntry(entry)?.uid ?? '');
-    if (!pod?.isGated || pod.end !== undefined) return;
+    if (!pod || pod.end !== undefined) return;
     // Otherwise anybody who can write a Lease in any namespace could ungate the Pod.
     if (pod.lockNamespace !== namespace) return;
+    if (!pod.isGated) return ensureFinalizer(requests, pod);
+    // Older clients grant a paused lock, unless it is a semaphore.
+    if (isLockPaused(record.resized)) return;
     // The entry that created the lock has no token. Like a client, use the version that shows the entry.
     const fence = (entry.fence ?? record.version) * FENCE_SCALE;
     const ungated = await ungate(requests, pod, fence);
@@ -192,8 +220,10 @@ export class LockReconciler {
   }
 
   async #enqueue(): Promise<void> {
+    const { arrivals, retryAt } = await this.#selector.next(this.#record);
+    this.#requeueAt = retryAt;
     const newcomers: Newcomer[] = await Promise.all(
-      (await this.#nextArrivals()).map(async ({ pod, seen }) => ({
+      arrivals.map(async ({ pod, seen }) => ({
         pod,
         seen,
         session: await this.#deps.sessions.sessionFor(pod),
@@ -215,41 +245,22 @@ export class LockReconciler {
             : api.create(createdLease(first, now)),
         done: (response) => {
           this.#update(response as Lease);
-          for (const { pod } of added)
-            this.#backoffs.set(pod.uid, clock.now() + ENQUEUE_BACKOFF_MS);
+          for (const { pod } of added) this.#selector.queued(pod);
         },
       };
     });
   }
 
-  /** Returns the oldest gated Pods that have no entry, as many as the record has room for. */
-  async #nextArrivals(): Promise<Arrival[]> {
-    const now = this.#context.clock.now();
-    for (const [uid, until] of this.#backoffs) if (until <= now) this.#backoffs.delete(uid);
-    const arrivals: Arrival[] = [];
-    const places = freePlaces(this.#record);
-    for (const arrival of this.#deps.waiting.of(this.#lock)) {
-      if (arrivals.length === places) break;
-      const { pod } = arrival;
-      if (!mayEnqueue(this.#record, pod) || this.#isInOtherLock(pod)) continue;
-      const backoffEndsAt = this.#backoffs.get(pod.uid);
-      if (backoffEndsAt !== undefined) this.#requeueBy(backoffEndsAt);
-      else if (await this.#deps.access.isAllowed(pod)) arrivals.push(arrival);
-      else this.#requeueBy(this.#context.clock.now() + REVIEW_TTL_MS);
-    }
-    return arrivals;
-  }
-
-  #requeueBy(deadline: number): void {
-    this.#requeueAt = Math.min(this.#requeueAt, deadline);
-  }
-
-  /** Whether the Pod was queued before its label was edited. It then keeps its place in the first lock. */
-  #isInOtherLock({ uid }: WaitingPod): boolean {
-    const { namespace, name } = this.#lock;
-    return this.#context.lockStore
-      .locksOfPod(uid)
-      .some((lock) => lock.namespace === namespace && lock.name !== name);
+  async #alignPermits(): Promise<void> {
+    await compareAndSwap(this.#cas, this.#lock.name, { lease: this.#record?.lease }, (lease) => {
+      const record = this.#update(lease);
+      const aligned = record && alignedLease(record);
+      if (!aligned) return { result: undefined };
+      return {
+        write: () => this.#cas.api.replace(aligned),
+        done: (response) => void this.#update(response as Lease),
+      };
+    });
   }
 
   /**

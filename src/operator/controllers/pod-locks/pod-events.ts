@@ -1,9 +1,18 @@
+import { commandText } from '../../../cli-runtime/output/command-line.ts';
+import { Confirmation } from '../../../diagnosis/pod-locks/confirmation.ts';
+import { confirmationKey } from '../../../diagnosis/pod-locks/kinds.ts';
+import type { LocatedProblem } from '../../../diagnosis/pod-locks/problems.ts';
+import { standbyHint } from '../../../diagnosis/pod-locks/rollout.ts';
+import { remedyText } from '../../../diagnosis/problem.ts';
 import type { Notice } from '../../../kube/kubernetes-events.ts';
 import type { Entry } from '../../../protocol/entry.ts';
 import { podOfEntry } from '../../../protocol/pod-lock/entry.ts';
-import type { LockingPod, WaitingPod } from '../../../protocol/pod-lock/locking-pod.ts';
+import {
+  isWaiting,
+  type LockingPod,
+  type WaitingPod,
+} from '../../../protocol/pod-lock/locking-pod.ts';
 import { podText } from '../../../protocol/pod-lock/pod-text.ts';
-import type { PodLockProblem } from '../../../protocol/pod-lock/problems.ts';
 import type { PodLockState } from '../../../protocol/pod-lock/states.ts';
 import { pause } from '../../../util/clock.ts';
 import { podLockOverview } from '../../cache/pod-lock-overview.ts';
@@ -23,23 +32,6 @@ const UPDATED_PODS = 8;
 const UPDATE_MS = 10_000;
 const MAX_NAMED_HOLDERS = 3;
 
-/**
- * The Event reason for each kind of problem. `not-processed` has none, because it means that the operator is absent or
- * failing. An absent operator cannot write Events, and a failing operator reports its errors directly.
- */
-const REASONS: Readonly<Record<PodLockProblem['kind'], string | undefined>> = {
-  'invalid-request': 'InvalidLockRequest',
-  'not-gated': 'RunningWithoutLock',
-  'rollout-deadlock': 'RolloutDeadlock',
-  'holder-unschedulable': 'HolderUnschedulable',
-  'holder-not-ready': 'HolderNotReady',
-  'holder-node-lost': 'HolderNodeLost',
-  'holder-missing': 'HolderMissing',
-  'permits-disagree': 'PermitsDisagree',
-  'waits-for-itself': 'WaitsForOwnLock',
-  'not-processed': undefined,
-};
-
 interface PodNotice {
   readonly pod: LockingPod;
   readonly notice: Notice;
@@ -51,6 +43,7 @@ interface PodNotice {
 export class PodEvents {
   readonly #context: Context;
   readonly #access: LockAccess;
+  readonly #confirmation = new Confirmation();
   /** The last written Event, keyed by Pod uid and Event reason. Events that no longer apply are dropped. */
   #written = new Map<string, { readonly message: string; readonly at: number }>();
 
@@ -92,17 +85,10 @@ export class PodEvents {
   *#notices(): Iterable<PodNotice> {
     const { lockStore, lockingPods, clock } = this.#context;
     const { locks, problems } = podLockOverview(lockStore, lockingPods, clock.wall());
-    for (const { problem, lock } of problems) {
-      const reason = REASONS[problem.kind];
-      if (reason === undefined) continue;
-      const notice = warning(reason, `${problem.message}. To fix: ${problem.remedy}`);
-      const subject = lockingPods.get(problem.pod.uid);
-      if (subject) yield { pod: subject, notice, updateMs: UPDATE_MS };
-      if (!BLOCKS_ALL.has(problem.kind)) continue;
-      // The message names the holder, so only a Pod with access to the lock gets it.
-      const next = lock?.waiting.find((pod) => this.#access.lastVerdict(pod) === 'allowed');
-      if (next) yield { pod: next, notice, updateMs: UPDATE_MS };
-    }
+    const confirmed = this.#confirmation.filter(problems, clock.now(), ({ problem }) =>
+      confirmationKey(problem),
+    );
+    for (const found of confirmed) yield* this.#warnings(found);
     for (const lock of locks) {
       const holders = holdersText(lock);
       for (const [position, pod] of lock.waiting.entries()) {
@@ -111,6 +97,37 @@ export class PodEvents {
           yield { pod, notice, updateMs: position < UPDATED_PODS ? UPDATE_MS : REFRESH_MS };
       }
     }
+  }
+
+  *#warnings({ problem, lock }: LocatedProblem): Iterable<PodNotice> {
+    const { kind, reason, cause, remedy } = problem;
+    const about = (pod: LockingPod, text: string): PodNotice => ({
+      pod,
+      notice: warning(reason, `${text}. To fix: ${remedyText(remedy, commandText)}`),
+      updateMs: UPDATE_MS,
+    });
+    const holders = lock?.record?.holders ?? [];
+    const isHolder = holders.some((entry) => podOfEntry(entry)?.uid === problem.pod.uid);
+    // The Pod of a copied entry has nothing to do with this lock.
+    const pod =
+      kind === 'holder-copied' ? undefined : this.#context.lockingPods.get(problem.pod.uid);
+    if (pod) {
+      const mayKnow = !lock || isHolder || kind === 'other-gate' || this.#hasAccess(pod, lock);
+      if (mayKnow) yield about(pod, cause);
+      else if (kind === 'permits-disagree')
+        yield about(pod, `other users of lock ${lock.name} state other permits`);
+    }
+    // Users inspect the Pod that does not start, so it also gets the problem of its holder.
+    const next = isHolder && lock?.waiting.find((one) => this.#hasAccess(one, lock));
+    if (next) yield about(next, cause);
+  }
+
+  /** Whether the Pod's Events may name other users of the lock. A Pod gets an entry only after a review. */
+  #hasAccess(pod: LockingPod, { record }: PodLockState): boolean {
+    if (!isWaiting(pod)) return true;
+    const verdict = this.#access.lastVerdict(pod);
+    if (verdict !== undefined) return verdict === 'allowed';
+    return record?.queue.some((entry) => podOfEntry(entry)?.uid === pod.uid) ?? false;
   }
 
   #whyWaiting(pod: WaitingPod, lock: PodLockState, holders: string): Notice | undefined {
@@ -129,26 +146,22 @@ export class PodEvents {
       const message = `cannot use ${name}, because ServiceAccount ${pod.serviceAccount} may not create and update Leases there. To fix: bind it to a Role that allows this`;
       return warning('LockForbidden', message);
     }
+    if (pod.otherGates.length > 0) {
+      return waiting(`${name}, and first for the scheduling gate ${pod.otherGates.join(', ')}`);
+    }
     // The lock has no Lease, so it is free. Write no Event, because the Pod is about to get the lock.
     if (!lock.record) return undefined;
-    // Do not show the holders in another namespace before the Pod's access is confirmed.
-    const message =
-      verdict === 'allowed' ? `waiting for ${name}, ${holders}` : `waiting for ${name}`;
-    return { type: 'Normal', reason: 'WaitingForLock', message };
+    if (!this.#hasAccess(pod, lock)) return waiting(name);
+    const hint = standbyHint(lock, pod);
+    return waiting(
+      `${name}, ${holders}${hint === undefined ? '' : `. ${remedyText(hint, commandText)}`}`,
+    );
   }
 }
 
-/**
- * The problems of a holder that block the whole queue. They are also reported on the first waiting Pod, because users
- * inspect the Pod that does not start.
- */
-const BLOCKS_ALL: ReadonlySet<PodLockProblem['kind']> = new Set([
-  'holder-unschedulable',
-  'holder-not-ready',
-  'holder-node-lost',
-  'holder-missing',
-  'waits-for-itself',
-]);
+function waiting(what: string): Notice {
+  return { type: 'Normal', reason: 'WaitingForLock', message: `waiting for ${what}` };
+}
 
 function warning(reason: string, message: string): Notice {
   return { type: 'Warning', reason, message };

@@ -8,6 +8,7 @@ import type { Controller } from '../controller.ts';
 import { LockAccess } from './lock-access.ts';
 import { LockReconciler } from './lock-reconciler.ts';
 import { PodEvents } from './pod-events.ts';
+import { PodFinalizers } from './pod-finalizers.ts';
 import { PodSessions } from './pod-sessions.ts';
 import { awaitedLock, WaitingPods } from './waiting-pods.ts';
 
@@ -28,8 +29,12 @@ export class PodLockController implements Controller<NamespacedName> {
 
   constructor(context: Context) {
     this.#context = context;
-    const options = { keyOf: keyOfName, laneOf: keyOfName, maxRetries: Infinity };
-    this.#queue = new WorkQueue(context.clock, options);
+    this.#queue = new WorkQueue<NamespacedName>(context, {
+      controller: 'pod-locks',
+      keyOf: keyOfName,
+      namespaceOf: ({ namespace }) => namespace,
+      maxRetries: Infinity,
+    });
     this.#waiting = new WaitingPods(context.lockStore);
     this.#sessions = new PodSessions(context);
     this.#access = new LockAccess(context);
@@ -37,7 +42,7 @@ export class PodLockController implements Controller<NamespacedName> {
 
   async run(signal: AbortSignal): Promise<void> {
     const { lockingPods, lockStore } = this.#context;
-    for (const pod of lockingPods.all()) this.#onPod(undefined, pod);
+    for (const pod of lockingPods.requesting()) this.#onPod(undefined, pod);
     for (const lock of lockStore.all()) this.#onLock(undefined, lock);
     lockingPods.subscribe((before, after) => this.#onPod(before, after), signal);
     lockStore.subscribe((before, after) => this.#onLock(before, after), signal);
@@ -46,6 +51,7 @@ export class PodLockController implements Controller<NamespacedName> {
         for (const lock of locks) await this.reconcile(lock, signal);
       }),
       this.#sessions.run(signal),
+      new PodFinalizers(this.#context).run(signal),
       new PodEvents(this.#context, this.#access).run(signal),
     ]);
     for (const reconciler of this.#reconcilers.values()) reconciler.stop();

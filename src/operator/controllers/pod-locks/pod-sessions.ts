@@ -24,14 +24,15 @@ const REUSE_MS = 60_000;
 export class PodSessions {
   readonly #context: Context;
   readonly #deletions: WorkQueue<SessionRef>;
-  /** New sessions that no lock entry is known to refer to yet, by lock namespace and Pod uid. */
+  /** New sessions that no lock entry is known to refer to yet, by lock namespace and Pod uid, oldest first. */
   readonly #unused = new Map<string, { readonly session: SessionRef; readonly at: number }>();
 
   constructor(context: Context) {
     this.#context = context;
-    this.#deletions = new WorkQueue(context.clock, {
+    this.#deletions = new WorkQueue(context, {
+      controller: 'pod-sessions',
       keyOf: sessionKey,
-      laneOf: ({ namespace }) => namespace,
+      namespaceOf: ({ namespace }) => namespace,
     });
   }
 
@@ -49,9 +50,7 @@ export class PodSessions {
       }
     }, signal);
     await this.#deletions.run(signal, async (sessions) => {
-      for (const session of sessions) {
-        if (!signal.aborted) this.#deletions.done(session, await this.#delete(session));
-      }
+      for (const session of sessions) this.#deletions.done(session, await this.#delete(session));
     });
   }
 
@@ -60,16 +59,19 @@ export class PodSessions {
     const { apiOf, clock, random } = this.#context;
     const at = clock.now();
     for (const [key, unused] of this.#unused) {
-      if (at - unused.at > REUSE_MS) this.#unused.delete(key);
+      if (at - unused.at <= REUSE_MS) break;
+      this.#unused.delete(key);
     }
     const namespace = pod.lockNamespace;
     const key = `${namespace}/${pod.uid}`;
     const unused = this.#unused.get(key);
-    if (unused) return unused.session;
+    // Responses can overtake each other, so the loop above may have stopped before an expired session.
+    if (unused && at - unused.at <= REUSE_MS) return unused.session;
     const lease = newPodSession(pod, randomHex(random), microTime(clock.wall()));
     const created = await apiOf(namespace).create(lease);
     if (created.kind !== 'done') throw errorOf(created, `create a session for Pod ${pod.name}`);
     const session = { namespace, name: lease.metadata.name, uid: created.body.metadata.uid ?? '' };
+    this.#unused.delete(key);
     this.#unused.set(key, { session, at });
     return session;
   }

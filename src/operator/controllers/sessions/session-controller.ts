@@ -7,6 +7,7 @@ import type { Controller } from '../controller.ts';
 import { doubtAbout } from '../../events/report.ts';
 import { exceptOneRenewal, verdictOn, type Proof } from '../../proofs/death.ts';
 import { WorkQueue } from '../../work-queue.ts';
+import { endRunsOf } from './lost-runs.ts';
 import { RevocationQueue } from './revocation-queue.ts';
 
 /** Maximum number of Pod UIDs in one label selector. This many UIDs take half of the allowed URL length. */
@@ -48,7 +49,9 @@ export class SessionController implements Controller<readonly ObservedPod[]> {
   constructor(context: Context) {
     this.#context = context;
     this.#revocations = new RevocationQueue(context.clock);
-    this.#queue = new WorkQueue(context.clock, {
+    this.#queue = new WorkQueue(context, {
+      controller: 'sessions',
+      namespaceOf: ({ namespace }) => namespace,
       keyOf: ({ uid }) => uid,
       laneOf: ({ namespace }) => namespace,
     });
@@ -130,7 +133,9 @@ export class SessionController implements Controller<readonly ObservedPod[]> {
         return true;
       }
       settler.markDead(session, proof);
-      return await settler.settleLocksOf(session);
+      const isSettled = await settler.settleLocksOf(session);
+      await endRunsOf(this.#context, session);
+      return isSettled;
     } catch (error) {
       report({ type: 'failed', what: `revoke session ${session.name}`, error });
       return false;
