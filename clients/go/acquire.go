@@ -22,6 +22,10 @@ const (
 	responseGrace = 5 * time.Second
 	// How long an acquisition that has failed may take to withdraw its request.
 	withdrawTimeout = 2 * time.Second
+	// Shorter than the time for which the sidecar keeps the place of a disconnected waiter.
+	probeTimeout = 2 * time.Second
+	// How much longer than two TTLs a request that does not wait may take.
+	takeoverGrace = 15 * time.Second
 )
 
 // claim describes a request for a lock, a leadership or a run of a job.
@@ -36,6 +40,8 @@ type claim struct {
 	// allowNested turns off the check for ErrReentrant.
 	allowNested bool
 }
+
+func (c claim) isShared() bool { return c.query.Get("mode") == "read" || c.query.Has("permits") }
 
 // grant is the sidecar's response to an acquisition, a renewal or a poll.
 type grant struct {
@@ -63,12 +69,19 @@ func (c *Client) acquire(ctx context.Context, claim claim) (*Hold, error) {
 		return nil, err
 	}
 	key := holdKey{c.sender, c.url + claim.path}
-	if outer, ok := ctx.Value(key).(*Hold); ok && !claim.allowNested && outer.Valid() {
-		return nil, fmt.Errorf("%w: %s", ErrReentrant, claim.path)
+	outer, ok := ctx.Value(key).(*Hold)
+	isNested := ok && !claim.allowNested && outer.Valid()
+	if isNested {
+		if !claim.isShared() || !outer.claim.isShared() {
+			return nil, reentrant(claim.path)
+		}
+		// A further permit or read lock must not wait: it could wait for the caller's own hold.
+		claim.wait = 0
 	}
-	var random [16]byte
-	rand.Read(random[:])
-	id := hex.EncodeToString(random[:])
+	if c.hold != "" && !claim.query.Has("hold") {
+		claim.query.Set("hold", c.hold)
+	}
+	id := randomID()
 	claim.query.Set("id", id)
 	path := claim.path + "/" + id
 
@@ -79,6 +92,9 @@ func (c *Client) acquire(ctx context.Context, claim claim) (*Hold, error) {
 			withdrawal := path + claim.releaseQuery(err)
 			_ = c.send(context.WithoutCancel(ctx), http.MethodDelete, withdrawal, withdrawTimeout, nil)
 		}
+		if isNested && errors.Is(err, ErrTimeout) {
+			return nil, reentrant(claim.path)
+		}
 		return nil, err
 	}
 	hold := &Hold{client: c, claim: claim, path: path, granted: granted}
@@ -87,6 +103,18 @@ func (c *Client) acquire(ctx context.Context, claim claim) (*Hold, error) {
 		observer.ObserveHold(id, func() { _ = hold.poll(0, responseGrace) })
 	}
 	return hold, nil
+}
+
+func randomID() string {
+	var random [16]byte
+	rand.Read(random[:])
+	return hex.EncodeToString(random[:])
+}
+
+// tryTimeout limits a request that does not wait. The sidecar needs a TTL to find
+// out that a holder is dead; the second TTL is a margin.
+func (c *Client) tryTimeout() time.Duration {
+	return max(requestTimeout, 2*time.Duration(c.ttl.Load())+takeoverGrace)
 }
 
 // holdObserver is implemented by the fake in leaseholdtest. The fake calls refresh
@@ -100,16 +128,24 @@ type holdObserver interface {
 func (c *Client) request(ctx context.Context, claim claim) (granted grant, sentAt time.Time, mayHold bool, err error) {
 	deadline := time.Now().Add(max(claim.wait, 0))
 	for attempt := 1; ; attempt++ {
+		processID := ""
+		if c.process != nil && !claim.query.Has("hold") {
+			processID = c.process.id(ctx)
+		}
+		if attempt == 2 && c.ttl.Load() == 0 {
+			// The first attempt may have timed out because the TTL is long. Every response states the TTL.
+			_ = c.send(ctx, http.MethodGet, "/healthz", probeTimeout, nil)
+		}
 		wait := min(max(time.Until(deadline), 0), maxWait).Round(time.Millisecond)
 		timeout := wait + responseGrace
 		if wait == 0 {
-			timeout = requestTimeout + claim.lockDelay
+			timeout = c.tryTimeout() + claim.lockDelay
 		}
 		if !claim.isJob {
 			claim.query.Set("wait", milliseconds(wait))
 		}
 		sentAt = time.Now()
-		err = c.send(ctx, http.MethodPost, claim.path+"?"+claim.query.Encode(), timeout, &granted)
+		err = c.sendAs(ctx, processID, http.MethodPost, claim.path+"?"+claim.query.Encode(), timeout, &granted)
 		var rejection *Error
 		if !errors.As(err, &rejection) || rejection.Status >= http.StatusInternalServerError {
 			mayHold = true

@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -33,10 +34,13 @@ type sender struct{ http.RoundTripper }
 
 // Client talks to one sidecar. It is safe for concurrent use and needs no closing.
 type Client struct {
-	url    string
-	server string // "/servers/NAME" for the locks of a lock server, otherwise empty.
-	sender *sender
-	logger *slog.Logger
+	url     string
+	server  string // "/servers/NAME" for the locks of a lock server, otherwise empty.
+	sender  *sender
+	logger  *slog.Logger
+	hold    string             // Empty without WithDefaultHold.
+	process *processConnection // Nil if there is no direct connection.
+	ttl     *atomic.Int64      // The sidecar's TTL in nanoseconds, or 0 while it is unknown.
 }
 
 // An Option configures a [Client].
@@ -46,18 +50,27 @@ type Option func(*Client)
 // LEASEHOLD_URL, or else http://127.0.0.1:7117.
 func WithURL(url string) Option { return func(c *Client) { c.url = url } }
 
-// WithTransport sets the transport for all requests, for example to trace them.
+// WithTransport sets the transport for all requests, for example to trace them. The
+// client then opens no connection of its own, so the sidecar cannot see this process
+// end: after a crash, its holds expire as with [WithDefaultHold].
 func WithTransport(transport http.RoundTripper) Option {
 	return func(c *Client) { c.sender = &sender{transport} }
 }
 
+// WithDefaultHold applies [WithHold] to all locks, elections and jobs of the client.
+// Use it if their work runs in subprocesses.
+func WithDefaultHold(hold time.Duration) Option {
+	return func(c *Client) { c.hold = milliseconds(hold) }
+}
+
 // WithLogger sets where the client reports that it waits for an unavailable
-// sidecar, or could not release a lock. The default is [slog.Default].
+// sidecar, why it lost a lock, or that it could not release one.
+// The default is [slog.Default].
 func WithLogger(logger *slog.Logger) Option { return func(c *Client) { c.logger = logger } }
 
 // New returns a client. It does not connect, and only fails if the URL is invalid.
 func New(options ...Option) (*Client, error) {
-	c := &Client{url: cmp.Or(os.Getenv("LEASEHOLD_URL"), defaultURL), sender: defaultSender}
+	c := &Client{url: cmp.Or(os.Getenv("LEASEHOLD_URL"), defaultURL), sender: defaultSender, ttl: new(atomic.Int64)}
 	for _, option := range options {
 		option(c)
 	}
@@ -69,6 +82,9 @@ func New(options ...Option) (*Client, error) {
 	c.url = strings.TrimRight(c.url, "/")
 	c.server = serverSuffix.FindString(strings.TrimRight(parsed.EscapedPath(), "/"))
 	c.url = strings.TrimSuffix(c.url, c.server)
+	if c.sender == defaultSender {
+		c.process = processConnectionTo(c.url)
+	}
 	return c, nil
 }
 
@@ -87,6 +103,11 @@ func (c *Client) warn(message string, err error) {
 // send makes one request, and decodes the response into result unless that is nil.
 // If the caller's context ends, the error is that of the context.
 func (c *Client) send(ctx context.Context, method, path string, timeout time.Duration, result any) error {
+	return c.sendAs(ctx, "", method, path, timeout, result)
+}
+
+// sendAs is like send, and names the process connection unless processID is empty.
+func (c *Client) sendAs(ctx context.Context, processID, method, path string, timeout time.Duration, result any) error {
 	requestCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	request, err := http.NewRequestWithContext(requestCtx, method, c.url+path, nil)
@@ -95,6 +116,9 @@ func (c *Client) send(ctx context.Context, method, path string, timeout time.Dur
 	}
 	// This key lets net/http resend a request if the sidecar has closed an idle connection.
 	request.Header["Idempotency-Key"] = nil
+	if processID != "" {
+		request.Header.Set("Leasehold-Process", processID)
+	}
 	response, err := c.sender.RoundTrip(request)
 	var body []byte
 	if err == nil {
@@ -105,6 +129,12 @@ func (c *Client) send(ctx context.Context, method, path string, timeout time.Dur
 		// The cause is not wrapped, because its timeout must not match context.DeadlineExceeded.
 		return cmp.Or(ctx.Err(), fmt.Errorf("%w at %s (%v): run `leasehold sidecar` next to this program, "+
 			"or set LEASEHOLD_URL to its address", ErrUnavailable, c.url, err))
+	}
+	if ttl, err := time.ParseDuration(response.Header.Get("Leasehold-Ttl") + "s"); err == nil && ttl > 0 {
+		c.ttl.Store(int64(min(ttl, maxWait)))
+	}
+	if processID != "" && response.Header.Get("Leasehold-Process-Unknown") == processID {
+		c.process.forget(processID)
 	}
 	if response.StatusCode != http.StatusOK {
 		var failure struct{ Code, Message string }

@@ -23,6 +23,10 @@ func stubSidecar(t *testing.T, fence string) (url string, requests func() []stri
 	var seen []string
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		path := r.URL.EscapedPath()
+		if strings.Contains(path, "/processes/") {
+			http.NotFound(w, r)
+			return
+		}
 		if r.Method == http.MethodDelete {
 			path = path[:strings.LastIndex(path, "/")]
 		}

@@ -2,6 +2,7 @@ package leasehold
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 )
@@ -35,7 +36,7 @@ var (
 
 func (e *Error) Error() string { return "leasehold: " + e.Message }
 
-// Code returns a code of docs/errors.md, such as "FORBIDDEN".
+// Code returns a code of docs/reference/errors.md, such as "FORBIDDEN".
 func (e *Error) Code() string {
 	code, _, _ := strings.Cut(e.Message, ":")
 	return code
@@ -45,6 +46,10 @@ func (e *Error) Code() string {
 func (e *Error) Is(target error) bool {
 	other, ok := target.(*Error)
 	return ok && other.Status == e.Status
+}
+
+func reentrant(path string) error {
+	return fmt.Errorf("%w: %s; if another goroutine will release it, wait with a context that does not derive from the hold", ErrReentrant, path)
 }
 
 func invalid(message string) error {

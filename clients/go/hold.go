@@ -1,6 +1,7 @@
 package leasehold
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -13,9 +14,17 @@ const (
 	keepAliveDelay = 100 * time.Millisecond
 	minRenewDelay  = 50 * time.Millisecond
 	releaseTimeout = 3 * time.Second
+	// A renewal for less than this shows that the sidecar cannot extend the hold.
+	minExtension = 500 * time.Millisecond
+	// If timeouts shrank with the validity, every response of a slow sidecar would come too late.
+	minRenewTimeout = 5 * time.Second
 )
 
-var errPanicked = errors.New("the function panicked")
+var (
+	errPanicked    = errors.New("the function panicked")
+	errNotRenewed  = errors.New("no renewal completed in time: this process or the sidecar was paused or overloaded")
+	errNotExtended = errors.New("it has reached atMost, or the sidecar could not renew it in the cluster: see the sidecar's log")
+)
 
 // Hold is a lock, a leadership or a run of a job that this process has. It is
 // renewed in the background until it is released or lost. It is safe for
@@ -40,6 +49,7 @@ type Hold struct {
 	mu        sync.Mutex
 	deadline  time.Time
 	reason    *string
+	lossCause error // Why the hold was lost, or will be without another renewal.
 	expiry    *time.Timer
 	keepAlive *time.Timer
 }
@@ -104,12 +114,17 @@ func (h *Hold) release(workErr error) error {
 	if h.validLocked() {
 		h.endLocked(context.Canceled)
 	}
+	lossCause := cmp.Or(h.lossCause, errNotRenewed)
 	h.mu.Unlock()
 	var lost error
 	if errors.Is(context.Cause(h.life), ErrLost) {
 		lost = ErrLost
 	}
 	h.releasing.Do(func() {
+		if lost != nil {
+			// The cause is logged and not wrapped, because callers may compare with ==.
+			h.client.warn("lost "+h.claim.path, lossCause)
+		}
 		path := h.path + h.claim.releaseQuery(errors.Join(workErr, lost))
 		ctx := context.WithoutCancel(h.life)
 		for deadline := time.Now().Add(releaseTimeout); ; time.Sleep(retryInterval) {
@@ -190,15 +205,24 @@ func (h *Hold) renewUntilEnd() {
 
 func (h *Hold) renew() error {
 	sentAt := time.Now()
-	response, err := h.exchange(http.MethodPut, "", max(h.remaining()/2, minRenewDelay))
+	response, err := h.exchange(http.MethodPut, "", max(h.remaining()/2, minRenewTimeout))
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	// A response that arrives after the deadline must not revive the hold.
-	if err == nil && h.validLocked() {
-		h.deadline = response.deadline(sentAt)
-		h.expiry.Reset(time.Until(h.deadline))
+	if !h.validLocked() {
+		return err
 	}
-	return err
+	if err != nil {
+		h.lossCause = cmp.Or(h.lossCause, err)
+		return err
+	}
+	h.deadline = response.deadline(sentAt)
+	h.expiry.Reset(time.Until(h.deadline))
+	h.lossCause = nil
+	if response.HeldFor < minExtension.Seconds() {
+		h.lossCause = errNotExtended
+	}
+	return nil
 }
 
 func (h *Hold) poll(wait, timeout time.Duration) error {
@@ -212,6 +236,7 @@ func (h *Hold) exchange(method, query string, timeout time.Duration) (response g
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if errors.Is(err, ErrLost) {
+		h.lossCause = err
 		h.endLocked(ErrLost)
 	}
 	h.noteRequestLocked(response)

@@ -74,7 +74,7 @@ func (c *Client) Job(name string, schedule Schedule, atMost time.Duration, optio
 // of the error is stored in the cluster, where all who can read Leases see it.
 func (j *Job) TryRun(ctx context.Context, work func(context.Context, *JobRun) error) (ran bool, err error) {
 	hold, err := j.client.acquire(ctx, claim{path: j.path, query: maps.Clone(j.query), isJob: true})
-	if errors.Is(err, ErrTimeout) {
+	if errors.Is(err, ErrTimeout) || errors.Is(err, ErrReentrant) {
 		return false, nil
 	}
 	if err != nil {

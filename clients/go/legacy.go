@@ -34,8 +34,8 @@ func Lock(ctx context.Context, name string, wait time.Duration, options ...strin
 			}
 			c.query.Add(key, value)
 		}
-		// Callers of this function may nest shared holds.
-		c.allowNested = c.query.Get("mode") == "read" || c.query.Has("permits")
+		// Callers of this function may wait for nested shared holds.
+		c.allowNested = c.isShared()
 		return nil
 	})
 	if err != nil {

@@ -41,6 +41,9 @@ func WithAtMost(limit time.Duration) LockOption {
 
 // WithHold sets how long the sidecar keeps the lock if this process stops renewing
 // it. The default is 30 seconds, and the minimum 1 second.
+//
+// Without this option, the sidecar also releases the lock as soon as this process
+// ends. With it, subprocesses have time to stop.
 func WithHold(hold time.Duration) LockOption { return withParameter("hold", milliseconds(hold)) }
 
 // WithLockDelay keeps the lock taken for this long after its holder has died, so
@@ -107,7 +110,8 @@ func (l *Locker) Run(ctx context.Context, work func(context.Context, *Hold) erro
 // before. It returns [ErrTimeout] if others hold the lock during the whole wait.
 //
 // Locks are not reentrant: if ctx derives from the context of a hold of this lock,
-// Acquire returns [ErrReentrant].
+// Acquire returns [ErrReentrant]. A further permit or read lock is granted if that
+// needs no waiting.
 func (l *Locker) Acquire(ctx context.Context, options ...LockOption) (*Hold, error) {
 	request := claim{path: l.path("locks"), query: url.Values{}, wait: defaultWait}
 	for _, option := range slices.Concat(l.options, options) {
@@ -122,7 +126,7 @@ func (l *Locker) Acquire(ctx context.Context, options ...LockOption) (*Hold, err
 // the holder seems dead, it takes up to a TTL of the sidecar to find out.
 func (l *Locker) TryAcquire(ctx context.Context, options ...LockOption) (*Hold, bool, error) {
 	hold, err := l.Acquire(ctx, append(slices.Clip(options), WithWait(0))...)
-	if errors.Is(err, ErrTimeout) {
+	if errors.Is(err, ErrTimeout) || errors.Is(err, ErrReentrant) {
 		return nil, false, nil
 	}
 	return hold, err == nil, err

@@ -4,6 +4,7 @@ import { asError, LeaseholdError } from '../util/errors.ts';
 import { MARGIN } from '../protocol/validity.ts';
 import type { Held, Leasehold } from '../index.ts';
 import { Hold } from '../primitives/lock/held.ts';
+import type { Owner } from './processes.ts';
 
 /** How long a client program keeps its place in the queue after its HTTP connection breaks. */
 const RECONNECT_GRACE_MS = 5_000;
@@ -56,6 +57,8 @@ export interface Guarantee {
 export class Claim {
   readonly lock: string;
   readonly mode: string;
+  /** The only process that relies on this claim. Undefined if that is not known; the claim can then only expire. */
+  owner: Owner | undefined;
   readonly #clock: Clock;
   readonly #ttlMs: number;
   /** Aborts when the client program no longer waits for or holds the lock. */
@@ -167,7 +170,7 @@ export class Claim {
 
   /**
    * Returns for how long an HTTP response may guarantee the lock to the client program. Before that time ends, the
-   * sidecar releases the lock only at the program's request.
+   * sidecar releases the lock only at the program's request, or when its process has ended.
    *
    * @throws LeaseholdError `LOST`, `EXPIRED`, or `TIMEOUT` if the program is still waiting for the lock
    */
@@ -214,6 +217,13 @@ export class Claim {
     if (this.over.aborted) return;
     if (this.#held) this.#expireAt(this.#promisedUntil);
     else this.#end(reasonOf(this.#closing));
+  }
+
+  /** Called when the owner's process has ended. Its work has stopped, so only the lock-delay remains to wait for. */
+  onOwnerEnded(): void {
+    this.#workStoppedBy = 0;
+    const message = `the process that acquired ${this.lock} has ended, or has closed its connection to the sidecar`;
+    this.#end(new LeaseholdError('LOST', message), this.#lockDelayMs);
   }
 
   /**

@@ -3,6 +3,7 @@ import { isLeaseholdError, LeaseholdError, type LeaseholdErrorCode } from '../ut
 import { onceEach } from '../util/once-each.ts';
 import { Claim, type Timing, type ClaimSpec } from './claim.ts';
 import { HttpError } from './http-error.ts';
+import type { Owner } from './processes.ts';
 
 /** The maximum number of concurrent lock acquisitions in the sidecar. Both waiters and holders count. */
 const MAX_CLAIMS = 1_000;
@@ -37,12 +38,18 @@ interface EndReason {
   readonly until: number;
 }
 
+export interface ClaimCounts {
+  readonly holders: number;
+  readonly waiters: number;
+}
+
 /**
  * Tracks the lock acquisitions of all client programs of the sidecar. Each acquisition is identified by the id in its
  * HTTP requests.
  */
 export class Claims {
   readonly #timing: Timing;
+  readonly #log: (message: string) => void;
   readonly #warn: (message: string) => void;
   readonly #claims = new Map<string, Claim>();
   /** Maps the id of each finished acquisition to the reason why it ended, oldest first. */
@@ -62,6 +69,7 @@ export class Claims {
 
   constructor(timing: Timing, log: (message: string) => void) {
     this.#timing = timing;
+    this.#log = log;
     this.#warn = onceEach(log);
   }
 
@@ -76,11 +84,13 @@ export class Claims {
   async acquire(
     id: string,
     spec: ClaimSpec,
-    holdMs: number,
+    { holdMs, owner }: { readonly holdMs: number; readonly owner: Owner | undefined },
     disconnected: AbortSignal,
   ): Promise<Claim> {
-    const claim = this.#claims.get(id) ?? this.#create(id, spec);
+    const claim = this.#claims.get(id) ?? this.#create(id, spec, owner);
     if (claim.lock !== spec.lock || claim.mode !== spec.mode) throw inUse(id, claim);
+    // A second process may now rely on the claim, so the end of one process no longer proves that the work has stopped.
+    if (claim.owner !== owner) claim.owner = undefined;
     await claim.granted(holdMs, disconnected);
     return claim;
   }
@@ -115,25 +125,43 @@ export class Claims {
     await releasing;
   }
 
+  /** Counts the acquisitions that client programs hold or wait for. */
+  count(): ClaimCounts {
+    const active = [...this.#claims.values()].filter(({ over }) => !over.aborted);
+    const holders = active.filter(({ wasPromised }) => wasPromised).length;
+    return { holders, waiters: active.length - holders };
+  }
+
+  /** Ends the waits and holds of a process that has ended. */
+  endAllOf(owner: Owner): void {
+    for (const claim of this.#claims.values()) {
+      if (claim.owner !== owner || claim.over.aborted) continue;
+      this.#log(
+        `a process has ended while it ${claim.wasPromised ? 'held' : 'waited for'} ${claim.lock}`,
+      );
+      claim.onOwnerEnded();
+    }
+  }
+
   /**
    * Rejects new acquisitions, and resolves when all locks are released. Each client program keeps its lock for the time
    * that HTTP responses have guaranteed.
    */
   async close(): Promise<void> {
-    const reason = new LeaseholdError('CLOSED', 'the sidecar ends');
+    const reason = new LeaseholdError('CLOSED', 'the sidecar is shutting down');
     this.#closing.abort(reason);
     const all = [...this.#claims.values()];
     for (const claim of all) claim.close();
     await Promise.all(all.map(({ released }) => firstAbort(released)));
   }
 
-  #create(id: string, spec: ClaimSpec): Claim {
+  #create(id: string, spec: ClaimSpec, owner: Owner | undefined): Claim {
     const end = this.#endReasonOf(id);
     if (end) throw end;
     const { signal: closing } = this.#closing;
     if (closing.aborted) throw reasonOf(closing);
     if (this.#claims.size >= MAX_CLAIMS) {
-      const message = `${String(MAX_CLAIMS)} programs hold locks here or wait for them, which is the limit`;
+      const message = `the sidecar already holds or awaits ${String(MAX_CLAIMS)} locks, which is its limit`;
       throw new LeaseholdError('SERVER_LIMIT', message);
     }
     if (!looksRandom(id)) {
@@ -142,6 +170,7 @@ export class Claims {
       );
     }
     const claim = new Claim(spec, this.#timing, closing);
+    claim.owner = owner;
     this.#claims.set(id, claim);
     this.#rejected.delete(id);
     claim.released.addEventListener('abort', () => {

@@ -2,7 +2,8 @@ import { linked, reasonOf, rejectOnAbort } from '../util/abort.ts';
 import { pause, type Clock } from '../util/clock.ts';
 import { milliseconds, type Duration } from '../util/duration.ts';
 import { isLeaseholdError, LeaseholdError } from '../util/errors.ts';
-import type { Election, Leadership, Leasehold } from '../index.ts';
+import type { Election, Leadership, Leasehold, Status } from '../index.ts';
+import { Term } from '../primitives/election/term.ts';
 import type { Grant, ClaimSpec } from './claim.ts';
 
 /**
@@ -12,6 +13,11 @@ import type { Grant, ClaimSpec } from './claim.ts';
 const OUTCOME_TIMEOUT_MS = 20_000;
 const MIN_POLL_MS = 100;
 const MAX_POLL_MS = 2_000;
+/**
+ * How much longer than `wait` a candidate campaigns if nobody seems to lead. This exceeds the retry period, for which
+ * a candidate pauses after it has resigned.
+ */
+const TAKEOVER_MS = 3_000;
 
 /** Parameters of the HTTP operation `campaign`. */
 export interface CampaignRequest {
@@ -36,11 +42,13 @@ export async function untilOtherLeads(
 ): Promise<void> {
   const deadline = clock.now() + OUTCOME_TIMEOUT_MS;
   for (let delay = MIN_POLL_MS; clock.now() < deadline; delay = Math.min(2 * delay, MAX_POLL_MS)) {
-    const [leader] = (await election.status({ signal })).holders;
-    if (leader && leader.process !== election.identity && (leader.remainingSeconds ?? 0) > 0)
-      return;
+    if (isLedByOther(election, await election.status({ signal }))) return;
     await pause(clock, Math.min(delay, deadline - clock.now()), signal);
   }
+}
+
+function isLedByOther({ identity }: Election, { holders: [leader] }: Status): boolean {
+  return leader !== undefined && leader.process !== identity && (leader.remainingSeconds ?? 0) > 0;
 }
 
 /**
@@ -127,7 +135,9 @@ export class Elections {
       const message = `the API server does not respond, so it is unknown who leads ${election.name}`;
       limit.abort(new LeaseholdError('API_UNREACHABLE', message));
     });
-    await rejectOnAbort(election.status({ signal }), limit.signal).finally(cancel);
+    const status = await rejectOnAbort(election.status({ signal }), limit.signal).finally(cancel);
+    if (election.leadership || isLedByOther(election, status)) return;
+    await pause(clock, TAKEOVER_MS, signal);
   }
 
   /**
@@ -170,6 +180,13 @@ function grantOf(term: Leadership, onResigned: () => void): Grant {
     },
     signal: lost.signal,
     releaseRequested: resignRequested.signal,
-    release: () => term.resign().finally(onResigned),
+    release: (failure) => {
+      // A candidate pauses after it has resigned. If the leader's process has died, the next program need not wait.
+      const hasDied = isLeaseholdError(failure, 'LOST') && !term.signal.aborted;
+      return term.resign().finally(() => {
+        if (hasDied && term instanceof Term) term.resignedAt = undefined;
+        onResigned();
+      });
+    },
   };
 }

@@ -4,6 +4,7 @@ import { builtins } from '../util/builtins.ts';
 import type { Clock } from '../util/clock.ts';
 import { LeaseholdError } from '../util/errors.ts';
 import { bodyOf, listen, MAX_BODY_BYTES } from '../cli-runtime/http.ts';
+import { trackRequest, type Dedicate } from './connection.ts';
 import type { PodGate } from './pod-gate.ts';
 import { readRequest, type ParsedRequest } from './request.ts';
 import { HttpError, toErrorResponse } from './http-error.ts';
@@ -35,24 +36,36 @@ export interface RequestContext {
   readonly arrivedAt: number;
   /** Aborts when the connection is lost. */
   readonly gone: AbortSignal;
+  /** The header `Leasehold-Process`. */
+  readonly processId?: string | undefined;
+  /** Undefined if the request has no TCP connection. */
+  readonly dedicate?: Dedicate;
 }
 
-export type Handler = (
-  call: ParsedRequest,
-  request: RequestContext,
-) => HttpResponse | Promise<HttpResponse>;
+export interface Handler {
+  handle(call: ParsedRequest, request: RequestContext): HttpResponse | Promise<HttpResponse>;
+  /** The headers of every response, including errors. */
+  headers(processId?: string): Readonly<Record<string, string>>;
+}
 
 /** Serves HTTP on the loopback addresses. */
 export class HttpServer {
-  readonly #handle: Handler;
+  readonly #handler: Handler;
   readonly #gate: PodGate;
   readonly #clock: Clock;
   readonly #servers: Server[] = [];
+  readonly #onResponse: ((status: number) => void) | undefined;
   #inFlight = 0;
 
-  constructor(handle: Handler, gate: PodGate, clock: Clock) {
+  constructor(
+    handler: Handler,
+    gate: PodGate,
+    clock: Clock,
+    onResponse?: (status: number) => void,
+  ) {
+    this.#onResponse = onResponse;
     this.#gate = gate;
-    this.#handle = handle;
+    this.#handler = handler;
     this.#clock = clock;
   }
 
@@ -93,7 +106,9 @@ export class HttpServer {
       { keepAliveTimeout: KEEP_ALIVE_MS },
       (request, response) => void this.#respond(request, response),
     );
-    server.on('clientError', rejectMalformed);
+    server.on('clientError', (error: Error, socket: Socket) =>
+      rejectMalformed(error, socket, this.#handler.headers()),
+    );
     const chosen = await listen(server, port, host);
     this.#servers.push(server);
     return chosen;
@@ -105,9 +120,17 @@ export class HttpServer {
     response.once('close', () => {
       if (!response.writableFinished) gone.abort();
     });
+    const processId = request.headers['leasehold-process']?.toString();
+    const dedicate = trackRequest(request.socket, response);
     this.#inFlight += 1;
-    const result = await this.#dispatch(request, { arrivedAt, gone: gone.signal });
+    const result = await this.#dispatch(request, {
+      arrivedAt,
+      gone: gone.signal,
+      processId,
+      dedicate,
+    });
     this.#inFlight -= 1;
+    if (!gone.signal.aborted) this.#onResponse?.(result.status);
     const isText = result.json === undefined || request.headers.accept?.includes('text/plain');
     const body = isText ? result.text : `${JSON.stringify(result.json)}\n`;
     response.writeHead(result.status, {
@@ -115,6 +138,7 @@ export class HttpServer {
       'content-length': Buffer.byteLength(body),
       'cache-control': 'no-store',
       ...this.#gate.headers,
+      ...this.#handler.headers(processId),
       ...result.headers,
     });
     // Node leaves out the body if the method is HEAD.
@@ -130,7 +154,10 @@ export class HttpServer {
       if (this.#inFlight > MAX_REQUESTS) {
         throw new LeaseholdError('SERVER_LIMIT', 'too many requests are in flight');
       }
-      return await this.#handle(readRequest(method, url, await readBodyText(request)), context);
+      return await this.#handler.handle(
+        readRequest(method, url, await readBodyText(request)),
+        context,
+      );
     } catch (error) {
       const { code, message, ...head } = toErrorResponse(error);
       return { ...head, json: { code, message }, text: `${code}: ${message}\n` };
@@ -166,12 +193,17 @@ async function readBodyText(request: IncomingMessage): Promise<string> {
 }
 
 /** Responds to a request that Node's HTTP parser has rejected. */
-function rejectMalformed({ code }: NodeJS.ErrnoException, socket: Socket): void {
+function rejectMalformed(
+  { code }: NodeJS.ErrnoException,
+  socket: Socket,
+  headers: Readonly<Record<string, string>>,
+): void {
   if (!socket.writable) return;
   const isTooLong = code === 'HPE_HEADER_OVERFLOW';
   const message = isTooLong ? 'path and headers are too long' : 'this is not an HTTP request';
   const status = isTooLong ? '431 Request Header Fields Too Large' : '400 Bad Request';
   const body = `${JSON.stringify({ code: 'INVALID_ARGUMENT', message })}\n`;
   const head = `content-type: application/json\r\ncontent-length: ${String(body.length)}\r\nconnection: close`;
-  socket.end(`HTTP/1.1 ${status}\r\n${head}\r\n\r\n${body}`);
+  const common = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+  socket.end(`HTTP/1.1 ${status}\r\n${common.join('')}${head}\r\n\r\n${body}`);
 }

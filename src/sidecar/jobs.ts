@@ -5,7 +5,9 @@ import { LiveRun } from '../primitives/schedule/live-run.ts';
 import type { Grant, ClaimSpec } from './claim.ts';
 
 /** The timeout for starting a run. The library would otherwise retry forever while the API server is unreachable. */
-const START_TIMEOUT_MS = 20_000;
+const MIN_START_TIMEOUT_MS = 20_000;
+/** The time for requests, in addition to the TTL that it takes to prove the previous run's process dead. */
+const START_MARGIN_MS = 5_000;
 const MAX_CACHED_JOBS = 100;
 
 /** Parameters of the HTTP operation `startRun`. */
@@ -65,8 +67,9 @@ export class Jobs {
   /** Starts a run with `tryRun()`. The run continues until the caller calls `release()` on the result. */
   async #start(job: ScheduledJob, signal: AbortSignal): Promise<Grant> {
     const timeout = new AbortController();
-    const cancelTimeout = this.#leasehold.clock.schedule(START_TIMEOUT_MS, () => {
-      const message = `the sidecar could not find out within ${String(START_TIMEOUT_MS)} ms whether job ${job.name} is due: the API server may be unreachable`;
+    const timeoutMs = Math.max(MIN_START_TIMEOUT_MS, this.#leasehold.ttlMs + START_MARGIN_MS);
+    const cancelTimeout = this.#leasehold.clock.schedule(timeoutMs, () => {
+      const message = `the sidecar could not find out within ${String(timeoutMs)} ms whether job ${job.name} is due: the API server may be unreachable`;
       timeout.abort(new LeaseholdError('API_UNREACHABLE', message));
     });
     const starting = linked([signal, timeout.signal]);

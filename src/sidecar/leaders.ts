@@ -146,7 +146,7 @@ export class Leaders {
   }
 
   #join(name: string): Candidacy {
-    if (this.#isClosing) throw new LeaseholdError('CLOSED', 'the sidecar ends');
+    if (this.#isClosing) throw new LeaseholdError('CLOSED', 'the sidecar is shutting down');
     // Do not count failed candidacies: they stay in the map until the next poll, which may never come.
     const active = [...this.#candidacies.values()].filter(({ failure }) => !failure);
     if (active.length >= MAX_ELECTIONS) {

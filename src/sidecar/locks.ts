@@ -1,3 +1,4 @@
+import { linked } from '../util/abort.ts';
 import { atMostOf, milliseconds, type Duration } from '../util/duration.ts';
 import { LeaseholdError, invalid } from '../util/errors.ts';
 import { lockDelaySeconds } from '../protocol/lock-delay.ts';
@@ -8,6 +9,8 @@ import type { ClaimSpec } from './claim.ts';
 
 /** The timeout for the write that stores when the `atLeast` interval ends. */
 const STORE_TIMEOUT_MS = 10_000;
+/** The time that a request gets to take a free lock, even if its `wait` is shorter. */
+const FIRST_TRY_MS = 1_000;
 
 export interface LockAddress {
   readonly name: string;
@@ -62,13 +65,14 @@ export class Locks {
         ? backend.readWriteLock(name, { lockDelay })[mode ?? 'write']
         : backend.semaphore(name, { permits, lockDelay });
     const acquire = async (signal: AbortSignal): Promise<Held> => {
+      const requestedAt = this.#leasehold.clock.now();
       const options = { signal, ...(metadata && { metadata }) };
       const held = await (timeout > 0
-        ? lock.acquire({ ...options, timeout })
+        ? this.#wait(lock, timeout, options)
         : lock.tryAcquire(options));
       if (!held) throw new LeaseholdError('TIMEOUT', `somebody else holds ${lockOf(request)}`);
       try {
-        if (atLeast !== undefined) await this.#reserve(request, atLeast, signal);
+        if (atLeast !== undefined) await this.#reserve(request, atLeast, requestedAt, signal);
       } catch (error) {
         await held.release();
         throw error;
@@ -81,6 +85,30 @@ export class Locks {
     return { lock: lockOf(request), mode: requestedMode, lockDelayMs: lockDelay, acquire };
   }
 
+  /** Waits for the lock. A short wait starts with a try, so that the API server's latency does not use it up. */
+  async #wait(
+    lock: Lock | Semaphore,
+    timeout: number,
+    options: { readonly signal: AbortSignal; readonly metadata?: Metadata },
+  ): Promise<Held> {
+    if (timeout < FIRST_TRY_MS) {
+      const limit = new AbortController();
+      const cancel = this.#leasehold.clock.schedule(FIRST_TRY_MS, () => limit.abort());
+      const { signal, unlink } = linked([options.signal, limit.signal]);
+      try {
+        const held = await lock.tryAcquire({ ...options, signal });
+        if (held) return held;
+      } catch (error) {
+        if (!limit.signal.aborted) throw error;
+      } finally {
+        cancel();
+        unlink();
+      }
+    }
+    // With a plain number, the library's error would give advice on units that is wrong for other languages.
+    return lock.acquire({ ...options, timeout: `${String(Math.ceil(timeout))}ms` });
+  }
+
   /**
    * Implements `atLeast`, the minimum time between two acquisitions. Checks that the previous holder's interval has
    * passed, and stores the end of the new interval. The caller must hold the lock.
@@ -90,7 +118,12 @@ export class Locks {
    *
    * @throws LeaseholdError `TIMEOUT` if the previous holder's `atLeast` has not passed
    */
-  async #reserve(address: LockAddress, atLeast: number, signal: AbortSignal): Promise<void> {
+  async #reserve(
+    address: LockAddress,
+    atLeast: number,
+    requestedAt: number,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { name, service } = address;
     const prefix = service === undefined ? 'at-least-of-' : `at-least-on-${service}/`;
     const counter = this.#leasehold.counter(prefix + name);
@@ -103,11 +136,13 @@ export class Locks {
     const { serverTime } =
       reservedUntil === 0 ? await this.lock(address).status({ signal }) : status;
     this.#wallClock.sync(Date.parse(serverTime), sentAt);
-    const now = this.#wallClock.now();
-    if (now >= reservedUntil) {
+    // Count from the request, because a takeover from a dead holder delays the grant by a TTL. The interval would then
+    // cover the next tick, and a second request of the same tick could outwait it.
+    const start = this.#wallClock.now() - (this.#leasehold.clock.now() - requestedAt);
+    if (start >= reservedUntil) {
       if (atLeast === 0) return;
       const options = { signal, timeout: STORE_TIMEOUT_MS };
-      if (await counter.compareAndSet(reservedUntil, Math.ceil(now + atLeast), options)) return;
+      if (await counter.compareAndSet(reservedUntil, Math.ceil(start + atLeast), options)) return;
     }
     const message = `the atLeast of the last holder of ${lockOf(address)} has not passed`;
     throw new LeaseholdError('TIMEOUT', message);

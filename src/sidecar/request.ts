@@ -18,7 +18,7 @@ interface Schema {
 
 interface Parameter {
   readonly name: string;
-  readonly in: 'path' | 'query';
+  readonly in: 'path' | 'query' | 'header';
   readonly required?: boolean | undefined;
   readonly schema: Schema;
   /** The compiled `schema.pattern`. */
@@ -91,6 +91,8 @@ export interface ParsedRequest {
   readonly operation: string;
   /** The parameter values by name. A missing parameter without a default is undefined. */
   readonly values: unknown;
+  /** The names of the parameters that the query or the body has set. */
+  readonly explicit: readonly string[];
 }
 
 /**
@@ -107,6 +109,7 @@ export function readRequest(method: string, url: string, body: string): ParsedRe
   const values: Record<string, unknown> = {};
   for (const parameter of operation.parameters) {
     const { name, schema } = parameter;
+    if (parameter.in === 'header') continue;
     if (parameter.in === 'path') {
       values[name] = validate(parameter, decodeSegment(inPath[name] ?? ''));
       continue;
@@ -118,7 +121,7 @@ export function readRequest(method: string, url: string, body: string): ParsedRe
     if (given.length > 1) rejectConflicting(name, given);
     values[name] = given.length === 0 ? schema.default : given[0];
   }
-  return { template, operation: operation.id, values };
+  return { template, operation: operation.id, values, explicit: fields.map(([name]) => name) };
 }
 
 function rejectConflicting(name: string, given: readonly unknown[]): void {
@@ -151,7 +154,8 @@ function rejectUnknown(fields: readonly [string, unknown][], { parameters }: Ope
   const known = parameters.filter((one) => one.in === 'query').map(({ name }) => name);
   const unknown = fields.find(([name]) => !known.includes(name));
   if (!unknown) return;
-  const all = known.length === 0 ? 'there are none here' : `there are ${known.join(', ')}`;
+  const all =
+    known.length === 0 ? 'this request takes none' : `valid parameters are ${known.join(', ')}`;
   throw invalid(`there is no parameter ${unknown[0]}: ${all}`);
 }
 

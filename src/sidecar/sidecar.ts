@@ -5,12 +5,13 @@ import { invalid } from '../util/errors.ts';
 import type { Leasehold, Status } from '../index.ts';
 import { printMessage } from '../cli-runtime/stderr.ts';
 import type { Claim, ClaimSpec } from './claim.ts';
-import { Claims } from './claims.ts';
+import { Claims, type ClaimCounts } from './claims.ts';
 import { electionOf, Elections, type CampaignRequest } from './elections.ts';
-import type { HttpResponse, RequestContext } from './http-server.ts';
+import type { Handler, HttpResponse, RequestContext } from './http-server.ts';
 import { jobOf, Jobs, type RunRequest } from './jobs.ts';
 import { Leaders } from './leaders.ts';
 import { lockOf, Locks, type LockAddress, type LockRequest } from './locks.ts';
+import { Processes } from './processes.ts';
 import type { ParsedRequest } from './request.ts';
 
 /**
@@ -37,14 +38,21 @@ interface FinishParams extends ClaimParams {
   readonly error?: string;
 }
 
+/** Parameters of the HTTP operation `registerProcess`. */
+interface ProcessParams {
+  readonly id: string;
+  readonly port: number;
+}
+
 /** Acquires locks, leads elections and starts job runs on behalf of HTTP clients. */
-export class Sidecar {
+export class Sidecar implements Handler {
   readonly #leasehold: Leasehold;
   readonly #claims: Claims;
   readonly #locks: Locks;
   readonly #elections: Elections;
   readonly #jobs: Jobs;
   readonly #leaders: Leaders;
+  readonly #processes = new Processes((owner) => this.#claims.endAllOf(owner));
 
   constructor(leasehold: Leasehold, log: (message: string) => void = printMessage) {
     this.#leasehold = leasehold;
@@ -55,29 +63,29 @@ export class Sidecar {
     this.#leaders = new Leaders(leasehold, this.#elections, log);
   }
 
+  headers(processId?: string): Readonly<Record<string, string>> {
+    const isUnknown = processId !== undefined && this.#processes.ownerOf(processId) === undefined;
+    return {
+      'leasehold-ttl': String(seconds(this.#leasehold.ttlMs)),
+      ...(isUnknown && { 'leasehold-process-unknown': processId }),
+    };
+  }
+
+  countClaims(): ClaimCounts {
+    return this.#claims.count();
+  }
+
   /** Dispatches a request to the handler of its operation in `src/sidecar/openapi.json`. */
   handle(call: ParsedRequest, request: RequestContext): HttpResponse | Promise<HttpResponse> {
     const { operation, values } = call;
     const address = values as LockAddress;
     switch (operation.replace(/OnServer$/, '')) {
       case 'acquire':
-        return this.#acquire(
-          this.#locks.claimSpec(values as LockRequest),
-          values as AcquireParams,
-          request,
-        );
+        return this.#acquire(this.#locks.claimSpec(values as LockRequest), call, request);
       case 'campaign':
-        return this.#acquire(
-          this.#elections.claimSpec(values as CampaignRequest),
-          values as AcquireParams,
-          request,
-        );
+        return this.#acquire(this.#elections.claimSpec(values as CampaignRequest), call, request);
       case 'startRun':
-        return this.#acquire(
-          this.#jobs.claimSpec(values as RunRequest),
-          values as AcquireParams,
-          request,
-        );
+        return this.#acquire(this.#jobs.claimSpec(values as RunRequest), call, request);
       case 'renew':
       case 'renewTerm':
       case 'renewRun':
@@ -100,6 +108,8 @@ export class Sidecar {
         return this.#jobs.status(address.name).then(statusResponse);
       case 'leader':
         return this.#leaders.respond(address.name, request.gone);
+      case 'registerProcess':
+        return this.#register(values as ProcessParams, request);
       case 'health':
         return { status: 200, text: 'ok\n' };
       case 'description':
@@ -117,13 +127,23 @@ export class Sidecar {
     await Promise.all([this.#claims.close(), this.#leaders.close()]);
   }
 
+  #register({ id, port }: ProcessParams, { dedicate }: RequestContext): HttpResponse {
+    if (!dedicate) throw invalid('a process can register only over TCP');
+    this.#processes.register(id, port, dedicate);
+    return { status: 200, json: { id }, text: '' };
+  }
+
   async #acquire(
     spec: ClaimSpec,
-    params: AcquireParams,
+    { values, explicit }: ParsedRequest,
     request: RequestContext,
   ): Promise<HttpResponse> {
-    const { id = randomUUID(), name, hold } = params;
-    const claim = await this.#claims.acquire(id, spec, holdOf(hold), request.gone);
+    const { id = randomUUID(), name, hold } = values as AcquireParams;
+    // An explicit `hold` also protects work that outlives the process, such as a subprocess.
+    const processId = explicit.includes('hold') ? undefined : request.processId;
+    this.#processes.checkNotEnded(processId);
+    const terms = { holdMs: holdOf(hold), owner: this.#processes.ownerOf(processId) };
+    const claim = await this.#claims.acquire(id, spec, terms, request.gone);
     return this.#heldResponse(claim, { id, name }, request);
   }
 
@@ -134,6 +154,7 @@ export class Sidecar {
   ): HttpResponse {
     const claim = this.#claims.get(params.id, subject);
     claim.renew(params.hold === undefined ? undefined : holdOf(params.hold));
+    if (params.hold !== undefined) claim.owner = undefined;
     return this.#heldResponse(claim, params, request);
   }
 
@@ -170,8 +191,11 @@ export class Sidecar {
   #heldResponse(
     claim: Claim,
     { id, name }: ClaimParams,
-    { arrivedAt }: RequestContext,
+    { arrivedAt, processId }: RequestContext,
   ): HttpResponse {
+    // A guarantee to another process must outlast the owner.
+    const isOther = processId !== undefined && this.#processes.ownerOf(processId) !== claim.owner;
+    if (isOther) claim.owner = undefined;
     // Compute `waited` before `heldFor`. The client adds both values to get the lock's expiry. With this order, a
     // process pause between the two steps makes that expiry earlier, which is safe.
     const waited = seconds(this.#leasehold.clock.now() - arrivedAt);

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Leasehold, Lock } from '../../src/index.ts';
 import { ApiServer, connectToServer } from '../../src/testing/index.ts';
-import { eventually, Program } from '../../harness/process/program.ts';
+import { eventually, MAIN, Program } from '../../harness/process/program.ts';
 
 /** The session TTL for tests that wait until a session expires. */
 export const SHORT_TTL = '10s';
@@ -38,9 +38,13 @@ export class Cluster implements AsyncDisposable {
     return new Cluster(server, await connectToServer(server, { ttl: LONG_TTL }), directory);
   }
 
-  async startSidecar(ttl = LONG_TTL): Promise<Sidecar> {
+  async startSidecar(ttl = LONG_TTL, { port = '0', main = MAIN } = {}): Promise<Sidecar> {
     const env = { KUBECONFIG: join(this.#directory, 'kubeconfig') };
-    const program = Program.start(['sidecar', '--port', '0', '--ttl', ttl], env);
+    const program = Program.spawn(
+      process.execPath,
+      [main, 'sidecar', '--port', port, '--ttl', ttl],
+      env,
+    );
     this.#sidecars.push(program);
     const [url] = await program.printedToStderr(/http:\/\/127\.0\.0\.1:\d+(?=\D)/);
     return { program, url };

@@ -28,7 +28,7 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
   it('renews a lock before it expires, even if the response to one renewal is lost', async () => {
     await using backend = await start();
     const { driver, proxy } = backend;
-    const [name, hold] = [unique('renewed'), 12_000];
+    const [name, hold] = [unique('renewed'), 30_000];
     proxy.loseFirstResponses('PUT');
     await driver.ok('acquire', { h, name, wait, hold });
     // Without a renewal, the lock would expire after `hold` milliseconds. The Node client waits for the lock for longer
@@ -76,7 +76,9 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
     const rivalHolds = Promise.withResolvers<undefined>();
     proxy.faultFor = ({ method }) => (method === 'POST' ? rivalHolds.promise : undefined);
     const acquiring = driver.call('acquire', { h, name: lock.name, wait, hold: 1_000 });
-    await eventually('the grant', () => proxy.requests.some(({ status }) => status === 200));
+    await eventually('the grant', () =>
+      proxy.requests.some(({ method, status }) => method === 'POST' && status === 200),
+    );
     const rival = await lock.acquire();
     const sent = proxy.requests.length;
     rivalHolds.resolve(undefined);
@@ -101,7 +103,9 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
       const never = new Promise(() => undefined);
       proxy.faultFor = ({ method }) => (method === 'POST' ? never : undefined);
       const acquiring = driver.call('acquire', { h, name: lock.name, wait, hold: 3_600_000 });
-      await eventually('the grant', () => proxy.requests.some(({ status }) => status === 200));
+      await eventually('the grant', () =>
+        proxy.requests.some(({ method, status }) => method === 'POST' && status === 200),
+      );
       await driver.ok('cancel', { h });
       expect(await acquiring).toMatchObject({ outcome: 'cancelled' });
       await lock.acquire({ timeout: wait });

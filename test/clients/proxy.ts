@@ -50,10 +50,13 @@ export class FaultProxy implements Disposable {
     return `http://127.0.0.1:${String((this.#server.address() as AddressInfo).port)}`;
   }
 
-  /** For each of these HTTP methods, drops the response to the first request. */
+  /** For each of these HTTP methods, drops the response to the first request, except a process's registration. */
   loseFirstResponses(...methods: readonly string[]): void {
     const remaining = new Set(methods);
-    this.faultFor = ({ method }) => (remaining.delete(method) ? 'lose-response' : undefined);
+    this.faultFor = ({ method, url }) =>
+      !url.pathname.startsWith('/processes/') && remaining.delete(method)
+        ? 'lose-response'
+        : undefined;
   }
 
   /**

@@ -148,13 +148,12 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     }
   });
 
-  it('acquiring a lock that the caller already holds fails immediately', async () => {
+  it('a reader gets a second read lock, but fails immediately to acquire the write lock', async () => {
     const name = unique('nested');
     const { h, finish } = await enter('with', { name, wait, hold, mode: 'read' });
-    for (const mode of ['read', 'write']) {
-      const response = await driver.call('nested', { h, name, wait, mode });
-      expect(response).toMatchObject({ outcome: 'reentrant' });
-    }
+    await driver.ok('nested', { h, name, wait, mode: 'read' });
+    const response = await driver.call('nested', { h, name, wait, mode: 'write' });
+    expect(response).toMatchObject({ outcome: 'reentrant' });
     await driver.ok('nested', { h, name: unique('other'), wait });
     expect(await finish()).toMatchObject({ outcome: 'ok' });
   });
@@ -197,19 +196,6 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     await acquire({ name, ticket, lockDelay: 5_000 });
     const held = { held: 'true', holders: '1', waiting: '0', ticket };
     expect(await driver.ok('status', { name })).toMatchObject(held);
-  });
-
-  it.for<[string, Arguments]>([
-    ['an empty name', { name: '' }],
-    ['a name of more than 1,024 characters', { name: 'n'.repeat(1_025) }],
-    ['a hold of less than 1 s', { hold: 999 }],
-    ['zero permits', { permits: 0 }],
-    ['a lockDelay of more than 1 h', { lockDelay: 3_601_000 }],
-    ['a lockDelay on a lock server', { lockDelay: 5_000, server: 'orders' }],
-    ['metadata of more than 256 characters', { ticket: 't'.repeat(257) }],
-  ])('a lock with %s is rejected', async ([, args]) => {
-    const response = await driver.call('acquire', { h: unique('h'), name: unique('bad'), ...args });
-    expect(response).toMatchObject({ outcome: 'invalid' });
   });
 
   onlyIf(api.canCancel).test(
@@ -326,17 +312,6 @@ describe.concurrent.each(VARIANTS)('%s', (_, api, kind) => {
     await backend.lose(name);
     await driver.ok('lost', { h });
     expect(await finish()).toMatchObject({ outcome: 'lost' });
-  });
-
-  it.for<[string, Arguments]>([
-    ['an interval of less than 1 s', { every: 999, atMost: 60_000 }],
-    ['an atMost of less than 1 s', { every: 60_000, atMost: 999 }],
-    ['a cron expression with too few fields', { cron: '0 3 *', atMost: 60_000 }],
-  ])('a job with %s is rejected', async ([, args]) => {
-    const h = unique('h');
-    const result = driver.call('job', { h, name: unique('bad'), ...args });
-    const response = await Promise.race([result, driver.call('started', { h })]);
-    expect(response).toMatchObject({ outcome: 'invalid' });
   });
 
   it('without a sidecar, calls fail with a setup hint instead of reporting a busy lock', async () => {

@@ -12,12 +12,13 @@ import (
 // Fake is an in-memory sidecar. Its locks exclude, queue, time out and expire like
 // real ones. It is safe for concurrent use.
 //
-// Jobs ignore the clock: each job runs once, and again after [Fake.NextTick]. Of a
-// cron expression, only the number of fields is checked.
+// Jobs ignore the clock: each job runs once, and again after [Fake.NextTick].
+// Like one sidecar, it admits 1,000 holders and waiters.
 type Fake struct {
 	mu          sync.Mutex
 	resources   map[string]*resource // By server and name.
 	claims      map[string]*claim    // By id, including those that have ended.
+	active      int                  // The number of holders and waiters.
 	nextFence   *big.Int
 	unavailable bool
 }

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	_ "time/tzdata" // Tests may run in an image without time zones.
 	"unicode/utf16"
 	"unicode/utf8"
 )
@@ -16,6 +17,7 @@ import (
 // The limits of the sidecar.
 const (
 	maxDuration       = (1<<31 - 1) * time.Millisecond
+	maxClaims         = 1000
 	maxNameLength     = 1024
 	maxMetadataLength = 256
 	maxReasonLength   = 256
@@ -82,15 +84,14 @@ func (p *parser) job() parameters {
 	every := p.duration("every", 0, time.Second, 24*24*time.Hour)
 	atLeast := p.duration("atLeast", 0, 0, maxDuration)
 	if p.Has("every") {
-		p.check(atLeast < every, "atLeast must be shorter than the time between ticks")
 		p.check(!p.Has("timeZone"), "timeZone is only for cron")
 	} else {
-		fields := len(strings.Fields(p.Get("cron")))
-		isAlias := strings.HasPrefix(p.Get("cron"), "@")
-		p.check(fields == 5 || fields == 6 || isAlias, "cron is %q: give 5 or 6 fields", p.Get("cron"))
+		every = p.cronGap()
+		p.check(!p.Has("timeZone") || isTimeZone(p.Get("timeZone")), "timeZone is %q: give an IANA name", p.Get("timeZone"))
 	}
+	p.check(atLeast < every, "atLeast must be shorter than the time between ticks")
 	return parameters{
-		hold:    30 * time.Second,
+		hold:    p.duration("hold", 30*time.Second, time.Second, maxDuration),
 		atMost:  p.duration("atMost", 0, time.Second, 168*time.Hour),
 		retries: p.integer("retries", 0, 100),
 	}
@@ -116,6 +117,14 @@ func (p *parser) metadata() (metadata map[string]any) {
 	p.check(length(stored) <= maxMetadataLength,
 		"metadata has at most %d characters as JSON, of which a space counts as 6", maxMetadataLength)
 	return metadata
+}
+
+func isTimeZone(name string) bool {
+	if _, err := time.Parse("-07:00", name); err == nil || strings.EqualFold(name, "UTC") {
+		return true
+	}
+	_, err := time.LoadLocation(name)
+	return err == nil && name != "" && name != "Local"
 }
 
 // length counts UTF-16 code units, as the sidecar does.

@@ -72,6 +72,10 @@ func (c *claim) requestRelease(reason string) {
 
 // enqueue adds a claim to its resource, or says why it cannot have it.
 func (f *Fake) enqueue(c *claim) *rejection {
+	if f.active >= maxClaims {
+		message := fmt.Sprintf("the sidecar already holds or awaits %d locks, which is its limit", maxClaims)
+		return &rejection{http.StatusTooManyRequests, "SERVER_LIMIT", message}
+	}
 	r := c.resource
 	for _, other := range slices.Concat(r.holders, r.queue) {
 		if other.permits != c.permits {
@@ -89,6 +93,7 @@ func (f *Fake) enqueue(c *claim) *rejection {
 		// The run counts as failed until it is released without an error.
 		r.tries, r.failed = r.tries+1, true
 	}
+	f.active++
 	r.queue = append(r.queue, c)
 	f.grant(r)
 	return nil
@@ -130,6 +135,7 @@ func (f *Fake) renew(c *claim) {
 
 // end ends a wait or a hold. The next waiter proceeds after delay.
 func (f *Fake) end(c *claim, err *rejection, delay time.Duration) {
+	f.active--
 	c.err = err
 	c.notify()
 	if c.timer != nil {

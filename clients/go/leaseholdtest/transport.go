@@ -55,6 +55,9 @@ func (t transport) RoundTrip(request *http.Request) (*http.Response, error) {
 // serve returns the body of the response, a *rejection, or the error of the context.
 // The paths are [/servers/SERVER]/KIND/NAME[/ID].
 func (f *Fake) serve(request *http.Request) any {
+	if request.URL.Path == "/healthz" {
+		return struct{}{}
+	}
 	ctx, query := request.Context(), &parser{Values: request.URL.Query()}
 	segments := strings.Split(request.URL.EscapedPath(), "/")[1:]
 	server := ""

@@ -17,12 +17,12 @@ from ._process import current_process
 
 logger = logging.getLogger("leasehold")
 
-# All times are in seconds.
+# All times are in seconds. The first two grow with the TTL of the sidecar.
 RESPONSE_TIMEOUT = 5.0
-# Before it responds to a try, the sidecar may have to watch a dead holder for a whole TTL.
 TRY_TIMEOUT = 30.0
 WITHDRAW_TIMEOUT = 1.0
 RETRY_DELAY = 0.2
+REJECTION_RETRY_DELAY = 1.0
 
 
 @dataclass(frozen=True)
@@ -41,7 +41,13 @@ class Claim:
     """One id at the sidecar: first a waiter, then a holder."""
 
     def __init__(
-        self, transport: Transport, path: str, name: str, query: Mapping[str, str], *, is_job: bool
+        self,
+        transport: Transport,
+        path: str,
+        name: str,
+        query: Mapping[str, str],
+        *,
+        collection: str,
     ) -> None:
         self.transport = transport
         self.name = name
@@ -50,22 +56,33 @@ class Claim:
         self.process = current_process()
         self.cancelled = Event()
         self._path = path
-        self._query = query
-        self._is_job = is_job
+        self.query = query
+        self._is_job = collection == "jobs"
+        self._is_election = collection == "elections"
 
     def acquire(self, wait: float) -> Grant:
         """Waits for a valid grant. After a lost response, the same id gets the same grant."""
         deadline = _time.now() + wait
-        try_deadline = 0 if wait else deadline + TRY_TIMEOUT + self._lock_delay()
         failures = 0
+        reported_status = None
         while not self.cancelled:
             remaining = max(0, deadline - _time.now())
             step = min(remaining, _time.MAX_SECONDS)
-            query = {"id": self.id, **self._query}
+            query = {"id": self.id, **self.query}
             if not self._is_job:
                 query["wait"] = _time.encode(step)
-            # A repeated try gets the time that the first one has left.
-            timeout = step + max(RESPONSE_TIMEOUT, try_deadline - _time.now())
+            ttl = self.transport.prepare(query) if self.process.is_current else 0
+            if self.cancelled:
+                break
+            timeout = step + max(RESPONSE_TIMEOUT, ttl / 3)
+            if self._is_election:
+                # After the wait, the sidecar still finds out who leads.
+                timeout += RESPONSE_TIMEOUT
+            if not wait:
+                # The sidecar may have to watch a dead holder for up to two TTLs. A repeated try
+                # gets the time that the first one has left.
+                limit = max(TRY_TIMEOUT, 2 * ttl + RESPONSE_TIMEOUT) + self._lock_delay()
+                timeout = max(timeout, deadline + limit - _time.now())
             try:
                 grant = self._request_grant("POST", self._path, query, timeout)
             except LockTimeout:
@@ -79,6 +96,13 @@ class Claim:
                 if failures == 3:
                     logger.warning("Retrying to acquire %r: %s", self.name, error)
                 self.cancelled.wait(RETRY_DELAY if failures > 1 else 0)
+            except LeaseholdError as error:
+                if not self._is_transient(error) or _time.now() >= deadline:
+                    raise
+                if error.status != reported_status:
+                    logger.warning("Retrying to acquire %r: %s", self.name, error)
+                reported_status = error.status
+                self.cancelled.wait(min(REJECTION_RETRY_DELAY, deadline - _time.now()))
             else:
                 # If the process was paused meanwhile, the next request renews the grant or fails.
                 if _time.now() < grant.valid_until:
@@ -118,8 +142,12 @@ class Claim:
             with suppress(LeaseholdError):
                 self.transport.request("DELETE", f"{self._path}/{self.id}", query, WITHDRAW_TIMEOUT)
 
+    def _is_transient(self, error: LeaseholdError) -> bool:
+        """A candidate often runs in the background, where nobody would notice its end."""
+        return self._is_election and (error.status in (403, 421, 429) or error.status >= 500)
+
     def _lock_delay(self) -> float:
-        return _time.seconds(self._query.get("lockDelay", 0), "lock_delay")
+        return _time.seconds(self.query.get("lockDelay", 0), "lock_delay")
 
     def _request_grant(
         self, method: str, path: str, query: Mapping[str, str], timeout: float

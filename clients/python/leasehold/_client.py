@@ -53,6 +53,7 @@ class Client:
             at_most: The longest hold. After that, the lock is lost.
             lock_delay: How long the lock stays taken after its holder has died.
             hold: How long the sidecar keeps the lock without a renewal: 30 seconds by default.
+                If it is given, the end of the process does not release the lock any earlier.
             metadata: Shown by `status()` and `leasehold describe`.
             server: The lock server that has the lock. By default, the lock is a Lease.
         """
@@ -93,9 +94,11 @@ class Client:
             write=Lock(self._resource("locks", name, {**query, "mode": "write"}, server), wait),
         )
 
-    def election(self, name: str, *, wait: Duration | None = None) -> Election:
-        """Returns a candidate. By default, it campaigns without a time limit."""
-        return Election(self._resource("elections", name, {}), wait)
+    def election(
+        self, name: str, *, wait: Duration | None = None, hold: Duration | None = None
+    ) -> Election:
+        """Returns a candidate, by default without a time limit. See `lock` for `hold`."""
+        return Election(self._resource("elections", name, {"hold": parameter(hold, "hold")}), wait)
 
     def job(
         self,
@@ -107,6 +110,7 @@ class Client:
         time_zone: str | None = None,
         at_least: Duration | None = None,
         retries: int = 0,
+        hold: Duration | None = None,
     ) -> Job:
         """Returns a job that runs once per tick. Give either `every` or `cron`.
 
@@ -118,6 +122,7 @@ class Client:
             time_zone: The IANA time zone of `cron`. By default, UTC.
             at_least: The shortest time between the starts of two runs.
             retries: How many later calls may repeat a tick that has failed.
+            hold: See `lock`.
         """
         if (every is None) == (cron is None):
             raise invalid("a job needs either every or cron")
@@ -128,6 +133,7 @@ class Client:
             "atMost": parameter(at_most, "at_most"),
             "atLeast": parameter(at_least, "at_least"),
             "retries": str(retries) if retries else None,
+            "hold": parameter(hold, "hold"),
         }
         return Job(self._resource("jobs", name, query))
 
@@ -159,7 +165,6 @@ def lock(
     """Returns a lock of the sidecar at `LEASEHOLD_URL`. The options are those of `Client.lock`.
 
     Other keywords are sent as parameters of the sidecar, such as `permits=4` or `mode="read"`.
-    A caller that holds the lock gets a further permit or read lock only if it need not wait.
     Unlike elsewhere, a `hold` of 1000 or more without a unit is in milliseconds.
     """
     if "id" in parameters:

@@ -6,7 +6,7 @@ import functools
 import inspect
 from typing import TYPE_CHECKING, Any, Callable, TypeVar, cast
 
-from ._scope import Scoped, cancel_on_loss
+from ._scope import ReleaseOnExit, Scoped, cancel_on_loss
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Generator
@@ -60,9 +60,8 @@ def decorate(scoped: Scoped, function: F) -> F:
             return reject_deferred(function(*args, **kwargs))
 
     async def call_async(*args: Any, **kwargs: Any) -> Any:
-        async with await scoped.acquire_async() as held:
-            with cancel_on_loss(held):
-                return reject_deferred(await function(*args, **kwargs))
+        async with await scoped.acquire_async():
+            return reject_deferred(await function(*args, **kwargs))
 
     def generate(*args: Any, **kwargs: Any) -> Generator[Any, Any, Any]:
         with scoped.acquire() as held:
@@ -87,7 +86,7 @@ def decorate(scoped: Scoped, function: F) -> F:
                 generator.close()
 
     async def generate_async(*args: Any, **kwargs: Any) -> AsyncGenerator[Any, Any]:
-        async with await scoped.acquire_async() as held:
+        async with ReleaseOnExit(await scoped.acquire_async()) as held:
             generator = function(*args, **kwargs)
             resume, value = generator.asend, None
             try:

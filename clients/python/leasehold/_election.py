@@ -12,9 +12,10 @@ from ._decorator import reject_deferred
 from ._errors import LockLost
 from ._event import Event
 from ._held import Held
+from ._interrupter import Interrupter
 from ._process import current_process, start_thread
 from ._resource import Resource, acquire, acquire_async, holds_of_caller, reentrant
-from ._scope import Interrupter, Scoped
+from ._scope import Scoped
 from ._status import Status, parse_status
 from ._threads import in_thread
 from ._time import Duration, wait_seconds
@@ -75,6 +76,9 @@ class Election(Scoped):
             await self._lead_terms(work)
         except BaseException as error:
             if not interrupter.stop(error):
+                if isinstance(error, Exception):
+                    # Often nobody awaits this task before the program shuts down.
+                    logger.error("No longer a candidate of %r: %r", self.name, error)
                 raise
         else:
             interrupter.stop(None)

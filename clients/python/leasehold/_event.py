@@ -5,9 +5,10 @@ from __future__ import annotations
 import asyncio
 import math
 import threading
-import time
 from contextlib import suppress
 from typing import Callable
+
+from ._time import timer
 
 # Timers stop while the machine is suspended, so waiters read the clock at least this often.
 MAX_SLEEP = 1.0
@@ -51,7 +52,7 @@ class Event(threading.Event):
 
     def wait(self, timeout: float | None = None) -> bool:
         """Blocks until the event is set, or for `timeout` seconds. Returns whether it is set."""
-        deadline = time.monotonic() + (math.inf if timeout is None else timeout)
+        deadline = timer() + (math.inf if timeout is None else timeout)
         gate = threading.Lock()
         gate.acquire()
         wake = gate.release
@@ -65,7 +66,7 @@ class Event(threading.Event):
 
     async def wait_async(self, timeout: float | None = None) -> bool:
         """Like `wait`, without blocking the event loop."""
-        deadline = time.monotonic() + (math.inf if timeout is None else timeout)
+        deadline = timer() + (math.inf if timeout is None else timeout)
         loop = asyncio.get_running_loop()
         woken = loop.create_future()
 
@@ -82,4 +83,4 @@ class Event(threading.Event):
 
     def _next_delay(self, deadline: float) -> float:
         due = self._refresh() or MAX_SLEEP
-        return 0 if self._is_set else min(due, MAX_SLEEP, deadline - time.monotonic())
+        return 0 if self._is_set else min(due, MAX_SLEEP, deadline - timer())

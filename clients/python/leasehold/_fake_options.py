@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import json
 import math
-import re
 import sys
 from dataclasses import dataclass, field
 from typing import Mapping
 
 from ._errors import invalid
+from ._fake_cron import shortest_gap
 from ._status import Metadata
 from ._time import seconds
 
@@ -21,9 +21,6 @@ _PARAMETERS = {
     "elections": {"id", "wait", "hold"},
     "jobs": {"id", "hold", "every", "cron", "timeZone", "atMost", "atLeast", "retries"},
 }
-_CRON_RANGES = [(0, 59), (0, 59), (0, 23), (1, 31), (1, 12), (0, 7)]
-_CRON_WORDS = "jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec|sun|mon|tue|wed|thu|fri|sat"
-_CRON_NICKNAMES = {"@yearly", "@annually", "@monthly", "@weekly", "@daily", "@midnight", "@hourly"}
 
 
 @dataclass(frozen=True)
@@ -69,26 +66,18 @@ def parse_options(collection: str, query: Mapping[str, str], *, on_server: bool)
 
 def _check_schedule(query: Mapping[str, str], options: Options) -> None:
     _require(1 <= options.at_most <= 168 * 3600, "at_most must be from 1 second to 168 hours")
+    at_least = seconds(query.get("atLeast", 0), "at_least")
     if options.every is None:
-        _require(_is_cron(query["cron"]), f"{query['cron']!r} is not a cron expression")
+        try:
+            gap = shortest_gap(query["cron"])
+        except ValueError as error:
+            raise invalid(f"cron is {query['cron']!r}: {error}") from None
+        _require(at_least < gap, f"at_least must be shorter than the {gap} seconds between ticks")
         _require(_is_time_zone(query.get("timeZone", "UTC")), "time_zone must be an IANA name")
         return
-    at_least = seconds(query.get("atLeast", 0), "at_least")
     _require(options.every >= 1, "every must be at least 1 second")
     _require(at_least < options.every, "at_least must be shorter than every")
     _require("timeZone" not in query, "time_zone needs cron")
-
-
-def _is_cron(expression: str) -> bool:
-    """Checks the number of fields, their characters and the ranges of their numbers."""
-    fields = expression.lower().split()
-    if len(fields) not in (5, 6):
-        return expression in _CRON_NICKNAMES
-    return all(
-        re.fullmatch(rf"([\d*?,/#lw+-]|{_CRON_WORDS})+", text)
-        and all(low <= int(number) <= high for number in re.findall(r"(?<![/#\d])\d+", text))
-        for text, (low, high) in zip(fields, _CRON_RANGES[-len(fields) :])
-    )
 
 
 def _is_time_zone(name: str) -> bool:

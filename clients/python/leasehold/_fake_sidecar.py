@@ -51,6 +51,7 @@ class _Record:
     interval: float = 60
     tries: int = 0
     failed: bool = False
+    was_granted: bool = False
 
 
 class FakeSidecar:
@@ -68,6 +69,9 @@ class FakeSidecar:
 
     def __reduce__(self) -> NoReturn:
         raise TypeError("a FakeClient works in one process only, so it cannot be pickled")
+
+    def prepare(self, query: Mapping[str, str]) -> float:
+        return 0
 
     def subscribe(self, hold_id: str, refresh: Callable[[], None]) -> None:
         with self._changed:
@@ -93,6 +97,8 @@ class FakeSidecar:
                 return {"name": name, "holders": self._ask(record, query.get("reason", ""))}
             if method == "POST":
                 options = parse_options(collection, query, on_server=server is not None)
+                if server is None:
+                    self._check_kind(record)
                 return self._acquire(record, query["id"], options)
             if hold_id is None:
                 return _status(record)
@@ -132,6 +138,15 @@ class FakeSidecar:
         for record in records:
             self._settle(record)
         return records
+
+    def _check_kind(self, record: _Record) -> None:
+        """All kinds share the names of Leases. Only the Lease of a lock is deleted after use."""
+        for kind in {"locks", "elections", "jobs"} - {record.collection}:
+            if other := self._records.get((None, kind, record.name)):
+                self._settle(other)
+                if other.holders or other.delayed or (other.was_granted and kind != "locks"):
+                    message = f"the {kind[:-1]} {record.name!r} has this name: use another name"
+                    raise Conflict("FOREIGN_LEASE", message, 409)
 
     def _acquire(self, record: _Record, hold_id: str, options: Options) -> Json:
         started = _time.now()
@@ -218,6 +233,7 @@ class FakeSidecar:
             claim.renewed_until = now + claim.options.hold
             claim.ends_at = now + claim.options.at_most
             record.holders.append(claim)
+            record.was_granted = True
             self._changed.notify_all()
 
     def _wait(self, record: _Record, until: float, is_done: Callable[[], bool]) -> None:

@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
-import time
-from contextlib import suppress
+import asyncio
 from contextvars import ContextVar
 from datetime import datetime
 from typing import TYPE_CHECKING, Callable, NoReturn
 
 from . import _time
-from ._claim import RETRY_DELAY, WITHDRAW_TIMEOUT, Claim, Grant, forked, logger
+from ._claim import RETRY_DELAY, WITHDRAW_TIMEOUT, Claim, Grant, forked
 from ._errors import LeaseholdError, LockLost
 from ._event import Event
-from ._process import Process, start_thread
+from ._interrupter import Interrupter
+from ._keepalive_threads import call_later, start_or_warn
 from ._threads import in_thread
 
 if TYPE_CHECKING:
@@ -22,8 +22,6 @@ if TYPE_CHECKING:
 
 # All times are in seconds.
 RELEASE_TIMEOUT = 3.0
-# Most holds end sooner than this, and never need a thread.
-KEEPALIVE_DELAY = 0.05
 MIN_RENEW_INTERVAL = 0.05
 
 _context: ContextVar[tuple[Held, ...]] = ContextVar("leasehold", default=())
@@ -33,6 +31,7 @@ class Held:
     """A lock, a permit or a leader's term. It is renewed until it is released or lost.
 
     The garbage collector never releases it. As a context manager, it is released on exit.
+    A loss cancels an `async with` block. Entering a hold that has ended raises `LockLost`.
     """
 
     name: str
@@ -55,6 +54,7 @@ class Held:
         self.should_stop = Event(self._remaining)
         self._claim = claim
         self._valid_until = grant.valid_until
+        self._held_for = self._max_held_for = grant.held_for
         self._renew_at = _renewal_time(grant)
         # The first entry is the outcome: None for a release, or the loss. Appending is atomic.
         self._endings: list[LockLost | None] = []
@@ -62,12 +62,30 @@ class Held:
         # The thread of a blocking acquire; None for asyncio.
         self._thread: int | None = None
         self._last_error: LeaseholdError | None = None
+        self._interrupters: list[Interrupter] = []
         self._apply(grant)
 
     @property
     def valid(self) -> bool:
         """Whether this process still holds it. Reads the clock, so it is right after a pause."""
         return self._remaining() > 0
+
+    @property
+    def fds(self) -> tuple[int, ...]:
+        """For `pass_fds` of a subprocess that works under the hold.
+
+        If this process dies, the sidecar then waits for the end of the subprocess, but only until
+        the hold expires.
+        """
+        return tuple(fd for each in self._claim.process.registered if (fd := each.fd) is not None)
+
+    def detach(self) -> Self:
+        """Declares that another thread or task will release the hold, and returns the hold.
+
+        The caller can then wait for the same lock. The hold stays valid, and is still renewed.
+        """
+        _context.set(tuple(held for held in context_holds() if held is not self))
+        return self
 
     def check(self) -> None:
         """Raises `LockLost` unless the hold is valid."""
@@ -84,6 +102,9 @@ class Held:
         await self._exit_async(None)
 
     def __enter__(self) -> Self:
+        if not self.valid:
+            self.release()
+            self.check()
         self._add_to_context()
         return self
 
@@ -96,6 +117,10 @@ class Held:
         self._exit(error)
 
     async def __aenter__(self) -> Self:
+        if not self.valid:
+            await self.release_async()
+            self.check()
+        self._interrupters.append(Interrupter(self.lost))
         self._add_to_context()
         return self
 
@@ -105,7 +130,7 @@ class Held:
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        await self._exit_async(error)
+        await self._exit_async(None if self._stop_interrupter(error) else error)
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name!r} fence={self.fence} valid={self.valid}>"
@@ -118,13 +143,22 @@ class Held:
         self.check()
         self._add_to_context()
         self._claim.transport.subscribe(self._claim.id, self._refresh)
-        _call_later(self._claim.process, self._start_keepalive)
+        call_later(self._claim.process, self._start_keepalive)
 
     def _add_to_context(self) -> None:
         """Another task may have acquired the hold, such as that of `asyncio.wait_for`."""
         holds = context_holds()
         if self not in holds:
             _context.set((*holds, self))
+
+    def _stop_interrupter(self, error: BaseException | None) -> bool:
+        """Returns whether `error` is the cancellation that the loss has caused."""
+        # An exit stack can leave the block from another task, or without having entered it.
+        own = [each for each in self._interrupters if each.task is asyncio.current_task()]
+        if not (candidates := own or self._interrupters.copy()):
+            return False
+        self._interrupters.remove(candidates[-1])
+        return candidates[-1].stop(error)
 
     def _exit(self, error: BaseException | None) -> None:
         """Releases the hold. An error of the work takes precedence over `LockLost`."""
@@ -167,9 +201,19 @@ class Held:
         remaining = self._valid_until - _time.now()
         if remaining > 0 and not self.lost._is_set:
             return remaining
-        reason = self._last_error or "the process was paused, or the hold reached its at_most"
+        reason = self._expiry_reason()
         self._end(LockLost("LOST", f"{self.name!r} expired while the work ran: {reason}", 410))
         return 0
+
+    def _expiry_reason(self) -> str:
+        at_most = "it reached its at_most, or " if "atMost" in self._claim.query else ""
+        # A sidecar that cannot renew its Lease still responds, but guarantees less each time.
+        # The last request then has so little time that its timeout means nothing.
+        if self._held_for < self._max_held_for / 2:
+            return f"{at_most}the sidecar could not renew it at the API server: see its log"
+        if self._last_error:
+            return str(self._last_error)
+        return f"{at_most}the process was paused or too busy to renew it"
 
     def _end(self, loss: LockLost | None) -> None:
         self._endings.append(loss)
@@ -182,6 +226,8 @@ class Held:
         if not self.valid:
             return
         self._valid_until = max(self._valid_until, grant.valid_until)
+        self._held_for = grant.held_for
+        self._max_held_for = max(self._max_held_for, grant.held_for)
         self._last_error = None
         if grant.release_reason is not None:
             self.release_reason = grant.release_reason
@@ -196,7 +242,7 @@ class Held:
 
     def _start_keepalive(self) -> None:
         if self.valid:
-            _start_or_warn(self._keep_alive)
+            start_or_warn(self._keep_alive)
 
     def _keep_alive(self) -> None:
         while (remaining := self._remaining()) > 0:
@@ -257,33 +303,3 @@ def context_holds() -> list[Held]:
 
 def _renewal_time(grant: Grant) -> float:
     return max(grant.valid_until - grant.held_for * 2 / 3, _time.now() + MIN_RENEW_INTERVAL)
-
-
-def _call_later(process: Process, callback: Callable[[], None]) -> None:
-    """Runs `callback` after one to two `KEEPALIVE_DELAY`. A batch of callbacks shares a thread."""
-    process.pending_keepalives.append(callback)
-    if process.keepalives_scheduled:
-        return
-
-    def run_pending() -> None:
-        # Only this thread sets the flag, so a failed or interrupted start cannot leave it set.
-        process.keepalives_scheduled = True
-        time.sleep(KEEPALIVE_DELAY)
-        process.keepalives_scheduled = False
-        batch = []
-        with suppress(IndexError):
-            while True:
-                batch.append(process.pending_keepalives.popleft())
-        # The latest callback has only just been added.
-        time.sleep(KEEPALIVE_DELAY)
-        for pending in batch:
-            pending()
-
-    _start_or_warn(run_pending)
-
-
-def _start_or_warn(target: Callable[[], None]) -> None:
-    try:
-        start_thread(target)
-    except RuntimeError as error:
-        logger.warning("Cannot start the renewal thread, so the hold will expire: %s", error)

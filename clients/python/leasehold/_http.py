@@ -4,18 +4,21 @@ from __future__ import annotations
 
 import http.client
 import json
+import os
 import re
 import select
 import socket
 import threading
-import time
 import traceback
 from collections import deque
+from contextlib import closing, suppress
 from typing import Any, Callable, Dict, Mapping, Protocol
 from urllib.parse import quote, urlsplit
 
-from ._errors import error_for, unreachable
+from ._errors import Unavailable, error_for, unreachable
 from ._process import Process, current_process
+from ._process_connection import ProcessConnection
+from ._time import timer
 
 Json = Dict[str, Any]
 
@@ -23,6 +26,8 @@ MAX_IDLE_CONNECTIONS = 16
 # A reused connection that breaks within so many seconds was closed by the sidecar while idle.
 STALE_CONNECTION_WINDOW = 1.0
 SIGNAL_CHECK_INTERVAL = 0.5
+# The sidecar responds to these requests from memory, and an acquisition works without them.
+PREPARE_TIMEOUT = 2.0
 
 _NETWORK_PACKAGES = {"socket", "http", "gevent", "eventlet"}
 
@@ -34,6 +39,9 @@ class Transport(Protocol):
     """Identifies the sidecar. It has no `/servers/NAME`."""
     server_prefix: str
     """The `/servers/NAME` at the end of the configured URL, or an empty string."""
+
+    def prepare(self, query: Mapping[str, str]) -> float:
+        """Precedes each request that acquires. Returns the sidecar's TTL, or 0 if it is unknown."""
 
     def request(self, method: str, path: str, query: Mapping[str, str], timeout: float) -> Json:
         """Returns the body of a successful response. Raises `LeaseholdError` otherwise."""
@@ -58,7 +66,7 @@ class Connection(http.client.HTTPConnection):
             return
         poller = select.poll()
         poller.register(self.sock, select.POLLIN)
-        while (remaining := deadline - time.monotonic()) > 0:
+        while (remaining := deadline - timer()) > 0:
             if poller.poll(min(remaining, SIGNAL_CHECK_INTERVAL) * 1000):
                 return
         # The read that follows raises the timeout.
@@ -85,11 +93,23 @@ class HttpTransport:
     def subscribe(self, hold_id: str, refresh: Callable[[], None]) -> None:
         """Does nothing: holders learn about changes from their long poll."""
 
+    def prepare(self, query: Mapping[str, str]) -> float:
+        process = current_process()
+        if _ends_with_process(query):
+            self._ensure_registered(process)
+        elif self.url not in process.ttls:
+            with suppress(Unavailable):
+                self._exchange("GET", f"{self._prefix}/healthz", {}, PREPARE_TIMEOUT)
+        return process.ttls.get(self.url, 0)
+
     def request(self, method: str, path: str, query: Mapping[str, str], timeout: float) -> Json:
         target = self._prefix + path
         if query:
             target += "?" + "&".join(f"{key}={quote(value)}" for key, value in query.items())
-        status, content = self._exchange(method, target, timeout)
+        headers = {}
+        if _ends_with_process(query) and (own := self._process_connection()) and own.is_registered:
+            headers["Leasehold-Process"] = own.id
+        status, content = self._exchange(method, target, headers, timeout)
         try:
             body = json.loads(content)
         except (json.JSONDecodeError, UnicodeDecodeError):
@@ -101,7 +121,61 @@ class HttpTransport:
                 raise error_for(body["code"], body["message"], status)
         raise unreachable(self.url, f"another server responded with status {status}")
 
-    def _exchange(self, method: str, target: str, timeout: float) -> tuple[int, bytes]:
+    def _process_connection(self) -> ProcessConnection | None:
+        return current_process().process_connections.get(self.url)
+
+    def _ensure_registered(self, process: Process) -> None:
+        latest = self._process_connection()
+        if latest is None or latest.needs_replacement():
+            slot = process.process_connections if latest is None else latest.successor
+            new = ProcessConnection()
+            try:
+                # `setdefault` is atomic, so only one of all concurrent callers registers.
+                if (latest := slot.setdefault(self.url, new)) is new:
+                    process.process_connections[self.url] = new
+                    self._register(process, new)
+            finally:
+                new.settled.set()
+        latest.settled.wait(PREPARE_TIMEOUT)
+
+    def _register(self, process: Process, own: ProcessConnection) -> None:
+        """Until this succeeds, no hold names the id, so closing the socket releases nothing."""
+        connection = Connection(*self._address)
+        connection.timeout = PREPARE_TIMEOUT
+        process.connections.add(connection)
+        started = timer()
+        try:
+            connection.connect()
+            port = connection.sock.getsockname()[1]
+            connection.request("POST", f"{self._prefix}/processes/{own.id}?port={port}")
+            # `getresponse` would close the socket after a `Connection: close`.
+            with closing(http.client.HTTPResponse(connection.sock)) as response:
+                response.begin()
+                # Unread data would make the kernel reset the connection instead of closing it.
+                response.read()
+            self._read_headers(response)
+            if response.status == 200:
+                process.registered.append(own)
+                own.adopt(connection.sock)
+            elif response.status < 500:
+                own.reject()
+        except (OSError, http.client.HTTPException) as error:
+            if not _is_network_error(error, timed_out=timer() - started >= PREPARE_TIMEOUT * 0.9):
+                raise
+        finally:
+            _close(process, connection)
+
+    def _read_headers(self, response: http.client.HTTPResponse) -> None:
+        ttl = response.headers.get("Leasehold-Ttl", "")
+        is_number = re.fullmatch(r"[0-9]{1,6}(\.[0-9]+)?", ttl)
+        current_process().ttls[self.url] = float(ttl) if is_number else 0
+        own = self._process_connection()
+        if own and own.id == response.headers.get("Leasehold-Process-Unknown"):
+            own.unknown = True
+
+    def _exchange(
+        self, method: str, target: str, headers: Mapping[str, str], timeout: float
+    ) -> tuple[int, bytes]:
         process = current_process()
         idle = process.idle_connections.setdefault(self._address, deque())
         connection = _take_idle(process, idle)
@@ -109,18 +183,19 @@ class HttpTransport:
             reused = connection is not None
             connection = connection or Connection(*self._address)
             process.connections.add(connection)
-            started = time.monotonic()
+            started = timer()
             try:
                 connection.timeout = timeout
                 if connection.sock is not None:
                     connection.sock.settimeout(timeout)
-                connection.request(method, target)
+                connection.request(method, target, headers=headers)
                 connection.await_response(started + timeout)
                 with connection.getresponse() as response:
                     result = response.status, response.read()
+                self._read_headers(response)
             except BaseException as error:
                 _close(process, connection)
-                elapsed = time.monotonic() - started
+                elapsed = timer() - started
                 if not _is_network_error(error, timed_out=elapsed >= timeout * 0.9):
                     raise
                 if not (reused and elapsed < min(STALE_CONNECTION_WINDOW, timeout / 2)):
@@ -134,6 +209,12 @@ class HttpTransport:
                 else:
                     _close(process, connection)
                 return result
+
+
+def _ends_with_process(query: Mapping[str, str]) -> bool:
+    """Whether the request acquires something that the sidecar should release after a crash."""
+    # Windows resets the connections of a process that ends, which the sidecar ignores.
+    return "id" in query and "hold" not in query and os.name == "posix"
 
 
 def _runtime() -> object:

@@ -10,7 +10,6 @@ from ._decorator import is_async, is_async_generator, is_generator, reject_defer
 from ._errors import LockTimeout
 from ._held import Run
 from ._resource import Resource, acquire, acquire_async
-from ._scope import cancel_on_loss
 from ._status import Status, parse_status
 from ._threads import in_thread
 
@@ -62,8 +61,7 @@ class Job:
         except LockTimeout:
             return None
         async with run:
-            with cancel_on_loss(run):
-                return RunResult(run.tick, reject_deferred(await work(run)))
+            return RunResult(run.tick, reject_deferred(await work(run)))
 
     def status(self) -> Status:
         return parse_status(self._resource.status())

@@ -31,7 +31,7 @@ class Lock(Scoped):
     def __init__(
         self, resource: Resource, wait: Duration | None, *, nestable: bool = False
     ) -> None:
-        """If `nestable`, a caller that holds the lock may try once for a further hold."""
+        """If `nestable`, even a further exclusive hold is requested from the sidecar."""
         super().__init__()
         self._nestable = nestable
         self.name = resource.name
@@ -57,15 +57,15 @@ class Lock(Scoped):
             raise
 
     def try_acquire(self) -> Held | None:
-        """Returns None if others hold the lock."""
+        """Returns None if the lock is taken, also if the caller itself holds it."""
         try:
-            return self.acquire(0)
+            return acquire(self._resource.new_claim(), 0, Held)
         except LockTimeout:
             return None
 
     async def try_acquire_async(self) -> Held | None:
         try:
-            return await self.acquire_async(0)
+            return await acquire_async(self._resource.new_claim(), 0, Held)
         except LockTimeout:
             return None
 
@@ -102,14 +102,21 @@ class Lock(Scoped):
         claim = self._resource.new_claim()
         holds = holds_of_caller(claim)
         if holds and not self._nestable:
-            raise reentrant(self.name)
+            if not all(_is_shared(each) for each in (claim, *(held._claim for held in holds))):
+                raise reentrant(self.name)
+            # Waiting could deadlock: behind a writer, or with others that also hold a permit.
+            return claim, 0
         # Released programs start threads under a lock that then wait for the same lock.
         waits_for_itself = any(held._thread in (None, threading.get_ident()) for held in holds)
         return claim, 0 if waits_for_itself else seconds
 
     def _explain_timeout(self, claim: Claim) -> None:
-        if self._wait > 0 and holds_of_caller(claim):
+        if (self._wait > 0 or not self._nestable) and holds_of_caller(claim):
             raise reentrant(self.name) from None
+
+
+def _is_shared(claim: Claim) -> bool:
+    return "permits" in claim.query or claim.query.get("mode") == "read"
 
 
 @dataclass(frozen=True)

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Callable
 
 if TYPE_CHECKING:
     from ._http import Connection
+    from ._process_connection import ProcessConnection
 
 
 class Process:
@@ -22,6 +23,11 @@ class Process:
         self.pid = os.getpid()
         self.connections: set[Connection] = set()
         self.idle_connections: dict[tuple[str, int], deque[Connection]] = {}
+        self.process_connections: dict[str, ProcessConnection] = {}
+        """The latest attempt to register at each sidecar URL."""
+        self.registered: list[ProcessConnection] = []
+        self.ttls: dict[str, float] = {}
+        """The TTL of each sidecar URL that has responded, or 0 if it states none."""
         self.pending_keepalives: deque[Callable[[], None]] = deque()
         self.keepalives_scheduled = False
 

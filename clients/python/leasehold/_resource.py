@@ -35,7 +35,7 @@ class Resource:
     def new_claim(self) -> Claim:
         transport = self.transport()
         path = self._path(transport, self.collection)
-        return Claim(transport, path, self.name, self.query, is_job=self.collection == "jobs")
+        return Claim(transport, path, self.name, self.query, collection=self.collection)
 
     def status(self) -> Json:
         transport = self.transport()
@@ -65,7 +65,8 @@ def reentrant(name: str) -> ReentrantError:
     return ReentrantError(
         "REENTRANT",
         f"the caller already holds {name!r}, or was started by code that holds it. "
-        "Locks are not reentrant: pass the hold, or get it from leasehold.current().",
+        "Locks are not reentrant: pass the hold, or get it from leasehold.current(). "
+        "If another thread or task releases that hold, call its detach() before you wait.",
         409,
     )
 

@@ -2,46 +2,21 @@
 
 from __future__ import annotations
 
-import asyncio
 import sys
 from abc import ABC, abstractmethod
 from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ._held import Held, context_holds
+from ._held import Held
+from ._interrupter import Interrupter
 
 if TYPE_CHECKING:
     from collections.abc import Generator
     from types import FrameType, TracebackType
 
     from ._event import Event
-
-
-class Interrupter:
-    """Cancels the current task when an event is set, as `asyncio.timeout` does at a deadline."""
-
-    def __init__(self, event: Event) -> None:
-        task = asyncio.current_task()
-        if task is None:
-            raise RuntimeError("leasehold must be awaited inside an asyncio task")
-        self._task = task
-        self._fired = False
-        self._earlier_cancellations = task.cancelling() if sys.version_info >= (3, 11) else 0
-        self._watcher = asyncio.ensure_future(self._watch(event))
-
-    def stop(self, error: BaseException | None) -> bool:
-        """Returns whether `error` is a cancellation that nobody but this object has requested."""
-        self._watcher.cancel()
-        if not self._fired:
-            return False
-        if sys.version_info >= (3, 11) and self._task.uncancel() > self._earlier_cancellations:
-            return False
-        return isinstance(error, asyncio.CancelledError)
-
-    async def _watch(self, event: Event) -> None:
-        await event.wait_async()
-        self._fired = self._task.cancel()
 
 
 @contextmanager
@@ -57,11 +32,28 @@ def cancel_on_loss(held: Held) -> Generator[None, None, None]:
     interrupter.stop(None)
 
 
+@dataclass
+class ReleaseOnExit:
+    """Like `async with held`, but a loss does not cancel the task."""
+
+    held: Held
+
+    async def __aenter__(self) -> Held:
+        return self.held
+
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        await self.held._exit_async(error)
+
+
 @dataclass(eq=False)
 class _Block:
     held: Held
-    frame: FrameType
+    frame: FrameType | None
+    """None after the block has ended."""
     interrupter: Interrupter | None = None
+
+
+_entered: ContextVar[tuple[_Block, ...]] = ContextVar("leasehold blocks", default=())
 
 
 class Scoped(ABC):
@@ -85,7 +77,7 @@ class Scoped(ABC):
 
     def __enter__(self) -> Held:
         block = _Block(self.acquire(), sys._getframe(1))
-        self._blocks.append(block)
+        self._push_block(block)
         return block.held
 
     def __exit__(
@@ -99,7 +91,7 @@ class Scoped(ABC):
     async def __aenter__(self) -> Held:
         frame = sys._getframe(1)
         held = await self.acquire_async()
-        self._blocks.append(_Block(held, frame, Interrupter(self._interrupt_event(held))))
+        self._push_block(_Block(held, frame, Interrupter(self._interrupt_event(held))))
         return held
 
     async def _leave_async(self, frame: FrameType, error: BaseException | None) -> bool:
@@ -109,6 +101,10 @@ class Scoped(ABC):
         await block.held._exit_async(None if interrupted else error)
         return interrupted
 
+    def _push_block(self, block: _Block) -> None:
+        self._blocks.append(block)
+        _entered.set((*(each for each in _entered.get() if each.frame), block))
+
     def _pop_block(self, frame: FrameType) -> _Block:
         """Finds the block that ends. Releasing the hold of another block would be unsafe.
 
@@ -117,10 +113,9 @@ class Scoped(ABC):
         """
         blocks = self._blocks.copy()
         if len(blocks) > 1:
-            holds = context_holds()
             in_frame = [block for block in blocks if block.frame is frame]
-            in_context = [block for block in blocks if block.held in holds]
-            # A hold that was released early is in no context, and leaving its block sends nothing.
+            in_context = [block for block in blocks if block in _entered.get()]
+            # Leaving the block of a hold that was released early sends nothing.
             blocks = in_frame or in_context or [block for block in blocks if block.held._released]
         if not blocks:
             raise RuntimeError(
@@ -128,4 +123,5 @@ class Scoped(ABC):
                 "to release from elsewhere, use acquire() and Held.release()"
             )
         self._blocks.remove(blocks[-1])
+        blocks[-1].frame = None
         return blocks[-1]

@@ -26,10 +26,13 @@ def select_clock(platform: str) -> Callable[[], float]:
     """Returns a monotonic clock that keeps counting while the machine is suspended."""
     # time.monotonic() stops during suspension on Linux and macOS, but not on Windows.
     clock_id = getattr(time, "CLOCK_MONOTONIC" if platform == "darwin" else "CLOCK_BOOTTIME", None)
-    return time.monotonic if clock_id is None else partial(time.clock_gettime, clock_id)
+    # `partial` also hides the function from freezegun, under which no wait would ever end.
+    return partial(time.monotonic) if clock_id is None else partial(time.clock_gettime, clock_id)
 
 
 now = select_clock(sys.platform)
+timer = select_clock(sys.platform)
+"""The clock of timeouts. Tests that move `now` leave it alone."""
 
 
 def seconds(duration: object, option: str) -> float:

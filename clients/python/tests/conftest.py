@@ -5,10 +5,16 @@ import uuid
 from collections.abc import Callable, Iterator
 
 import pytest
+from support import TIMEOUT
 
 import leasehold
-from leasehold import _time
+from leasehold import _http, _time
 from leasehold.testing import FakeClient
+
+
+@pytest.fixture(autouse=True)
+def _register_on_an_overloaded_machine(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(_http, "PREPARE_TIMEOUT", TIMEOUT)
 
 
 @pytest.fixture

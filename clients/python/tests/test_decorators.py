@@ -75,8 +75,8 @@ def test_the_whole_body_runs_under_the_lock(fake, function, consume):
 def test_a_body_that_would_run_after_the_release_is_refused(fake, hidden):
     for run in (
         fake.lock("x")(hidden),
-        fake.job("x", every=1, at_most=60)(hidden),
-        lambda: fake.election("x").run(lambda _: hidden()),
+        fake.job("y", every=1, at_most=60)(hidden),
+        lambda: fake.election("z").run(lambda _: hidden()),
     ):
         with pytest.raises(TypeError, match="would run after the release"):
             run()

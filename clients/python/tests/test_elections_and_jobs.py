@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import asyncio
 from datetime import timedelta
+from itertools import permutations
 
 import pytest
 from support import TIMEOUT, eventually, forever, in_background
@@ -115,6 +116,10 @@ def test_work_of_the_wrong_kind_does_not_use_up_the_tick(fake):
         {"every": 60, "time_zone": "UTC"},
         {"every": 60, "retries": 101},
         {"cron": "daily"},
+        {"cron": "* * * * *", "at_least": 60},
+        {"cron": "0 1,23 * * *", "at_least": "2h"},
+        {"cron": "0 0 * * MON,WED", "at_least": "48h"},
+        {"cron": "0 0 30 2 *"},
         {"cron": "0 25 * * *"},
     ],
     ids=str,
@@ -122,3 +127,19 @@ def test_work_of_the_wrong_kind_does_not_use_up_the_tick(fake):
 def test_the_fake_rejects_the_schedules_that_the_sidecar_rejects(client, name, options):
     with pytest.raises(leasehold.InvalidArgument):
         client.job(name, at_most=60, **options).try_run(pytest.fail)
+
+
+@pytest.mark.parametrize(("first", "second"), list(permutations(["lock", "election", "job"], 2)))
+def test_a_name_has_only_one_kind(client, name, first, second):
+    def use(kind, work):
+        if kind == "job":
+            client.job(name, every="1h", at_most=600).try_run(work)
+        else:
+            with getattr(client, kind)(name, wait=TIMEOUT) as held:
+                work(held)
+
+    with pytest.raises(leasehold.Conflict):
+        use(first, lambda _: use(second, pytest.fail))
+    if first != "lock":
+        with pytest.raises(leasehold.Conflict):
+            use(second, pytest.fail)

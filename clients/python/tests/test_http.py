@@ -7,10 +7,10 @@ import sys
 import threading
 
 import pytest
-from support import TIMEOUT, eventually, grant, scripted_sidecar
+from support import TIMEOUT, Peer, eventually, grant, scripted_sidecar
 
 import leasehold
-from leasehold import _resource, _time
+from leasehold import _claim, _resource, _time
 
 
 @pytest.mark.parametrize(
@@ -164,3 +164,61 @@ def test_the_url_keeps_its_prefix_and_only_locks_go_to_its_server():
 def test_a_bad_url_is_rejected(url):
     with pytest.raises(ValueError, match="url"):
         leasehold.Client(url)
+
+
+@pytest.mark.parametrize("hold", [None, 30])
+def test_the_timeout_of_the_first_try_follows_the_ttl(monkeypatch, hold):
+    peer, timeouts = Peer(), []
+    peer.headers["Leasehold-Ttl"] = "60"
+
+    def request(method, path, query, timeout):
+        timeouts.append(timeout)
+        raise leasehold.LockTimeout("TIMEOUT", "taken", 423)
+
+    monkeypatch.setattr(_time, "now", lambda: 100.0)
+    with scripted_sidecar(pytest.fail, peer) as url:
+        client = leasehold.Client(url)
+        monkeypatch.setattr(client._transport, "request", request)
+        client.lock("x", hold=hold).try_acquire()
+        client.job("x", every=5, at_most=5, hold=hold).try_run(pytest.fail)
+    assert timeouts == [125, 125]
+
+
+@pytest.mark.parametrize("status", [403, 421, 429, 500])
+def test_a_candidate_logs_a_rejection_and_retries_until_its_wait_ends(monkeypatch, caplog, status):
+    monkeypatch.setattr(_claim, "REJECTION_RETRY_DELAY", 0)
+    rejections, terms = [(status, {"code": "ANY", "message": "not now"})] * 3, []
+
+    def respond(method, _):
+        return rejections.pop() if method == "POST" and rejections else (200, grant())
+
+    with scripted_sidecar(respond) as url:
+        with pytest.raises(leasehold.LeaseholdError, match="not now"):
+            leasehold.Client(url).election("x", wait=0).acquire()
+        leasehold.Client(url).election("x").run(terms.append)
+    assert len(terms) == 1
+    assert caplog.text.count("not now") == 1
+
+
+@pytest.mark.parametrize(("held_for", "cause"), [(600, "was paused"), (100, "at the API server")])
+def test_an_expiry_tells_a_pause_from_a_sidecar_that_cannot_renew(suspend, held_for, cause):
+    def respond(method, _):
+        return 200, grant() if method == "POST" else grant(heldFor=held_for, releaseRequested="")
+
+    with scripted_sidecar(respond) as url:
+        held = leasehold.Client(url).lock("x").acquire()
+        assert held.release_requested.wait(TIMEOUT)
+        suspend(601)
+        with pytest.raises(leasehold.LockLost, match=cause):
+            held.release()
+
+
+@pytest.mark.parametrize(("held_for", "cause"), [(600, "no leasehold"), (100, "at the API server")])
+def test_a_failed_last_request_does_not_hide_why_a_hold_expired(suspend, held_for, cause):
+    responses = [(200, grant(heldFor=held_for)), (200, grant())]
+    with scripted_sidecar(lambda *_: responses.pop() if responses else None) as url:
+        held = leasehold.Client(url).lock("x").acquire()
+        eventually(lambda: held._last_error)
+        suspend(601)
+        with pytest.raises(leasehold.LockLost, match=cause):
+            held.check()

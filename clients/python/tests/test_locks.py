@@ -10,6 +10,7 @@ from contextlib import ExitStack
 from datetime import timedelta
 
 import pytest
+from freezegun import freeze_time
 from support import TIMEOUT, WatchedLock, eventually, in_background
 
 import leasehold
@@ -199,3 +200,59 @@ def test_an_exit_stack_leaves_its_block_after_an_early_release(fake):
         stack.enter_context(lock).release()
         rival_hold = rival.run(lock.__enter__)
     assert rival_hold.valid
+
+
+def test_a_holder_gets_further_permits_but_never_waits_for_them(client, name):
+    semaphore = client.semaphore(name, 3, wait=None)
+    with semaphore, semaphore, semaphore.try_acquire():
+        assert semaphore.try_acquire() is None
+        with pytest.raises(leasehold.ReentrantError, match="detach"):
+            semaphore.acquire()
+
+
+def test_a_reader_reads_again_unless_a_writer_waits(client, name):
+    lock = client.read_write_lock(name, wait=None)
+
+    def blocks_readers():
+        if held := lock.read.try_acquire():
+            held.release()
+        return held is None
+
+    with lock.read, lock.read:
+        assert lock.write.try_acquire() is None
+        with pytest.raises(leasehold.ReentrantError):
+            lock.write.acquire()
+        writing = in_background(lock.write.acquire)
+        eventually(blocks_readers)
+        with pytest.raises(leasehold.ReentrantError):
+            lock.read.acquire()
+    writing.result(TIMEOUT).release()
+
+
+def test_a_caller_can_wait_for_a_hold_that_it_has_detached(client, name):
+    lock = WatchedLock(client.lock(name, wait=TIMEOUT))
+    first = client.lock(name).acquire()
+    assert lock.try_acquire() is None
+    first.detach()
+    in_background(lambda: (eventually(lock.has_waiter), first.release()))
+    with lock as second:
+        assert second.fence > first.fence
+
+
+@pytest.mark.parametrize("method", ["release", "detach"])
+def test_an_inner_exit_stack_leaves_the_outer_permit_alone(fake, method):
+    semaphore = fake.semaphore("x", 2)
+    with semaphore as outer:
+        with ExitStack() as stack:
+            getattr(stack.enter_context(semaphore), method)()
+        assert outer.valid
+
+
+def test_waits_end_under_freezegun(fake):
+    with freeze_time("2026-01-01"):
+        assert not fake.rival("x").should_stop.wait(0.01)
+        with pytest.raises(leasehold.LockTimeout):
+            fake.lock("x", wait=0.01).acquire()
+        fake.set_unavailable()
+        with pytest.raises(leasehold.Unavailable):
+            fake.lock("y", wait=0.1).acquire()

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import re
+import select
+import sys
 import threading
 from pathlib import Path
 from unittest.mock import AsyncMock, Mock
 
 import pytest
-from support import TIMEOUT
+from support import TIMEOUT, python
 
 import leasehold
 
@@ -18,10 +20,13 @@ README = Path(__file__).parents[1].joinpath("README.md").read_text(encoding="utf
 pytestmark = pytest.mark.filterwarnings("default")
 
 
+def code_of(heading):
+    return re.search(rf"# {heading}\n.*?```python\n(.*?)```", README, re.DOTALL)[1]
+
+
 def run_block(heading, **names):
-    code = re.search(rf"# {heading}\n.*?```python\n(.*?)```", README, re.DOTALL)[1]
     namespace = {"__name__": "readme", "leasehold": leasehold, **names}
-    exec(compile(code, heading, "exec", dont_inherit=True), namespace)
+    exec(compile(code_of(heading), heading, "exec", dont_inherit=True), namespace)
     return namespace
 
 
@@ -102,9 +107,25 @@ def test_django_commits_under_the_lock_and_rolls_back_after_a_loss(fake):
 
 
 def test_celery_beat(fake):
-    write_report = Mock()
+    write_report = Mock(side_effect=[ConnectionError, None])
     app = run_block("Celery beat", write_report=write_report)["app"]
     task = app.tasks[app.conf.beat_schedule["report"]["task"]]
-    for _ in range(3):
-        task.apply().get()
-    write_report.assert_called_once()
+    assert [task.apply().state for _ in range(3)] == ["FAILURE", "SUCCESS", "IGNORED"]
+    assert write_report.call_count == 2
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs setpriv")
+@pytest.mark.parametrize("ending", ["crash", "loss"])
+def test_a_subprocess_ends_with_the_hold(ending):
+    setup = """
+import leasehold.testing, signal
+client = leasehold.testing.FakeClient()
+signal.signal(signal.SIGTERM, lambda *_: client.lose("backup"))
+command = ["sh", "-c", "echo working; exec cat"]
+"""
+    with python(setup + code_of("Crashes and subprocesses"), "") as holder:
+        assert holder.stdout.readline() == "working\n"
+        holder.kill() if ending == "crash" else holder.terminate()
+        # The pipe ends only when both processes have ended.
+        assert select.select([holder.stdout], [], [], TIMEOUT)[0]
+        assert holder.stdout.read() == ""

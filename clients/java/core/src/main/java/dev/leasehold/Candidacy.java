@@ -56,7 +56,8 @@ public final class Candidacy implements AutoCloseable {
                 });
             } catch (InterruptedException e) {
                 // Only `closed` ends the campaign.
-            } catch (Exception e) {
+            } catch (Throwable e) {
+                // An Error must not end this thread either: the process would live on, but never lead again.
                 if (!closed) Sidecar.LOG.log(Level.WARNING, "Campaigning again in " + election + " after a failure", e);
             }
             delayMillis = term == null ? REJECTION_DELAY_MILLIS : CAMPAIGN_DELAY_MILLIS;

@@ -10,7 +10,8 @@ import java.util.Optional;
  * copy. Waiters are served in order.
  *
  * <p>It is not reentrant. A thread that acquires a name that it already holds through the same
- * client gets an {@link AlreadyHeldException}, whatever the mode.
+ * client gets an {@link AlreadyHeldException}. A further permit or read lock is granted if that
+ * needs no waiting. See also {@link Hold#detach}.
  */
 public final class DistributedLock {
     private static final int MAX_REASON_LENGTH = 256;
@@ -46,7 +47,7 @@ public final class DistributedLock {
     }
 
     /**
-     * Takes the lock unless others hold it. If the holder seems dead, this can take the sidecar's TTL
+     * Takes the lock unless it is held. If the holder seems dead, this can take the sidecar's TTL
      * (15 seconds by default) plus the lock delay.
      *
      * @throws UnavailableException if it is unknown whether others hold the lock
@@ -54,7 +55,7 @@ public final class DistributedLock {
     public Optional<Hold> tryAcquire() throws InterruptedException {
         try {
             return Optional.of(acquire(Duration.ZERO));
-        } catch (LockTimeoutException e) {
+        } catch (LockTimeoutException | AlreadyHeldException e) {
             return Optional.empty();
         }
     }
@@ -127,9 +128,12 @@ public final class DistributedLock {
     /**
      * Sets how long the sidecar keeps the lock of a process that has stopped renewing it: at least a
      * second, and 30 seconds by default.
+     *
+     * <p>Without this option, the sidecar also releases the lock as soon as this process ends. With
+     * it, subprocesses have time to stop.
      */
     public DistributedLock withRenewalTimeout(Duration timeout) {
-        return with("hold", Durations.requireAtLeast("the renewal timeout", timeout, Duration.ofSeconds(1)));
+        return new DistributedLock(acquirer, resource, options.withRenewalTimeout(timeout));
     }
 
     /**

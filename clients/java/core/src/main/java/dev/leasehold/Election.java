@@ -1,7 +1,6 @@
 package dev.leasehold;
 
 import java.time.temporal.ChronoUnit;
-import java.util.Map;
 import java.util.Objects;
 
 /**
@@ -13,10 +12,12 @@ import java.util.Objects;
 public final class Election {
     private final Acquirer acquirer;
     private final Resource resource;
+    private final Options options;
 
-    Election(Acquirer acquirer, Resource resource) {
+    Election(Acquirer acquirer, Resource resource, Options options) {
         this.acquirer = acquirer;
         this.resource = resource;
+        this.options = options;
     }
 
     /**
@@ -25,7 +26,7 @@ public final class Election {
      * @throws LockLostException if leadership was lost, unless the callback throws an exception of its own
      */
     public <E extends Exception> void lead(Action<Hold, E> leader) throws E, InterruptedException {
-        Hold term = acquirer.acquire(resource, Map.of(), ChronoUnit.FOREVER.getDuration());
+        Hold term = acquirer.acquire(resource, options.values(), ChronoUnit.FOREVER.getDuration());
         Scope scope = new Scope(term);
         term.whenReleaseRequested().thenRun(scope::interrupt);
         scope.<Void, E>call(hold -> {

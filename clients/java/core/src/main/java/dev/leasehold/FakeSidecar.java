@@ -10,14 +10,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
-import java.util.regex.Pattern;
 
 /** The sidecar's API in memory. It checks those arguments that the client leaves to the sidecar. */
 final class FakeSidecar implements Transport {
     /** The validity that a sidecar with the default TTL grants at most. */
     private static final long MAX_VALIDITY_NANOS = Duration.ofSeconds(12).toNanos();
     private static final int MAX_METADATA_LENGTH = 256;
-    private static final Pattern CRON = Pattern.compile("@[a-z]+|([-\\w*?/,#+]+\\s+){4,5}[-\\w*?/,#+]+");
+    private static final int MAX_CLAIMS = 1_000;
 
     /** Locks, elections and jobs share one namespace. */
     private record Key(String server, String name) {}
@@ -111,6 +110,9 @@ final class FakeSidecar implements Transport {
             if (target.permitsDisagree(claim)) {
                 return error(409, "PERMITS_DISAGREE", "the holders of " + target.resource + " state other permits");
             }
+            if (claims.values().stream().filter(other -> other.end == null).count() >= MAX_CLAIMS) {
+                return error(429, "SERVER_LIMIT", "the sidecar already holds or awaits " + MAX_CLAIMS + " locks");
+            }
             claims.put(request.id(), claim);
             target.queue.add(claim);
             target.reconcile();
@@ -136,11 +138,9 @@ final class FakeSidecar implements Transport {
         if (resource.server() != null && claim.nanos("lockDelay", Duration.ZERO) > 0) {
             return "locks of a lock server have no lockDelay";
         }
-        if (parameters.containsKey("cron") && !CRON.matcher(parameters.get("cron").strip()).matches()) {
-            return "cron needs minute, hour, day of the month, month and day of the week, or a second before these";
-        }
         long atLeast = claim.nanos("atLeast", Duration.ZERO);
-        if (parameters.containsKey("every") && atLeast >= claim.nanos("every", Duration.ZERO)) {
+        Duration cronGap = parameters.containsKey("cron") ? FakeCron.shortestGap(parameters.get("cron")) : Duration.ZERO;
+        if (resource.kind() == Resource.Kind.JOB && atLeast >= claim.nanos("every", cronGap)) {
             return "atLeast must be shorter than the time between ticks";
         }
         if (resource.kind() == Resource.Kind.LOCK && atLeast > claim.nanos("atMost", Durations.MAX)) {

@@ -10,13 +10,22 @@ import java.util.Map;
  * A response that confirms a hold. {@code releaseRequest} is null unless somebody asks for the
  * lock, and {@code tick} is null except for a job.
  */
-record Grant(BigInteger fence, long endNanos, long endWallMillis, String releaseRequest, Instant tick, int tryNumber) {
+record Grant(
+        BigInteger fence,
+        Duration heldFor,
+        long endNanos,
+        long endWallMillis,
+        String releaseRequest,
+        Instant tick,
+        int tryNumber) {
     /** Validity counts from before the request, so a delayed response cannot extend it. */
     static Grant parse(Map<String, Object> body, long sentNanos, long sentWallMillis) {
-        BigDecimal seconds = ((BigDecimal) body.get("waited")).add((BigDecimal) body.get("heldFor"));
+        BigDecimal heldFor = (BigDecimal) body.get("heldFor");
+        BigDecimal seconds = ((BigDecimal) body.get("waited")).add(heldFor);
         Duration validity = Duration.ofMillis(seconds.movePointRight(3).longValue());
         return new Grant(
                 new BigInteger((String) body.get("fence")),
+                Duration.ofMillis(heldFor.movePointRight(3).longValue()),
                 sentNanos + validity.toNanos(),
                 sentWallMillis + validity.toMillis(),
                 (String) body.get("releaseRequested"),

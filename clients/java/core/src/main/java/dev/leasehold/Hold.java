@@ -19,6 +19,8 @@ public class Hold implements AutoCloseable {
     /** If timeouts shrank with the validity, every response of a slow sidecar would come too late. */
     private static final Duration MIN_RENEWAL_TIMEOUT = Duration.ofSeconds(5);
     private static final Duration RELEASE_RETRY_PERIOD = Duration.ofSeconds(3);
+    /** A renewal for less than this shows that the sidecar cannot extend the hold. */
+    private static final Duration MIN_EXTENSION = Duration.ofMillis(500);
 
     private final Sidecar sidecar;
     private final Resource resource;
@@ -33,7 +35,7 @@ public class Hold implements AutoCloseable {
     private boolean closed;
     private RuntimeException renewalError;
     private Future<?> timer;
-    private Runnable onEnd;
+    private Runnable disown;
 
     Hold(Sidecar sidecar, Resource resource, String id, Grant grant) {
         this.sidecar = sidecar;
@@ -93,6 +95,19 @@ public class Hold implements AutoCloseable {
     }
 
     /**
+     * Declares that another thread will close this hold. The thread that acquired it can then wait
+     * for the same lock like any other thread, without an {@link AlreadyHeldException}.
+     *
+     * @return this hold
+     */
+    public final Hold detach() {
+        synchronized (monitor) {
+            disown.run();
+        }
+        return this;
+    }
+
+    /**
      * Releases the hold, even on an interrupted thread. Further calls do nothing. If the sidecar is
      * unreachable, a warning is logged and the hold expires there.
      *
@@ -126,10 +141,10 @@ public class Hold implements AutoCloseable {
         throw new LockLostException(lost.code(), lost.getMessage(), lost.getCause());
     }
 
-    /** Starts the renewals. {@code onEnd} must not block; it runs when the hold is closed or lost. */
-    final void start(Runnable onEnd) {
+    /** Starts the renewals. {@code disown} must not block; it runs when the hold is closed, lost or detached. */
+    final void start(Runnable disown) {
         synchronized (monitor) {
-            this.onEnd = onEnd;
+            this.disown = disown;
             if (grant.releaseRequest() != null) releaseRequest.fire(grant.releaseRequest());
             Duration delay = Durations.min(RENEWAL_START_DELAY, grant.remaining(sidecar.clock).dividedBy(3));
             timer = Threads.schedule(delay, () -> {
@@ -154,7 +169,7 @@ public class Hold implements AutoCloseable {
 
     private void end() {
         timer.cancel(false);
-        onEnd.run();
+        disown.run();
     }
 
     /** Returns the remaining validity, or zero. Records the loss if the validity has run out. */
@@ -163,12 +178,19 @@ public class Hold implements AutoCloseable {
             if (closed || loss.value().isPresent()) return Duration.ZERO;
             Duration remaining = grant.remaining(sidecar.clock);
             if (remaining.isZero()) {
-                String message = resource + " was not renewed in time or has reached atMost, so others can get it;"
-                        + " stop the work that it protects";
+                String message = resource + " has expired, so others can get it; stop the work that it protects. "
+                        + expiryCause();
                 lose(new LockLostException("EXPIRED", message, renewalError));
             }
             return remaining;
         }
+    }
+
+    private String expiryCause() {
+        if (renewalError != null) return "Its renewal failed: " + renewalError.getMessage();
+        return grant.heldFor().compareTo(MIN_EXTENSION) < 0
+                ? "It has reached atMost, or the sidecar could not renew it in the cluster: see the sidecar's log."
+                : "It was not renewed in time: this process or the sidecar was paused or overloaded.";
     }
 
     /** Runs on the timer, so the loss is reported on time even while a renewal hangs. */

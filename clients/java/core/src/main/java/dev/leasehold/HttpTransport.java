@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.util.StringJoiner;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
+import java.util.regex.Pattern;
 
 /** The HTTP API of docs/openapi.json. */
 final class HttpTransport implements Transport {
@@ -22,20 +23,27 @@ final class HttpTransport implements Transport {
             .proxy(HttpClient.Builder.NO_PROXY)
             .build();
 
+    /** Shorter than the time for which the sidecar keeps the place of a disconnected waiter. */
+    private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(2);
+    private static final Pattern SECONDS = Pattern.compile("\\d{1,7}(\\.\\d{1,9})?");
+
     private final String baseUrl;
+    private final ProcessConnection process;
+    private volatile Duration ttl = Duration.ZERO;
 
     HttpTransport(String baseUrl) {
         this.baseUrl = baseUrl;
+        process = ProcessConnection.to(baseUrl);
     }
 
     @Override
     public Response send(Request request) throws IOException, InterruptedException {
-        HttpRequest httpRequest = HttpRequest.newBuilder(uri(request))
-                .method(method(request.operation()), HttpRequest.BodyPublishers.noBody())
-                .timeout(request.timeout())
-                .build();
-        // sendAsync would complete on the common pool, which application code can occupy.
-        HttpResponse<String> response = CLIENT.send(httpRequest, info -> bodyWithin(request.timeout()));
+        HttpRequest.Builder builder = HttpRequest.newBuilder(uri(request))
+                .method(method(request.operation()), HttpRequest.BodyPublishers.noBody());
+        if (request.operation() == Operation.ACQUIRE && !request.parameters().containsKey("hold")) {
+            process.id().ifPresent(id -> builder.header("Leasehold-Process", id));
+        }
+        HttpResponse<String> response = exchange(builder, request.timeout());
         try {
             return new Response(response.statusCode(), Json.parseObject(response.body()));
         } catch (IllegalArgumentException e) {
@@ -44,8 +52,34 @@ final class HttpTransport implements Transport {
     }
 
     @Override
+    public Duration ttl() {
+        return ttl;
+    }
+
+    @Override
+    public void discoverTtl() throws InterruptedException {
+        if (!ttl.isZero()) return;
+        try {
+            exchange(HttpRequest.newBuilder(URI.create(baseUrl + "/healthz")), PROBE_TIMEOUT);
+        } catch (IOException e) {
+            // The next request reports an unreachable sidecar.
+        }
+    }
+
+    @Override
     public String toString() {
         return baseUrl;
+    }
+
+    private HttpResponse<String> exchange(HttpRequest.Builder request, Duration timeout)
+            throws IOException, InterruptedException {
+        // sendAsync would complete on the common pool, which application code can occupy.
+        HttpResponse<String> response = CLIENT.send(request.timeout(timeout).build(), info -> bodyWithin(timeout));
+        response.headers().firstValue("Leasehold-Process-Unknown").ifPresent(process::forget);
+        response.headers().firstValue("Leasehold-Ttl")
+                .filter(SECONDS.asMatchPredicate())
+                .ifPresent(seconds -> ttl = Duration.parse("PT" + seconds + "S"));
+        return response;
     }
 
     /** The timeout of an HttpRequest ends with the headers, so the body needs its own. */

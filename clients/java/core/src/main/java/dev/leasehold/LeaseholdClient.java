@@ -23,20 +23,22 @@ public final class LeaseholdClient {
     private static final String DEFAULT_URL = "http://127.0.0.1:7117";
     private static final Pattern SIDECAR_URL =
             Pattern.compile("(https?://[^/?#]+[^?#]*?)(?:/servers/([^/?#]+))?/*");
-    private static final Pattern SERVER_NAME = Pattern.compile("[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?");
+    private static final Pattern SERVER_NAME = Pattern.compile("[-_.A-Za-z0-9]{1,1024}");
     private static final int MAX_PERMITS = 1_000_000;
 
     private final Acquirer acquirer;
     /** Null for locks in Leases. */
     private final String server;
+    private final Options defaults;
 
     LeaseholdClient(Transport transport, Clock clock) {
-        this(new Acquirer(new Sidecar(transport, clock)), null);
+        this(new Acquirer(new Sidecar(transport, clock)), null, new Options(Map.of()));
     }
 
-    private LeaseholdClient(Acquirer acquirer, String server) {
+    private LeaseholdClient(Acquirer acquirer, String server, Options defaults) {
         this.acquirer = acquirer;
         this.server = server;
+        this.defaults = defaults;
     }
 
     /** Returns a client of the sidecar at {@code LEASEHOLD_URL}, or else at http://127.0.0.1:7117. */
@@ -64,7 +66,15 @@ public final class LeaseholdClient {
         if (!SERVER_NAME.matcher(name).matches()) {
             throw new IllegalArgumentException("'" + name + "' is not the name of a lock server's Service");
         }
-        return new LeaseholdClient(acquirer, name);
+        return new LeaseholdClient(acquirer, name, defaults);
+    }
+
+    /**
+     * Returns a client that applies {@link DistributedLock#withRenewalTimeout} to all its locks,
+     * elections and jobs. Use it if their work runs in subprocesses.
+     */
+    public LeaseholdClient withRenewalTimeout(Duration timeout) {
+        return new LeaseholdClient(acquirer, server, defaults.withRenewalTimeout(timeout));
     }
 
     /** Returns an exclusive lock. It is also the write lock that belongs to {@link #readLock}. */
@@ -87,7 +97,7 @@ public final class LeaseholdClient {
 
     /** Returns a leader election. */
     public Election election(String name) {
-        return new Election(acquirer, new Resource(Resource.Kind.ELECTION, null, name));
+        return new Election(acquirer, new Resource(Resource.Kind.ELECTION, null, name), defaults);
     }
 
     /**
@@ -121,12 +131,12 @@ public final class LeaseholdClient {
     }
 
     private DistributedLock lock(String name, Map<String, String> options) {
-        return new DistributedLock(acquirer, new Resource(Resource.Kind.LOCK, server, name), new Options(options));
+        return new DistributedLock(acquirer, new Resource(Resource.Kind.LOCK, server, name), defaults.with(options));
     }
 
     private Job job(String name, Map<String, String> schedule, Duration atMost) {
         Durations.requireBetween("atMost", atMost, Duration.ofSeconds(1), Duration.ofDays(7));
-        Options options = new Options(schedule).with("atMost", Durations.format(atMost));
+        Options options = defaults.with(schedule).with("atMost", Durations.format(atMost));
         return new Job(acquirer, new Resource(Resource.Kind.JOB, null, name), options);
     }
 }

@@ -13,7 +13,7 @@ public class LeaseholdException extends RuntimeException {
         this.status = status;
     }
 
-    /** Returns a stable code from docs/errors.md, such as {@code PERMITS_DISAGREE}. */
+    /** Returns a stable code from docs/reference/errors.md, such as {@code PERMITS_DISAGREE}. */
     public String code() {
         return code;
     }

@@ -5,10 +5,8 @@ final class Scope {
     /** The sidecar stores no more of the error of a job. */
     private static final int MAX_FAILURE_LENGTH = 512;
 
-    private final Thread thread = Thread.currentThread();
+    private final Interrupter interrupter = new Interrupter();
     private final Hold hold;
-    private boolean ended;
-    private boolean interrupted;
 
     Scope(Hold hold) {
         this.hold = hold;
@@ -16,10 +14,8 @@ final class Scope {
     }
 
     /** Interrupts the work, but never what the thread does after it. */
-    synchronized void interrupt() {
-        if (ended || interrupted) return;
-        interrupted = true;
-        thread.interrupt();
+    void interrupt() {
+        interrupter.interrupt();
     }
 
     /** Returns null if the work has stopped at an interrupt of this scope that was not for a loss. */
@@ -29,7 +25,7 @@ final class Scope {
             result = task.call(hold);
         } catch (Throwable error) {
             String failure = error.toString();
-            boolean stoppedByScope = end() && error instanceof InterruptedException;
+            boolean stoppedByScope = interrupter.end() && error instanceof InterruptedException;
             try {
                 hold.close(failure.substring(0, Math.min(failure.length(), MAX_FAILURE_LENGTH)));
             } catch (LockLostException lost) {
@@ -39,15 +35,8 @@ final class Scope {
             if (stoppedByScope) return null;
             throw error;
         }
-        end();
+        interrupter.end();
         hold.close();
         return result;
-    }
-
-    /** Clears the interrupt of this scope, and returns whether there was one. */
-    private synchronized boolean end() {
-        ended = true;
-        if (interrupted) Thread.interrupted();
-        return interrupted;
     }
 }

@@ -20,8 +20,11 @@ final class Sidecar {
     private static final String UNREACHABLE = "UNREACHABLE";
     /** How much longer than its {@code wait} a request may take. */
     private static final Duration WAIT_MARGIN = Duration.ofSeconds(5);
-    /** For requests without a wait. The sidecar may need a TTL to see that a holder is dead. */
+    /** For requests without a wait. */
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(30);
+    /** How much longer than two TTLs an acquisition without a wait may take. */
+    private static final Duration TAKEOVER_MARGIN = Duration.ofSeconds(15);
+    private static final Duration OVERLOAD_DELAY = Duration.ofSeconds(1);
     /** The sidecar responds to a release after its write to the cluster. */
     private static final Duration RELEASE_TIMEOUT = Duration.ofSeconds(15);
     /** For the release after a failure, which delays the report of that failure. */
@@ -61,13 +64,21 @@ final class Sidecar {
                     throw e;
                 } catch (UnavailableException e) {
                     // Even a try survives one lost response, such as on a connection that was just closed.
-                    if (attempt == 1 && e.code().equals(UNREACHABLE)) continue;
+                    if (attempt == 1 && e.code().equals(UNREACHABLE)) {
+                        // The attempt may also have timed out because the TTL is long.
+                        transport.discoverTtl();
+                        continue;
+                    }
                     Duration remaining = remaining(wait, start);
                     if (attempt == 2 && !remaining.isZero()) {
                         LOG.log(Level.WARNING, "Still waiting for " + resource + ": " + e.getMessage());
                     }
                     Thread.sleep(Durations.min(remaining, RETRY_DELAY).toMillis());
                     if (remaining.compareTo(RETRY_DELAY) <= 0) throw e;
+                } catch (LeaseholdException e) {
+                    if (e.status() != 429 || resource.kind() != Resource.Kind.ELECTION) throw e;
+                    if (attempt == 1) LOG.log(Level.WARNING, "Still waiting for " + resource + ": " + e.getMessage());
+                    Thread.sleep(OVERLOAD_DELAY.toMillis());
                 }
             }
         } finally {
@@ -132,9 +143,14 @@ final class Sidecar {
         Map<String, String> parameters = new HashMap<>(options);
         if (resource.kind() != Resource.Kind.JOB) parameters.put("wait", Durations.format(remaining));
         Duration timeout = wait.isZero()
-                ? REQUEST_TIMEOUT.plus(Durations.parse(options.getOrDefault("lockDelay", "0ms")))
+                ? tryTimeout().plus(Durations.parse(options.getOrDefault("lockDelay", "0ms")))
                 : remaining.plus(WAIT_MARGIN);
         return new Request(Operation.ACQUIRE, resource, id, parameters, timeout);
+    }
+
+    /** The sidecar needs a TTL to find out that a holder is dead; the second TTL is a margin. */
+    private Duration tryTimeout() {
+        return Durations.max(REQUEST_TIMEOUT, transport.ttl().multipliedBy(2).plus(TAKEOVER_MARGIN));
     }
 
     private Duration remaining(Duration wait, long start) {

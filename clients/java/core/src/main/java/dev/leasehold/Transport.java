@@ -18,6 +18,14 @@ interface Transport {
     /** After an IOException, it is unknown whether the sidecar has carried out the request. */
     Response send(Request request) throws IOException, InterruptedException;
 
+    /** Returns the TTL that the sidecar has stated, or zero while it is unknown. */
+    default Duration ttl() {
+        return Duration.ZERO;
+    }
+
+    /** Requests the TTL if it is unknown. It stays unknown after a failure. */
+    default void discoverTtl() throws InterruptedException {}
+
     /** Announces a new hold, so that the fake can notify it before a test's next statement. */
     default void register(String id, Hold hold) {}
 }

@@ -102,7 +102,8 @@ class DistributedLockTest {
     void aThreadCannotWaitForItselfButOtherThreadsCan() throws Exception {
         Hold hold = lock.acquire();
         assertThrows(AlreadyHeldException.class, lock::acquire);
-        assertThrows(AlreadyHeldException.class, fixture.client.readLock("x")::tryAcquire);
+        assertThrows(AlreadyHeldException.class, fixture.client.readLock("x")::acquire);
+        assertTrue(lock.tryAcquire().isEmpty());
         fixture.client.server("other").lock("x").acquire().close();
         FutureTask<Hold> waiter = Fixture.inThread(lock::acquire);
         Fixture.awaitWaiters(lock, 1);
@@ -169,5 +170,60 @@ class DistributedLockTest {
                 () -> lock.withMetadata(Map.of("a", List.of())));
         calls.forEach(call -> assertThrows(IllegalArgumentException.class, call));
         assertEquals(List.of(), fixture.requests(Operation.ACQUIRE));
+    }
+
+    @Test
+    void aThreadGetsFurtherPermitsAndWaitsOnlyAfterItHasDetachedAll() throws Exception {
+        DistributedLock semaphore = fixture.client.semaphore("x", 2);
+        Hold first = semaphore.acquire();
+        Hold second = semaphore.acquire().detach();
+        assertTrue(semaphore.tryAcquire().isEmpty());
+        assertThrows(AlreadyHeldException.class, semaphore::acquire);
+        first.detach();
+        Fixture.inThread(() -> {
+            Fixture.awaitWaiters(semaphore, 1);
+            first.close();
+            return null;
+        });
+        semaphore.acquire().close();
+        second.close();
+    }
+
+    @Test
+    void aReaderGetsAnotherReadLockUnlessAWriterWaits() throws Exception {
+        DistributedLock read = fixture.client.readLock("x");
+        Hold first = read.acquire();
+        read.acquire().close();
+        assertThrows(AlreadyHeldException.class, lock::acquire);
+        FutureTask<Hold> writer = Fixture.inThread(lock::acquire);
+        Fixture.awaitWaiters(lock, 1);
+        assertThrows(AlreadyHeldException.class, read::acquire);
+        first.close();
+        writer.get().close();
+    }
+
+    @Test
+    void theFirstTryOutlastsATakeoverWithALongTtl() throws Exception {
+        Transport slow = new Transport() {
+            private Duration ttl = Duration.ZERO;
+
+            @Override
+            public Response send(Request request) throws IOException, InterruptedException {
+                boolean tooShort = request.timeout().compareTo(LONG.multipliedBy(2)) <= 0;
+                if (request.operation() == Operation.ACQUIRE && tooShort) throw new IOException("timed out");
+                return fixture.sidecar.send(request);
+            }
+
+            @Override
+            public Duration ttl() {
+                return ttl;
+            }
+
+            @Override
+            public void discoverTtl() {
+                ttl = LONG;
+            }
+        };
+        new LeaseholdClient(slow, fixture.clock).lock("x").tryAcquire().orElseThrow().close();
     }
 }

@@ -70,4 +70,24 @@ class ElectionTest {
         candidacy.close();
         assertFalse(election.status().held());
     }
+
+    @Test
+    void aCandidacyCampaignsAgainAfterAnError() throws Exception {
+        BlockingQueue<Hold> terms = new LinkedBlockingQueue<>();
+        Candidacy candidacy = election.start(term -> {
+            terms.add(term);
+            throw new StackOverflowError();
+        });
+        assertEquals(-1, terms.take().fence().compareTo(terms.take().fence()));
+        candidacy.close();
+    }
+
+    @Test
+    void aCandidateWaitsWhileTheSidecarIsAtItsLimit() throws Exception {
+        fixture.intercept.put(Transport.Operation.ACQUIRE, request -> {
+            fixture.intercept.clear();
+            return FakeSidecar.error(429, "SERVER_LIMIT", "too many");
+        });
+        election.lead(term -> assertTrue(term.isValid()));
+    }
 }

@@ -69,4 +69,13 @@ class HttpTest {
             assertThrows(IllegalArgumentException.class, () -> LeaseholdClient.create(url), url);
         }
     }
+
+    @Test
+    void theTtlIsReadFromAResponse() throws Exception {
+        try (SocketSidecar sidecar = new SocketSidecar(404)) {
+            HttpTransport transport = new HttpTransport(sidecar.url());
+            while (transport.ttl().isZero()) transport.discoverTtl();
+            assertEquals(Duration.ofMillis(90_500), transport.ttl());
+        }
+    }
 }

@@ -1,12 +1,15 @@
 package dev.leasehold;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.sun.net.httpserver.HttpExchange;
 import java.io.File;
 import java.io.IOException;
+import java.net.Socket;
+import java.net.SocketTimeoutException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -60,6 +63,30 @@ class ProgramsTest {
             assertEquals(
                     List.of("POST /locks/large?id=ID&wait=2147483647ms", "DELETE /locks/large/ID"),
                     server.requests.subList(0, 2));
+        }
+    }
+
+    @Test
+    void onlyTheEndOfTheProcessClosesItsConnection() throws Exception {
+        String newer = System.getenv().getOrDefault("JAVA_21_HOME", JAVA_HOME);
+        for (String javaHome : Stream.of(JAVA_HOME, newer).distinct().toList()) {
+            try (SocketSidecar sidecar = new SocketSidecar(200)) {
+                String java = Path.of(javaHome, "bin", "java").toString();
+                var builder = new ProcessBuilder(java, "-XX:TieredStopAtLevel=1", "-cp", classes.toString(), "Survivor");
+                builder.environment().put("LEASEHOLD_URL", sidecar.url());
+                Process process = builder.redirectError(ProcessBuilder.Redirect.INHERIT).start();
+                try {
+                    assertEquals("shutting down", process.inputReader().readLine());
+                    Socket socket = sidecar.registrations.take().socket();
+                    socket.setSoTimeout(50);
+                    assertThrows(SocketTimeoutException.class, socket.getInputStream()::read);
+                    process.getOutputStream().close();
+                    socket.setSoTimeout(0);
+                    assertEquals(-1, socket.getInputStream().read());
+                } finally {
+                    process.destroyForcibly();
+                }
+            }
         }
     }
 

@@ -20,6 +20,10 @@ final class StubServer implements AutoCloseable {
     StubServer(HttpHandler handler) throws IOException {
         server.createContext("/", exchange -> {
             String uri = exchange.getRequestURI().toString().replaceAll("[-0-9a-f]{36}", "ID");
+            if (uri.contains("/processes/")) {
+                respond(exchange, 404, "{}");
+                return;
+            }
             requests.add(exchange.getRequestMethod() + " " + uri);
             handler.handle(exchange);
         });

@@ -1,6 +1,6 @@
 package dev.leasehold.shedlock;
 
-import dev.leasehold.AlreadyHeldException;
+import dev.leasehold.DistributedLock;
 import dev.leasehold.Hold;
 import dev.leasehold.LeaseholdClient;
 import dev.leasehold.LeaseholdException;
@@ -19,8 +19,8 @@ import net.javacrumbs.shedlock.support.LockException;
  * Keeps the locks of {@code @SchedulerLock} in leasehold.
  *
  * <p>{@code lockAtLeastFor} is stored in the cluster, so it outlasts the Pod. The lock of a crashed
- * process is free after about 30 seconds, even if {@code lockAtMostFor} is longer. For the same
- * reason a task can lose its lock early: the thread that took the lock is then interrupted.
+ * process is free at once, or after a {@code lockAtMostFor} of less than 30 seconds. A task whose
+ * renewals fail loses its lock early: the thread that took the lock is then interrupted.
  */
 public final class LeaseholdLockProvider implements ExtensibleLockProvider {
     private static final Duration MIN_RENEWAL_TIMEOUT = Duration.ofSeconds(1);
@@ -49,8 +49,9 @@ public final class LeaseholdLockProvider implements ExtensibleLockProvider {
      */
     @Override
     public Optional<SimpleLock> lock(LockConfiguration configuration) {
-        Duration atLeast = remainingAtLeast(configuration);
-        return tryAcquire(configuration, atLeast).map(hold -> {
+        return tryAcquire(configuration).map(hold -> {
+            // The sidecar counts atLeast from the request, so a slow takeover has used up part of it.
+            Duration atLeast = remainingAtLeast(configuration);
             Owner owner = new Owner(Thread.currentThread(), configuration.getName());
             holds.put(owner, hold);
             return new TaskLock(hold, scheduler, atLeast, () -> holds.remove(owner, hold)).start(configuration);
@@ -70,16 +71,16 @@ public final class LeaseholdLockProvider implements ExtensibleLockProvider {
         return clamp(remaining, Duration.ZERO, configuration.getLockAtLeastFor());
     }
 
-    private Optional<Hold> tryAcquire(LockConfiguration configuration, Duration atLeast) {
-        // TaskLock enforces lockAtMostFor, because the sidecar's atMost cannot be extended.
-        Duration renewalTimeout = clamp(configuration.getLockAtMostFor(), MIN_RENEWAL_TIMEOUT, MAX_RENEWAL_TIMEOUT);
+    private Optional<Hold> tryAcquire(LockConfiguration configuration) {
+        DistributedLock lock = client.lock(configuration.getName()).withAtLeast(remainingAtLeast(configuration));
+        // TaskLock enforces lockAtMostFor, because the sidecar's atMost cannot be extended. A renewal timeout
+        // enforces it for a process that hangs, but turns off the release at the end of the process.
+        Duration atMost = configuration.getLockAtMostFor();
+        if (atMost.compareTo(MAX_RENEWAL_TIMEOUT) < 0) {
+            lock = lock.withRenewalTimeout(clamp(atMost, MIN_RENEWAL_TIMEOUT, MAX_RENEWAL_TIMEOUT));
+        }
         try {
-            return client.lock(configuration.getName())
-                    .withAtLeast(atLeast)
-                    .withRenewalTimeout(renewalTimeout)
-                    .tryAcquire();
-        } catch (AlreadyHeldException e) {
-            return Optional.empty();
+            return lock.tryAcquire();
         } catch (LeaseholdException e) {
             throw new LockException("Cannot lock " + configuration.getName() + ": " + e.getMessage(), e);
         } catch (InterruptedException e) {

@@ -1,6 +1,7 @@
 package dev.leasehold.shedlock;
 
 import dev.leasehold.Hold;
+import dev.leasehold.Interrupter;
 import dev.leasehold.LockLostException;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
@@ -21,6 +22,7 @@ final class TaskLock {
     private final Scheduler scheduler;
     private final Runnable onUnlock;
     private final Thread thread = Thread.currentThread();
+    private final Interrupter interrupter = new Interrupter();
     /** The end of the lockAtLeastFor that the cluster has stored. */
     private final Duration storedAtLeastEnd;
 
@@ -30,7 +32,6 @@ final class TaskLock {
     private Duration atLeastEnd;
     private Future<?> timer;
     private boolean unlocked;
-    private boolean interrupted;
 
     TaskLock(Hold hold, Scheduler scheduler, Duration storedAtLeast, Runnable onUnlock) {
         this.hold = hold;
@@ -53,6 +54,7 @@ final class TaskLock {
             if (!hold.isValid()) {
                 // No unlock follows a failed extension. A release would let others in while the task still runs.
                 Optional.ofNullable(hold.whenLost().getNow(null)).ifPresent(this::interruptTask);
+                if (interrupter.end()) thread.interrupt();
                 detach();
                 return Optional.empty();
             }
@@ -66,7 +68,7 @@ final class TaskLock {
     }
 
     private void unlock() {
-        if (interrupted && Thread.currentThread() == thread) Thread.interrupted();
+        interrupter.end();
         detach();
         Duration remaining = atLeastEnd.minus(scheduler.now());
         // The sidecar stores atLeast only at the acquisition. A later end needs the hold itself.
@@ -97,8 +99,7 @@ final class TaskLock {
 
     private void interruptTask(LockLostException loss) {
         if (unlocked || scheduler.now().compareTo(atMostEnd) >= 0) return;
-        interrupted = true;
-        thread.interrupt();
+        interrupter.interrupt();
         LOG.log(Level.WARNING, "Interrupted the task of lock " + hold.name() + ": " + loss.getMessage());
     }
 

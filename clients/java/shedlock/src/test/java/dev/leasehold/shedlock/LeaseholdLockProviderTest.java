@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.leasehold.FakeLeasehold;
+import dev.leasehold.LockLostException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -67,6 +68,20 @@ class LeaseholdLockProviderTest {
         lock.unlock();
         assertFalse(Thread.interrupted());
         assertEquals(Optional.empty(), provider.currentHold("task"));
+    }
+
+    @Test
+    void aLostLockInsideALostTaskLeavesTheTaskInterrupted() {
+        SimpleLock lock = lock(HOUR, ZERO).orElseThrow();
+        assertThrows(LockLostException.class, () -> fake.client().lock("item").run(HOUR, item -> {
+            fake.lose("task");
+            while (!Thread.interrupted()) Thread.yield();
+            fake.lose("item");
+            while (!Thread.currentThread().isInterrupted()) Thread.yield();
+        }));
+        assertTrue(Thread.currentThread().isInterrupted());
+        lock.unlock();
+        assertFalse(Thread.interrupted());
     }
 
     @Test

@@ -1,0 +1,43 @@
+"""Starts the threads that renew holds."""
+
+from __future__ import annotations
+
+import time
+from contextlib import suppress
+from typing import Callable
+
+from ._claim import logger
+from ._process import Process, start_thread
+
+# Most holds end sooner than so many seconds, and never need a thread.
+KEEPALIVE_DELAY = 0.05
+
+
+def call_later(process: Process, callback: Callable[[], None]) -> None:
+    """Runs `callback` after one to two `KEEPALIVE_DELAY`. A batch of callbacks shares a thread."""
+    process.pending_keepalives.append(callback)
+    if process.keepalives_scheduled:
+        return
+
+    def run_pending() -> None:
+        # Only this thread sets the flag, so a failed or interrupted start cannot leave it set.
+        process.keepalives_scheduled = True
+        time.sleep(KEEPALIVE_DELAY)
+        process.keepalives_scheduled = False
+        batch = []
+        with suppress(IndexError):
+            while True:
+                batch.append(process.pending_keepalives.popleft())
+        # The latest callback has only just been added.
+        time.sleep(KEEPALIVE_DELAY)
+        for pending in batch:
+            pending()
+
+    start_or_warn(run_pending)
+
+
+def start_or_warn(target: Callable[[], None]) -> None:
+    try:
+        start_thread(target)
+    except RuntimeError as error:
+        logger.warning("Cannot start the renewal thread, so the hold will expire: %s", error)

@@ -1,0 +1,85 @@
+"""The connection whose end tells the sidecar that this process has ended."""
+
+from __future__ import annotations
+
+import _socket
+import errno
+import math
+import os
+import socket
+from contextlib import closing
+
+from . import _time
+from ._event import Event
+
+# Seconds until the next registration, after an older sidecar or a tunnel has caused a rejection.
+REJECTION_BACKOFF = 60.0
+
+
+class ProcessConnection:
+    """Keeps a bare descriptor, which nothing in this package ever closes.
+
+    The garbage collector and interpreter shutdown would close a socket object while threads still
+    work, and the sidecar would release their locks.
+    """
+
+    def __init__(self) -> None:
+        self.id = os.urandom(16).hex()
+        self.settled = Event()
+        """Set when the registration has succeeded or failed."""
+        self.retry_at = -math.inf
+        self.unknown = False
+        """Whether the sidecar has reported that it does not know the id."""
+        self.successor: dict[str, ProcessConnection] = {}
+        self._file: tuple[int, os.stat_result] | None = None
+
+    def adopt(self, sock: socket.socket) -> None:
+        """Keeps the connection of `sock` open for good, also after `sock` is closed."""
+        import fcntl
+
+        # The copy is inheritable, because `exec` does not end the process. It is above the
+        # standard streams, which programs redirect.
+        try:
+            fd = fcntl.fcntl(sock.fileno(), fcntl.F_DUPFD, 3)
+        except OSError as error:
+            if error.errno != errno.EMFILE:
+                raise
+        else:
+            self._file = fd, os.fstat(fd)
+
+    def reject(self) -> None:
+        self.retry_at = _time.now() + REJECTION_BACKOFF
+
+    @property
+    def fd(self) -> int | None:
+        """None without a registration, or if the program has closed the descriptor."""
+        if self._file is None:
+            return None
+        fd, identity = self._file
+        try:
+            return fd if os.path.samestat(os.fstat(fd), identity) else None
+        except OSError as error:
+            if error.errno != errno.EBADF:
+                raise
+            return None
+
+    @property
+    def is_registered(self) -> bool:
+        return self._file is not None and not self.unknown
+
+    def needs_replacement(self) -> bool:
+        if not self.settled or _time.now() < self.retry_at:
+            return False
+        if self.unknown or (fd := self.fd) is None:
+            return True
+        # Without this check, the first hold after a restart of the sidecar would name the old id.
+        # `_socket` is never monkey-patched.
+        try:
+            with closing(_socket.socket(fileno=os.dup(fd))) as copy:
+                copy.setblocking(False)
+                copy.recv(1, socket.MSG_PEEK)
+        except OSError as error:
+            if error.errno is None:
+                raise  # A signal handler has raised it.
+            return isinstance(error, ConnectionError)
+        return True

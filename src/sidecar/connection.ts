@@ -1,0 +1,56 @@
+import type { ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import { invalid } from '../util/errors.ts';
+
+/** `fin` is a clean close by the peer. `doubt` is anything else: a reset, data, or a close by the sidecar. */
+export type ConnectionEnd = 'fin' | 'doubt';
+
+/**
+ * Dedicates the connection of a request to detecting the end of the client's process.
+ *
+ * @param port - the local port that the client has stated
+ * @param onEnd - called once, and never synchronously
+ * @throws LeaseholdError `INVALID_ARGUMENT` if something other than the client's process could close the connection
+ */
+export type Dedicate = (port: number, onEnd: (end: ConnectionEnd) => void) => void;
+
+const LOOPBACK = ['127.0.0.1', '::1'];
+
+const requestCounts = new WeakMap<Socket, number>();
+
+/** Must be called for every request, because a connection that carries several requests may belong to a pool. */
+export function trackRequest(socket: Socket, response: ServerResponse): Dedicate {
+  requestCounts.set(socket, (requestCounts.get(socket) ?? 0) + 1);
+  return (port, onEnd) => {
+    const { remoteAddress = '', remotePort } = socket;
+    if (remotePort !== port || !LOOPBACK.includes(remoteAddress)) {
+      throw invalid(
+        `port is ${String(port)}, but the connection comes from ${remoteAddress} port ${String(remotePort)}: connect directly, without a proxy or tunnel`,
+      );
+    }
+    if (!isDedicated(socket) || !response.shouldKeepAlive) {
+      throw invalid('open a new HTTP/1.1 connection for this request alone, and keep it open');
+    }
+    // Node starts the idle timeout when the response has been sent.
+    response.once('finish', () => socket.setTimeout(0));
+    watch(socket, onEnd);
+  };
+}
+
+/** False once the sidecar has closed its side, because the peer's FIN may then be only a reaction. */
+function isDedicated(socket: Socket): boolean {
+  return socket.writable && requestCounts.get(socket) === 1;
+}
+
+function watch(socket: Socket, onEnd: (end: ConnectionEnd) => void): void {
+  let isOver = false;
+  const report = (end: ConnectionEnd): void => {
+    if (isOver) return;
+    isOver = true;
+    onEnd(end);
+  };
+  // Run before the HTTP server's listener, which closes the sidecar's side.
+  socket.prependListener('end', () => report(isDedicated(socket) ? 'fin' : 'doubt'));
+  socket.on('data', () => report('doubt'));
+  socket.on('close', () => report('doubt'));
+}

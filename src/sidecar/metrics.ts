@@ -1,0 +1,79 @@
+import { Counter, Gauge, Histogram, Registry, collectDefaultMetrics } from 'prom-client';
+import type { LeaseholdEvent } from '../util/events.ts';
+import { computed } from '../operator/metrics/computed.ts';
+import { serveProbes } from '../operator/metrics/probe-server.ts';
+import type { Sidecar } from './sidecar.ts';
+
+/** How often the event loop's delay is measured. The default of 10 ms would keep an idle sidecar busy. */
+const TICK_MS = 1_000;
+const BUCKETS_SECONDS = [0.01, 0.05, 0.25, 1, 5, 30, 60, 300, 900, 3_600];
+
+/**
+ * The Prometheus metrics of a sidecar. `docs/reference/metrics.md` explains each one. They have a server of their own:
+ * Prometheus connects from outside the Pod, and must not reach the locks.
+ */
+export class SidecarMetrics {
+  readonly registry = new Registry();
+  readonly #port: number;
+  #sidecar: Sidecar | undefined;
+  #server: { stop(): Promise<void> } | undefined;
+  readonly #events = this.#counter('events_total', 'Events of the client, by type.', 'type');
+  readonly #responses = this.#counter('responses_total', 'Responses, by HTTP status.', 'code');
+  readonly #wait = this.#histogram('lock_wait_seconds', 'Time from request to grant.');
+  readonly #hold = this.#histogram('lock_hold_seconds', 'How long locks were held.');
+
+  /** @param port - 0 for any free port */
+  constructor(port: number) {
+    this.#port = port;
+    const gauge = computed(this.registry, Gauge);
+    for (const [name, help] of [
+      ['holders', 'Locks, terms and runs that programs hold.'],
+      ['waiters', 'Locks, terms and runs that programs wait for.'],
+    ] as const) {
+      gauge(`leasehold_sidecar_${name}`, help, [], () => [
+        [{}, this.#sidecar?.countClaims()[name] ?? 0],
+      ]);
+    }
+    // `increase()` misses the first event of a series that did not exist before. Alerts need these from the start.
+    for (const type of ['lost', 'session-lost', 'leadership-lost', 'run-failed', 'api-trouble']) {
+      this.#events.inc({ type }, 0);
+    }
+    for (const code of [410, 429, 503]) this.#responses.inc({ code }, 0);
+  }
+
+  observe(event: LeaseholdEvent): void {
+    this.#events.inc({ type: event.type });
+    if (event.type === 'acquired') this.#wait.observe(event.waitedMs / 1_000);
+    else if (event.type === 'released') this.#hold.observe(event.heldMs / 1_000);
+  }
+
+  readonly countResponse = (code: number): void => this.#responses.inc({ code });
+
+  /**
+   * Serves the metrics on all interfaces.
+   *
+   * @returns the port
+   * @throws the error of `listen`
+   */
+  async listen(sidecar: Sidecar): Promise<number> {
+    this.#sidecar = sidecar;
+    collectDefaultMetrics({ register: this.registry, eventLoopMonitoringPrecision: TICK_MS });
+    const server = await serveProbes({ isReady: () => true, registry: this.registry }, this.#port);
+    this.#server = server;
+    return server.port;
+  }
+
+  async close(): Promise<void> {
+    await this.#server?.stop();
+  }
+
+  #counter(name: string, help: string, label: string): Counter {
+    const registers = [this.registry];
+    return new Counter({ name: `leasehold_sidecar_${name}`, help, labelNames: [label], registers });
+  }
+
+  #histogram(name: string, help: string): Histogram {
+    const options = { help, buckets: BUCKETS_SECONDS, registers: [this.registry] };
+    return new Histogram({ name: `leasehold_sidecar_${name}`, ...options });
+  }
+}
