@@ -65,6 +65,7 @@ export async function runDemo(options: DemoOptions, show: Show): Promise<Stats> 
 
 class Demo implements FaultTarget, WorkersObserver {
   readonly player = new ManualControls(this);
+  readonly canFreeze = process.platform !== 'win32';
   readonly #options: DemoOptions;
   readonly #show: Show;
   readonly #cluster: Cluster;

@@ -15,6 +15,8 @@ export type WorkerStep =
 export interface FaultTarget {
   /** Sends SIGKILL. */
   kill(worker: string): void;
+  /** False on Windows, which has no SIGSTOP. */
+  readonly canFreeze: boolean;
   /** Sends SIGSTOP. */
   freeze(worker: string): void;
   /** Sends SIGCONT. */
@@ -84,11 +86,14 @@ export class FaultScheduler {
    * @param mayBegin - checked before each fault; returns false if the demo would end before the recovery
    */
   async run(signal: AbortSignal, mayBegin: () => boolean): Promise<void> {
-    const faults = [...INITIAL_FAULTS];
+    const isPossible = (fault: Fault): boolean =>
+      fault !== 'freeze-holder' || this.#target.canFreeze;
+    const faults = INITIAL_FAULTS.filter(isPossible);
+    const weights = FAULT_WEIGHTS.filter(([fault]) => isPossible(fault));
     while (!signal.aborted) {
       await pause(this.#gapMs * this.#random.between(0.75, 1.25), undefined, { signal });
       if (!mayBegin()) continue;
-      await this.#inject(faults.shift() ?? this.#random.weighted(FAULT_WEIGHTS), signal);
+      await this.#inject(faults.shift() ?? this.#random.weighted(weights), signal);
     }
   }
 

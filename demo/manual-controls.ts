@@ -70,6 +70,7 @@ export class ManualControls implements PanelSource {
     const worker = workers.find((one) => one.name === name);
     const isServer = orders.servers.some((one) => one.name === name);
     if (!worker && !isServer) return undefined;
+    if (how !== 'kill' && !this.#stage.canFreeze) return undefined;
     this.#begun.abort();
     if (isServer) void this.#stage.killServer(name);
     else if (how === 'thaw') this.#stage.thaw(name);
@@ -110,6 +111,7 @@ export class ManualControls implements PanelSource {
       happened: this.#events,
       latest: this.#latest,
       isManual: this.#begun.signal.aborted,
+      canFreeze: this.#stage.canFreeze,
     });
   }
 }

@@ -21,12 +21,13 @@ export interface ManualState {
   readonly latest: DemoEvent | undefined;
   /** Whether the user injects the faults manually. If true, the demo injects no automatic faults. */
   readonly isManual: boolean;
+  readonly canFreeze: boolean;
 }
 
 /** Builds the demo's panel for the dashboard. Has no side effects. */
 export function panelOf(board: Board, manual: ManualState): Panel {
   return {
-    title: 'Kill or freeze a worker',
+    title: manual.canFreeze ? 'Kill or freeze a worker' : 'Kill a worker',
     text: 'Five workers write to one account, and only the one that has the lock may write. With the lock it gets a fencing token: a number higher than all before.',
     hint: hintOf(board, manual),
     groups: [
@@ -65,6 +66,8 @@ function hintOf({ lock, workers, ttlSeconds }: Board, manual: ManualState): stri
   if (latest?.type === 'refused') {
     return `The account has refused the late write of ${latest.worker}. It would have undone what others wrote meanwhile.`;
   }
+  if (!manual.canFreeze)
+    return 'Windows cannot freeze a process. To see freezes, run the demo in WSL.';
   return isManual
     ? 'Freeze a worker, wait until another one has the lock, and resume the frozen one.'
     : 'The demo kills and freezes workers by itself, until you press a button.';
@@ -78,7 +81,8 @@ function workerCard(worker: WorkerRow, board: Board, manual: ManualState): Card 
     ? { label: 'Resume', act: `thaw ${name}`, isDisabled }
     : { label: 'Freeze', act: `freeze ${name}`, isDisabled };
   const kill: PanelButton = { label: 'Kill', act: `kill ${name}`, isDisabled };
-  return { name, figure: '', ...stateOf(worker, board, manual), buttons: [freeze, kill] };
+  const buttons = manual.canFreeze ? [freeze, kill] : [kill];
+  return { name, figure: '', ...stateOf(worker, board, manual), buttons };
 }
 
 function stateOf(

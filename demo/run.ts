@@ -10,6 +10,7 @@ Five processes take turns on a lock and elect a leader, on an embedded
 Kubernetes API server: no cluster is needed, and nothing is left behind. They
 also lock orders through two lock servers. From time to time, one of them is
 killed or frozen. A terminal shows a live view; a pipe gets one line per event.
+Windows cannot freeze a process, so there the demo only kills.
 
 Meanwhile, Pods take turns on another lock, by the label leasehold.dev/lock. The
 operator is the real one. The kubelet is simulated, so no container runs.

@@ -20,7 +20,7 @@ export function addKubeconfigOptions(command: Command): Command {
       '--kubeconfig <file>',
       "kubeconfig file (default: the Pod's service account, else kubectl's kubeconfig)",
     )
-    .option('--context <name>', 'context of the kubeconfig (default: its current one)');
+    .option('--context <name>', 'kubeconfig context (default: the current context)');
 }
 
 /**
@@ -33,15 +33,15 @@ export function addClusterOptions(command: Command): Command {
     'namespace of the Lease (default: that of the context or the Pod)',
   );
   return addKubeconfigOptions(command)
-    .addOption(new Option('--cluster <name>', 'cluster of the kubeconfig').hideHelp())
-    .addOption(new Option('--user <name>', 'user of the kubeconfig').hideHelp())
-    .addOption(new Option('--as <user>', 'act as this user').hideHelp())
+    .addOption(new Option('--cluster <name>', 'kubeconfig cluster to use').hideHelp())
+    .addOption(new Option('--user <name>', 'kubeconfig user to use').hideHelp())
+    .addOption(new Option('--as <user>', 'impersonate this user').hideHelp())
     .addOption(
-      new Option('--as-group <group>', 'act as a member of this group; may be repeated')
+      new Option('--as-group <group>', 'impersonate this group; may be repeated')
         .argParser(repeated)
         .hideHelp(),
     )
-    .addOption(new Option('--as-uid <uid>', 'act as the user with this UID').hideHelp())
+    .addOption(new Option('--as-uid <uid>', 'impersonate this UID').hideHelp())
     .addOption(
       new Option('--request-timeout <duration>', 'how long a request may take').hideHelp(),
     );

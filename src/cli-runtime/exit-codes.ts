@@ -79,7 +79,7 @@ const CHILD_COMMAND_CODES: readonly ExitCodeHelp[] = [
   ['73', 'the Lease or the namespace cannot be used: it belongs to another program, or is missing'],
   ['126', 'the command was found, but cannot be executed'],
   ['127', 'the command was not found'],
-  ['128+n', 'signal n ended the command, or leasehold while it waited'],
+  ['128+n', 'signal n ended the command, or ended leasehold while it was waiting'],
 ];
 
 /** Formats the exit code section of `--help`, for CLI commands that run a child command. */

@@ -19,7 +19,24 @@ export function portOf(flag: string, text: string, min: 0 | 1 = 0): number {
  */
 export function sidecarPort(flag: string | undefined, env: NodeJS.ProcessEnv): number {
   if (flag !== undefined) return portOf('--port', flag);
-  const text = env.LEASEHOLD_SIDECAR_PORT ?? '';
-  // Ignore a URL. If a Service is named leasehold-sidecar, the kubelet sets this variable to `tcp://IP:PORT`.
-  return text === '' || text.includes('://') ? 7117 : portOf('LEASEHOLD_SIDECAR_PORT', text);
+  return portInVariable('LEASEHOLD_SIDECAR_PORT', env) ?? 7117;
+}
+
+/**
+ * The port of the sidecar's metrics: `--metrics-port`, otherwise `LEASEHOLD_SIDECAR_METRICS_PORT`, otherwise none.
+ *
+ * @throws LeaseholdError `INVALID_ARGUMENT`
+ */
+export function sidecarMetricsPort(
+  flag: string | undefined,
+  env: NodeJS.ProcessEnv,
+): number | undefined {
+  if (flag !== undefined) return portOf('--metrics-port', flag);
+  return portInVariable('LEASEHOLD_SIDECAR_METRICS_PORT', env);
+}
+
+function portInVariable(name: string, env: NodeJS.ProcessEnv): number | undefined {
+  const text = env[name] ?? '';
+  // Ignore a URL. For a Service named leasehold-sidecar, the kubelet sets LEASEHOLD_SIDECAR_PORT to `tcp://IP:PORT`.
+  return text === '' || text.includes('://') ? undefined : portOf(name, text);
 }

@@ -16,22 +16,24 @@ import { addServerCommand } from './commands/server-command.ts';
 import { addSidecarCommand } from './commands/sidecar-command.ts';
 import { addWatchCommand } from './commands/watch-command.ts';
 
-/** All commands, in the order of `--help`. They import large modules only when they run, so that `--help` is fast. */
-export const COMMANDS: readonly ((program: Command) => void)[] = [
-  addExecCommand,
-  addElectCommand,
-  addRunCommand,
-  addLsCommand,
-  addDescribeCommand,
-  addWatchCommand,
-  addRepairCommands,
-  addFenceCommand,
-  addDoctorCommand,
-  addDashboardCommand,
-  addServerCommand,
-  addSidecarCommand,
-  addProbeCommand,
-  addOperatorCommand,
-  addDevCommand,
-  addCompletionCommand,
+type AddCommands = (program: Command) => void;
+
+/** The commands by task, in the order of `--help`. */
+const GROUPS: readonly (readonly [heading: string, commands: readonly AddCommands[]])[] = [
+  ['Basic Commands:', [addExecCommand, addElectCommand, addRunCommand]],
+  [
+    'Inspection and Troubleshooting Commands:',
+    [addLsCommand, addDescribeCommand, addWatchCommand, addDoctorCommand, addDashboardCommand],
+  ],
+  ['Repair and Maintenance Commands:', [addRepairCommands]],
+  [
+    'Cluster Component Commands:',
+    [addOperatorCommand, addServerCommand, addSidecarCommand, addProbeCommand],
+  ],
+  ['Setup and Development Commands:', [addDevCommand, addFenceCommand, addCompletionCommand]],
 ];
+
+/** All commands, in the order of `--help`. They import large modules only when they run, so that `--help` is fast. */
+export const COMMANDS: readonly AddCommands[] = GROUPS.flatMap(([heading, commands]) =>
+  commands.map((add) => (program: Command) => add(program.commandsGroup(heading))),
+);

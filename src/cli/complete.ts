@@ -22,7 +22,7 @@ const KINDS_BY_COMMAND: Readonly<Record<string, readonly Facts['kind'][]>> = {
   resign: ['election'],
   revoke: ['session'],
   pause: ['schedule'],
-  resume: ['schedule'],
+  resume: ['schedule', 'lock'],
   trigger: ['schedule'],
   server: ['server'],
 };

@@ -1,29 +1,32 @@
 import { Command, CommanderError } from 'commander';
-import { VERSION, checkRuntime } from '../client/version.ts';
+import { COMMIT, VERSION, checkRuntime } from '../client/version.ts';
 import { EXIT } from '../cli-runtime/exit-codes.ts';
 import { commandFirst } from './command-first.ts';
 import { COMMANDS } from './commands.ts';
 import { isLocal, setProgramName } from '../cli-runtime/invocation.ts';
 import { exitCodeOfError } from '../cli-runtime/exit-code-of.ts';
 import { print, flushStdout } from '../cli-runtime/output/stdout.ts';
+import { printMessage } from '../cli-runtime/stderr.ts';
 
 const MANUAL = `
-Inside a Pod it uses the Pod's service account, elsewhere the kubeconfig that
-kubectl uses. As kubectl-leasehold on the PATH it is a plugin: 'kubectl
-leasehold exec ...'.
+In a Pod, leasehold uses the Pod's service account. Elsewhere it uses the same
+kubeconfig as kubectl. With kubectl-leasehold on the PATH, it is also a kubectl
+plugin: 'kubectl leasehold exec ...'.
 
 Commands that use the cluster also take kubectl's --as, --as-group, --as-uid,
 --cluster, --user and --request-timeout. 'leasehold -n billing ls' works, too.
 
-Each command has a manual, such as 'leasehold exec --help'.`;
+Each command has its own help, such as 'leasehold exec --help'.`;
 
 /** @param programName - how the user invokes the program, such as `npx leasehold` */
 function createProgram(programName: string): Command {
   const program = new Command(programName)
     .description('Distributed locks and leader election on Kubernetes Leases.')
-    .version(VERSION, '-V, --version', 'print the version')
-    .helpOption('-h, --help', 'print this')
+    .version(VERSION, '-V, --version', 'print the version, and the commit on stderr')
+    .helpOption('-h, --help', 'print this help')
     .helpCommand(false)
+    // List only the names of commands, as kubectl does, so that each summary fits on one line.
+    .configureHelp({ subcommandTerm: (command) => command.name() })
     .enablePositionalOptions()
     .exitOverride()
     .showHelpAfterError(`leasehold: see '${programName} --help' or '${programName} COMMAND --help'`)
@@ -68,12 +71,20 @@ export async function start(name: string): Promise<void> {
       await createProgram(programName).parseAsync(commandFirst(words), { from: 'user' });
     }
   } catch (error) {
+    if (error instanceof CommanderError && error.code === 'commander.version') await printCommit();
     if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? 0 : EXIT.usage;
     else process.exitCode = exitCodeOfError(error);
   }
   await flushStdout();
   // Do not wait for timers and idle connections of the library.
   process.exit();
+}
+
+/** Prints to stderr, because scripts expect nothing but the version on stdout. */
+async function printCommit(): Promise<void> {
+  if (COMMIT === undefined) return;
+  await flushStdout();
+  printMessage(`built from commit ${COMMIT}`);
 }
 
 /** Prints the completions for the last word. */

@@ -49,7 +49,7 @@ export class Supervisor {
     this.#announcements = Announcements.open();
     if (!this.#announcements) {
       log(
-        'neither /dev/shm nor the directory for temporary files can be written to, so the locks of the command wait for their ttl if it dies; mount an emptyDir at /tmp',
+        'neither /dev/shm nor the directory for temporary files can be written to, so if the command dies, its locks are freed only after their ttl; mount an emptyDir at /tmp',
       );
     }
   }
@@ -78,7 +78,7 @@ export class Supervisor {
     try {
       await this.#reclaim(this.#announcements.read(), shutdown);
     } catch (error) {
-      this.#log(`the locks of the command wait for their ttl: ${textOf(error)}`);
+      this.#log(`the locks of the command are freed only after their ttl: ${textOf(error)}`);
     } finally {
       this.#announcements.close();
     }
@@ -209,7 +209,7 @@ export class Supervisor {
     if (this.#hasWarnedOfIndirectChild) return;
     this.#hasWarnedOfIndirectChild = true;
     this.#log(
-      `process ${String(pid)} uses leasehold and is not the command itself, so its death cannot be detected and its locks then wait for their ttl; ${REMEDY}`,
+      `process ${String(pid)} uses leasehold and is not the command itself, so its death cannot be detected and its locks are then freed only after their ttl; ${REMEDY}`,
     );
   }
 }

@@ -1,3 +1,4 @@
+import type { Command } from '../../diagnosis/problem.ts';
 import { shellWord } from './escape.ts';
 
 /**
@@ -84,6 +85,18 @@ export function cmd(literals: TemplateStringsArray, ...values: readonly Argument
   return text.replace(/^leasehold /, `${current.program} `) + (inPod === -1 ? flags : '');
 }
 
+/** Like {@link cmd}, for the command of a remedy. */
+export function commandText([program, ...words]: Command): string {
+  const flags = flagText(words.includes('--as') ? CLUSTER_FLAGS : KUBECTL_FLAGS);
+  const name = program === 'leasehold' ? current.program : program;
+  return [name, ...words.map(quoted)].join(' ') + flags;
+}
+
+/** Formats a command without connection flags, for readers other than the user of this process. */
+export function plainCommandText(command: Command): string {
+  return command.map(quoted).join(' ');
+}
+
 /**
  * Like {@link cmd}, for Helm. Returns undefined if a connection flag has no Helm equivalent, because Helm might then
  * use another cluster or user.
@@ -131,5 +144,5 @@ function flagText(flags: Flags): string {
 
 /** Quotes a shell word if necessary. Typical paths, selectors, email addresses and EKS context names stay unquoted. */
 function quoted(value: string): string {
-  return /^[\w./-][\w./:@=-]*$/.test(value) ? value : shellWord(value);
+  return /^[\w./-][\w./:@=,-]*$/.test(value) ? value : shellWord(value);
 }

@@ -1,4 +1,4 @@
-/** The version of the formats of `-o json`, which `docs/cli-json.md` describes. */
+/** The version of the formats of `-o json`, which `docs/reference/cli-json.md` describes. */
 const API_VERSION = 'cli.leasehold.dev/v1';
 
 /** Serializes the JSON form of a document as YAML, without the trailing newline. Undefined for `-o json`. */

@@ -26,9 +26,10 @@ export function ownerText(
 }
 
 /** Says how long a Pod holds its lock. */
-export function podHoldText({ until, atMostSeconds }: PodLockView): string {
-  if (atMostSeconds === null) return until === 'ready' ? 'until it is ready' : 'until it ends';
-  return `${until === 'ready' ? 'until it is ready, ' : ''}at most ${durationText(atMostSeconds)}`;
+export function podHoldText({ until, untilExited, atMostSeconds }: PodLockView): string {
+  const event = until === 'ready' ? 'it is ready' : untilExited && `container ${untilExited} exits`;
+  if (atMostSeconds === null) return `until ${event ?? 'it ends'}`;
+  return `${event ? `until ${event}, ` : ''}at most ${durationText(atMostSeconds)}`;
 }
 
 export function isGroup({ holders }: Pick<LockView, 'holders'>): boolean {

@@ -11,13 +11,16 @@ const WORDS = new RegExp(`(?<=^| )(?:${COMMAND}(?= |$)|[^ ]*)`, 'g');
  */
 export function wrapped(text: string, width: number): string[] {
   const lines: string[] = [];
+  let isAfterCommand = false;
   for (const word of text.match(WORDS) ?? []) {
     const last = lines.at(-1);
-    if (last !== undefined && last.length + 1 + word.length <= width) {
+    if (last !== undefined && !isAfterCommand && last.length + 1 + word.length <= width) {
       lines[lines.length - 1] = `${last} ${word}`;
     } else {
       lines.push(word);
     }
+    // Only commands contain spaces. A command ends its line, so that it is easy to copy.
+    isAfterCommand = word.includes(' ');
   }
   return lines;
 }

@@ -27,18 +27,18 @@ Examples
 `;
 
 const EXIT_CODES = plainExitCodesHelp([
-  ['71', 'the port is taken'],
+  ['71', 'the port is in use'],
   ['128+n', 'ended by signal n: 130 after Ctrl-C'],
 ]);
 
 export function addDashboardCommand(program: Command): void {
   const command = program
     .command('dashboard')
-    .summary('show locks in the browser, and what is stuck')
+    .summary('show locks, elections and their problems in the browser')
     .description('Shows locks, elections and jobs in the browser, and what needs attention.')
     .usage('[options]')
-    .option('--port <number>', 'listen here instead of on a free port')
-    .option('--no-open', 'print the address, but open no browser')
+    .option('--port <number>', 'port to listen on (default: any free port)')
+    .option('--no-open', 'print the URL, but do not open a browser')
     .option('--read-only', 'hide all buttons that change something');
   addClusterOptions(command)
     .addHelpText('after', MANUAL + EXIT_CODES)

@@ -13,8 +13,9 @@ The name is the one that applications use, or the name of the Lease. If several
 match, a lock comes first, then an election, then a session. A lock that nobody
 holds or waits for has no Lease, so there is nothing to describe.
 
-'since' is a time by the writer's clock. Ages compare it with the API server's
-clock. A process considers its locks lost when a fifth of the TTL is left.
+'since' comes from the clock of the process that wrote it. Ages compare it with
+the API server's clock. A process considers its locks lost when a fifth of the
+TTL is left.
 
 With --server it queries that lock server like an application. Otherwise it is
 read-only, and needs the verb list on leases. With list on events it also shows
@@ -39,7 +40,9 @@ export function addDescribeCommand(program: Command): void {
     .description('Shows everything about one lock, election or session.')
     .usage('NAME [options]')
     .argument('<name>', 'a lock, an election, or a session')
-    .addOption(new Option('-o, --output <format>', 'output for programs').choices(['json', 'yaml']))
+    .addOption(
+      new Option('-o, --output <format>', 'machine-readable output').choices(['json', 'yaml']),
+    )
     .option('--server <name>', 'the lock server that has the lock');
   addClusterOptions(command)
     .addHelpText('after', MANUAL + EXIT_CODES)

@@ -32,7 +32,7 @@ leasehold, and for tests.
 Lock servers are built in: leasehold.server('orders') works with any name. If
 you run 'leasehold server orders' yourself, that server is used instead.
 
-It prints a line for your shell. In another terminal:
+It prints an export command for your shell. In another terminal, run:
   export KUBECONFIG=...                         the line that it printed
   kubectl get leases --watch
   leasehold exec demo -- sleep 30
@@ -62,7 +62,7 @@ Examples
 Exit code: 0 when ended by INT, TERM or HUP, or
   64     wrong usage
   70     leasehold itself failed
-  71     the port is taken, or you are not permitted to use it
+  71     the port is in use, or you are not permitted to use it
   74     the state or the kubeconfig cannot be read or written
 `;
 
@@ -72,14 +72,14 @@ export function addDevCommand(program: Command): void {
     .summary('run a Kubernetes API server for development')
     .description('Runs a Kubernetes API server in this process, for development and tests.')
     .usage('[options]')
-    .option('--port <number>', 'listen here instead of on a free port')
+    .option('--port <number>', 'port to listen on (default: any free port)')
     .option('--state <file>', 'persist all state in this file')
     .option(
       '--kubeconfig <file>',
       'write the kubeconfig here instead of into a temporary directory',
     )
     .option('--initial-resource-version <n>', 'start at this resourceVersion')
-    .option('--no-dashboard', 'serve no dashboard')
+    .option('--no-dashboard', 'do not serve the dashboard')
     .option('--verbose', 'log every request to stderr')
     .addHelpText('after', MANUAL)
     .action(run);
@@ -107,7 +107,7 @@ async function run(flags: DevFlags): Promise<void> {
     stateFile === undefined
       ? undefined
       : await loadState(stateFile).catch((error: unknown) => {
-          throw fileFailure(`the state ${stateFile} cannot be read`, error);
+          throw fileFailure(`the state file ${stateFile} cannot be read`, error);
         });
   await using server = await ApiServer.start({
     port,
@@ -143,7 +143,7 @@ async function run(flags: DevFlags): Promise<void> {
     await server.stop();
     await file?.save();
   } catch (error) {
-    throw fileFailure(`the state ${stateFile ?? ''} cannot be written`, error);
+    throw fileFailure(`the state file ${stateFile ?? ''} cannot be written`, error);
   } finally {
     await rm(kubeconfig.remove, { recursive: true, force: true });
   }

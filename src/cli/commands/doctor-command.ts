@@ -13,7 +13,7 @@ results. It checks
   the versions of leasehold, Node and Kubernetes
   this machine's clock against the server's
   whether fencing tokens fit into 64 bits
-  the permissions for each use, with the rule to add if one is missing
+  the permissions for each feature, with the RBAC rule to add if one is missing
   the API server's latency, and how long an outage the TTL tolerates
   overdue sessions, stuck locks and deadlocks, with commands to repair them
   whether the lock servers are reachable, and have enough replicas
@@ -37,11 +37,11 @@ const EXIT_CODES = plainExitCodesHelp([['1', 'a check found an error']]);
 export function addDoctorCommand(program: Command): void {
   const command = program
     .command('doctor')
-    .summary('check configuration, permissions, latency, locks')
+    .summary('check configuration, permissions, latency and locks')
     .description('Checks everything that locks and elections need.')
     .usage('[options]')
-    .option('--ttl <duration>', 'the ttl to compare with the latency', '15s')
-    .option('--write', 'measure writes, too')
+    .option('--ttl <duration>', "your applications' TTL, to check against the latency", '15s')
+    .option('--write', 'also measure the latency of writes')
     .addOption(
       new Option('-A, --all-namespaces', 'check the Leases of all namespaces').conflicts(
         'namespace',
@@ -49,7 +49,7 @@ export function addDoctorCommand(program: Command): void {
     )
     .option('--verbose', 'also show checks that passed')
     .addOption(
-      new Option('-o, --output <format>', 'output for programs').choices(['json', 'yaml']),
+      new Option('-o, --output <format>', 'machine-readable output').choices(['json', 'yaml']),
     );
   addClusterOptions(command)
     .addHelpText('after', MANUAL + EXIT_CODES)

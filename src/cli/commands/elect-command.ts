@@ -9,7 +9,7 @@ import {
   type ConnectionFlags,
 } from '../../cli-runtime/connection-options.ts';
 import { exitCodeOfSignal, exitCodesHelp } from '../../cli-runtime/exit-codes.ts';
-import { CommandGuard } from '../../supervisor/watchdog/command-guard.ts';
+import { CommandGuard, checkCanStopCommands } from '../../supervisor/watchdog/command-guard.ts';
 import type { ElectionTimes, LeaderServer } from '../../sidecar/leader-server.ts';
 import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
@@ -40,8 +40,8 @@ The election is a plain Lease as client-go writes it, so candidates in Go, Java,
 Python and .NET can take part. Give all of them the same durations.
 
 The command gets LEASEHOLD_ELECTION, LEASEHOLD_IDENTITY and LEASEHOLD_FENCE in
-its environment. The fence is a number that grows with every term: systems that
-the command writes to should reject lower ones.
+its environment. LEASEHOLD_FENCE is the fencing token, which grows with every
+term: systems that the command writes to should reject lower tokens.
 
 When the leader is asked to resign
   by 'leasehold resign' or by a candidate with a higher --priority, the command
@@ -52,8 +52,8 @@ When the term is lost
   because no renewal succeeded for --renew-deadline, or because somebody took or
   deleted the Lease, the command gets SIGTERM, and SIGKILL half-way between
   --renew-deadline and --lease-duration, before anybody else can lead. What
-  'leasehold exec --help' says about the watchdog, terminals and leftover
-  processes is true here, too.
+  'leasehold exec --help' says about the watchdog, terminals, leftover
+  processes and Windows is true here, too.
 
 With --http
   programs in any language can query the leader, and the command is optional:
@@ -82,28 +82,32 @@ const EXIT_CODES = exitCodesHelp([
 export function addElectCommand(program: Command): void {
   const command = program
     .command('elect')
-    .summary('run a command while leading, or serve leader status')
+    .summary('run a command as the elected leader, or serve the leader status')
     .description('Runs a command while this candidate is the leader of an election.')
     .usage('NAME [options] [-- COMMAND [ARGUMENT...]]')
     .argument('<name>', 'the election')
-    .argument('[command...]', 'what to run, and its arguments')
+    .argument('[command...]', 'the command to run, and its arguments')
     .option(
       '--lease-duration <duration>',
-      'how long candidates wait for a leader that stops renewing: whole seconds',
+      'how long candidates wait for a leader that stops renewing, in whole seconds',
       '15s',
     )
-    .option('--renew-deadline <duration>', 'how long a leader continues without a renewal', '10s')
+    .option(
+      '--renew-deadline <duration>',
+      'how long a leader keeps leading while its renewals fail',
+      '10s',
+    )
     .option('--retry-period <duration>', 'how often a leader renews', '2s')
     .option(
       '--identity <name>',
-      'its name in the Lease (default: that of the Pod or host, and a random suffix)',
+      "this candidate's name in the Lease (default: the Pod or host name, and a random suffix)",
     )
     .option(
       '--leader-label',
       "ask 'leasehold operator --leader-label' to label the leader's Pod for Services",
     )
     .option('--priority <number>', 'ask leaders with a lower priority to resign (default: none)')
-    .option('--value <text>', 'text to publish while it leads, such as an address')
+    .option('--value <text>', 'text to publish while this candidate leads, such as an address')
     .option(
       '--http <address>',
       'serve the leader status over HTTP, at an address such as :4040 or 127.0.0.1:4040',
@@ -116,6 +120,7 @@ export function addElectCommand(program: Command): void {
 }
 
 async function elect(name: string, command: readonly string[], flags: ElectFlags): Promise<number> {
+  if (command.length > 0) checkCanStopCommands();
   const { leaseDuration, renewDeadline, retryPeriod, identity, leaderLabel = false } = flags;
   const { priority, value, http } = flags;
   const times = {
@@ -178,11 +183,11 @@ async function startServer(
   const server = new LeaderServer(times);
   const gate = new PodGate(process.env, scope);
   const port = await gate.reportingConflict(address, server.listen(address, gate));
-  printMessage(`tells who leads at port ${String(port)}`);
+  printMessage(`serving the leader status at port ${String(port)}`);
   const margin = clockMargin(times);
   if (margin > 0 && margin < times.leaseDuration * MIN_CLOCK_MARGIN) {
     printMessage(
-      `warning: these durations leave only ${String(margin)} ms for different clock rates, so two Pods may be told that they lead: give a longer --renew-deadline`,
+      `warning: these durations leave only ${String(margin)} ms for clock drift, so two Pods may both be reported as the leader: set a longer --renew-deadline`,
     );
   }
   return server;

@@ -14,7 +14,7 @@ import {
   type ConnectionFlags,
 } from '../../cli-runtime/connection-options.ts';
 import { EXIT, exitCodesHelp } from '../../cli-runtime/exit-codes.ts';
-import { CommandGuard } from '../../supervisor/watchdog/command-guard.ts';
+import { CommandGuard, checkCanStopCommands } from '../../supervisor/watchdog/command-guard.ts';
 import { reasonOf } from '../../cli-runtime/exit-code-of.ts';
 import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
@@ -38,9 +38,10 @@ Waits until the lock is free, runs the command, and releases the lock when the
 command has ended. Waiting processes get the lock in the order in which they
 came. A name can be any text of up to 1,024 characters.
 
-The command gets LEASEHOLD_LOCK and LEASEHOLD_FENCE in its environment. The
-fence is a number that grows with every holder: systems that the command writes
-to should reject lower ones. Signals are forwarded to its process group.
+The command gets LEASEHOLD_LOCK and LEASEHOLD_FENCE in its environment.
+LEASEHOLD_FENCE is the fencing token, which grows with every holder: systems
+that the command writes to should reject lower tokens. Signals are forwarded to
+the command's process group.
 
 When the lock is lost
   because it could not be renewed for four fifths of the ttl, or because
@@ -48,7 +49,8 @@ When the lock is lost
   another tenth of the ttl, before anybody else can hold the lock. A watchdog
   process ensures that, even if leasehold itself is killed, stopped or stalled.
   It cannot reach processes that left the session (setsid) or run as another
-  user (sudo).
+  user (sudo). On macOS it reaches only the command's process group. On Windows
+  it cannot work, so leasehold exec refuses to start: use WSL.
 
 When the command ends
   the processes that it has left running get a second to end, then SIGTERM, then
@@ -82,7 +84,7 @@ export function addExecCommand(program: Command): void {
     .description('Runs a command while holding a lock: one at a time in the whole cluster.')
     .usage('NAME [options] -- COMMAND [ARGUMENT...]')
     .argument('<name>', 'the lock')
-    .argument('<command...>', 'what to run, and its arguments')
+    .argument('<command...>', 'the command to run, and its arguments')
     .option('--timeout <duration>', 'give up after this time, such as 500ms, 30s, 5m, 2h')
     .addOption(
       new Option('--try', 'do not wait while somebody holds the lock').conflicts('timeout'),
@@ -94,9 +96,13 @@ export function addExecCommand(program: Command): void {
     )
     .option(
       '--lock-delay <duration>',
-      'extra time that it stays taken, for requests still in flight: 1s to 3600s',
+      'extra time that the lock stays taken if its holder dies, for requests still in flight: 1s to 3600s',
     )
-    .option('--metadata <key=value>', "shown by 'leasehold describe'; may be repeated", withPair);
+    .option(
+      '--metadata <key=value>',
+      "metadata of the holder, shown by 'leasehold describe'; may be repeated",
+      withPair,
+    );
   addConnectionOptions(command)
     .addHelpText('after', MANUAL + EXIT_CODES)
     .action(async (name: string, words: string[], flags: ExecFlags) => {
@@ -115,6 +121,7 @@ async function execute(
   command: readonly string[],
   flags: ExecFlags,
 ): Promise<number> {
+  checkCanStopCommands();
   const marginMs = ttlSeconds(flags.ttl, '--ttl') * 1_000 * MARGIN;
   if (flags.timeout !== undefined) milliseconds(flags.timeout, '--timeout');
   formatMetadata(flags.metadata);

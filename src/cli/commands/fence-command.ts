@@ -70,12 +70,14 @@ Exit code: 0, or
 export function addFenceCommand(program: Command): void {
   program
     .command('fence')
-    .summary('print a script that makes a database reject late writes')
+    .summary('print a script that makes a database check fencing tokens')
     .description('Prints a script with which your database checks fencing tokens.')
     .usage(`${DATABASES.join('|')} [options]`)
-    .addArgument(new Argument('<database>', 'mysql is also for MariaDB').choices(DATABASES))
-    .option('--table <name>', 'reject writes to this table without a token')
-    .option('--lock <name>', 'the lock that protects the table (default: its name)')
+    .addArgument(
+      new Argument('<database>', 'the type of database; use mysql for MariaDB').choices(DATABASES),
+    )
+    .option('--table <name>', 'reject writes to this table that pass no fencing token')
+    .option('--lock <name>', "the lock that protects the table (default: the table's name)")
     .addHelpText('after', MANUAL)
     .action(run);
 }
@@ -113,6 +115,6 @@ function fencedTable({ table, lock }: FenceFlags): FencedTable | undefined {
     throw invalid('--table and --lock need names without backslashes and control characters');
   }
   const [column, ...others] = [...name.matchAll(/\{([^{}]+)\}/g)].map(([, inner = '']) => inner);
-  if (others.length > 0) throw invalid('--lock can have one column in braces');
+  if (others.length > 0) throw invalid('--lock can have only one column in braces');
   return { path, lock: name, ...(column === undefined ? {} : { column }) };
 }

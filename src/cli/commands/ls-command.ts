@@ -12,11 +12,12 @@ that nobody holds or waits for has no Lease and is not listed.
 
 The state of a lock
   held         its holder renews its session
-  overdue      the session was not renewed for its ttl. The first waiter takes
-               the lock over. Without a waiter it stays like this until somebody
-               wants the lock.
-  blank, void  its holder's session was revoked, or the holder abandoned the
-               attempt. The next process that reads the lock hands it over.
+  overdue      the session was not renewed within its TTL. The first waiter
+               takes the lock over. Without a waiter, the lock stays overdue
+               until a process requests it.
+  blank, void  its holder's session was revoked (blank), or the holder abandoned
+               the attempt (void). The next process that reads the lock hands it
+               over.
   missing      the session was deleted. A waiter passes the lock on one ttl
                after it has noticed that.
   unreadable   an annotation cannot be read. That blocks the lock until somebody
@@ -34,7 +35,8 @@ reachable, it forwards a port, which needs get and create on pods/portforward.
 first waits for what the second holds, and so on in a cycle.
 
 In a narrow terminal, long names are truncated and some columns are omitted;
--o wide shows everything. States: docs/cli.md. JSON: docs/cli-json.md.
+-o wide shows everything. States: docs/operations/cli.md.
+JSON: docs/reference/cli-json.md.
 
 Examples
   leasehold ls -n billing
@@ -54,15 +56,17 @@ export function addLsCommand(program: Command): void {
     .usage('[options]')
     .addOption(new Option('-A, --all-namespaces', 'list all namespaces').conflicts('namespace'))
     .addOption(
-      new Option('-o, --output <format>', 'wide: all columns; json, yaml: for programs').choices([
-        'wide',
-        'json',
-        'yaml',
-      ]),
+      new Option(
+        '-o, --output <format>',
+        'wide: all columns; json, yaml: machine-readable',
+      ).choices(['wide', 'json', 'yaml']),
     )
     .option('--no-headers', 'omit the header rows')
     .addOption(
-      new Option('--kind <kind>', 'list only this kind; all: other Leases, too').choices(KINDS),
+      new Option(
+        '--kind <kind>',
+        "list only this kind; 'all' includes the Leases of other programs",
+      ).choices(KINDS),
     )
     .option('-l, --selector <selector>', 'label selector, as for kubectl')
     .addOption(

@@ -23,19 +23,19 @@ Runs until INT or TERM. One of several replicas leads, by an election named
 leasehold-operator. The others watch, too, so that one of them continues at once
 when the leader ends.
 
-What it does (details: docs/operator.md)
+What it does (details: docs/operations/operator.md)
   reclaims   When the kubelet reports that a container has ended, the operator
              revokes the session of its process and grants its locks to the next
              waiters, without waiting for the ttl.
-  releases   It does the same for any other election's Lease (client-go,
-             controller-runtime, ...) if the Lease or its namespace has the
-             label leasehold.dev/reclaim=enabled.
+  releases   It does the same for leaders, unless the Lease or its namespace has
+             the label leasehold.dev/reclaim=disabled. Elections of other
+             libraries (client-go, ...) need leasehold.dev/reclaim=enabled.
   labels     With --leader-label, the Pod of a leader, and no other Pod, has the
              label leasehold.dev/leader=<election>, so that a Service can select
              it, if the Lease has the label leasehold.dev/leader-label=enabled.
   Pod locks  With --pod-locks, a Pod with the label leasehold.dev/lock=<name>
              and the scheduling gate leasehold.dev/lock starts only when it
-             holds that lock (docs/pod-locks.md).
+             holds that lock (docs/guides/pod-locks.md).
   cleans up  Every five minutes it removes what dead processes have left.
   reports    It writes Events on Leases and Pods, logs (JSON lines on stdout),
              and serves /metrics, /healthz and /readyz.

@@ -22,14 +22,14 @@ Examples
   leasehold probe --port 4040
 
 Exit code: 0, or
-  1      nothing listens at the port, or not the sidecar of this Pod
+  1      nothing listens at the port, or the listener is not this Pod's sidecar
   64     wrong usage, or LEASEHOLD_POD_UID is not set`;
 
 export function addProbeCommand(program: Command): void {
   program
     .command('probe')
-    .summary("check that this Pod's own sidecar serves")
-    .description('Checks that the sidecar at localhost serves, and belongs to this Pod.')
+    .summary("check that this Pod's sidecar is responding (startup probe)")
+    .description('Checks that the sidecar at localhost responds, and belongs to this Pod.')
     .usage('[options]')
     .option('--port <number>', 'port at localhost (default: LEASEHOLD_SIDECAR_PORT, or 7117)')
     .addHelpText('after', MANUAL)

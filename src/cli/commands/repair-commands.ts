@@ -44,7 +44,8 @@ for the next waiter. 'leasehold ls' and 'kubectl get lease LOCK' show the
 session that holds a lock.
 
 First it checks for a little over a third of the ttl whether the session renews
-(not with --now), and shows what it holds and waits for. Then it asks you.
+(--now skips this), and shows what it holds and waits for. Then it asks for
+confirmation.
 
   It renews       The process is alive. It will lose all of its locks at its
                   next renewal, and until then runs concurrently with the next
@@ -67,7 +68,7 @@ const RESIGN_MANUAL = `
 Asks the leader of an election to resign, waits until it has, and prints the new
 leader. A leader that uses leasehold sees the request at its next renewal (every
 2s by default), tells its work to stop, and releases the Lease when the work has
-ended. --to NAME lets a candidate lead next, by its identity or the name of its
+ended. --to NAME chooses the next leader, by its identity or the name of its
 Pod.
 
 A leader that uses another library (such as client-go) ignores the request.
@@ -94,11 +95,12 @@ programs that use it. The limit in the semaphore's Lease overrides the "stated"
 limit, which is the one configured in the programs. Shows how many permits are
 in use, and asks for confirmation.
 
-  more       waiters are admitted as far as there is room
-  fewer      holders keep their permits, and nobody is admitted until there is
-             room again
-  0          no waiter is admitted; all of them keep waiting
-  as stated  cancels the change
+  more       waiters are admitted while permits are free
+  fewer      holders keep their permits, and no waiter is admitted until enough
+             permits are released
+  0          no waiter is admitted; this also pauses a plain or unused lock,
+             such as a Pod lock, until 'leasehold resume'
+  as stated  the stated limit removes the override
 
 The stated limit is read from the entries in the Lease. If the semaphore is
 unused, or the entries disagree, as during a rollout, pass it with --stated. If
@@ -115,8 +117,8 @@ Examples
 `;
 
 const PAUSE_MANUAL = `
-While a job is paused, its processes skip its ticks. They need no restart. A run
-in progress continues, but is not retried if it fails. 'leasehold trigger'
+While a job is paused, its scheduled runs are skipped. No restart is needed. A
+run in progress continues, but is not retried if it fails. 'leasehold trigger'
 still runs the job. 'leasehold describe' shows who has paused it, and why.
 
 Processes with leasehold 0.1.0 ignore the pause and keep running the job.
@@ -131,10 +133,13 @@ Examples
 `;
 
 const RESUME_MANUAL = `
-The job runs at its next tick. Ticks that were skipped are not caught up.
+The job runs at its next scheduled time. Skipped runs are not caught up.
+
+A lock that was paused with 'leasehold resize --permits 0' admits waiters again,
+with the number of permits that they are configured with.
 
 Needs get and update on leases, and create on events to write an Event on the
-Lease.
+Lease. For a lock, it needs the same permissions as 'leasehold resize'.
 
 Examples
   leasehold resume nightly-report
@@ -176,7 +181,10 @@ export function addRepairCommands(program: Command): void {
       new Option('--reason <text>', 'with --ask: the reason, for the holder').conflicts('force'),
     )
     .option('--force', 'take the lock, although its holder may still be working')
-    .option('--attempt <id>', 'which holder, if there are several or it cannot be read')
+    .option(
+      '--attempt <id>',
+      'the ID of the holder, if there are several or its entry cannot be read',
+    )
     .option('--server <name>', 'the lock server that has the lock');
   addRepair(
     release,
@@ -191,7 +199,7 @@ export function addRepairCommands(program: Command): void {
     .description('Ends the session of a process, and frees all of its locks at once.')
     .usage('SESSION [options]')
     .argument('<session>', "the session's Lease")
-    .option('--now', 'do not check first whether it renews');
+    .option('--now', 'skip the check whether the session still renews');
   addRepair(
     revoke,
     REVOKE_MANUAL,
@@ -205,11 +213,11 @@ export function addRepairCommands(program: Command): void {
     .description('Asks the leader of an election to resign.')
     .usage('NAME [options]')
     .argument('<name>', 'the election')
-    .option('--to <candidate>', 'who should lead next')
+    .option('--to <candidate>', 'the candidate that should lead next')
     .option('--force', 'take the Lease from a leader that ignores the request')
     .option(
       '--timeout <duration>',
-      'how long to wait for it (default: the duration of the Lease, at least 5s)',
+      'how long to wait for the leader to resign (default: the duration of the Lease, at least 5s)',
     );
   addRepair(
     resign,
@@ -223,22 +231,25 @@ export function addRepairCommands(program: Command): void {
 
   const resize = program
     .command('resize')
-    .summary("change the number of a semaphore's permits")
+    .summary("change a semaphore's permits, or pause a lock")
     .description("Changes the number of a semaphore's permits.")
     .usage('NAME --permits N [options]')
-    .argument('<name>', 'the semaphore')
-    .requiredOption('--permits <n>', 'how many may be in use, from 0 to 1000000')
-    .option('--stated <n>', 'the limit configured in its programs, if the Lease lacks it');
+    .argument('<name>', 'the semaphore or lock')
+    .requiredOption('--permits <n>', 'how many permits may be in use, from 0 to 1000000')
+    .option(
+      '--stated <n>',
+      'the limit that the programs are configured with, if the Lease does not show it',
+    );
   addRepair(
     resize,
     RESIZE_MANUAL,
-    [['81', 'nothing was changed: somebody else has changed the number meanwhile']],
+    [['81', 'nothing was changed: somebody else has changed the number of permits meanwhile']],
     async () => (await import('../../admin/commands/run-resize.ts')).runResize,
   );
 
   const pause = program
     .command('pause')
-    .summary('stop a scheduled job from running')
+    .summary('pause a scheduled job')
     .description('Pauses a scheduled job, until it is resumed.')
     .usage('NAME [options]')
     .argument('<name>', 'the job')
@@ -250,19 +261,24 @@ export function addRepairCommands(program: Command): void {
 
   const resume = program
     .command('resume')
-    .summary('let a paused job run again')
-    .description('Ends the pause of a scheduled job.')
+    .summary('resume a paused job or lock')
+    .description('Resumes a paused scheduled job or lock.')
     .usage('NAME [options]')
-    .argument('<name>', 'the job');
-  addRepair(resume, RESUME_MANUAL, [], async () => {
-    const { runPause } = await import('../../admin/commands/run-pause-and-trigger.ts');
-    return (name, flags: PauseFlags) => runPause(name, flags, false);
-  });
+    .argument('<name>', 'the job or lock');
+  addRepair(
+    resume,
+    RESUME_MANUAL,
+    [['81', 'nothing was changed: somebody else has resized the lock meanwhile']],
+    async () => {
+      const { runPause } = await import('../../admin/commands/run-pause-and-trigger.ts');
+      return (name, flags: PauseFlags) => runPause(name, flags, false);
+    },
+  );
 
   const trigger = program
     .command('trigger')
     .summary('run a scheduled job once, now')
-    .description('Lets a process run a scheduled job once, outside of its schedule.')
+    .description('Runs a scheduled job once, outside of its schedule, in one of its processes.')
     .usage('NAME [options]')
     .argument('<name>', 'the job');
   addRepair(

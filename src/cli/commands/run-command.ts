@@ -10,8 +10,8 @@ The command
   uses stdin, stdout, stderr and the terminal directly. INT, TERM, HUP, QUIT,
   USR1, USR2 and WINCH are forwarded to it, and a second TERM kills it.
   leasehold run ends with its exit code. If TERM is sent to the whole process
-  group or cgroup, the command gets it twice, which only releaseOnSignals and
-  releaseOnSigterm count as one. So do not use 'tini -g', and set
+  group or cgroup, the command gets it twice. Only releaseOnSignals and
+  releaseOnSigterm ignore the duplicate. So do not use 'tini -g', and set
   KillMode=mixed in systemd.
 
 When the command dies
@@ -23,16 +23,16 @@ When the command dies
   /version, when the command first connects, and closes the idle connection
   after 55 s. If the command has closed its client, it sends nothing afterwards.
 
-Only the command itself
-  is known to have died, not the processes that it has started. With 'npm start'
-  or 'sh -c' the application is another process: leasehold run prints a warning
-  and its locks expire by TTL. Start the program directly, or use exec in
-  the script. It has to run as the same user as leasehold run. If the command
-  has given work to other processes, that may continue for a moment.
+Child processes
+  of the command are not monitored. With 'npm start' or 'sh -c' the application
+  is such a child: leasehold run prints a warning, and the application's locks
+  expire by TTL. Start the program directly, or use exec in the script. It has
+  to run as the same user as leasehold run. Work that the command has given to
+  other processes may continue for a moment after its death.
 
 The API server
-  is the one that the command uses, with the service account or the kubeconfig
-  of leasehold run.
+  must be the one that the command uses. leasehold run connects to it with its
+  own service account or kubeconfig.
 
 Exit code: the command's own, or
   64     wrong usage
@@ -43,10 +43,10 @@ Exit code: the command's own, or
 export function addRunCommand(program: Command): void {
   program
     .command('run')
-    .summary('run an application and pass its locks on if it dies')
+    .summary('run an application, and free its locks at once if it dies')
     .description('Runs an application. If it dies, its locks are passed on within milliseconds.')
     .usage('-- COMMAND [ARGUMENT...]')
-    .argument('<command...>', 'what to run, and its arguments')
+    .argument('<command...>', 'the command to run, and its arguments')
     .addHelpText('after', MANUAL)
     .action(async (words: string[]) => {
       process.exitCode = await run(words);

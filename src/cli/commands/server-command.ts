@@ -54,16 +54,16 @@ Examples
 
 const EXIT_CODES = plainExitCodesHelp([
   ['71', 'a port cannot be opened'],
-  ['128+n', 'ended at once by a second signal n'],
+  ['128+n', 'a second signal n forced an immediate exit'],
 ]);
 
 export function addServerCommand(program: Command): void {
   const command = program
     .command('server')
-    .summary('keep locks in memory, for thousands a second')
+    .summary('run an in-memory lock server, for thousands of locks per second')
     .description('Runs a lock server: much faster than Leases, and as safe.')
     .usage('NAME [options]')
-    .argument('<name>', 'the name for applications')
+    .argument('<name>', 'the name by which applications connect')
     .option('--port <number>', 'port for applications; 0 for any free port', '7118')
     .option(
       '--advertise <address>',
@@ -71,7 +71,7 @@ export function addServerCommand(program: Command): void {
     )
     .option(
       '--ttl <duration>',
-      'how long others wait for a server that stops renewing: whole seconds',
+      'how long the other servers wait for a server that stops renewing, in whole seconds',
       '5s',
     )
     .option(
@@ -81,7 +81,7 @@ export function addServerCommand(program: Command): void {
     )
     .option(
       '--memory-limit <amount>',
-      'accept only the connections and locks that fit, such as 512Mi (default: the limit of the container)',
+      'memory limit, such as 512Mi; connections and locks that exceed it are rejected (default: the limit of the container)',
     );
   addConnectionOptions(command)
     .addHelpText('after', MANUAL + EXIT_CODES)

@@ -1,18 +1,22 @@
 import type { Command } from 'commander';
 import { firstAbort, rejectOnAbort } from '../../util/abort.ts';
 import { ttlSeconds } from '../../util/duration.ts';
+import { invalid } from '../../util/errors.ts';
+import type { LeaseholdEvent } from '../../util/events.ts';
 import {
   addConnectionOptions,
   open,
+  warningPrinter,
   type ConnectionFlags,
 } from '../../cli-runtime/connection-options.ts';
 import { plainExitCodesHelp } from '../../cli-runtime/exit-codes.ts';
-import { sidecarPort } from '../../cli-runtime/port-of.ts';
+import { sidecarMetricsPort, sidecarPort } from '../../cli-runtime/port-of.ts';
 import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
 import { printMessage } from '../../cli-runtime/stderr.ts';
 
 interface SidecarFlags extends ConnectionFlags {
   readonly port?: string;
+  readonly metricsPort?: string;
   readonly ttl: string;
 }
 
@@ -39,23 +43,28 @@ Examples
   leasehold sidecar
   leasehold sidecar --port 4040 -n jobs
   leasehold sidecar --ttl 30s --verbose
+  leasehold sidecar --metrics-port 9117
 
 `;
 
 const EXIT_CODES = plainExitCodesHelp([
-  ['71', 'the port cannot be opened'],
-  ['128+n', 'ended at once by a second signal n'],
+  ['71', 'a port cannot be opened'],
+  ['128+n', 'a second signal n forced an immediate exit'],
 ]);
 
 export function addSidecarCommand(program: Command): void {
   const command = program
     .command('sidecar')
-    .summary('hold locks for programs in other languages')
-    .description('Holds locks for programs in any language, which ask for them over HTTP.')
+    .summary('serve locks over HTTP to programs in other languages')
+    .description('Holds locks for programs in any language, which request them over HTTP.')
     .usage('[options]')
     .option(
       '--port <number>',
       'port at localhost; 0 for any free port (default: LEASEHOLD_SIDECAR_PORT, or 7117)',
+    )
+    .option(
+      '--metrics-port <number>',
+      'serve Prometheus metrics, and no locks, at this port of all interfaces (default: LEASEHOLD_SIDECAR_METRICS_PORT, or none)',
     )
     .option('--ttl <duration>', 'how long locks stay held if the sidecar dies: 2s to 3600s', '15s');
   addConnectionOptions(command)
@@ -67,7 +76,7 @@ export function addSidecarCommand(program: Command): void {
 
 /**
  * Keeps V8's heap small. A sidecar runs in every Pod and is mostly idle, so memory matters more than speed. Without this
- * flag, a busy sidecar uses twice the memory; `docs/decisions.md` has the measurement.
+ * flag, a busy sidecar uses twice the memory; `docs/design/decisions.md` has the measurement.
  */
 function optimizeForSize(): void {
   process.getBuiltinModule('node:v8').setFlagsFromString('--optimize-for-size');
@@ -76,6 +85,10 @@ function optimizeForSize(): void {
 async function runSidecar(flags: SidecarFlags): Promise<number> {
   optimizeForSize();
   const port = sidecarPort(flags.port, process.env);
+  const metricsPort = sidecarMetricsPort(flags.metricsPort, process.env);
+  if (port !== 0 && metricsPort === port) {
+    throw invalid(`port ${String(port)} serves locks: choose another port for the metrics`);
+  }
   ttlSeconds(flags.ttl, '--ttl');
   const signals = new SignalHandling();
   const [{ Sidecar }, { HttpServer }, { PodGate }] = await Promise.all([
@@ -83,18 +96,32 @@ async function runSidecar(flags: SidecarFlags): Promise<number> {
     import('../../sidecar/http-server.ts'),
     import('../../sidecar/pod-gate.ts'),
   ]);
-  const opening = open(flags, { ttl: flags.ttl }, { isForOthers: true });
+  // Import the metrics only on request, because prom-client costs memory in every Pod.
+  const metrics =
+    metricsPort === undefined
+      ? undefined
+      : new (await import('../../sidecar/metrics.ts')).SidecarMetrics(metricsPort);
+  const warn = warningPrinter();
+  const onEvent = (event: LeaseholdEvent): void => {
+    metrics?.observe(event);
+    if (!flags.verbose) warn(event);
+  };
+  const opening = open(flags, { ttl: flags.ttl, onEvent }, { isForOthers: true });
   const leasehold = await rejectOnAbort(opening, signals.waiting);
   try {
     const sidecar = new Sidecar(leasehold);
     const gate = new PodGate(process.env, `namespace ${leasehold.namespace}`);
-    const server = new HttpServer((...args) => sidecar.handle(...args), gate, leasehold.clock);
+    const server = new HttpServer(sidecar, gate, leasehold.clock, metrics?.countResponse);
     const chosen = await gate.reportingConflict({ port }, server.listen(port));
-    printMessage(`serves this machine at http://127.0.0.1:${String(chosen)}`);
-    await firstAbort(signals.waiting);
-    await sidecar.close();
-    await leasehold.close();
-    await server.close();
+    try {
+      if (metrics) printMessage(`serves metrics at port ${String(await metrics.listen(sidecar))}`);
+      printMessage(`serves this machine at http://127.0.0.1:${String(chosen)}`);
+      await firstAbort(signals.waiting);
+    } finally {
+      await sidecar.close();
+      await leasehold.close();
+      await Promise.all([server.close(), metrics?.close()]);
+    }
     return 0;
   } finally {
     await leasehold.close();

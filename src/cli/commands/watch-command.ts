@@ -6,9 +6,9 @@ import { SignalHandling } from '../../cli-runtime/signal-receiver.ts';
 
 const MANUAL = `
 Prints what happens to locks, elections and sessions, one line each, until it is
-ended (Ctrl-C). With a name it prints only what happens to that lock, election
-or session, and what the session of that name does. 'leasehold ls' shows what
-exists already. Reads only. Needs the verbs list and watch on leases.
+ended (Ctrl-C). With a name it prints only the changes of that lock, election or
+session; for a session, also those of its locks. 'leasehold ls' shows the
+current state. It is read-only, and needs the verbs list and watch on leases.
 
 The internal locks of lock servers are omitted, as in 'leasehold ls'. --kind all
 includes them.
@@ -16,10 +16,10 @@ includes them.
 With --server it polls that lock server once per second, so it can miss shorter
 holds.
 
-Some types of changes (all are in docs/cli-json.md)
-  acquired, released   a free lock is held; the holder released it
-  waiting, granted     a session waits in the queue; it got the lock, from which
-                       holder and after which time
+Some types of changes (all are in docs/reference/cli-json.md)
+  acquired, released   a free lock was acquired; the holder released it
+  waiting, granted     a session joined the queue; it got the lock (with the
+                       previous holder and the waiting time)
   lost, dropped        a holder lost the lock, or a waiter its place, and why
   session-revoked      the session is dead, and loses all of its locks
   session-overdue      a read confirmed that it was not renewed for the ttl
@@ -27,8 +27,8 @@ Some types of changes (all are in docs/cli-json.md)
 
 When the API server cannot be reached
   it prints a message, retries, and continues from the last change. If the
-  server does not know that point any more, changes in between are missing. It
-  notices a silent connection within 11 seconds, and reports nobody as overdue
+  server has compacted that resourceVersion, changes in between are missing. It
+  detects a dead connection within 11 seconds, and reports no session as overdue
   because of it.
 
 Examples
@@ -49,8 +49,12 @@ export function addWatchCommand(program: Command): void {
     .usage('[NAME] [options]')
     .argument('[name]', 'a lock, an election, or a session (default: all)')
     .addOption(new Option('-A, --all-namespaces', 'watch all namespaces').conflicts('namespace'))
-    .addOption(new Option('-o, --output <format>', 'output for programs').choices(['json', 'yaml']))
-    .addOption(new Option('--kind <kind>', 'all: other Leases, too').choices(['all']))
+    .addOption(
+      new Option('-o, --output <format>', 'machine-readable output').choices(['json', 'yaml']),
+    )
+    .addOption(
+      new Option('--kind <kind>', "'all' includes the Leases of other programs").choices(['all']),
+    )
     .addOption(
       new Option('--server <name>', 'the lock server that has the lock').conflicts('allNamespaces'),
     );

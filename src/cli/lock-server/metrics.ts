@@ -1,18 +1,19 @@
 import { Counter, Gauge, Registry, collectDefaultMetrics } from 'prom-client';
 import type { LeaseholdEvent } from '../../util/events.ts';
 import type { LockServerHost, HostStats } from '../../lock-server/server/partition-host.ts';
+import { registerBuildInfo } from '../../operator/metrics/build-info.ts';
 
 /** How often the event loop's delay is measured. */
 const TICK_MS = 250;
 
 const GAUGES: readonly (readonly [name: string, of: keyof HostStats, help: string])[] = [
   ['connections', 'connections', 'Connections of applications.'],
-  ['clients', 'clients', 'Processes that the server knows.'],
+  ['clients', 'clients', 'Client processes that are registered with the server.'],
   ['partitions', 'partitions', 'Partitions that this server owns, out of 16.'],
   [
     'recovering',
     'recovering',
-    'Partitions that wait for clients of the previous owner, and withhold the locks that those may hold.',
+    'Partitions that are recovering from a failover. They delay grants until clients have reported the locks that they hold.',
   ],
   ['locks', 'locks', 'Locks that somebody holds or waits for.'],
   ['entries', 'entries', 'Holders and waiters.'],
@@ -29,7 +30,7 @@ const COUNTERS: readonly (readonly [name: string, of: keyof HostStats, help: str
   ['lost_locks', 'lost', 'Locks lost by processes that sent no heartbeat for their TTL.'],
 ];
 
-/** The metrics and the readiness of a lock server. `docs/metrics.md` explains each one. */
+/** The metrics and the readiness of a lock server. `docs/reference/metrics.md` explains each one. */
 export class ServerMetrics {
   readonly registry = new Registry();
   /** The number of partitions assigned to this server. Undefined until the first assignment. */
@@ -41,6 +42,7 @@ export class ServerMetrics {
     const registers = [this.registry];
     this.registry.setDefaultLabels({ server: name });
     collectDefaultMetrics({ register: this.registry, eventLoopMonitoringPrecision: TICK_MS });
+    registerBuildInfo(this.registry);
     const figureOf = (of: keyof HostStats): number => this.host?.stats[of] ?? 0;
     for (const [metric, of, help] of GAUGES) {
       new Gauge({
@@ -64,7 +66,7 @@ export class ServerMetrics {
       });
     };
     for (const [metric, of, help] of COUNTERS) count(metric, help, () => figureOf(of));
-    count('busy_seconds', 'Time in which the event loop did not wait.', busySeconds);
+    count('busy_seconds', 'Time in which the event loop was busy.', busySeconds);
   }
 
   readonly observe = (event: LeaseholdEvent): void => {

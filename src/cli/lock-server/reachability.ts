@@ -50,7 +50,7 @@ export async function serveIfReachable(
   const { name, namespace } = deps;
   throw new LeaseholdError(
     'SERVER_UNREACHABLE',
-    `applications in the cluster cannot reach a server of ${name} here, as the Pods of ${name} cannot be reached from here (${why}). To have more servers there: ${serverPods(name, namespace).add}; if applications do reach this machine, name its address by --advertise`,
+    `applications in the cluster cannot reach a server of ${name} here, as the Pods of ${name} cannot be reached from here (${why}). To add servers in the cluster: ${serverPods(name, namespace).add}; if applications do reach this machine, pass its address with --advertise`,
   );
 }
 

@@ -12,6 +12,7 @@ import {
   type ToWatchdog,
 } from './watchdog-messages.ts';
 import type { SignalHandling, SignalReceiver } from '../../cli-runtime/signal-receiver.ts';
+import { invalid } from '../../util/errors.ts';
 import { canBeResumed, inputOfCommand, isForeground, isJob } from '../terminal.ts';
 
 /** The lock or the term that must be held while the command runs. */
@@ -39,6 +40,18 @@ const MIN_POLL_MS = 10;
 /** How long to search for the command's processes if the watchdog dies before reporting the command's PID. */
 const UNREPORTED_START_MS = 500;
 const MAX_POLL_MS = 1_000;
+
+/**
+ * Throws on Windows. Windows has no process groups, so the watchdog could not stop a command that has lost its lock.
+ *
+ * @throws LeaseholdError `INVALID_ARGUMENT`
+ */
+export function checkCanStopCommands(): void {
+  if (process.platform !== 'win32') return;
+  throw invalid(
+    'on Windows, leasehold cannot stop a command that loses its lock or leadership, so the command was not started: run leasehold in WSL, or in a Linux container',
+  );
+}
 
 /**
  * Runs one command under a watchdog process (`watchdog.ts`), and tells the watchdog until when the lock is valid.
