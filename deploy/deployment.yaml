@@ -7,7 +7,7 @@ metadata:
   labels:
     app.kubernetes.io/name: 'leasehold'
     app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.2.0'
+    app.kubernetes.io/version: '0.3.0'
     app.kubernetes.io/component: operator
 spec:
   replicas: 2
@@ -28,7 +28,7 @@ spec:
         app.kubernetes.io/name: 'leasehold'
         app.kubernetes.io/instance: 'leasehold'
         app.kubernetes.io/component: operator
-        app.kubernetes.io/version: '0.2.0'
+        app.kubernetes.io/version: '0.3.0'
       annotations:
         kubectl.kubernetes.io/default-container: 'operator'
     spec:
@@ -42,7 +42,7 @@ spec:
       enableServiceLinks: false
       containers:
         - name: 'operator'
-          image: 'leasehold:0.2.0'
+          image: 'leasehold:0.3.0'
           imagePullPolicy: 'IfNotPresent'
           args:
             - operator
@@ -101,3 +101,25 @@ spec:
           matchLabelKeys: [pod-template-hash]
       nodeSelector:
         kubernetes.io/os: linux
+      tolerations:
+        - effect: NoExecute
+          key: node.kubernetes.io/not-ready
+          operator: Exists
+          tolerationSeconds: 10
+        - effect: NoExecute
+          key: node.kubernetes.io/unreachable
+          operator: Exists
+          tolerationSeconds: 10
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - podAffinityTerm:
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/component: operator
+                    app.kubernetes.io/instance: leasehold
+                    app.kubernetes.io/name: leasehold
+                matchLabelKeys:
+                  - pod-template-hash
+                topologyKey: kubernetes.io/hostname
+              weight: 100

@@ -9,7 +9,7 @@ metadata:
   labels:
     app.kubernetes.io/name: 'leasehold'
     app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.2.0'
+    app.kubernetes.io/version: '0.3.0'
     app.kubernetes.io/component: operator
 rules:
   - apiGroups: ['']
@@ -18,7 +18,7 @@ rules:
   - apiGroups: ['']
     resources: [events]
     verbs: [create, patch]
-  # Whether a namespace is opted in for Leases of others.
+  # Reads the label leasehold.dev/reclaim.
   - apiGroups: ['']
     resources: [namespaces]
     verbs: [get]
@@ -39,7 +39,7 @@ metadata:
   labels:
     app.kubernetes.io/name: 'leasehold'
     app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.2.0'
+    app.kubernetes.io/version: '0.3.0'
     app.kubernetes.io/component: operator
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -59,7 +59,7 @@ metadata:
   labels:
     app.kubernetes.io/name: 'leasehold'
     app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.2.0'
+    app.kubernetes.io/version: '0.3.0'
     app.kubernetes.io/component: operator
 rules:
   - apiGroups: [coordination.k8s.io]
@@ -74,7 +74,7 @@ metadata:
   labels:
     app.kubernetes.io/name: 'leasehold'
     app.kubernetes.io/instance: 'leasehold'
-    app.kubernetes.io/version: '0.2.0'
+    app.kubernetes.io/version: '0.3.0'
     app.kubernetes.io/component: operator
 roleRef:
   apiGroup: rbac.authorization.k8s.io

@@ -1,55 +1,58 @@
-# Replaces the chart's name in names of objects.
+# Replaces the chart's name in the names of objects.
 nameOverride: ''
-# Replaces the start of names: THIS-operator.
+# Replaces the prefix of object names, as in `<prefix>-operator`.
 fullnameOverride: ''
-# Namespace of the operator, if not the release's.
+# Namespace of the operator. Default: the release's namespace.
 namespaceOverride: ''
-# Labels of all objects except the Lease.
+# Extra labels of all objects, except the operator's election Lease.
 commonLabels: {}
-# More objects, or templates of them.
+# Extra manifests to install. They may contain Helm templates.
 extraObjects: []
 
 image:
-  # Prefix of the repository: `mirror.example.com:5000`.
+  # Registry to put before the repository, such as `mirror.example.com:5000`.
   registry: ''
-  # Your image, built from the Dockerfile.
+  # Repository of the image. A chart from `npm run release` names the registry that it was pushed to.
   repository: leasehold
-  # Default: the chart's `appVersion`.
+  # Image tag. Default: the chart's `appVersion`.
   tag: ''
-  # `sha256:...`; overrides the tag.
+  # Image digest (`sha256:...`). Overrides the tag. Default: that of the release, unless you change repository or tag.
   digest: ''
-  # As in a container.
+  # Image pull policy.
   pullPolicy: IfNotPresent
-  # Names of Secrets.
+  # Names of image pull Secrets.
   pullSecrets: []
 
 operator:
   # Runs the operator.
   enabled: true
-  # One leads, the others stand by.
+  # Number of replicas. One is the leader, and the others are on standby.
   replicas: 2
   # Namespaces to watch. Default: all.
   namespaces: []
-  # Creates the Lease of its election. False for Argo CD.
+  # Creates the Lease for the operator's own leader election. Set it to false with Argo CD, which ignores Leases.
   createLease: true
-  # Labels leaders' Pods for Services.
+  # Labels the Pod of each elected leader, so that a Service can select it.
   leaderLabel: false
-  # Takes locks for labelled Pods: `docs/pod-locks.md`. Needs `patch` on Pods.
+  # Enables Pod locks, with which a labelled Pod starts only when it holds its lock: `docs/guides/pod-locks.md`. Needs `patch`
+  # on Pods.
   podLocks: false
   podLockPolicies:
-    # With `podLocks`: cluster-wide admission policies. Needs Kubernetes 1.30.
+    # Installs the cluster-wide admission policies for Pod locks, if `podLocks` is true. Needs Kubernetes 1.30.
     enabled: true
-    # Adds the scheduling gate. Needs Kubernetes 1.36. Default: automatic, but not with `helm template`.
+    # Installs a policy that adds the scheduling gate to labelled Pods. Needs Kubernetes 1.36. Default: detected from
+    # the cluster, which `helm template` cannot do.
     mutating: null
-  # How other leaders name Pods: `docs/other-leaders.md`.
+  # Regular expressions that extract the Pod name from the `holderIdentity` of other libraries' Leases:
+  # `docs/operations/other-leaders.md`.
   holderPatterns: []
-  # Reports queues that stand for this many TTLs. 0: never.
+  # Reports a lock's queue as stuck if it has not moved for this many TTLs. 0 disables the report.
   stuckAfter: 20
-  # Logs details.
+  # Enables verbose logging.
   verbose: false
-  # `NODE_OPTIONS`. This default saves 30 MiB.
+  # `NODE_OPTIONS` of the container. The default saves 30 MiB of memory.
   nodeOptions: --max-semi-space-size=4
-  # Enough for 10,000 locks and 5,000 sessions.
+  # Resources of the container. The default is enough for 10,000 locks and 5,000 sessions.
   resources:
     requests:
       cpu: 20m
@@ -57,146 +60,156 @@ operator:
     limits:
       memory: 256Mi
   priorityClass:
-    # Creates a PriorityClass.
+    # Creates a PriorityClass for the operator.
     create: true
-    # Its name, or that of an existing one.
+    # Name of the PriorityClass to create, or of an existing one.
     name: ''
-    # Its priority. To change it, change the name.
+    # Priority of the created PriorityClass. It is immutable: to change it, also change `name`.
     value: 1000000
-  # Keeps a replica while nodes are drained.
+  # Creates a PodDisruptionBudget, so that node drains evict one replica at a time.
   podDisruptionBudget: true
-  # Node labels to spread replicas over.
+  # Node labels (topology keys) to spread the replicas over.
   spreadOver: [kubernetes.io/hostname, topology.kubernetes.io/zone]
-  # As in a Pod. Replaces `spreadOver`.
+  # Topology spread constraints of the Pods. Replaces `spreadOver`.
   topologySpreadConstraints: []
-  # As in a Pod. `kubernetes.io/os: linux` is added.
+  # Node selector of the Pods. `kubernetes.io/os: linux` is added.
   nodeSelector: {}
-  # As in a Pod.
+  # Tolerations of the Pods. Not-ready and unreachable nodes are tolerated for 10 s, unless set here.
   tolerations: []
-  # As in a Pod.
+  # Affinity of the Pods. By default, replicas prefer different nodes.
   affinity: {}
-  # More fields of the Pod, such as `dnsPolicy`.
+  # Extra fields of the Pod spec, such as `dnsPolicy`.
   podSpec: {}
-  # Added to the object.
+  # Extra labels of the Pods.
   podLabels: {}
-  # Added to the object.
+  # Extra annotations of the Pods.
   podAnnotations: {}
-  # Added to the object.
+  # Annotations of the Deployment.
   deploymentAnnotations: {}
-  # Added to the object.
+  # Annotations of the ServiceAccount.
   serviceAccountAnnotations: {}
-  # Added to the Pod.
+  # Extra arguments of the container.
   extraArgs: []
-  # Added to the Pod.
+  # Extra environment variables of the container.
   extraEnv: []
-  # Added to the Pod.
+  # Extra volume mounts of the container.
   extraVolumeMounts: []
-  # Added to the Pod.
+  # Extra volumes of the Pods.
   extraVolumes: []
-  # Added to the Pod.
+  # Extra containers in the Pods.
   extraContainers: []
-  # Fields that replace the chart's defaults.
+  # Overrides fields of the Pods' default security context.
   podSecurityContext: {}
-  # Fields that replace the chart's defaults.
+  # Overrides fields of the container's default security context.
   securityContext: {}
-  # Fields that replace the chart's defaults.
+  # Overrides fields of the default liveness probe.
   livenessProbe: {}
-  # Fields that replace the chart's defaults.
+  # Overrides fields of the default readiness probe.
   readinessProbe: {}
-  # As in a Deployment. Default: start new Pods first.
+  # Update strategy of the Deployment. Default: a rolling update that starts new Pods first.
   strategy: {}
-  # As in a Deployment.
+  # Number of old ReplicaSets that the Deployment keeps.
   revisionHistoryLimit: null
   serviceAccount:
-    # If false, the account must exist.
+    # Creates the ServiceAccount. If false, it must already exist.
     create: true
-    # Default: NAME-operator.
+    # Name of the ServiceAccount. Default: the name of the Deployment.
     name: ''
 
-# Lock servers: `[{ name: orders }]`. [Their fields](#lock-servers).
+# Lock servers to run, such as `[{ name: orders }]`. See [their fields](#lock-servers).
 lockServers: []
 
+sidecar:
+  injection:
+    # Adds the sidecar to Pods with the label `leasehold.dev/sidecar: 'true'`, in `operator.namespaces`:
+    # `docs/guides/sidecar.md`. Needs Kubernetes 1.36.
+    enabled: false
+
 rbac:
-  # If false, you create all roles, also those of the operator.
+  # Creates the RBAC objects. If false, you must create all roles yourself, including the operator's.
   create: true
-  # Creates the roles of `docs/permissions.md`.
+  # Creates the roles for applications and people: `docs/operations/permissions.md`.
   roles: true
-  # Adds them to `view`, `edit` and `admin`.
+  # Aggregates these roles into the built-in roles `view`, `edit` and `admin`.
   aggregate: true
-  # Keeps them after an uninstall, with the bindings of `applications`.
+  # Keeps these roles and the bindings of `applications` after an uninstall, so that applications keep their locks.
   keep: true
   # ServiceAccounts that may use locks: `{ namespace: billing, serviceAccounts: [worker] }`.
   applications: []
 
 guard:
-  # Installs the guard, once per cluster: `docs/guard.md`. Needs Kubernetes 1.30.
+  # Installs the guard, admission policies that reject writes that steal a lock: `docs/operations/guard.md`. Install it once per
+  # cluster. Needs Kubernetes 1.30.
   enabled: false
-  # Costs less on Kubernetes 1.36. Default: automatic, but not with `helm template`.
+  # Adds a mutating policy that lowers the guard's load on the API server. Needs Kubernetes 1.36. Default: detected from
+  # the cluster, which `helm template` cannot do.
   mutating: null
 
 metrics:
-  # A Service for metrics.
+  # Creates a Service for the operator's metrics.
   service: true
-  # Added to that Service.
+  # Annotations of the metrics Service.
   serviceAnnotations: {}
   serviceMonitor:
-    # Needs the Prometheus Operator.
+    # Creates a ServiceMonitor for the operator, and a PodMonitor for lock servers. Needs the Prometheus Operator.
     enabled: false
-    # Labels that your Prometheus selects by.
+    # Extra labels of the monitors, for the selector of your Prometheus.
     labels: {}
-    # Default: that of the operator.
+    # Namespace of the monitors. Default: the operator's namespace.
     namespace: ''
-    # Empty: Prometheus' default.
+    # Scrape interval. If empty, Prometheus uses its default.
     interval: 30s
-    # Empty: Prometheus' default.
+    # Scrape timeout. If empty, Prometheus uses its default.
     scrapeTimeout: ''
-    # Keeps the locks' `namespace`.
+    # Keeps the lock's namespace in the metric label `namespace`. If false, Prometheus replaces it with the scraped
+    # Pod's namespace.
     honorLabels: true
-    # As in a ServiceMonitor.
+    # Relabeling rules for targets, applied before the scrape.
     relabelings: []
-    # As in a ServiceMonitor.
+    # Relabeling rules for samples, applied before ingestion.
     metricRelabelings: []
   prometheusRule:
-    # Alerts. Needs the Prometheus Operator.
+    # Creates a PrometheusRule with the alerts. Needs the Prometheus Operator.
     enabled: false
-    # Labels that your Prometheus selects by.
+    # Extra labels of the PrometheusRule, for the selector of your Prometheus.
     labels: {}
-    # Your address of `docs/alerts.md`.
+    # URL of your copy of `docs/alerts.md`, for the `runbook_url` of each alert.
     runbook: docs/alerts.md
   dashboard:
-    # A ConfigMap for Grafana's sidecar.
+    # Creates a ConfigMap with the Grafana dashboards, for Grafana's sidecar to load.
     enabled: false
-    # Labels that the sidecar selects by.
+    # Labels of the dashboard ConfigMap, for the selector of Grafana's sidecar.
     labels:
       grafana_dashboard: '1'
-    # Such as the folder in Grafana.
+    # Annotations of the dashboard ConfigMap, such as its folder in Grafana.
     annotations: {}
 
 networkPolicy:
-  # Permits access to the metrics port only.
+  # Creates NetworkPolicies that allow ingress only to the metrics port, and to lock servers from their clients.
   enabled: true
-  # As `from` in a NetworkPolicy. Default: everybody.
+  # Peers that may reach the metrics port, as `from` in a NetworkPolicy. Default: all.
   metricsFrom: []
   egress:
     # Permits egress to the API server and the lock servers only.
     enabled: false
-    # Its addresses. Default: any.
+    # CIDRs of the API server. Default: any address.
     cidrs: []
-    # Its ports.
+    # Ports of the API server.
     ports: [443, 6443]
 
 flowControl:
-  # Protects renewals: `docs/sizing.md`.
+  # Gives the Lease requests of ServiceAccounts their own API Priority and Fairness level, so that other load does not
+  # delay renewals: `docs/operations/sizing.md`.
   enabled: false
-  # Concurrency shares. All other levels have about 250 by default.
+  # Concurrency shares of that priority level. By default, all other levels together have about 250.
   concurrencyShares: 20
-  # Lower numbers match first. `service-accounts` has 9000.
+  # Precedence of the FlowSchema. Lower numbers match first, and the built-in `service-accounts` has 9000.
   matchingPrecedence: 1000
 
 # Creates the Pods of `helm test`.
 test: true
 testPod:
-  # Added to those Pods.
+  # Extra labels of the Pods of `helm test`.
   labels: {}
-  # Added to those Pods.
+  # Extra annotations of the Pods of `helm test`.
   annotations: {}

@@ -5,7 +5,7 @@
   labels:
     severity: warning
   annotations:
-    summary: No metrics of the leasehold operator
+    summary: Prometheus has no metrics from the leasehold operator
     description: Locks of killed processes are released only after their TTL. With Pod locks, no gated Pod starts.
 - alert: LeaseholdOperatorNoLeader
   expr: max by (namespace, job) (leasehold_operator_leader) == 0
@@ -13,7 +13,7 @@
   labels:
     severity: warning
   annotations:
-    summary: No replica of the leasehold operator in {{ $labels.namespace }} leads
+    summary: The leasehold operator in {{ $labels.namespace }} has no leader
     description: Locks of killed processes are released only after their TTL. With Pod locks, no gated Pod starts.
 - alert: LeaseholdOperatorTwoLeaders
   expr: sum by (namespace, job) (leasehold_operator_leader) > 1
@@ -21,8 +21,8 @@
   labels:
     severity: info
   annotations:
-    summary: Two replicas of the leasehold operator in {{ $labels.namespace }} think that they lead
-    description: That does no harm, and should not last.
+    summary: Two replicas of the leasehold operator in {{ $labels.namespace }} both report being the leader
+    description: This is harmless, but should be brief. Delete the Pod that the Lease leasehold-operator does not name.
 - alert: LeaseholdOperatorForbidden
   expr: sum by (namespace, job, verb, code) (increase(leasehold_api_requests_total{code=~"401|403"}[5m])) > 0
   for: 15m
@@ -30,7 +30,7 @@
     severity: warning
   annotations:
     summary: The API server refuses requests of the leasehold operator ({{ $labels.verb }}, {{ $labels.code }})
-    description: A role is missing, or the guard does not know the operator.
+    description: The operator lacks an RBAC permission, or the verb settle in a namespace with the leasehold guard. Its log has the error.
 - alert: LeaseholdOperatorApiErrors
   expr: |-
     sum by (namespace, job) (rate(leasehold_api_requests_total{code=~"none|429|5.."}[5m]))
@@ -40,46 +40,46 @@
     severity: warning
   annotations:
     summary: '{{ $value | humanizePercentage }} of the requests of the leasehold operator fail'
-    description: The API server is away or overloaded. Applications have the same trouble, and lose their locks when it lasts.
+    description: The API server is unreachable or overloaded. Applications use the same API server, and may lose their locks if this continues.
 - alert: LeaseholdOperatorFailing
   expr: max by (namespace, job) (rate(leasehold_failures_total[5m])) > 0.05
   for: 15m
   labels:
     severity: warning
   annotations:
-    summary: The leasehold operator tries the same again and again
-    description: Its log says what it could not do.
+    summary: An action of the leasehold operator keeps failing
+    description: The operator's log names the action and the error.
 - alert: LeaseholdOperatorDeaf
   expr: time() - (leasehold_watch_heard_timestamp_seconds > 0) > 600
   for: 5m
   labels:
     severity: warning
   annotations:
-    summary: Replica {{ or $labels.pod $labels.instance }} of the leasehold operator has not heard of {{ $labels.resource }} for {{ $value | humanizeDuration }}
-    description: Deaths in that time are found by the sweep every five minutes, or by the ttl.
+    summary: Replica {{ or $labels.pod $labels.instance }} of the leasehold operator has received nothing from its watch on {{ $labels.resource }} for {{ $value | humanizeDuration }}
+    description: Meanwhile, the locks of dead processes are freed only by the periodic check every five minutes, or when their TTL expires. Restart that Pod.
 - alert: LeaseholdLockUnreadable
   expr: max by (namespace, lock_namespace) (leasehold_unreadable_locks) > 0
   for: 5m
   labels:
     severity: critical
   annotations:
-    summary: 'Locks in {{ $labels.lock_namespace }} with a holder that cannot be read: {{ $value }}'
-    description: Nobody gets them until a person has looked.
+    summary: 'Locks in {{ $labels.lock_namespace }} whose holder annotation cannot be parsed: {{ $value }}'
+    description: These locks cannot be acquired until somebody repairs them. The command leasehold doctor names the locks and the remedy.
 - alert: LeaseholdQueueStuck
   expr: max by (namespace, lock_namespace, lock) (leasehold_stuck_waiters{lock!="unreadable"}) > 0
   for: 5m
   labels:
     severity: warning
   annotations:
-    summary: 'Queues in {{ $labels.lock_namespace }} that do not move, for locks that are {{ $labels.lock }}: {{ $value }}'
-    description: The holders stay the same while others wait. They work for very long, or hang.
+    summary: 'Stuck queues in {{ $labels.lock_namespace }}, for locks that are {{ $labels.lock }}: {{ $value }}'
+    description: Processes are waiting, and the holders have not changed for a long time. A holder may be slow or hang. The Event WaiterStuck names the lock.
 - alert: LeaseholdLocksStolen
   expr: sum by (namespace, job) (increase(leasehold_locks_lost_total{how="stolen"}[15m])) > 0
   for: 0m
   labels:
     severity: warning
   annotations:
-    summary: Somebody has taken locks from their holders
+    summary: Locks were taken from their holders by force
     description: Leases of held locks or of sessions were edited or deleted by hand, or by another program.
 - alert: LeaseholdWaitsLong
   expr: |-
@@ -88,8 +88,8 @@
   labels:
     severity: info
   annotations:
-    summary: One in ten waits over ten minutes for a lock in {{ $labels.lock_namespace }}
-    description: There is more work than one holder at a time can do.
+    summary: 10% of the lock requests wait more than ten minutes in {{ $labels.lock_namespace }}
+    description: The locks are heavily contended. Hold them for a shorter time, or split them into several locks.
 - alert: LeaseholdJobTrouble
   expr: |-
     max by (namespace, lock_namespace, trouble) (
@@ -99,7 +99,7 @@
     severity: warning
   annotations:
     summary: A scheduled job in {{ $labels.lock_namespace }} is {{ $labels.trouble }}
-    description: Its work is not done. The command leasehold doctor names the job.
+    description: The job is not running as scheduled. The command leasehold doctor names the job.
 - alert: LeaseholdPodLockNodeLost
   expr: max by (namespace, lock_namespace) (leasehold_pod_lock_problems{problem="holder-node-lost"}) > 0
   for: 5m
@@ -112,13 +112,21 @@
       it with node.kubernetes.io/out-of-service=nodeshutdown:NoExecute, or delete the Node. The command leasehold doctor names
       the Pod and the node.
 - alert: LeaseholdPodLockProblem
-  expr: max by (namespace, lock_namespace, problem) (leasehold_pod_lock_problems{problem!="holder-node-lost"}) > 0
+  expr: max by (namespace, lock_namespace, problem) (leasehold_pod_lock_problems{problem!~"holder-node-lost|paused|other-gate"}) > 0
   for: 10m
   labels:
     severity: warning
   annotations:
     summary: 'Pod locks in {{ $labels.lock_namespace }} with the problem {{ $labels.problem }}: {{ $value }}'
     description: Pods cannot start, or run without their lock. The command leasehold doctor names the Pods and the remedy.
+- alert: LeaseholdPodLockLongWait
+  expr: max by (namespace, lock_namespace) (leasehold_pod_lock_oldest_wait_seconds) > 7200
+  for: 1m
+  labels:
+    severity: warning
+  annotations:
+    summary: A Pod has waited for a lock in {{ $labels.lock_namespace }} for more than two hours
+    description: The holder may hang, or the lock may be paused. The command leasehold ls names the lock and its holder.
 - alert: LeaseholdSessionsSilent
   expr: |-
     max by (namespace, job) (leasehold_sessions{state="silent"} and ignoring (state) leasehold_operator_leader == 1) > 0
@@ -126,7 +134,7 @@
   labels:
     severity: warning
   annotations:
-    summary: 'Processes that do not renew their sessions, though their Pods are still there: {{ $value }}'
+    summary: 'Processes that have stopped renewing their sessions, although their Pods still exist: {{ $value }}'
     description: They hang, are paused, or cannot reach the API server.
 - alert: LeaseholdHoldersDie
   expr: round(sum by (namespace, job) (increase(leasehold_reclaims_total[15m]))) > 20
@@ -134,8 +142,8 @@
   labels:
     severity: info
   annotations:
-    summary: '{{ $value }} processes ended without giving up their sessions in 15 minutes'
-    description: A node has failed, or an application crashes again and again, or does not end its session.
+    summary: '{{ $value }} processes exited without closing their sessions in the last 15 minutes'
+    description: A node has failed, or an application keeps crashing, or does not close its leasehold client on shutdown.
 - alert: LeaseholdReclaimSlow
   expr: |-
     histogram_quantile(0.9, sum by (namespace, job, le) (rate(leasehold_death_to_holder_seconds_bucket[30m]))) > 5
@@ -143,5 +151,5 @@
   labels:
     severity: info
   annotations:
-    summary: One in ten locks of dead processes waits over 5 s for its next holder
+    summary: 10% of the locks of dead processes take more than 5 s to reach their next holder
     description: The kubelet reports late, a node's clock is wrong, or the API server is slow.

@@ -8,7 +8,7 @@
     severity: critical
   annotations:
     summary: No lock server {{ $labels.server }} runs in {{ $labels.namespace }}
-    description: Nobody gets its locks. Those who held one have lost it.
+    description: Its locks cannot be acquired, and their holders have lost them.
 - alert: LeaseholdServerUnowned
   expr: 16 - sum by (namespace, server) (leasehold_server_partitions) > 0
   for: 2m
@@ -23,16 +23,16 @@
   labels:
     severity: warning
   annotations:
-    summary: '{{ $value }} of 16 partitions of lock server {{ $labels.server }} in {{ $labels.namespace }} grant nothing after a takeover'
-    description: That lasts seconds, unless servers crash again and again.
+    summary: '{{ $value }} of 16 partitions of lock server {{ $labels.server }} in {{ $labels.namespace }} are still recovering after a failover'
+    description: Lock requests in these partitions have to wait. Recovery normally takes seconds, so the servers may be crashing repeatedly.
 - alert: LeaseholdServerLocksLost
   expr: round(sum by (namespace, server) (increase(leasehold_server_lost_locks_total[15m]))) > 0
   for: 0m
   labels:
     severity: warning
   annotations:
-    summary: '{{ $value }} locks of lock server {{ $labels.server }} in {{ $labels.namespace }} were taken from silent processes'
-    description: Their holders have ended, hang, or cannot reach the servers.
+    summary: '{{ $value }} locks of lock server {{ $labels.server }} in {{ $labels.namespace }} were taken from processes that stopped sending heartbeats'
+    description: These processes have crashed, hang, or cannot reach the servers.
 - alert: LeaseholdServerRefuses
   expr: sum by (namespace, server) (increase(leasehold_server_refusals_total[5m])) > 0
   for: 1m
@@ -40,7 +40,7 @@
     severity: warning
   annotations:
     summary: Lock server {{ $labels.server }} in {{ $labels.namespace }} refuses requests or connections
-    description: There are more of them than its limits permit.
+    description: The server has reached one of its limits. Applications get the error SERVER_LIMIT, which names the limit.
 - alert: LeaseholdServerBusy
   expr: max by (namespace, server) (rate(leasehold_server_busy_seconds_total[5m])) > 0.8
   for: 10m
@@ -48,4 +48,4 @@
     severity: warning
   annotations:
     summary: A lock server {{ $labels.server }} in {{ $labels.namespace }} is busy for {{ $value | humanizePercentage }} of the time
-    description: Locks take longer. A server uses one core.
+    description: Lock requests may become slow, because a server uses only one CPU core. Add replicas.

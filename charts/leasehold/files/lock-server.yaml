@@ -1,70 +1,70 @@
-# Required. Applications use it: `leasehold.server('orders')`.
+# Required. The name by which applications connect: `leasehold.server('orders')`.
 name: ''
-# Namespace of the servers and of their applications. Default: that of the release.
+# Namespace of the servers and of their applications. Default: the release's namespace.
 namespace: ''
-# Two or more. Each owns some partitions of the locks. `null`: an autoscaler decides.
+# Number of servers: two or more. Each owns some partitions of the locks. Set it to `null` if an autoscaler manages it.
 replicas: 3
-# How long others wait for a silent server: whole seconds.
+# How long the other servers wait for a server that stops renewing, in whole seconds.
 ttl: 5s
-# Logs details.
+# Enables verbose logging.
 verbose: false
-# As in a container.
+# Resources of the container.
 resources:
   requests:
     cpu: 100m
     memory: 128Mi
   limits:
     memory: 512Mi
-# `from` in a NetworkPolicy. Default: all Pods of the namespace.
+# Peers that may connect to the servers, as `from` in a NetworkPolicy. Default: all Pods of the namespace.
 clientsFrom: []
-# Name of an existing one.
+# Name of an existing PriorityClass for the Pods.
 priorityClassName: ''
-# Drains nodes one server at a time.
+# Creates a PodDisruptionBudget, so that node drains evict one server at a time.
 podDisruptionBudget: true
-# Node labels to spread replicas over.
+# Node labels (topology keys) to spread the replicas over.
 spreadOver: [kubernetes.io/hostname, topology.kubernetes.io/zone]
-# As in a Pod. Replaces `spreadOver`.
+# Topology spread constraints of the Pods. Replaces `spreadOver`.
 topologySpreadConstraints: []
-# As in a Pod. `kubernetes.io/os: linux` is added.
+# Node selector of the Pods. `kubernetes.io/os: linux` is added.
 nodeSelector: {}
-# As in a Pod.
+# Tolerations of the Pods. Not-ready and unreachable nodes are tolerated for 10 s, unless set here.
 tolerations: []
-# As in a Pod.
+# Affinity of the Pods. By default, replicas prefer different nodes.
 affinity: {}
-# More fields of the Pod, such as `dnsPolicy`.
+# Extra fields of the Pod spec, such as `dnsPolicy`.
 podSpec: {}
-# Added to the object.
+# Extra labels of the Pods.
 podLabels: {}
-# Added to the object.
+# Extra annotations of the Pods.
 podAnnotations: {}
-# Added to the object.
+# Annotations of the Deployment.
 deploymentAnnotations: {}
-# Added to the object.
+# Annotations of the ServiceAccount.
 serviceAccountAnnotations: {}
-# Added to the Pod.
+# Extra arguments of the container.
 extraArgs: []
-# Added to the Pod.
+# Extra environment variables of the container.
 extraEnv: []
-# Added to the Pod.
+# Extra volume mounts of the container.
 extraVolumeMounts: []
-# Added to the Pod.
+# Extra volumes of the Pods.
 extraVolumes: []
-# Added to the Pod.
+# Extra containers in the Pods.
 extraContainers: []
-# Fields that replace the chart's defaults.
+# Overrides fields of the Pods' default security context.
 podSecurityContext: {}
-# Fields that replace the chart's defaults.
+# Overrides fields of the container's default security context.
 securityContext: {}
-# Fields that replace the chart's defaults.
+# Overrides fields of the default liveness probe.
 livenessProbe: {}
-# Fields that replace the chart's defaults.
+# Overrides fields of the default readiness probe.
 readinessProbe: {}
-# As in a Deployment. Default: start new Pods first.
+# Update strategy of the Deployment. Default: a rolling update that starts new Pods first.
 strategy: {}
-# As in a Deployment.
+# Number of old ReplicaSets that the Deployment keeps.
 revisionHistoryLimit: null
 serviceAccount:
-  # If false, the account must exist.
+  # Creates the ServiceAccount. If false, it must already exist.
   create: true
-  # Default: the name of the Deployment.
+  # Name of the ServiceAccount. Default: the name of the Deployment.
   name: ''

@@ -149,16 +149,38 @@ spec:
       {{- end }}
       nodeSelector:
         {{- include "leasehold.nodeSelector" . | nindent 8 }}
-      {{- with .tolerations }}
       tolerations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .affinity }}
+        {{- include "leasehold.tolerations" . | nindent 8 }}
+      {{- with include "leasehold.affinity" $ }}
       affinity:
-        {{- toYaml . | nindent 8 }}
+        {{- . | nindent 8 }}
       {{- end }}
       {{- with .podSpec }}
       {{- toYaml . | nindent 6 }}
       {{- end }}
 {{- end }}
+{{- end -}}
+
+{{/* The arguments of the operator as a JSON list, without `extraArgs`. */}}
+{{- define "leasehold.operatorArgs" -}}
+{{- $args := list "operator" "--port=8080" }}
+{{- range .Values.operator.namespaces }}
+{{- $args = append $args (printf "--namespace=%s" .) }}
+{{- end }}
+{{- if .Values.operator.leaderLabel }}
+{{- $args = append $args "--leader-label" }}
+{{- end }}
+{{- if .Values.operator.podLocks }}
+{{- $args = append $args "--pod-locks" }}
+{{- end }}
+{{- range .Values.operator.holderPatterns }}
+{{- $args = append $args (printf "--holder-pattern=%s" .) }}
+{{- end }}
+{{- if not (kindIs "invalid" .Values.operator.stuckAfter) }}
+{{- $args = append $args (printf "--stuck-after=%s" (toJson .Values.operator.stuckAfter)) }}
+{{- end }}
+{{- if .Values.operator.verbose }}
+{{- $args = append $args "--verbose" }}
+{{- end }}
+{{- toJson $args }}
 {{- end -}}

@@ -156,7 +156,17 @@ after `helm upgrade --reuse-values` from a version without them they are missing
 {{- $tag := .Values.image.tag | default .Chart.AppVersion -}}
 {{- with .Values.image.registry }}{{ . }}/{{ end -}}
 {{- printf "%s:%s" .Values.image.repository $tag -}}
-{{- with .Values.image.digest -}}@{{ . }}{{- end -}}
+{{- with .Values.image.digest | default (include "leasehold.releasedDigest" .) -}}@{{ . }}{{- end -}}
+{{- end -}}
+
+{{/*
+The digest that `npm run release` wrote into the chart. It is no default of image.digest, where it would silently
+override another tag or repository.
+*/}}
+{{- define "leasehold.releasedDigest" -}}
+{{- $name := printf "%s:%s@" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) -}}
+{{- $released := index .Chart.Annotations "image" -}}
+{{- if hasPrefix $name $released }}{{ trimPrefix $name $released }}{{ end -}}
 {{- end -}}
 
 {{/* Those of this chart, and those that a parent chart gives to all: names, or objects with a name. */}}
@@ -199,7 +209,7 @@ after `helm upgrade --reuse-values` from a version without them they are missing
 - apiGroups: ['']
   resources: [events]
   verbs: [create, patch]
-# Whether a namespace is opted in for Leases of others.
+# Reads the label leasehold.dev/reclaim.
 - apiGroups: ['']
   resources: [namespaces]
   verbs: [get]

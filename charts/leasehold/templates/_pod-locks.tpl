@@ -16,11 +16,13 @@
 
 {{/*
 The binding of an admission policy to the watched namespaces, and then the policy up to its `spec`. It takes a list of the
-root, "Validating" or "Mutating", and the suffix of the name.
+root, a purpose, and the suffix of the name. The purpose is "Mutating", "Validating", "Warning", or "Unwatched", which warns in the
+other namespaces.
 */}}
 {{- define "leasehold.podPolicy" -}}
 {{- $root := first . -}}
-{{- $type := index . 1 -}}
+{{- $purpose := index . 1 -}}
+{{- $type := ternary "Mutating" "Validating" (eq $purpose "Mutating") -}}
 {{- $name := include "leasehold.uniqueName" (list $root (last .)) -}}
 apiVersion: admissionregistration.k8s.io/v1
 kind: {{ $type }}AdmissionPolicyBinding
@@ -31,15 +33,18 @@ metadata:
 spec:
   policyName: {{ $name | quote }}
   {{- if eq $type "Validating" }}
-  validationActions: [Deny]
+  validationActions: [{{ ternary "Deny" "Warn" (eq $purpose "Validating") }}]
   {{- end }}
   {{- with $root.Values.operator.namespaces }}
   matchResources:
     namespaceSelector:
       matchExpressions:
         - key: kubernetes.io/metadata.name
-          operator: In
+          operator: {{ ternary "NotIn" "In" (eq $purpose "Unwatched") }}
           values: {{ toJson . }}
+        {{- if eq $purpose "Unwatched" }}
+        - { key: leasehold.dev/watched, operator: NotIn, values: ['true'] }
+        {{- end }}
   {{- end }}
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -50,15 +55,21 @@ metadata:
     {{- include "leasehold.operatorLabels" $root | nindent 4 }}
 {{- end -}}
 
-{{/*
-A validation that rejects an invalid annotation, in the same words as the operator. It takes a list of the annotation's name
-without its prefix, a CEL condition on `value`, and the fix. The API server uses `message` if the value is too long to quote.
-*/}}
-{{- define "leasehold.podLockOption" -}}
-{{- $key := printf "leasehold.dev/%s" (first .) -}}
-- expression: >-
-    variables.annotations[?'{{ $key }}'].optMap(value, {{ index . 1 }}).orValue(true)
-  messageExpression: >-
-    'the annotation {{ $key }} is ' + strings.quote(variables.annotations['{{ $key }}']) + ': {{ last . }}'
-  message: 'the annotation {{ $key }} is invalid: {{ last . }}'
+{{/* CEL for a rule of files/pod-lock-options.yaml: whether the annotation is absent or valid. */}}
+{{- define "leasehold.optionIsValid" -}}
+variables.annotations[?'{{ .key }}'].optMap(value, {{ .valid }}).orValue(true)
+{{- end -}}
+
+{{/* CEL for the message of that rule. */}}
+{{- define "leasehold.optionMessage" -}}
+'the annotation {{ .key }} is ' + strings.quote(variables.annotations['{{ .key }}']) + ": {{ .fix }}"
+{{- end -}}
+
+{{- define "leasehold.operatorUser" -}}
+system:serviceaccount:{{ include "leasehold.namespace" . }}:{{ include "leasehold.operatorAccount" . }}
+{{- end -}}
+
+{{/* CEL for a message that the path of the Pod's spec completes. */}}
+{{- define "leasehold.nodeNameMessage" -}}
+"a Pod with nodeName cannot wait for a lock: remove it, and set 'nodeSelector: { kubernetes.io/hostname: " + strings.quote(variables.spec.nodeName) + " }' in "
 {{- end -}}

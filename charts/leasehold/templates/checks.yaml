@@ -2,6 +2,9 @@
 {{- if and (include "leasehold.podLockPolicies" .) (semverCompare "<1.30-0" .Capabilities.KubeVersion.Version) }}
 {{- fail (printf "operator.podLocks needs Kubernetes 1.30 or later, but this is %s: upgrade the cluster, or leave operator.podLocks off" .Capabilities.KubeVersion.Version) }}
 {{- end }}
+{{- if and (include "leasehold.injectsSidecar" .) (semverCompare "<1.36-0" .Capabilities.KubeVersion.Version) }}
+{{- fail (printf "sidecar.injection.enabled needs Kubernetes 1.36 or later, but this is %s: leave it off, and add the sidecar with the Helm template or Kustomize (docs/guides/sidecar.md). With helm template, pass --kube-version" .Capabilities.KubeVersion.Version) }}
+{{- end }}
 {{- $named := dict }}
 {{- with .Values.metrics.serviceMonitor }}
 {{- if and .enabled .namespace }}{{ $_ := set $named .namespace "metrics.serviceMonitor" }}{{ end }}
@@ -22,6 +25,18 @@
 {{- if not (lookup "v1" "Namespace" "" $namespace) }}
 {{- fail (printf "%s names the namespace %s, which does not exist: create it first (kubectl create namespace %s)" $value $namespace $namespace) }}
 {{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- /* A forbidden lookup fails the upgrade. Whoever created the operator's roles may also list its Pods and Leases. */}}
+{{- if ne (toString .Values.rbac.create) "false" }}
+{{- with $reduction := include "leasehold.podLockReduction" . | fromJson }}
+{{- with include "leasehold.abandonedPods" . | fromJsonArray }}
+{{- fail (printf `this upgrade %s, but Pods still use them, such as %s (%d in all). Waiting Pods would never start, and new Pods could run without their lock.
+To keep Pod locks, pass your earlier values again, or add: --reset-then-reuse-values --set operator.enabled=true,operator.podLocks=true --set-json 'operator.namespaces=%s'
+To stop using them, first remove the Pods: see "Uninstall" in docs/guides/pod-locks.md
+To upgrade anyway, as when another release takes over, first run: kubectl delete deployment %s -n %s`
+  (include "leasehold.reductionText" $reduction) (first .) (len .) (compact $reduction.before | toJson) $reduction.deployment (include "leasehold.namespace" $)) }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -5,6 +5,9 @@
 {{- $labels = list "leasehold.dev/leader" }}
 {{- $annotations = append $annotations "controller.kubernetes.io/pod-deletion-cost" }}
 {{- end }}
+{{- $user := include "leasehold.operatorUser" . }}
+{{- /* The operator never sends such a change itself. */}}
+{{- $cause := printf `A mutating webhook or policy has probably added this change: give it the matchCondition "request.userInfo.username != '%s'"` $user }}
 # Limits the operator's permission to patch Pods. RBAC alone would also let it change their images.
 {{ include "leasehold.podPolicy" (list . "Validating" "-operator") }}
 spec:
@@ -15,12 +18,12 @@ spec:
   matchConditions:
     - name: is-operator
       expression: >-
-        request.userInfo.username == 'system:serviceaccount:{{ include "leasehold.namespace" . }}:{{ include "leasehold.operatorAccount" . }}'
+        request.userInfo.username == '{{ $user }}'
   validations:
     {{- /* Each row has a map, the keys that may differ between the old and the new Pod, and a name for the other keys. */}}
     {{- range list
       (list "dyn(%s.spec)" (list "schedulingGates") "the spec")
-      (list "dyn(%s.metadata)" (list "labels" "annotations" "generation" "managedFields") "the finalizers, owners or other metadata")
+      (list "dyn(%s.metadata)" (list "labels" "annotations" "finalizers" "generation" "managedFields") "the owners or other metadata")
       (list "%s.metadata.?labels.orValue({})" $labels "this label")
       (list "%s.metadata.?annotations.orValue({})" $annotations "this annotation")
     }}
@@ -31,11 +34,26 @@ spec:
         {{- with index . 1 }} key in {{ toJson . }} ||{{ end }}
         {{ $old }}[?key] == {{ $new }}[?key]))
       reason: Forbidden
-      message: the operator of leasehold may not change {{ last . }} of a Pod
+      message: >-
+        the operator of leasehold may not change {{ last . }} of a Pod. {{ $cause }}
     {{- end }}
+    - expression: >-
+        oldObject.metadata.?finalizers.orValue([]).filter(name, name != 'leasehold.dev/lock') ==
+        object.metadata.?finalizers.orValue([]).filter(name, name != 'leasehold.dev/lock')
+      reason: Forbidden
+      message: >-
+        the operator of leasehold may not change the finalizers of a Pod, except leasehold.dev/lock. {{ $cause }}
+    - expression: >-
+        !('leasehold.dev/lock' in object.metadata.?finalizers.orValue([])) ||
+        'leasehold.dev/lock' in oldObject.metadata.?finalizers.orValue([]) ||
+        object.spec.?terminationGracePeriodSeconds.orValue(30) == 0
+      reason: Forbidden
+      message: >-
+        the operator of leasehold may add its finalizer only to a Pod with terminationGracePeriodSeconds 0. {{ $cause }}
     - expression: >-
         oldObject.spec.?schedulingGates.orValue([]).all(gate,
         gate.name == 'leasehold.dev/lock' || gate in object.spec.?schedulingGates.orValue([]))
       reason: Forbidden
-      message: the operator of leasehold may remove only the scheduling gate leasehold.dev/lock
+      message: >-
+        the operator of leasehold may remove only the scheduling gate leasehold.dev/lock. {{ $cause }}
 {{- end }}

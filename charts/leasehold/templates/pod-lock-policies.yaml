@@ -1,3 +1,4 @@
+{{- /* A policy that fails closed selects Pods by our label, so that an error in it cannot block other Pods. */}}
 {{- if include "leasehold.addsGate" . }}
 ---
 # Adds the scheduling gate to a new Pod that requests a lock.
@@ -14,6 +15,9 @@ spec:
     - name: has-no-gate
       expression: >-
         !object.spec.?schedulingGates.orValue([]).exists(gate, gate.name == 'leasehold.dev/lock')
+    # The API server would reject such a Pod for its gate, without naming a fix. The request policy names it.
+    - name: has-no-node
+      expression: object.spec.?nodeName.orValue('') == ''
   mutations:
     - patchType: JSONPatch
       jsonPatch:
@@ -21,52 +25,89 @@ spec:
           has(object.spec.schedulingGates)
           ? [JSONPatch{op: 'add', path: '/spec/schedulingGates/-', value: {'name': 'leasehold.dev/lock'}}]
           : [JSONPatch{op: 'add', path: '/spec/schedulingGates', value: [{'name': 'leasehold.dev/lock'}]}]
+---
+# A second `apply` of a Pod adds the gate that the operator has removed, which the API server rejects. This drops it again.
+{{ include "leasehold.podPolicy" (list . "Mutating" "-pod-lock-reapply") }}
+spec:
+  failurePolicy: Ignore
+  reinvocationPolicy: Never
+  matchConstraints:
+    objectSelector:
+      matchExpressions: [{ key: leasehold.dev/lock, operator: Exists }]
+    resourceRules:
+      - { apiGroups: [''], apiVersions: [v1], operations: [UPDATE], resources: [pods] }
+  matchConditions:
+    - name: adds-gate
+      expression: >-
+        object.spec.?schedulingGates.orValue([]).exists(gate, gate.name == 'leasehold.dev/lock') &&
+        !oldObject.spec.?schedulingGates.orValue([]).exists(gate, gate.name == 'leasehold.dev/lock')
+    - name: was-granted-this-lock
+      expression: >-
+        'leasehold.dev/fence' in oldObject.metadata.?annotations.orValue({}) &&
+        object.metadata.?labels[?'leasehold.dev/lock'] == oldObject.metadata.?labels[?'leasehold.dev/lock'] &&
+        object.metadata.?annotations[?'leasehold.dev/lock-namespace'] == oldObject.metadata.?annotations[?'leasehold.dev/lock-namespace']
+  mutations:
+    - patchType: JSONPatch
+      jsonPatch:
+        expression: >-
+          [JSONPatch{op: 'remove', path: '/spec/schedulingGates/' +
+          string(object.spec.schedulingGates.map(gate, string(gate.name)).indexOf('leasehold.dev/lock'))}]
 {{- end }}
 {{- if include "leasehold.podLockPolicies" . }}
+---
+# Rejects a new Pod that has the gate, but names no lock.
+{{ include "leasehold.podPolicy" (list . "Validating" "-pod-lock-name") }}
+spec:
+  failurePolicy: Ignore
+  matchConstraints:
+    objectSelector:
+      matchExpressions: [{ key: leasehold.dev/lock, operator: DoesNotExist }]
+    resourceRules:
+      - { apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods] }
+  validations:
+    - expression: >-
+        !object.spec.?schedulingGates.orValue([]).exists(gate, gate.name == 'leasehold.dev/lock')
+      message: >-
+        the Pod has the scheduling gate leasehold.dev/lock, but no label leasehold.dev/lock: add the label, or remove the gate
 ---
 # Rejects a new Pod that would run without its lock, or would never start.
 {{ include "leasehold.podPolicy" (list . "Validating" "-pod-lock-request") }}
 spec:
   failurePolicy: Fail
   matchConstraints:
+    objectSelector:
+      matchExpressions: [{ key: leasehold.dev/lock, operator: Exists }]
     resourceRules:
       - { apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods] }
-  matchConditions:
-    - name: has-label-or-gate
-      expression: >-
-        'leasehold.dev/lock' in object.metadata.?labels.orValue({}) ||
-        object.spec.?schedulingGates.orValue([]).exists(gate, gate.name == 'leasehold.dev/lock')
   variables:
     - name: annotations
       expression: object.metadata.?annotations.orValue({})
+    - name: spec
+      expression: dyn(object.spec)
     - name: lockNamespace
       expression: variables.annotations[?'leasehold.dev/lock-namespace'].orValue(request.namespace)
     - name: account
       expression: object.spec.?serviceAccountName.orValue('default')
   validations:
+    - expression: object.spec.?nodeName.orValue('') == ''
+      messageExpression: >-
+        {{ include "leasehold.nodeNameMessage" . }} + 'spec'
     - expression: >-
         object.spec.?schedulingGates.orValue([]).exists(gate, gate.name == 'leasehold.dev/lock')
       message: >-
         the Pod has the label leasehold.dev/lock but no scheduling gate, so it would run without the lock:
         add "schedulingGates: [{ name: leasehold.dev/lock }]" to the Pod's spec
-    - expression: >-
-        'leasehold.dev/lock' in object.metadata.?labels.orValue({})
-      message: >-
-        the Pod has the scheduling gate leasehold.dev/lock, but no label leasehold.dev/lock: add the label, or remove the gate
-    {{- /* The next rules must accept the same values as `parseRequest` in src/protocol/pod-lock/request.ts. */}}
     - expression: object.metadata.?labels[?'leasehold.dev/lock'].orValue('absent') != ''
       message: >-
         the label leasehold.dev/lock is empty: set it to a lock's name
-    {{- range list
-      (list "permits" "value.matches('^([1-9][0-9]{0,5}|1000000)$')" "use a whole number from 1 to 1000000")
-      (list "mode" "value in ['read', 'write']" "use read or write")
-      (list "mode" "!('leasehold.dev/permits' in variables.annotations)" "remove it, or remove leasehold.dev/permits")
-      (list "until" "value in ['ready', 'end']" "use ready or end")
-      (list "at-most" "value.matches('^([1-9][0-9]{0,6}s|[1-9][0-9]{0,4}m|[1-9][0-9]{0,2}h)$') && duration(value) <= duration('2147483s')" "use a duration such as 90s, 10m or 2h, up to 596h")
-      (list "lock-namespace" "value.matches('^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$')" "use the name of a namespace")
-      (list "fence" "false" "remove it, because the operator sets it when the Pod gets the lock")
-    }}
-    {{- include "leasehold.podLockOption" . | nindent 4 }}
+    {{- /* The API server uses `message` if the value is too long to quote. */}}
+    {{- range .Files.Get "files/pod-lock-options.yaml" | fromYamlArray }}
+    - expression: >-
+        {{ include "leasehold.optionIsValid" . }}
+      messageExpression: >-
+        {{ include "leasehold.optionMessage" . }}
+      message: >-
+        the annotation {{ .key }} is invalid: {{ .fix }}
     {{- end }}
     # The operator writes the Leases for the Pod. It must not lend its permissions in another namespace.
     - expression: >-
@@ -80,7 +121,7 @@ spec:
         '; kubectl -n ' + variables.lockNamespace + ' create rolebinding pod-locks-' + request.namespace + '-' + variables.account +
         ' --role=pod-locks --serviceaccount=' + request.namespace + ':' + variables.account
 ---
-# Rejects the label on a Pod that exists already. A scheduling gate cannot be added to such a Pod.
+# Rejects updates after which a Pod would run without the lock that its label names.
 {{ include "leasehold.podPolicy" (list . "Validating" "-pod-lock-label") }}
 spec:
   failurePolicy: Fail
@@ -104,4 +145,17 @@ spec:
         before == '' || object.metadata.?labels[?'leasehold.dev/lock'].orValue(before) == before))
       message: >-
         the lock and the lock namespace of a waiting Pod cannot be changed: change the Pod template, and replace the Pod
+    # The operator of another release has an unknown name, but every operator writes a new fencing token as it removes the gate.
+    - expression: >-
+        !oldObject.spec.?schedulingGates.orValue([]).exists(gate, gate.name == 'leasehold.dev/lock') ||
+        object.spec.?schedulingGates.orValue([]).exists(gate, gate.name == 'leasehold.dev/lock') ||
+        !('leasehold.dev/lock' in object.metadata.?labels.orValue({})) ||
+        request.userInfo.username == '{{ include "leasehold.operatorUser" . }}' ||
+        (!(object.metadata.?annotations[?'leasehold.dev/fence'].orValue('') in ['', string(oldObject.metadata.?annotations[?'leasehold.dev/fence'].orValue(''))]) &&
+        authorizer.group('coordination.k8s.io').resource('leases').namespace(request.namespace).check('update').allowed())
+      reason: Forbidden
+      messageExpression: >-
+        'only the operator of leasehold removes the scheduling gate leasehold.dev/lock, when the Pod holds its lock. ' +
+        'To run the Pod without the lock, remove its label too: kubectl patch pod ' + request.name + ' -n ' + request.namespace + " -p '" +
+        '{"metadata":{"labels":{"leasehold.dev/lock":null}},"spec":{"schedulingGates":[{"name":"leasehold.dev/lock","$patch":"delete"}]}}' + "'"
 {{- end }}

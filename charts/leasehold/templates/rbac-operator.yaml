@@ -90,14 +90,15 @@ subjects:
     namespace: {{ include "leasehold.namespace" . | quote }}
 {{- end }}
 {{- /*
-Only a ClusterRole can grant this. An operator that watches one namespace never needs it. `rbac.roles=false` together with
-`operator.namespaces` means that the user cannot create ClusterRoles.
+Only a ClusterRole can grant this. `rbac.roles=false` together with `operator.namespaces` means that the user cannot create
+ClusterRoles.
 */}}
 {{- $watched := len (.Values.operator.namespaces | default list) }}
-{{- if and .Values.operator.podLocks (or (eq $watched 0) (and (gt $watched 1) .Values.rbac.roles)) }}
+{{- if and .Values.operator.podLocks (or (eq $watched 0) .Values.rbac.roles) }}
 {{- $name := include "leasehold.uniqueName" (list . "-operator-reviews") }}
 ---
-# Pod locks: checks whether a Pod may use a lock in another namespace.
+# Pod locks: checks whether a Pod may use a lock in another namespace, whether a holder's namespace was deleted, and
+# whether its node is out of service.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -105,9 +106,19 @@ metadata:
   labels:
     {{- include "leasehold.operatorLabels" . | nindent 4 }}
 rules:
+  - apiGroups: ['']
+    resources: [nodes]
+    verbs: [get]
+  {{- if ne $watched 1 }}
   - apiGroups: [authorization.k8s.io]
     resources: [subjectaccessreviews]
     verbs: [create]
+  {{- end }}
+  {{- if gt $watched 0 }}
+  - apiGroups: ['']
+    resources: [namespaces]
+    verbs: [get]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

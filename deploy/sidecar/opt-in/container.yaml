@@ -1,3 +1,4 @@
+# The source of the sidecar's container. `npm run chart` copies it to the other patches and to the chart.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -16,6 +17,11 @@ spec:
             - name: LEASEHOLD_SIDECAR_PORT
               valueFrom:
                 fieldRef: { fieldPath: "metadata.annotations['leasehold.dev/sidecar-port']" }
+            # Without the annotation, the sidecar serves no metrics.
+            - name: LEASEHOLD_SIDECAR_METRICS_PORT
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.annotations['leasehold.dev/sidecar-metrics-port']
             - name: LEASEHOLD_POD_UID
               valueFrom: { fieldRef: { fieldPath: metadata.uid } }
             # With hostNetwork these two are equal. The sidecar then requires the Pod's UID in each URL.
@@ -30,8 +36,10 @@ spec:
             periodSeconds: 1
             timeoutSeconds: 10
             failureThreshold: 60
+          # Lets `kubectl describe pod` show why the sidecar has exited, such as a missing role.
+          terminationMessagePolicy: FallbackToLogsOnError
           resources:
-            requests: { cpu: 10m, memory: 80Mi }
+            requests: { cpu: 10m, memory: 112Mi }
             limits: { memory: 256Mi }
           # The user is that of the Pod, or else that of the image, 65532.
           securityContext:

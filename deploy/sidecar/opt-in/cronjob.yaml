@@ -21,6 +21,10 @@ spec:
                   valueFrom:
                     fieldRef:
                       fieldPath: metadata.annotations['leasehold.dev/sidecar-port']
+                - name: LEASEHOLD_SIDECAR_METRICS_PORT
+                  valueFrom:
+                    fieldRef:
+                      fieldPath: metadata.annotations['leasehold.dev/sidecar-metrics-port']
                 - name: LEASEHOLD_POD_UID
                   valueFrom:
                     fieldRef:
@@ -41,10 +45,11 @@ spec:
                 periodSeconds: 1
                 timeoutSeconds: 10
                 failureThreshold: 60
+              terminationMessagePolicy: FallbackToLogsOnError
               resources:
                 requests:
                   cpu: 10m
-                  memory: 80Mi
+                  memory: 112Mi
                 limits:
                   memory: 256Mi
               securityContext:

@@ -152,12 +152,24 @@ spec:
         variables.before[key].split(' ') && 'mode=shared' in variables.after[key].split(' '))
     - name: holds
       expression: variables.holdersBefore.exists(key, (' ' + variables.before[key] + ' ').contains(variables.mark))
+    - name: handedOver
+      expression: >-
+        variables.holdersBefore.filter(key, variables.holds && variables.holdersBefore.size() == 1 && key in
+        variables.removed) .map(key, ' ' + variables.before[key] + ' ') .filter(text, text.contains(' mode=exclusive ')
+        && text.matches(' fence=[0-9]{1,19} ')) .map(text, uint(text.split(' fence=')[1].split(' ')[0]))
     - name: vacant
       expression: variables.holdersBefore.size() == 0
     - name: settler
       expression: >-
         authorizer.group('coordination.k8s.io').resource('leases').namespace(request.namespace) .name(oldObject == null
         ? request.name : oldObject.metadata.name).check('settle').allowed()
+    - name: aligned
+      expression: |-
+        variables.changed.filter(key, variables.before[key].contains(' pod=') && variables.after[key].size() <= 768
+          && variables.after[key].matches(' permits=[1-9][0-9]{0,6} of=[1-9][0-9]{0,6}$')
+          && variables.after[key].split(' permits=').size() == 2
+          && variables.before[key].split(' ').filter(field, !field.startsWith('of=') && !field.startsWith('permits='))
+            == variables.after[key].split(' permits=')[0].split(' ') && variables.settler)
     - name: settles
       expression: variables.update && (variables.taken + variables.dropped + variables.holdersAdded).size() > 0
     - name: waits
@@ -285,8 +297,8 @@ spec:
         'leasehold-guard/queue: the requester ' + variables.me + ' does not hold this lock: it may only add or remove
         queue entries of its own'
     - expression: >-
-        !variables.update || variables.changed.all(key, !key.startsWith('queue.leasehold.dev/') || (' ' +
-        variables.before[key] + ' ').contains(variables.mark))
+        !variables.update || variables.changed.all(key, !key.startsWith('queue.leasehold.dev/') || key in
+        variables.aligned || (' ' + variables.before[key] + ' ').contains(variables.mark))
       reason: Forbidden
       message: 'leasehold-guard/queue: a queue entry is changed by who waits by it'
     - expression: >-
@@ -331,11 +343,11 @@ spec:
       message: 'leasehold-guard/order: a lock is granted to those who wait in the order of their seen='
     - expression: >-
         !variables.update || variables.changed.all(key, !key.startsWith('holder.leasehold.dev/') || key in
-        variables.downgraded || ([(' ' + variables.before[key] + ' ').contains(variables.mark) ? 'data=' :
-        'fence='].all(free, variables.before[key].split(' ').filter(field, !field.startsWith('fence=') &&
-        !field.startsWith(free)) == variables.after[key].split(' ').filter(field, !field.startsWith('fence=') &&
-        !field.startsWith(free))) && variables.after[key].size() <= (variables.before[key].contains(' pod=') ? 768 :
-        700) && variables.after[key].split(' data=').size() <= 2))
+        variables.downgraded || key in variables.aligned || ([(' ' + variables.before[key] + '
+        ').contains(variables.mark) ? 'data=' : 'fence='].all(free, variables.before[key].split(' ').filter(field,
+        !field.startsWith('fence=') && !field.startsWith(free)) == variables.after[key].split(' ').filter(field,
+        !field.startsWith('fence=') && !field.startsWith(free))) && variables.after[key].size() <=
+        (variables.before[key].contains(' pod=') ? 768 : 700) && variables.after[key].split(' data=').size() <= 2))
       reason: Forbidden
       message: 'leasehold-guard/holder: an entry that holds keeps its session, uid, mode and principal'
     - expression: >-
@@ -361,8 +373,11 @@ spec:
       reason: Forbidden
       messageExpression: "'leasehold-guard/permits: those who hold have more permits than there are (' + string(variables.limit) + ')'"
     - expression: >-
-        !variables.update || variables.holdersAdded.all(key, variables.after[key].split(' ').filter(field,
-        field.startsWith('fence=')) == ['fence=' + string(int(oldObject.metadata.resourceVersion) + 1)])
+        !variables.update || variables.holdersAdded.all(key, [variables.after[key].split(' ').filter(field,
+        field.startsWith('fence='))].all(fence, fence == ['fence=' + string(int(oldObject.metadata.resourceVersion) +
+        1)] || (variables.handedOver.size() == 1 && fence.size() == 1 && fence[0].matches('^fence=[0-9]{1,19}$') &&
+        uint(fence[0].substring(6)) > variables.handedOver[0] && uint(fence[0].substring(6)) <=
+        uint(oldObject.metadata.resourceVersion))))
       reason: Forbidden
       message: 'leasehold-guard/fence: a grant has the fencing token that follows the version it was decided on'
     - expression: >-

@@ -1,4 +1,4 @@
-# Elections and sessions: Leases that their holder renews. docs/guard.md explains each rule.
+# Elections and sessions: Leases that their holder renews. docs/operations/guard.md explains each rule.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

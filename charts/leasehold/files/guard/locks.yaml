@@ -1,4 +1,4 @@
-# Locks: Leases that name sessions as holders and waiters. docs/guard.md explains each rule.
+# Locks: Leases that name sessions as holders and waiters. docs/operations/guard.md explains each rule.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -89,6 +89,13 @@ spec:
         && 'mode=shared' in variables.after[key].split(' '))
     - name: holds
       expression: "variables.holdersBefore.exists(key, (' ' + variables.before[key] + ' ').contains(variables.mark))"
+    # The fencing token of the requester, if it is the only and exclusive holder, and releases the lock by this write.
+    - name: handedOver
+      expression: >-
+        variables.holdersBefore.filter(key, variables.holds && variables.holdersBefore.size() == 1 && key in variables.removed)
+        .map(key, ' ' + variables.before[key] + ' ')
+        .filter(text, text.contains(' mode=exclusive ') && text.matches(' fence=[0-9]{1,19} '))
+        .map(text, uint(text.split(' fence=')[1].split(' ')[0]))
     # Nobody holds: whoever comes settles.
     - name: vacant
       expression: variables.holdersBefore.size() == 0
@@ -97,6 +104,14 @@ spec:
       expression: >-
         authorizer.group('coordination.k8s.io').resource('leases').namespace(request.namespace)
         .name(oldObject == null ? request.name : oldObject.metadata.name).check('settle').allowed()
+    # Entries of Pods in which the operator changes only the number of permits.
+    - name: aligned
+      expression: >-
+        variables.changed.filter(key, variables.before[key].contains(' pod=') && variables.after[key].size() <= 768
+          && variables.after[key].matches(' permits=[1-9][0-9]{0,6} of=[1-9][0-9]{0,6}$')
+          && variables.after[key].split(' permits=').size() == 2
+          && variables.before[key].split(' ').filter(field, !field.startsWith('of=') && !field.startsWith('permits='))
+            == variables.after[key].split(' permits=')[0].split(' ') && variables.settler)
     # Takes others out, or lets somebody hold: each of that has a rule of its own, whoever does it.
     # Whether those who are taken out have ended, leasehold-guard-settle asks their sessions.
     - name: settles
@@ -226,7 +241,7 @@ spec:
       reason: Forbidden
       messageExpression: "'leasehold-guard/queue: the requester ' + variables.me + ' does not hold this lock: it may only add or remove queue entries of its own'"
     - expression: >-
-        !variables.update || variables.changed.all(key, !key.startsWith('queue.leasehold.dev/')
+        !variables.update || variables.changed.all(key, !key.startsWith('queue.leasehold.dev/') || key in variables.aligned
         || (' ' + variables.before[key] + ' ').contains(variables.mark))
       reason: Forbidden
       message: 'leasehold-guard/queue: a queue entry is changed by who waits by it'
@@ -276,7 +291,7 @@ spec:
     # Its owner may say something else of itself in it, once: clients read no entry that has a field twice.
     - expression: >-
         !variables.update || variables.changed.all(key, !key.startsWith('holder.leasehold.dev/')
-        || key in variables.downgraded
+        || key in variables.downgraded || key in variables.aligned
         || ([(' ' + variables.before[key] + ' ').contains(variables.mark) ? 'data=' : 'fence='].all(free,
         variables.before[key].split(' ').filter(field, !field.startsWith('fence=') && !field.startsWith(free))
         == variables.after[key].split(' ').filter(field, !field.startsWith('fence=') && !field.startsWith(free)))
@@ -305,10 +320,14 @@ spec:
       reason: Forbidden
       messageExpression: "'leasehold-guard/permits: those who hold have more permits than there are (' + string(variables.limit) + ')'"
     # A token that is too high would shut out all later holders from what checks it.
+    # A handover patch may be decided on an older version, but its token is above that of the holder that leaves.
     - expression: >-
         !variables.update || variables.holdersAdded.all(key,
-        variables.after[key].split(' ').filter(field, field.startsWith('fence='))
-        == ['fence=' + string(int(oldObject.metadata.resourceVersion) + 1)])
+        [variables.after[key].split(' ').filter(field, field.startsWith('fence='))].all(fence,
+        fence == ['fence=' + string(int(oldObject.metadata.resourceVersion) + 1)]
+        || (variables.handedOver.size() == 1 && fence.size() == 1 && fence[0].matches('^fence=[0-9]{1,19}$')
+        && uint(fence[0].substring(6)) > variables.handedOver[0]
+        && uint(fence[0].substring(6)) <= uint(oldObject.metadata.resourceVersion))))
       reason: Forbidden
       message: 'leasehold-guard/fence: a grant has the fencing token that follows the version it was decided on'
     # Who created it could not know its token: whoever writes next adds it, and nobody changes one.

@@ -1,0 +1,51 @@
+# Written by `npm run chart` from deploy/sidecar/opt-in/container.yaml.
+name: leasehold
+image: leasehold
+args:
+  - sidecar
+restartPolicy: Always
+env:
+  - name: LEASEHOLD_SIDECAR_PORT
+    valueFrom:
+      fieldRef:
+        fieldPath: metadata.annotations['leasehold.dev/sidecar-port']
+  - name: LEASEHOLD_SIDECAR_METRICS_PORT
+    valueFrom:
+      fieldRef:
+        fieldPath: metadata.annotations['leasehold.dev/sidecar-metrics-port']
+  - name: LEASEHOLD_POD_UID
+    valueFrom:
+      fieldRef:
+        fieldPath: metadata.uid
+  - name: LEASEHOLD_POD_IP
+    valueFrom:
+      fieldRef:
+        fieldPath: status.podIP
+  - name: LEASEHOLD_HOST_IP
+    valueFrom:
+      fieldRef:
+        fieldPath: status.hostIP
+startupProbe:
+  exec:
+    command:
+      - leasehold
+      - probe
+  periodSeconds: 1
+  timeoutSeconds: 10
+  failureThreshold: 60
+terminationMessagePolicy: FallbackToLogsOnError
+resources:
+  requests:
+    cpu: 10m
+    memory: 112Mi
+  limits:
+    memory: 256Mi
+securityContext:
+  runAsNonRoot: true
+  allowPrivilegeEscalation: false
+  capabilities:
+    drop:
+      - ALL
+  readOnlyRootFilesystem: true
+  seccompProfile:
+    type: RuntimeDefault
