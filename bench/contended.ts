@@ -1,3 +1,4 @@
+import { parseArgs } from 'node:util';
 import type { Figure } from './report.ts';
 import { Site } from './site.ts';
 import { jainIndex, median, monotonic, sum } from '../harness/util/statistics.ts';
@@ -6,13 +7,19 @@ import type { Worker } from '../harness/process/worker.ts';
 const maxProcesses = 32;
 const warmUpMilliseconds = 3_000;
 const windowMilliseconds = 8_000;
+const remoteRoundTripMilliseconds = 5;
 
 /**
  * Measures one contended lock with 2, 8 and 32 processes. Each process repeatedly acquires the lock and holds it for 5
- * ms.
+ * ms. With `--remote`, etcd syncs to disk and the API server is 5 ms away, as in a real cluster.
  */
 export async function measure(): Promise<Figure[]> {
-  await using site = await Site.open();
+  const { values } = parseArgs({
+    args: process.argv.slice(3),
+    options: { remote: { type: 'boolean', default: false } },
+  });
+  await using site = await (values.remote ? Site.openDurable() : Site.open());
+  if (values.remote) await site.addLatency(remoteRoundTripMilliseconds);
   const workers = await Promise.all(
     Array.from({ length: maxProcesses }, () => site.worker('primitives-worker.ts')),
   );
@@ -27,11 +34,11 @@ export async function measure(): Promise<Figure[]> {
     const before = await site.cluster.countRequests();
     const turns = await contend(workers.slice(0, count));
     const sent = (await site.cluster.countRequests()).since(before);
-    // Each acquisition sends one PATCH to join the queue. So PUT conflicts divided by PATCH requests gives the
-    // conflicts per acquisition.
+    const total = (verb: string, code: string): number =>
+      sent.total({ resource: 'leases', verb, code });
+    // A JSON patch that fails a test gets 422.
     const conflicts =
-      sent.total({ resource: 'leases', verb: 'PUT', code: '409' }) /
-      sent.total({ resource: 'leases', verb: 'PATCH', code: '200' });
+      (total('PUT', '409') + total('PATCH', '422')) / (total('PUT', '200') + total('PATCH', '200'));
     const name = `least-${String(runs.length)}`;
     await watcher.call('watch', [name, count]);
     const least = await writer.call<number>('contend', [name, count, ...window()]);
@@ -62,7 +69,12 @@ export async function measure(): Promise<Figure[]> {
     ...[8, maxProcesses].map((count) => ({
       name: `conflicts${String(count)}`,
       value: median(runsOf(count).map(({ conflicts }) => conflicts)),
-      meaning: `release conflicts per queue join, ${String(count)} processes`,
+      meaning: `conflicts per successful write, ${String(count)} processes`,
+    })),
+    ...[8, maxProcesses].map((count) => ({
+      name: `ratio${String(count)}`,
+      value: rate(count) / least(count),
+      meaning: `rate over the baseline's, ${String(count)} processes`,
     })),
     ...[2, 8, maxProcesses].map((count) => ({
       name: `least${String(count)}`,

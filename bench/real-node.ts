@@ -4,17 +4,15 @@ import { join } from 'node:path';
 import { findKubectl } from '../harness/cluster/binaries.ts';
 import { findBuilder } from '../harness/image/builder.ts';
 import { buildProjectImage } from '../harness/image/project.ts';
-import { startNode } from '../harness/node/node.ts';
+import { startNodes } from '../harness/node/node.ts';
 import { surroundingsVariable } from '../harness/pods/surroundings.ts';
 
 const image = 'leasehold.test/leasehold:bench';
 
 /**
  * Builds the project's image, and runs `work` while a real node with that image is up. `World.create` uses that node.
- *
- * @param work - gets the URL of the API server
  */
-export async function onRealNode<T>(work: (url: string) => Promise<T>): Promise<T> {
+export async function onRealNode<T>(work: () => Promise<T>): Promise<T> {
   await using cleanup = new AsyncDisposableStack();
   const directory = await mkdtemp(join(tmpdir(), 'leasehold-bench-'));
   cleanup.defer(() => rm(directory, { recursive: true }));
@@ -22,12 +20,10 @@ export async function onRealNode<T>(work: (url: string) => Promise<T>): Promise<
   const archive = join(directory, 'image.tar');
   await buildProjectImage(builder, image);
   await builder.save(image, archive);
-  const node = await startNode();
-  cleanup.defer(() => node.stop());
-  await node.importImage(archive);
+  const node = cleanup.use(await startNodes({ archives: [archive] }));
   const path = join(directory, 'surroundings.json');
   const kubeconfig = node.cluster.kubeconfigPath;
   await writeFile(path, JSON.stringify({ kubeconfig, image, kubectl: await findKubectl() }));
   process.env[surroundingsVariable] = path;
-  return await work(node.cluster.url);
+  return await work();
 }

@@ -16,7 +16,7 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     () => import('./handoff.ts'),
   ],
   contended: [
-    'one lock that up to 32 processes request continuously',
+    'one lock that up to 32 processes request continuously; with --remote, 5 ms away from an etcd that syncs',
     () => import('./contended.ts'),
   ],
   primitives: [
@@ -31,8 +31,12 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     'recovery after a holder is killed, compared with PostgreSQL, client-go and redlock (needs PostgreSQL and Redis)',
     () => import('./recovery.ts'),
   ],
+  failover: [
+    'each holder and each failure on two real nodes, compared with PostgreSQL, client-go and redlock (needs Linux, root, PostgreSQL, Redis, Python, a JDK and Maven)',
+    () => import('./failover/measure.ts'),
+  ],
   pods: [
-    'recovery with real Pods on a real node, and a rolling update (needs Linux and root)',
+    'a rolling update and the death of a lock server, on a real node (needs Linux and root)',
     () => import('./pods.ts'),
   ],
   'pod-locks': [
@@ -50,6 +54,10 @@ const benches: Record<string, readonly [about: string, load: Load]> = {
     () => import('./dashboard.ts'),
   ],
   operator: ['`leasehold operator` with 10,000 locks', () => import('./operator.ts')],
+  'large-cluster': [
+    'the operator with 3,000 and 30,000 Pods, and the admission policies; further arguments set the numbers of Pods',
+    () => import('./large-cluster/measure.ts'),
+  ],
   ls: ['`leasehold ls` of 10,000 Leases', () => import('./ls.ts')],
   embedded: ['how fast the embedded API server starts', () => import('./embedded.ts')],
   sizing: ['the storage that sessions and locks use in etcd', () => import('./sizing.ts')],
@@ -67,7 +75,7 @@ if (bench) {
   const { measure } = await bench[1]();
   print(await measure());
 } else {
-  const lines = Object.entries(benches).map(([name, [about]]) => `  ${name.padEnd(11)} ${about}`);
+  const lines = Object.entries(benches).map(([name, [about]]) => `  ${name.padEnd(13)} ${about}`);
   console.error(`Usage: npm run bench -- NAME\n\n${lines.join('\n')}\n\n${needs}`);
   process.exitCode = 2;
 }

@@ -2,6 +2,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterAccess } from '../harness/cluster/access.ts';
+import { CLEAR, FaultProxy } from '../harness/cluster/fault-proxy.ts';
 import { startCluster } from '../harness/cluster/server.ts';
 import startSharedCluster, { sharedCluster } from '../harness/cluster/shared.ts';
 import { Worker } from '../harness/process/worker.ts';
@@ -19,6 +20,7 @@ export class Site implements AsyncDisposable {
   readonly #directory: string;
   readonly #end: (namespace: string) => Promise<void>;
   readonly #workers: Worker[] = [];
+  #proxy: FaultProxy | undefined;
   #pods = 0;
 
   private constructor(
@@ -67,6 +69,13 @@ export class Site implements AsyncDisposable {
     return new Site(cluster, namespace, directory, end);
   }
 
+  /** Adds this round-trip time to the requests and watches of all workers that start later. */
+  async addLatency(roundTripMs: number): Promise<void> {
+    this.#proxy = await FaultProxy.start([Number(new URL(this.cluster.url).port)]);
+    const oneWay = { ...CLEAR, latency: roundTripMs / 2 };
+    this.#proxy.set(oneWay, oneWay);
+  }
+
   /**
    * Creates a Pod object, and returns the environment variables that let a local process act as that Pod. The process
    * also needs {@link inPodArguments}.
@@ -88,7 +97,7 @@ export class Site implements AsyncDisposable {
       PATH: process.env.PATH ?? '',
       HOME: this.#directory,
       KUBERNETES_SERVICE_HOST: url.hostname,
-      KUBERNETES_SERVICE_PORT: url.port,
+      KUBERNETES_SERVICE_PORT: String(this.#proxy?.port ?? url.port),
       LEASEHOLD_BENCH_SERVICE_ACCOUNT: directory,
     };
   }
@@ -104,6 +113,7 @@ export class Site implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#workers.map((worker) => worker.stop()));
+    this.#proxy?.close();
     await this.#end(this.namespace);
     await rm(this.#directory, { recursive: true });
   }

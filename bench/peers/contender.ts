@@ -1,14 +1,13 @@
 /**
- * `contender.ts postgres|redlock NAME` runs in a Pod. It acquires and keeps a PostgreSQL or redlock lock, and logs the
- * same events as the test application in `harness/pods/app.ts`.
+ * `contender.ts postgres|redlock NAME HOST PORT` runs in a Pod. It acquires and keeps a PostgreSQL or redlock lock, and
+ * logs the same events as `harness/pods/holders/holder.ts`.
  */
 import { Redlock } from '@sesamecare-oss/redlock';
 import { Redis } from 'ioredis';
 import { Client } from 'pg';
 
-const [peer = '', name = ''] = process.argv.slice(2);
-const host = process.env.PEER_HOST ?? '';
-const port = Number(process.env.PEER_PORT);
+const [peer = '', name = '', host = ''] = process.argv.slice(2);
+const port = Number(process.argv[5]);
 
 function log(event: string): void {
   process.stdout.write(`${JSON.stringify({ at: Date.now(), event, pid: process.pid })}\n`);
@@ -22,7 +21,8 @@ async function postgres(): Promise<void> {
 }
 
 async function redlock(): Promise<void> {
-  const ttl = Number(process.env.PEER_TTL_MILLISECONDS);
+  // redlock has no default TTL. This is the default of leasehold and client-go.
+  const ttl = 15_000;
   // Use redlock's defaults, except that it retries until it gets the lock.
   const client = new Redlock([new Redis(port, host)], { retryCount: -1 });
   log('waiting');

@@ -62,16 +62,17 @@ export class PodQueue implements Disposable {
   /**
    * Schedules the holder, runs it and reports its end.
    *
+   * @param whileRunning - the holder runs until this function resolves
    * @returns the milliseconds from the response to that report until a watch shows the next Pod without its gate
    */
-  async handOver(): Promise<number> {
+  async handOver(whileRunning = (): Promise<void> => sleep(runMilliseconds)): Promise<number> {
     const { pod } = await this.#nextUngating();
     const binding = { metadata: { name: pod }, target: { kind: 'Node', name: 'node' } };
     await this.#client.expect('POST', `${this.path}/${pod}/binding`, binding);
     const startedAt = new Date().toISOString();
     const containerID = `containerd://${pod}`;
     await this.#report(pod, 'Running', containerID, { running: { startedAt } });
-    await sleep(runMilliseconds);
+    await whileRunning();
     if (this.#ungated.size !== this.#ended + 1) throw new Error(`${pod} is not the only holder`);
     this.#next = Promise.withResolvers();
     const exit = { containerID, exitCode: 0, reason: 'Completed', startedAt };

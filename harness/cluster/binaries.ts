@@ -43,6 +43,18 @@ export async function findEtcd(): Promise<string> {
   });
 }
 
+/** Finds or builds etcdutl. It has its own module, so that building etcd does not download it. */
+export async function findEtcdutl(): Promise<string> {
+  const module = join(import.meta.dirname, 'etcdutl');
+  const path = 'go.etcd.io/etcd/etcdutl/v3';
+  return buildOnce({
+    module,
+    package: path,
+    output: join(cacheRoot(), `etcdutl-${await pinnedVersion(module, path)}`),
+    announcement: 'building etcdutl once, about half a minute',
+  });
+}
+
 /**
  * Finds or builds the Go program that runs client-go's leader election. A change to the source or to the Go module
  * causes a rebuild.

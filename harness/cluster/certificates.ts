@@ -25,6 +25,7 @@ const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as con
 const lifetimeMilliseconds = 365 * 24 * 3600 * 1000;
 // Backdate the certificates. Otherwise a client with a slow clock would reject them as not yet valid.
 const backdateMilliseconds = 3600 * 1000;
+const AUTHORITY_USAGES: KeyUsageFlags = KeyUsageFlags.keyCertSign | KeyUsageFlags.digitalSignature;
 
 export const LOOPBACK_NAMES = ['localhost', '127.0.0.1'] as const;
 
@@ -37,10 +38,16 @@ export async function createAuthority(): Promise<KeyPair> {
     keys,
     extensions: [
       new BasicConstraintsExtension(true, undefined, true),
-      new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.digitalSignature, true),
+      new KeyUsagesExtension(AUTHORITY_USAGES, true),
     ],
   });
   return { certificate: certificate.toString('pem'), key: await exportKey(keys.privateKey) };
+}
+
+/** Creates a CA that another CA has signed, as in the PKI of a company. */
+export async function createIntermediateAuthority(parent: KeyPair, name: string): Promise<KeyPair> {
+  const extensions = [new BasicConstraintsExtension(true, undefined, true)];
+  return issue(parent, [{ CN: [name] }], extensions, AUTHORITY_USAGES);
 }
 
 /** @param names - DNS names and addresses of the server; default: those of the loopback interface */
@@ -92,6 +99,7 @@ async function issue(
   authority: KeyPair,
   subject: Record<string, string[]>[],
   extensions: Extension[],
+  usages = KeyUsageFlags.digitalSignature,
 ): Promise<KeyPair> {
   const keys = await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
   const certificate = await X509CertificateGenerator.create({
@@ -101,7 +109,7 @@ async function issue(
     publicKey: keys.publicKey,
     signingKey: await importKey(authority.key),
     signingAlgorithm: algorithm,
-    extensions: [new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true), ...extensions],
+    extensions: [new KeyUsagesExtension(usages, true), ...extensions],
   });
   return { certificate: certificate.toString('pem'), key: await exportKey(keys.privateKey) };
 }

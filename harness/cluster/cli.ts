@@ -4,7 +4,7 @@ import { parseArgs } from 'node:util';
 import { findBinaries, findElector } from './binaries.ts';
 import { runMain } from './errors.ts';
 import { findNodeBinaries } from '../node/binaries.ts';
-import { startNode } from '../node/node.ts';
+import { startNodes } from '../node/node.ts';
 import { startCluster } from './server.ts';
 import { sharedClusterVariable } from './shared.ts';
 
@@ -43,7 +43,7 @@ async function main(): Promise<void> {
 
 async function runNode(options: { readonly port?: number }): Promise<void> {
   const interrupted = Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')]);
-  const node = await startNode(options);
+  await using node = await startNodes(options);
   const { kubeconfigPath, url } = node.cluster;
   process.stdout.write(
     `export KUBECONFIG=${kubeconfigPath}\n` +
@@ -51,7 +51,6 @@ async function runNode(options: { readonly port?: number }): Promise<void> {
       `# run your Pods: kubectl get nodes; press Ctrl-C to stop\n`,
   );
   await interrupted;
-  await node.stop();
 }
 
 async function runCluster(options: { readonly port?: number }): Promise<void> {

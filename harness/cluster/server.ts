@@ -12,7 +12,7 @@ import {
   createServingCertificate,
   createTokenKey,
 } from './certificates.ts';
-import { Etcd } from './etcd.ts';
+import { createEtcdMembers, type Etcd } from './etcd.ts';
 import { renderKubeconfig } from './kubeconfig.ts';
 import { freePort } from '../process/ports.ts';
 
@@ -25,7 +25,9 @@ export interface ClusterOptions {
   readonly network?: ClusterNetwork;
   /** Whether etcd syncs each write to disk, as in production. Default: false, because test data is disposable. */
   readonly isDurable?: boolean;
-  /** The revision at which etcd starts; default: 1. */
+  /** Default: 1. */
+  readonly etcdMembers?: 1 | 3;
+  /** The revision at which an etcd of one member starts; default: 1. */
   readonly initialResourceVersion?: bigint | undefined;
 }
 
@@ -35,23 +37,25 @@ export interface ClusterOptions {
  * @throws ClusterUnavailableError if the binaries are missing and cannot be built.
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
-  const { initialResourceVersion } = options;
+  const { initialResourceVersion, isDurable = false, etcdMembers = 1 } = options;
   const binaries = await findBinaries();
   await using cleanup = new AsyncDisposableStack();
   const directory = await mkdtemp(join(tmpdir(), 'leasehold-cluster-'));
   cleanup.defer(() => rm(directory, { recursive: true, force: true }));
-  const etcd = new Etcd(binaries.etcd, directory, options.isDurable ?? false);
-  cleanup.defer(() => etcd.end());
+  const members = await createEtcdMembers(binaries.etcd, directory, isDurable, etcdMembers);
+  for (const etcd of members) cleanup.defer(() => etcd.end());
   const port = options.port ?? (await freePort());
   const [connection] = await Promise.all([
     writeState(directory, port, options.network),
-    initialResourceVersion === undefined ? etcd.start() : etcd.startAt(initialResourceVersion),
+    ...members.map((etcd) =>
+      initialResourceVersion === undefined ? etcd.start() : etcd.startAt(initialResourceVersion),
+    ),
   ]);
-  const cluster: Cluster = new Cluster(connection, directory, etcd, {
+  const cluster: Cluster = new Cluster(connection, directory, members, {
     name: 'kube-apiserver',
     binary: binaries.apiServer,
     directory,
-    etcdEndpoint: etcd.endpoint,
+    etcdEndpoint: members.map(({ endpoint }) => endpoint).join(','),
     port,
     network: options.network,
     isReady: async () => isReady(cluster),
@@ -68,7 +72,9 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
 export class Cluster extends ClusterAccess {
   /** Contains all files of the cluster, including its logs. */
   readonly directory: string;
+  /** The first member of etcd, and by default the only one. */
   readonly etcd: Etcd;
+  readonly etcdMembers: readonly Etcd[];
   /** The first server listens at this cluster's URL. The others come from `addApiServer`. */
   readonly apiServers: [ApiServer, ...ApiServer[]];
   readonly #options: ApiServerOptions;
@@ -76,12 +82,13 @@ export class Cluster extends ClusterAccess {
   constructor(
     connection: ClusterConnection,
     directory: string,
-    etcd: Etcd,
+    etcdMembers: readonly [Etcd, ...Etcd[]],
     options: ApiServerOptions,
   ) {
     super(connection);
     this.directory = directory;
-    this.etcd = etcd;
+    this.etcd = etcdMembers[0];
+    this.etcdMembers = etcdMembers;
     this.#options = options;
     this.apiServers = [new ApiServer(options)];
   }
@@ -112,7 +119,7 @@ export class Cluster extends ClusterAccess {
   /** Stops all processes and removes the cluster's files. */
   async stop(): Promise<void> {
     this.close();
-    await Promise.all([...this.apiServers, this.etcd].map((one) => one.end()));
+    await Promise.all([...this.apiServers, ...this.etcdMembers].map((one) => one.end()));
     await rm(this.directory, { recursive: true, force: true });
   }
 

@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { appendFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import type { ClusterNetwork } from '../cluster/api-server.ts';
 import { freePort } from '../process/ports.ts';
 import { PeerServer, peerDirectory } from './peer-server.ts';
 import { POSTGRES_VERSIONS, checkPeers } from './programs.ts';
@@ -10,9 +11,9 @@ const USER = 'postgres';
 /**
  * Starts PostgreSQL with default settings on a loopback port, without authentication.
  *
- * @param address - an additional local address to listen on; clients in the same subnet may connect
+ * @param network - a private network namespace to listen in instead, for clients in Pods
  */
-export async function startPostgres(address?: string): Promise<PeerServer> {
+export async function startPostgres(network?: ClusterNetwork): Promise<PeerServer> {
   checkPeers('postgres');
   const version = readdirSync(POSTGRES_VERSIONS).toSorted().at(-1) ?? '';
   const directory = await peerDirectory(USER);
@@ -26,25 +27,25 @@ export async function startPostgres(address?: string): Promise<PeerServer> {
   ]);
   const { status, stderr } = spawnSync(initialize, rest, { encoding: 'utf8', cwd: directory });
   if (status !== 0) throw new Error(`initdb failed: ${stderr}`);
-  const addresses = ['127.0.0.1'];
-  if (address !== undefined) {
-    addresses.push(address);
-    appendFileSync(join(data, 'pg_hba.conf'), 'host all all samenet trust\n');
-  }
+  const { address = '127.0.0.1', prefix = [] } = network ?? {};
+  if (network) appendFileSync(join(data, 'pg_hba.conf'), 'host all all all trust\n');
   const port = await freePort();
-  const [command = '', ...args] = asUser([
-    program('postgres'),
-    '-D',
-    data,
-    '-h',
-    addresses.join(','),
-    '-p',
-    String(port),
-    '-k',
-    directory,
-  ]);
+  const [command = '', ...args] = [
+    ...prefix,
+    ...asUser([
+      program('postgres'),
+      '-D',
+      data,
+      '-h',
+      address,
+      '-p',
+      String(port),
+      '-k',
+      directory,
+    ]),
+  ];
   const isReady = (): boolean =>
-    spawnSync(program('pg_isready'), ['-h', '127.0.0.1', '-p', String(port)]).status === 0;
+    spawnSync(program('pg_isready'), ['-h', address, '-p', String(port)]).status === 0;
   return PeerServer.start(port, directory, command, args, isReady);
 }
 

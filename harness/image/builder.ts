@@ -1,7 +1,16 @@
-import { statfs } from 'node:fs/promises';
+import { randomUUID } from 'node:crypto';
+import { mkdtempDisposable, readFile, statfs } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { ClusterUnavailableError } from '../cluster/errors.ts';
 import { runWithOutput, runCommand } from '../node/command.ts';
 import { findProgram } from '../node/packages.ts';
+
+export const ARCHITECTURES = ['amd64', 'arm64'] as const;
+export type Architecture = (typeof ARCHITECTURES)[number];
+export const HOST_ARCHITECTURE: Architecture = process.arch === 'arm64' ? 'arm64' : 'amd64';
+/** A build argument that Docker's legacy builder and old versions of buildah do not set. */
+export const BUILDPLATFORM = `linux/${HOST_ARCHITECTURE}`;
 
 interface ImageBuild {
   readonly tag: string;
@@ -9,6 +18,8 @@ interface ImageBuild {
   /** Relative to `directory`. Default: `Dockerfile`. */
   readonly file?: string;
   readonly arguments?: Readonly<Record<string, string>>;
+  /** Default: the builder's own. */
+  readonly architecture?: Architecture | undefined;
 }
 
 /** A tool that builds container images on this machine. */
@@ -18,6 +29,14 @@ export interface Builder {
   build(build: ImageBuild): Promise<void>;
   /** Writes the image as `docker save` does. */
   save(tag: string, archive: string): Promise<void>;
+  /** Gives an image one more name. */
+  tag(existing: string, added: string): Promise<void>;
+  /**
+   * Pushes images of different architectures as one multi-platform image, and returns its digest.
+   *
+   * @param images - local images, whose names are in the repository of `name`
+   */
+  pushIndex(name: string, images: readonly string[]): Promise<string>;
 }
 
 export const dockerBuilder: Builder = builder('docker', [], ['docker', 'save', '--output']);
@@ -64,10 +83,11 @@ function builder(
 ): Builder {
   return {
     name,
-    async build({ tag, directory, file = 'Dockerfile', arguments: values = {} }) {
+    async build({ tag, directory, file = 'Dockerfile', arguments: values = {}, architecture }) {
       await run(name, [
         'build',
         ...options,
+        ...(architecture === undefined ? [] : ['--platform', `linux/${architecture}`]),
         ...['--tag', tag, '--file', `${directory}/${file}`],
         ...Object.entries(values).flatMap(([key, value]) => ['--build-arg', `${key}=${value}`]),
         directory,
@@ -77,7 +97,33 @@ function builder(
       if (save === undefined) await run(name, ['push', tag, `docker-archive:${archive}:${tag}`]);
       else await run(save[0] ?? name, [...save.slice(1), archive, tag]);
     },
+    tag: (existing, added) => run(name, ['tag', existing, added]),
+    pushIndex: (index, images) =>
+      name === 'docker' ? pushWithDocker(index, images) : pushManifestList(name, index, images),
   };
+}
+
+/** Docker can combine only images that are in the registry already. */
+async function pushWithDocker(name: string, images: readonly string[]): Promise<string> {
+  for (const image of images) await run('docker', ['push', image]);
+  await run('docker', ['buildx', 'imagetools', 'create', '--tag', name, ...images]);
+  const inspect = ['buildx', 'imagetools', 'inspect', '--format', '{{json .Manifest}}', name];
+  return (JSON.parse(await runCommand('docker', ...inspect)) as { digest: string }).digest;
+}
+
+async function pushManifestList(
+  command: 'buildah' | 'podman',
+  name: string,
+  images: readonly string[],
+): Promise<string> {
+  await using temporary = await mkdtempDisposable(join(tmpdir(), 'leasehold-push-'));
+  const digestFile = join(temporary.path, 'digest');
+  const list = `localhost/leasehold-${randomUUID()}`;
+  const local = images.map((image) => `containers-storage:${image}`);
+  await run(command, ['manifest', 'create', list, ...local]);
+  const options = ['--all', '--rm', '--digestfile', digestFile];
+  await run(command, ['manifest', 'push', ...options, list, `docker://${name}`]);
+  return (await readFile(digestFile, 'utf8')).trim();
 }
 
 const overlayType = 0x794c7630;

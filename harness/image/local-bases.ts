@@ -5,10 +5,9 @@ import { cacheRoot } from '../cluster/binaries.ts';
 import { ClusterUnavailableError } from '../cluster/errors.ts';
 import { runCommand } from '../node/command.ts';
 import { findProgram, missingPackages } from '../node/packages.ts';
-import type { Builder } from './builder.ts';
+import { type Architecture, type Builder, BUILDPLATFORM, HOST_ARCHITECTURE } from './builder.ts';
 
 export const localNodeImage = 'localhost/leasehold-base/node:24-trixie';
-const runtimeTag = 'localhost/leasehold-base/runtime:13';
 
 /**
  * Builds substitutes for the Dockerfile's base images, from Debian packages and this machine's Node.js. Do not publish
@@ -16,7 +15,10 @@ const runtimeTag = 'localhost/leasehold-base/runtime:13';
  *
  * @returns the build arguments that select these base images
  */
-export async function localBases(builder: Builder): Promise<Record<string, string>> {
+export async function localBases(
+  builder: Builder,
+  architecture = HOST_ARCHITECTURE,
+): Promise<Record<string, string>> {
   await using temporary = await mkdtempDisposable(join(tmpdir(), 'leasehold-base-'));
   const directory = temporary.path;
   await cp(await debian(), join(directory, 'debian.tar'));
@@ -27,13 +29,32 @@ export async function localBases(builder: Builder): Promise<Record<string, strin
     await cp(join(import.meta.dirname, file), join(directory, file));
   }
   await builder.build({ tag: localNodeImage, directory, file: 'local-build.Dockerfile' });
+  const runtimeTag = `localhost/leasehold-base/runtime:13-${architecture}`;
   await builder.build({
+    architecture,
     tag: runtimeTag,
     directory,
     file: 'local-runtime.Dockerfile',
-    arguments: { BUILD: localNodeImage },
+    arguments: { BUILD: localNodeImage, BUILDPLATFORM, ARCHITECTURE: architecture },
   });
-  return { NODE_IMAGE: localNodeImage, BASE_IMAGE: runtimeTag };
+  const node =
+    architecture === HOST_ARCHITECTURE ? localNodeImage : await foreignNode(builder, architecture);
+  return { BUILD_IMAGE: localNodeImage, NODE_IMAGE: node, BASE_IMAGE: runtimeTag };
+}
+
+/** Builds an image with this version of Node.js for another architecture, from the npm registry. */
+async function foreignNode(builder: Builder, architecture: Architecture): Promise<string> {
+  await using temporary = await mkdtempDisposable(join(tmpdir(), 'leasehold-base-'));
+  const directory = temporary.path;
+  const name = `node-linux-${architecture === 'amd64' ? 'x64' : architecture}`;
+  const { node: version } = process.versions;
+  await runCommand('npm', 'pack', '--pack-destination', directory, `${name}@${version}`);
+  const tarball = join(directory, `${name}-${version}.tgz`);
+  await runCommand('tar', '--extract', '--file', tarball, '--directory', directory);
+  await cp(join(import.meta.dirname, 'local-node.Dockerfile'), join(directory, 'Dockerfile'));
+  const tag = `${localNodeImage}-${architecture}`;
+  await builder.build({ tag, directory, architecture });
+  return tag;
 }
 
 /** Returns the path of a tar archive with a minimal Debian system, which is built once. */

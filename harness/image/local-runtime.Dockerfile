@@ -1,10 +1,14 @@
 # In the place of distroless, where no registry can be reached: the same Debian packages without a
 # package manager.
 ARG BUILD
-FROM ${BUILD} AS packages
-RUN apt-get update \
+ARG BUILDPLATFORM
+FROM --platform=$BUILDPLATFORM ${BUILD} AS packages
+ARG ARCHITECTURE
+RUN dpkg --add-architecture "$ARCHITECTURE" \
+ && apt-get update \
  && cd /tmp \
- && apt-get download base-files ca-certificates gcc-14-base libc6 libgcc-s1 libstdc++6 netbase tzdata \
+ && apt-get download ca-certificates netbase tzdata \
+      $(printf "%s:$ARCHITECTURE " base-files gcc-14-base libc6 libgcc-s1 libstdc++6) \
  && for package in *.deb; do dpkg --extract "$package" /root-of-image; done \
  && rm -rf /root-of-image/usr/share/doc \
  && cp /etc/ssl/certs/ca-certificates.crt /root-of-image/etc/ssl/certs/ \

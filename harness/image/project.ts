@@ -1,8 +1,11 @@
-import { copyFile, mkdtempDisposable, readFile } from 'node:fs/promises';
+import { copyFile, mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { currentCommit } from '../util/commit.ts';
+import { VERSION } from '../../src/client/version.ts';
 import { buildDriver, LANGUAGES } from '../clients/languages.ts';
-import type { Builder } from './builder.ts';
+import { runCommand } from '../node/command.ts';
+import { type Architecture, type Builder, BUILDPLATFORM } from './builder.ts';
 import { localBases, localNodeImage } from './local-bases.ts';
 
 const projectDirectory = join(import.meta.dirname, '../..');
@@ -10,27 +13,49 @@ const projectDirectory = join(import.meta.dirname, '../..');
 /** Set if the registries of the base images are unreachable. Equivalent base images are then built locally. */
 const isWithoutRegistries = process.env.LEASEHOLD_LOCAL_BASES === '1';
 
+/** Returns the build arguments that select the base images of the Dockerfile. */
+export async function baseImages(
+  builder: Builder,
+  architecture?: Architecture,
+): Promise<Record<string, string>> {
+  return isWithoutRegistries ? localBases(builder, architecture) : {};
+}
+
 /** Builds the image of this project from its Dockerfile. */
-export async function buildProjectImage(builder: Builder, tag: string): Promise<void> {
-  const bases = isWithoutRegistries ? await localBases(builder) : {};
-  const manifest = await readFile(join(projectDirectory, 'package.json'), 'utf8');
-  const { version } = JSON.parse(manifest) as { version: string };
+export async function buildProjectImage(
+  builder: Builder,
+  tag: string,
+  architecture?: Architecture,
+): Promise<void> {
+  const bases = await baseImages(builder, architecture);
   await builder.build({
     tag,
     directory: projectDirectory,
-    arguments: { ...bases, VERSION: version },
+    architecture,
+    arguments: { ...bases, BUILDPLATFORM, VERSION, COMMIT: currentCommit() },
   });
 }
 
 /**
  * Builds an image with Python, Java and the test programs for the client libraries. The programs are at
- * `/drivers/LANGUAGE/driver`. Call `buildProjectImage` first, because both images use the same Node.js base image.
+ * `/drivers/LANGUAGE/driver`. It also has the compiled programs of harness/pods/holders.
+ *
+ * @param projectImage - the result of `buildProjectImage`, from which the Node.js library is copied
  */
-export async function buildClientsImage(builder: Builder, tag: string): Promise<void> {
+export async function buildClientsImage(
+  builder: Builder,
+  tag: string,
+  projectImage: string,
+): Promise<void> {
   await using context = await mkdtempDisposable(join(tmpdir(), 'leasehold-clients-image-'));
   const directory = context.path;
   await Promise.all(LANGUAGES.map((language) => buildDriver(language, join(directory, 'drivers'))));
+  await runCommand(
+    'bash',
+    join(projectDirectory, 'harness/pods/holders/build.sh'),
+    join(directory, 'drivers'),
+  );
   await copyFile(join(import.meta.dirname, 'clients.Dockerfile'), join(directory, 'Dockerfile'));
   const base = isWithoutRegistries ? { NODE_IMAGE: localNodeImage } : {};
-  await builder.build({ tag, directory, arguments: base });
+  await builder.build({ tag, directory, arguments: { ...base, PROJECT_IMAGE: projectImage } });
 }

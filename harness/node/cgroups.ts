@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { ClusterUnavailableError } from '../cluster/errors.ts';
 
 const cgroupRoot = '/sys/fs/cgroup';
-const prefix = 'leasehold-node-';
+const prefix = 'leasehold-kubelet-';
 /** The cgroup v2 controllers that the kubelet needs for accounting and limits. */
 const controllers = ['cpuset', 'cpu', 'memory', 'pids'];
 /** In cgroup v1 these files start empty, and must be filled in before a process can join the cgroup. */
@@ -23,9 +23,13 @@ export class Cgroups {
     this.#parents = parents;
   }
 
-  /** @throws ClusterUnavailableError if this process may not create cgroups */
-  static async create(): Promise<Cgroups> {
-    const name = `${prefix}${String(process.pid)}`;
+  /**
+   * Each node needs its own cgroup, because a kubelet kills the Pods in its cgroup that it does not know.
+   *
+   * @throws ClusterUnavailableError if this process may not create cgroups
+   */
+  static async create(nodeName: string): Promise<Cgroups> {
+    const name = `${prefix}${String(process.pid)}-${nodeName}`;
     const isV1 = !(await readdir(cgroupRoot)).includes('cgroup.controllers');
     const parents = isV1 ? await hierarchies() : [cgroupRoot];
     const cgroups = new Cgroups(name, isV1, parents);
@@ -69,7 +73,7 @@ async function hierarchies(): Promise<string[]> {
 async function removeAbandoned(parents: readonly string[]): Promise<void> {
   for (const parent of parents) {
     for (const name of await readdir(parent)) {
-      const pid = name.startsWith(prefix) ? name.slice(prefix.length) : '';
+      const [pid = ''] = name.startsWith(prefix) ? name.slice(prefix.length).split('-') : [];
       if (pid !== '' && !(await isRunning(pid))) await removeTree(join(parent, name));
     }
   }

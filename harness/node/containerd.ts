@@ -7,7 +7,6 @@ import { PAUSE_IMAGE } from './images.ts';
 
 const startTimeoutMilliseconds = 30_000;
 const overlayType = 0x794c7630;
-const podNetwork = '10.244.0.0/24';
 
 export interface ContainerdOptions {
   readonly machine: Machine;
@@ -15,6 +14,7 @@ export interface ContainerdOptions {
   readonly ctr: string;
   readonly host: HostPrograms;
   readonly directory: string;
+  readonly podCidr: string;
 }
 
 /** The container runtime of a node, and the CNI network of its Pods. */
@@ -32,7 +32,7 @@ export class Containerd {
     const containerd = new Containerd(join(directory, 'containerd.sock'), ctr);
     const configuration = join(directory, 'containerd.toml');
     await writeFile(configuration, await configurationOf(options, containerd.socket));
-    await writeNetwork(directory);
+    await writeNetwork(options);
     const process = await machine.startInside({
       // containerd looks for its shim in the PATH.
       command: 'env',
@@ -110,17 +110,16 @@ state = ${quoted('containerd-state')}
 `;
 }
 
-async function writeNetwork(directory: string): Promise<void> {
+async function writeNetwork({ directory, podCidr }: ContainerdOptions): Promise<void> {
   const bridge = {
     type: 'bridge',
     bridge: 'cni0',
     isGateway: true,
-    ipMasq: true,
     hairpinMode: true,
     ipam: {
       type: 'host-local',
       dataDir: join(directory, 'addresses'),
-      ranges: [[{ subnet: podNetwork }]],
+      ranges: [[{ subnet: podCidr }]],
       routes: [{ dst: '0.0.0.0/0' }],
     },
   };

@@ -6,10 +6,9 @@ import type { SupervisedProcess } from '../process/process.ts';
 import type { Cluster } from '../cluster/server.ts';
 import type { NodeBinaries } from './binaries.ts';
 import type { Machine } from './machine.ts';
+import { CLUSTER_CIDR } from './network.ts';
 
-const podNetwork = '10.244.0.0/24';
-
-/** Runs the controller manager, the scheduler and kube-proxy in the node's network namespace. */
+/** Runs the controller manager, the scheduler or kube-proxy in a machine's network namespace. */
 export class ControlPlane {
   readonly #cluster: Cluster;
   readonly #machine: Machine;
@@ -61,7 +60,7 @@ export class ControlPlane {
       apiVersion: 'kubeproxy.config.k8s.io/v1alpha1',
       kind: 'KubeProxyConfiguration',
       mode: 'nftables',
-      clusterCIDR: podNetwork,
+      clusterCIDR: CLUSTER_CIDR,
       hostnameOverride: nodeName,
       clientConnection: { kubeconfig },
       // The conntrack limits apply to the whole host, so do not change them.

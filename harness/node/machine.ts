@@ -2,7 +2,6 @@ import { mkdir, readFile, readlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ClusterProcessError } from '../cluster/errors.ts';
 import { SupervisedProcess } from '../process/process.ts';
-import { connectTo } from './network.ts';
 
 /**
  * The host-wide sysctl values that the kubelet requires. Files with these values are bind-mounted over /proc/sys, so
@@ -44,7 +43,7 @@ export interface EnterOptions {
  * processes in the PID namespace. The mounts and network devices then disappear too.
  */
 export class Machine {
-  /** The machine's IP address, reachable from the host and from the machine's own processes. */
+  /** The machine's IP address. */
   readonly address: string;
   readonly #unshare: SupervisedProcess;
   readonly #inside: SupervisedProcess[] = [];
@@ -56,8 +55,15 @@ export class Machine {
     this.address = address;
   }
 
-  /** @param directory - the node's directory, which is removed if this process dies */
-  static async start(name: string, directory: string): Promise<Machine> {
+  /**
+   * @param directory - the machine's directory, which is removed if this process dies
+   * @param connect - connects the network namespace of a process, and returns its IP address
+   */
+  static async start(
+    name: string,
+    directory: string,
+    connect: (pid: number) => Promise<string>,
+  ): Promise<Machine> {
     const settings = join(directory, 'kernel-settings');
     for (const [setting, value] of Object.entries(kernelSettings)) {
       await mkdir(join(settings, setting, '..'), { recursive: true });
@@ -78,7 +84,7 @@ export class Machine {
     try {
       await unshare.waitUntil(isReady, startTimeoutMilliseconds);
       const init = await childWithin(unshare.pid);
-      return new Machine(unshare, init, await connectTo(init));
+      return new Machine(unshare, init, await connect(init));
     } catch (error) {
       await unshare.end();
       throw error;

@@ -25,8 +25,13 @@ const TIMEOUT = '4m';
 /**
  * Installs or upgrades the chart and examples/leader-service, and waits until their Pods are ready. Also starts a Job
  * whose Pods take turns.
+ *
+ * @param watched - the operator's namespaces. By default all, so that the examples work in any namespace.
  */
-export async function deployExample(target: Target): Promise<void> {
+export async function deployExample(
+  target: Target,
+  watched: readonly string[] = [],
+): Promise<void> {
   const { kubeconfig, kubectl, helm, image, namespace } = target;
   // A rebuilt image keeps its tag, so the Deployments would not replace their Pods. An annotation with this timestamp
   // forces a rollout.
@@ -37,9 +42,8 @@ export async function deployExample(target: Target): Promise<void> {
     [
       ...['upgrade', '--install', namespace, chart, '--namespace', namespace, '--create-namespace'],
       ...imageFlags(image),
-      // Limit the operator to this namespace, so that it does not race with the operators of other tests.
-      ...['--set', `operator.namespaces={${namespace}},operator.leaderLabel=true`],
-      ...['--set', 'operator.podLocks=true'],
+      ...['--set-json', `operator.namespaces=${JSON.stringify(watched)}`],
+      ...['--set', 'operator.leaderLabel=true,operator.podLocks=true'],
       ...['--set-string', `operator.podAnnotations.deployed-at=${deployedAt}`],
       ...['--wait', '--timeout', TIMEOUT],
     ],

@@ -23,6 +23,8 @@ export interface E2eEnvironment {
     /** The PIDs that must all receive SIGSTOP to freeze the kubelet, and SIGCONT to resume it. */
     readonly kubelet: readonly number[];
     readonly podLogs: string;
+    /** The files of `image` and `clients`, for tests that start their own nodes. */
+    readonly archives: readonly string[];
   };
 }
 

@@ -22,6 +22,7 @@ interface PodStatus {
     readonly uid: string;
     readonly deletionTimestamp?: string;
   };
+  readonly spec: { readonly nodeName?: string };
   readonly status: {
     readonly containerStatuses?: readonly { readonly containerID?: string }[];
   };
@@ -42,8 +43,8 @@ export class World {
   }
 
   /** Creates a namespace with a ServiceAccount, its permissions, and the source of the test application. */
-  static async create(): Promise<World> {
-    const where = await surroundings();
+  static async create(environment?: E2eEnvironment): Promise<World> {
+    const where = environment ?? (await surroundings());
     const client = await clientOf(where.kubeconfig);
     const namespace = `leasehold-e2e-${randomUUID().slice(0, 8)}`;
     await client.expect('POST', '/api/v1/namespaces', { metadata: { name: namespace } });

@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { childIdsOf, stateOf } from './process-table.ts';
 
 /** The CLI's TypeScript entry point, which Node.js can run directly. */
 export const SOURCE = fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url));
@@ -146,26 +146,17 @@ export class Program {
 
 /** Whether the process is running. A zombie does not count. */
 export function isAlive(pid: number): boolean {
-  try {
-    const stat = readFileSync(`/proc/${String(pid)}/stat`, 'latin1');
-    return !/^ [ZX]/.test(stat.slice(stat.lastIndexOf(')') + 1));
-  } catch {
-    return false;
-  }
+  return /^[^ZX]/.test(stateOf(pid));
 }
 
-/** Returns a shell command that prints `alive` if the process is running. */
+/** Returns a shell command that prints `alive` if the process is running. It needs Linux. */
 export function printIfAliveCommand(pid: number): string {
   return `grep -qs '^State:.[^ZX]' /proc/${String(pid)}/status && echo alive`;
 }
 
 /** Returns the running child processes of `pid`. */
 export function childrenOf(pid: number): number[] {
-  return readFileSync(`/proc/${String(pid)}/task/${String(pid)}/children`, 'latin1')
-    .split(' ')
-    .filter((id) => id.trim() !== '')
-    .map(Number)
-    .filter(isAlive);
+  return childIdsOf(pid).filter(isAlive);
 }
 
 /**
@@ -212,7 +203,7 @@ function descendantsOf(pid: number): number[] {
   try {
     return childrenOf(pid).flatMap((child) => [child, ...descendantsOf(child)]);
   } catch {
-    // The process has ended, or this system has no /proc.
+    // The process has ended.
     return [];
   }
 }

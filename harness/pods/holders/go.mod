@@ -1,0 +1,7 @@
+module example.com/holder
+
+go 1.24
+
+require leasehold.dev/leasehold v0.0.0
+
+replace leasehold.dev/leasehold => ../../../clients/go

@@ -1,0 +1,36 @@
+/**
+ * `holder.ts lock|election|job|server` acquires the lock named in LOCK with default settings, and records ten times a
+ * second that it holds it. After a loss it requests the lock again.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from 'leasehold';
+
+const name = process.env.LOCK ?? '';
+const leasehold = await connect();
+
+async function work(held: { readonly valid: boolean; readonly fence: bigint }): Promise<void> {
+  // The time is read first: a hold that is valid afterwards was valid then.
+  for (let at = Date.now(); held.valid; at = Date.now()) {
+    console.log(
+      JSON.stringify({ event: 'holds', at, fence: String(held.fence), pid: process.pid }),
+    );
+    await sleep(100);
+  }
+}
+
+const run = {
+  lock: () => leasehold.lock(name).run(work),
+  election: () => leasehold.election(name).run(work),
+  job: () => leasehold.job(name, { every: '2s', atMost: '1h' }).run(work),
+  server: () => leasehold.server('orders').lock(name).run(work),
+}[process.argv[2] ?? ''];
+if (!run) throw new Error('the argument must be lock, election, job or server');
+for (;;) {
+  console.log(JSON.stringify({ event: 'waiting' }));
+  try {
+    await run();
+  } catch (error) {
+    console.error(error);
+  }
+  await sleep(1_000);
+}

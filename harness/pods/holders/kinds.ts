@@ -1,0 +1,105 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { load } from 'js-yaml';
+import { FENCE_ANNOTATION, LOCK_GATE, LOCK_LABEL } from '../../../src/protocol/pod-lock/request.ts';
+import { root } from '../../helm/helm.ts';
+import type { Line } from '../pod-logs.ts';
+import type { E2eEnvironment } from '../surroundings.ts';
+
+/** A program that acquires the lock named in LOCK, keeps it, and prints the events `waiting` and `holds`. */
+export interface HolderKind {
+  readonly name: string;
+  readonly command: readonly string[];
+  readonly uses?: 'sidecar' | 'pod-lock';
+  /** Maps paths in the container to paths on this machine. */
+  readonly mounts?: Readonly<Record<string, string>>;
+  /** Overrides fields of the Pod's spec. */
+  readonly spec?: object;
+  /** Translates the output of a program that prints other events. */
+  readonly parseLine?: (line: Line) => Line;
+}
+
+function inNode(name: string): HolderKind {
+  return { name, command: ['node', 'holder.ts', name] };
+}
+
+export const LOCK = inNode('lock');
+export const ELECTION = inNode('election');
+export const JOB = inNode('job');
+/** Needs the lock server `orders`. */
+export const SERVER_LOCK = inNode('server');
+export const PYTHON: HolderKind = {
+  name: 'python',
+  uses: 'sidecar',
+  command: ['env', 'PYTHONPATH=/drivers/python/site', 'python3', 'holder.py'],
+};
+export const GO: HolderKind = { name: 'go', uses: 'sidecar', command: ['/drivers/go/holder'] };
+export const JAVA: HolderKind = {
+  name: 'java',
+  uses: 'sidecar',
+  command: ['java', '-cp', '/drivers/java/lib/leasehold.jar:/drivers/java/holder', 'Holder'],
+};
+export const POD_LOCK: HolderKind = {
+  name: 'pod-lock',
+  uses: 'pod-lock',
+  command: ['bash', 'pod-lock.sh'],
+};
+
+interface PodOptions {
+  readonly name: string;
+  readonly lock: string;
+  readonly node: string;
+  /** The directory on this machine in which the container writes a file with the Pod's name. */
+  readonly records: string;
+}
+
+export function holderPod(
+  kind: HolderKind,
+  { name, lock, node, records }: PodOptions,
+  { image, clients }: E2eEnvironment,
+): object {
+  const workingDir = '/app/holders';
+  const mounts = Object.entries({
+    [workingDir]: import.meta.dirname,
+    '/records': records,
+    ...kind.mounts,
+  }).map(([mountPath, path], index) => ({ name: `v${String(index)}`, mountPath, path }));
+  const fence = { fieldRef: { fieldPath: `metadata.annotations['${FENCE_ANNOTATION}']` } };
+  const main = {
+    name: 'main',
+    image: clients,
+    workingDir,
+    command: ['sh', 'init.sh', ...kind.command],
+    env: [
+      { name: 'LOCK', value: lock },
+      { name: 'FENCE', valueFrom: fence },
+    ],
+    resources: { requests: { cpu: '20m' } },
+    volumeMounts: mounts.map(({ name, mountPath, path }) => ({
+      name,
+      mountPath,
+      readOnly: path !== records,
+    })),
+  };
+  const isPodLock = kind.uses === 'pod-lock';
+  return {
+    metadata: { name, labels: isPodLock ? { [LOCK_LABEL]: lock } : {} },
+    spec: {
+      serviceAccountName: 'application',
+      nodeSelector: { 'kubernetes.io/hostname': node },
+      initContainers: kind.uses === 'sidecar' ? [{ ...sidecarContainer(), image }] : [],
+      containers: [main],
+      volumes: mounts.map(({ name, path }) => ({ name, hostPath: { path } })),
+      ...(isPodLock ? { restartPolicy: 'Never', schedulingGates: [{ name: LOCK_GATE }] } : {}),
+      ...kind.spec,
+    },
+  };
+}
+
+/** Returns the container that `deploy/sidecar` adds to a Pod. */
+export function sidecarContainer(): { readonly name: string } {
+  const patch = load(readFileSync(join(root, 'deploy/sidecar/container.yaml'), 'utf8')) as {
+    spec: { template: { spec: { initContainers: [{ name: string }] } } };
+  };
+  return patch.spec.template.spec.initContainers[0];
+}
