@@ -1,26 +1,49 @@
 # The operator and the command line, and a base for applications that use the library.
 #
-# For the same image again, pin both bases by digest, and Debian's tini, which is the newest else:
+# For a reproducible image, pin both bases by digest, and Debian's tini:
 #   docker build --build-arg NODE_IMAGE=docker.io/library/node@sha256:... \
 #                --build-arg BASE_IMAGE=gcr.io/distroless/cc-debian13@sha256:... \
 #                --build-arg TINI_VERSION=0.19.0-3+b8 .
 # All else is in package-lock.json.
 ARG NODE_IMAGE=docker.io/library/node:24-trixie-slim
 ARG BASE_IMAGE=gcr.io/distroless/cc-debian13:nonroot
+# All commands run in this image, on the builder's own architecture. So other architectures need no emulation.
+ARG BUILD_IMAGE=${NODE_IMAGE}
+# BuildKit sets this by itself. Docker's legacy builder needs, for example, --build-arg BUILDPLATFORM=linux/amd64.
+ARG BUILDPLATFORM
 
-FROM ${NODE_IMAGE} AS build
+FROM --platform=$BUILDPLATFORM ${BUILD_IMAGE} AS build
 WORKDIR /source
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts
 COPY tsconfig.json ./
+COPY harness/util/commit.ts harness/util/
 COPY scripts/build.ts scripts/page.ts scripts/
 COPY src src
+ARG COMMIT=
 # Without what only people and compilers read.
-RUN npm run build && find dist -name '*.map' -delete -o -name '*.d.ts' -delete
+RUN LEASEHOLD_BUILD_COMMIT=$COMMIT npm run build && find dist -name '*.map' -delete -o -name '*.d.ts' -delete
 
-FROM ${NODE_IMAGE} AS application
+FROM ${NODE_IMAGE} AS node
+
+FROM --platform=$BUILDPLATFORM ${BUILD_IMAGE} AS application
+ARG TARGETARCH
 ARG TINI_VERSION=
-RUN apt-get update && apt-get install --yes --no-install-recommends "tini${TINI_VERSION:+=$TINI_VERSION}"
+WORKDIR /packages
+# Scanners find the Debian packages of a distroless image in status.d.
+RUN architecture=${TARGETARCH:-$(dpkg --print-architecture)} \
+ && dpkg --add-architecture "$architecture" \
+ && apt-get update \
+ && apt-get download "coreutils:$architecture" "tini:$architecture${TINI_VERSION:+=$TINI_VERSION}" \
+ && mkdir status.d \
+ && for name in coreutils tini; do \
+      dpkg --extract "$name"_*.deb . && dpkg --field "$name"_*.deb > "status.d/$name" || exit; \
+    done
+COPY --from=node /usr/local/bin/node node
+RUN version=$(grep -aoPm1 'nodejs.org/download/release/v\K[0-9.]+(?=/node-v[0-9.]+\.tar)' node) \
+ && printf '{"bomFormat":"CycloneDX","specVersion":"1.5","components":[%s]}\n' \
+      "{\"type\":\"application\",\"name\":\"node\",\"version\":\"$version\",\"purl\":\"pkg:generic/node@$version\"}" \
+      > node.cdx.json
 WORKDIR /app/node_modules/leasehold
 COPY package.json LICENSE ./
 COPY --from=build /source/dist dist
@@ -29,21 +52,25 @@ RUN mkdir /app/node_modules/.bin \
  && ln -s ../leasehold/dist/cli/kubectl-plugin.js /app/node_modules/.bin/kubectl-leasehold
 
 FROM ${BASE_IMAGE}
+COPY --from=node /usr/local/bin/node /usr/local/bin/node
+# Process 1: Node does not reap orphans. And env, as that is what scripts of npm begin with.
+COPY --from=application /packages/usr/bin/tini-static /usr/local/bin/tini
+COPY --from=application /packages/usr/bin/env /usr/bin/env
+# Their licences. That of env refers to the GPL.
+COPY --from=node /usr/local/LICENSE /usr/share/doc/node/copyright
+COPY --from=application /packages/usr/share/doc/tini/copyright /usr/share/doc/tini/copyright
+COPY --from=application /packages/usr/share/doc/coreutils/copyright /usr/share/doc/coreutils/copyright
+COPY --from=application /usr/share/common-licenses /usr/share/common-licenses
+COPY --from=application /packages/status.d /var/lib/dpkg/status.d
+COPY --from=application /packages/node.cdx.json /usr/share/doc/node/node.cdx.json
+COPY --from=application /app /app
 ARG VERSION=dev
+ARG COMMIT=
 LABEL org.opencontainers.image.title="leasehold" \
       org.opencontainers.image.description="Distributed locks and leader election on Kubernetes Leases" \
       org.opencontainers.image.licenses="Apache-2.0" \
-      org.opencontainers.image.version="${VERSION}"
-COPY --from=application /usr/local/bin/node /usr/local/bin/node
-# Process 1: Node does not reap orphans. And env, as that is what scripts of npm begin with.
-COPY --from=application /usr/bin/tini-static /usr/local/bin/tini
-COPY --from=application /usr/bin/env /usr/bin/env
-# Their licences. That of env refers to the GPL.
-COPY --from=application /usr/local/LICENSE /usr/share/doc/node/copyright
-COPY --from=application /usr/share/doc/tini/copyright /usr/share/doc/tini/copyright
-COPY --from=application /usr/share/doc/coreutils/copyright /usr/share/doc/coreutils/copyright
-COPY --from=application /usr/share/common-licenses /usr/share/common-licenses
-COPY --from=application /app /app
+      org.opencontainers.image.version="${VERSION}" \
+      org.opencontainers.image.revision="${COMMIT}"
 ENV NODE_ENV=production \
     PATH=/app/node_modules/.bin:/usr/local/bin:/usr/bin:/bin
 WORKDIR /app

@@ -15,6 +15,7 @@ import { isBuiltin } from 'node:module';
 import { join, resolve } from 'node:path';
 import { rolldown, type OutputChunk, type Plugin } from 'rolldown';
 import { dts } from 'rolldown-plugin-dts';
+import { currentCommit } from '../harness/util/commit.ts';
 import { buildPage } from './page.ts';
 
 interface Manifest {
@@ -27,6 +28,7 @@ interface Manifest {
 const target = process.argv[2] ?? 'dist';
 /** Build in a separate directory, so that programs can use the previous build until this one is complete. */
 const directory = `${target}.building`;
+const define = { 'process.env.LEASEHOLD_BUILD_COMMIT': JSON.stringify(currentCommit()) };
 const library = {
   index: 'src/index.ts',
   'redlock/index': 'src/adapters/redlock/index.ts',
@@ -40,6 +42,9 @@ const commands = {
   supervise: 'src/supervisor/supervise.ts',
   watchdog: 'src/supervisor/watchdog/watchdog.ts',
 };
+
+/** Module ids are paths, which have backslashes on Windows. */
+const SEPARATOR = String.raw`[\\/]`;
 
 /**
  * The folders of `src` that get their own output file, in dependency order. V8 never frees the memory that it needed to
@@ -62,7 +67,7 @@ const chunkGroups = [
 ].map((name) => ({
   name,
   // Leave `config/` out of the chunk. Kubeconfig support is only needed outside of a Pod, and is loaded on demand.
-  test: new RegExp(`/src/(primitives/)?${name}/(?!config/)`),
+  test: new RegExp(`/src/(primitives/)?${name}/(?!config/)`.replaceAll('/', SEPARATOR)),
 }));
 
 const CLIENT_NODE = '@kubernetes/client-node';
@@ -104,7 +109,7 @@ async function bundle(
     // The one exception is `prom-client`, which gets a bundled copy of OpenTelemetry.
     external: (id, importer) =>
       isNest(id) || (id === '@opentelemetry/api' && importer?.includes('prom-client') !== true),
-    transform: { target: 'node22' },
+    transform: { target: 'node22', define },
     treeshake: { moduleSideEffects: (id) => !id.includes('node_modules') },
     // `withoutRequire` does not move any lines, so the source maps stay correct.
     checks: { sourcemapBroken: false },
@@ -196,11 +201,12 @@ function writeLicences(chunks: readonly OutputChunk[]): void {
   const files = [...new Set(chunks.flatMap(({ moduleIds }) => moduleIds))];
   const bundled = Map.groupBy(
     files,
-    (file) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? '',
+    (file) => /^.*node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/.exec(file)?.[0] ?? '',
   );
   bundled.delete('');
+  if (bundled.size === 0) throw new Error('found no bundled package, so the licences are missing');
   const copied = [...bundled].flatMap(([folder, own]) => copiedInto(folder, own));
-  const folders = new Set([...bundled.keys(), ...copied.map((folder) => resolve(folder))]);
+  const folders = new Set([...bundled.keys(), ...copied].map((folder) => resolve(folder)));
   const packages = [...folders].sort().map((folder) => {
     const { name, version, license } = manifestIn(folder);
     const [file] = globSync('{licen[cs]e,LICEN[CS]E}*', { cwd: folder });
@@ -219,7 +225,10 @@ function writeLicences(chunks: readonly OutputChunk[]): void {
     licenses: [{ license: { id: license } }],
   }));
   const list = { bomFormat: 'CycloneDX', specVersion: '1.5', version: 1, components };
-  writeFileSync(join(directory, 'sbom.cyclonedx.json'), `${JSON.stringify(list, null, 2)}\n`);
+  // Scanners look for `*.cdx.json`. Released versions have the second name.
+  for (const name of ['sbom.cdx.json', 'sbom.cyclonedx.json']) {
+    writeFileSync(join(directory, name), `${JSON.stringify(list, null, 2)}\n`);
+  }
 }
 
 rmSync(directory, { recursive: true, force: true });

@@ -1,9 +1,11 @@
 /**
  * Checks the references in the docs: linked files and headings, paths, npm scripts and modules must exist. Every docs/
- * page that the source code mentions must exist too. The index must link to every page of docs/.
+ * page and heading that the code mentions must exist too, and so must those that released versions mention. The index
+ * must link to every page of docs/, except the forwarding pages, to which nothing may refer.
  */
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
+import { FORWARDING_PAGES, RELEASED_PAGES } from './released-pages.ts';
 
 const PAGES = [
   'README.md',
@@ -16,7 +18,13 @@ const PAGES = [
   ...globSync('clients/*/README.md'),
 ];
 const INDEX = join('docs', 'README.md');
-const CODE = globSync('{src,test,harness,bench,demo,examples,scripts}/**/*.ts');
+const CODE = globSync([
+  '{src,test,harness,bench,demo,examples,scripts}/**/*.ts',
+  '{src,charts,deploy,examples}/**/*.{tsx,json,yaml,tpl,txt}',
+  'clients/**/*.{go,java,sh}',
+  'clients/python/leasehold/**/*.py',
+]);
+const forwarding = new Set(Object.keys(FORWARDING_PAGES).map((name) => join('docs', name)));
 const { scripts, files } = JSON.parse(readFileSync('package.json', 'utf8')) as {
   scripts: Record<string, string>;
   files: string[];
@@ -31,7 +39,7 @@ const packed = new Set(
 
 const texts = new Map(PAGES.map((page) => [page, readFileSync(page, 'utf8')]));
 const anchors = new Map([...texts].map(([page, text]) => [page, anchorsOf(text)]));
-const indexed = new Set([INDEX]);
+const indexed = new Set([INDEX, ...forwarding]);
 const wrong: string[] = [];
 let count = 0;
 
@@ -41,10 +49,11 @@ for (const [page, text] of texts) {
     const [path = '', anchor] = target.split('#');
     const file = path === '' ? page : join(dirname(page), path);
     check(page, `the file ${target}`, existsSync(file));
+    rejectForwarding(page, file);
     if (page === INDEX) indexed.add(file);
     if (packed.has(page)) check(page, `${target} in the package`, packed.has(relative('.', file)));
     if (anchor !== undefined) {
-      check(page, `the heading ${target}`, anchors.get(file)?.has(anchor) ?? false);
+      check(page, `the heading ${target}`, hasHeading(file, anchor));
     }
   }
   // Check repository paths such as `test/cluster/guard`, in text and in commands.
@@ -68,8 +77,17 @@ for (const page of globSync('docs/**/*.md')) {
   if (!indexed.has(page)) wrong.push(`${INDEX} has no link to ${page}: add the page to the index`);
 }
 for (const file of CODE) {
-  for (const [path] of readFileSync(file, 'utf8').matchAll(/\bdocs\/[\w/-]+\.md/g)) {
-    check(file, path, existsSync(path));
+  for (const [target] of readFileSync(file, 'utf8').matchAll(/\bdocs\/[\w/-]+\.md(#[\w-]+)?/g)) {
+    const [path = '', anchor] = target.split('#');
+    check(file, target, anchor === undefined ? existsSync(path) : hasHeading(path, anchor));
+    rejectForwarding(file, path);
+  }
+}
+for (const [name, headings] of Object.entries(RELEASED_PAGES)) {
+  const page = join('docs', name);
+  check('a released version', page, existsSync(page));
+  for (const anchor of headings) {
+    check('a released version', `${page}#${anchor}`, hasHeading(page, anchor));
   }
 }
 
@@ -80,6 +98,15 @@ process.exitCode = wrong.length === 0 ? 0 : 1;
 function check(where: string, what: string, exists: boolean): void {
   count += 1;
   if (!exists) wrong.push(`${where} refers to ${what}, which does not exist`);
+}
+
+function hasHeading(page: string, anchor: string): boolean {
+  return anchors.get(page)?.has(anchor) ?? false;
+}
+
+function rejectForwarding(where: string, page: string): void {
+  if (forwarding.has(page))
+    wrong.push(`${where} refers to ${page}: name the page that it links to`);
 }
 
 /** The anchors that GitHub gives to the headings of a page. */

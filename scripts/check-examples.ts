@@ -12,7 +12,7 @@ mkdirSync(directory, { recursive: true });
 
 let count = 0;
 /** The blocks in the reference pages are signatures, not examples. */
-const exclude = ['docs/reference*.md'];
+const exclude = ['docs/reference/library*.md'];
 for (const file of globSync(['README.md', 'docs/**/*.md', 'src/**/*.ts'], { exclude })) {
   for (const block of blocksOf(readFileSync(file, 'utf8'))) {
     count += 1;

@@ -9,6 +9,6 @@ import { join } from 'node:path';
 import { draw } from './picture/draw.ts';
 import { record } from './picture/record.ts';
 
-const file = join(import.meta.dirname, '../docs/takeover.svg');
+const file = join(import.meta.dirname, '../docs/images/takeover.svg');
 writeFileSync(file, draw(await record()));
 console.log(`${file} written`);

@@ -72,6 +72,14 @@ export async function generatedFiles(
   return files;
 }
 
+/** Returns the objects of `deploy/` as one file, for a packaged chart. */
+export async function plainManifests(
+  chart: string,
+  helm: (args: readonly string[]) => Promise<string>,
+): Promise<string> {
+  return namespace() + (await helm([...RENDER, chart])).replaceAll(HELM_LABELS, '');
+}
+
 /**
  * Returns the files of `deploy/` by name: one for each rendered template, and the files that kustomize needs.
  *

@@ -1,7 +1,7 @@
 import { dump, load } from 'js-yaml';
 import { format } from 'prettier';
 
-/** The only hand-written kustomize patch for the sidecar. The other patches are generated from this file. */
+/** The only hand-written definition of the sidecar's container. All others are generated from this file. */
 export const SIDECAR_PATCH = 'deploy/sidecar/opt-in/container.yaml';
 const HOST_NETWORK_VARIABLES = ['LEASEHOLD_POD_IP', 'LEASEHOLD_HOST_IP'];
 
@@ -17,8 +17,8 @@ interface Patch {
 }
 
 /**
- * Generates the other kustomize patches for the sidecar, keyed by file path. Two limits of kustomize make these copies
- * necessary. A patch cannot apply at two paths in an object, and a component cannot read another component's files.
+ * Generates the other kustomize patches and the chart's container, keyed by file path. These copies are necessary
+ * because a patch cannot apply at two paths in an object, and neither a component nor a chart can read outside files.
  *
  * @param source - the text of {@link SIDECAR_PATCH}
  */
@@ -36,6 +36,7 @@ export async function sidecarPatches(source: string): Promise<Map<string, string
     'deploy/sidecar/opt-in/cronjob.yaml': cronJob(optIn),
     'deploy/sidecar/container.yaml': deployment(lenient),
     'deploy/sidecar/cronjob.yaml': cronJob(lenient),
+    'charts/leasehold/files/sidecar.yaml': optIn,
   };
   const files = new Map<string, string>();
   for (const [path, patch] of Object.entries(patches)) {

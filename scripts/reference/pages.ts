@@ -6,28 +6,28 @@ import { Describer, isInternal, resolved } from './entry.ts';
 /** The pages, each with the module that it describes. */
 const PAGES = [
   {
-    name: 'reference.md',
+    name: 'library.md',
     source: 'src/index.ts',
     intro: `# API reference
 
 Everything that \`leasehold\` exports. [api.md](api.md) introduces it. The tools for tests are in
-[reference-testing.md](reference-testing.md), the module for NestJS in [reference-nestjs.md](reference-nestjs.md).`,
+[library-testing.md](library-testing.md), the module for NestJS in [library-nestjs.md](library-nestjs.md).`,
   },
   {
-    name: 'reference-nestjs.md',
+    name: 'library-nestjs.md',
     source: 'src/adapters/nestjs/index.ts',
     intro: `# API reference of the module for NestJS
 
-Everything that \`leasehold/nestjs\` exports. [nestjs.md](nestjs.md) introduces it. The library is in
-[reference.md](reference.md).`,
+Everything that \`leasehold/nestjs\` exports. [nestjs.md](../guides/nestjs.md) introduces it. The library is in
+[library.md](library.md).`,
   },
   {
-    name: 'reference-testing.md',
+    name: 'library-testing.md',
     source: 'src/testing/index.ts',
     intro: `# API reference of the test tools
 
-Everything that \`leasehold/testing\` exports. [testing.md](testing.md) introduces it. The library is in
-[reference.md](reference.md).`,
+Everything that \`leasehold/testing\` exports. [testing.md](../guides/testing.md) introduces it. The library is in
+[library.md](library.md).`,
   },
 ];
 
@@ -70,7 +70,7 @@ export async function referencePages(root: string): Promise<Map<string, string>>
     const page = PAGES[index]?.name ?? '';
     const linked = withLinks(text, targets).replaceAll(`](${page}#`, '](#');
     const style = { parser: 'markdown', printWidth: 100, singleQuote: true };
-    pages.set(`docs/${page}`, await format(linked, style));
+    pages.set(`docs/reference/${page}`, await format(linked, style));
   }
   return pages;
 }
@@ -88,7 +88,7 @@ function programOf(root: string): ts.Program {
   return ts.createProgram(paths, config?.options ?? {});
 }
 
-/** Converts `{@link Lock.run}` and page names such as `docs/locks.md` to Markdown links. */
+/** Converts `{@link Lock.run}` and page names such as `docs/guides/locks.md` to Markdown links. */
 function withLinks(text: string, targets: ReadonlyMap<string, string>): string {
   return (
     text
@@ -98,7 +98,7 @@ function withLinks(text: string, targets: ReadonlyMap<string, string>): string {
         if (target === undefined) throw new Error(`a comment links to ${name}: it is not exported`);
         return `[${name}](${target})`;
       })
-      .replace(/`docs\/([\w-]+\.md)`/g, '[$1]($1)')
+      .replace(/`docs\/((?:[\w-]+\/)?([\w-]+\.md))`/g, '[$2](../$1)')
   );
 }
 
