@@ -26,6 +26,9 @@ const SLOW = [
   'test/standalone/sim/replay.test.ts',
 ];
 
+/** These files of `npm test` measure a process through /proc, so other platforms leave them out. */
+const LINUX_ONLY = ['test/integration/embedded/operator.test.ts'];
+
 const CHAOS = 'test/cluster/chaos/*.test.ts';
 
 /**
@@ -102,7 +105,7 @@ export default defineConfig({
       {
         name: 'embedded',
         include: ['test/integration/**/*.test.ts'],
-        exclude: [EXTERNAL, TIMING, ...SLOW],
+        exclude: [EXTERNAL, TIMING, ...SLOW, ...(process.platform === 'linux' ? [] : LINUX_ONLY)],
         ...onEmbeddedServer,
         ...ioBound,
       },

@@ -91,8 +91,9 @@ export async function createLockingPod(
   name: string,
   lock: string,
   spec: object = { containers: [shell(world, 'main', UNTIL_FINISHED)] },
+  annotations: Readonly<Record<string, string>> = {},
 ): Promise<void> {
-  const template = await lockingTemplate(world, lock, spec);
+  const template = await lockingTemplate(world, lock, spec, annotations);
   await world.create('/api/v1', 'pods', { ...template, metadata: { ...template.metadata, name } });
 }
 

@@ -26,6 +26,13 @@ import {
   untilTurn,
   untilWaitsFor,
 } from './locking-pods.ts';
+import {
+  testMeshProxy,
+  testRejectedPods,
+  testRolloutRemedies,
+  testStuckHolders,
+  testUnwritableLocks,
+} from './pod-lock-mistakes.ts';
 import { testBackups, testCronJobs, testMigrationHook, testSingleton } from './pod-lock-recipes.ts';
 import { expectDisjoint, LONG_TTL, turnsIn, type Turn } from './succession.ts';
 
@@ -96,7 +103,7 @@ describe.concurrent('Pod locks', () => {
   );
 
   test(
-    "a Pod's lock is released without a grace period if the kubelet has seen its containers exit",
+    "a Pod's lock is released without a grace period if the kubelet shows that no container runs",
     inWorld(async (world) => {
       const exits = (code: number): object =>
         shell(world, `exit-${String(code)}`, `exit ${String(code)}`);
@@ -111,9 +118,12 @@ describe.concurrent('Pod locks', () => {
         'deadline-exceeded': { activeDeadlineSeconds: 5, containers: [runs] },
         'deleted-running': { containers: [runs] },
         'deleted-in-init': { initContainers: [runs], containers: [exits(0)] },
-        // The kubelet reports `ContainerStatusUnknown`, as for a container that it has lost track of.
+        'deleted-without-grace': { terminationGracePeriodSeconds: 0, containers: [runs] },
+        rejected: {
+          securityContext: { sysctls: [{ name: 'net.core.somaxconn', value: '1024' }] },
+          containers: [runs],
+        },
         'deleted-without-image': {
-          terminationGracePeriodSeconds: 1,
           containers: [
             { name: 'main', image: 'leasehold.test/missing:1', imagePullPolicy: 'Never' },
           ],
@@ -135,12 +145,20 @@ describe.concurrent('Pod locks', () => {
         return [name, (JSON.parse(text) as { reason: unknown }).reason];
       };
       const reasons = await Promise.all(Object.entries(specs).map(endOf));
-      expect(Object.fromEntries(reasons)).toEqual({
-        ...Object.fromEntries(Object.keys(specs).map((name) => [name, 'ended'])),
-        'deleted-without-image': 'unconfirmed',
-      });
+      expect(Object.fromEntries(reasons)).toEqual(
+        Object.fromEntries(Object.keys(specs).map((name) => [name, 'ended'])),
+      );
+      await world.kubectl('wait', 'pod/deleted-without-grace', '--for=delete', '--timeout=120s');
     }),
   );
+});
+
+describe.concurrent('a message names a fix that works', () => {
+  test('for an invalid option', inWorld(testRejectedPods));
+  test('for a holder that cannot work', inWorld(testStuckHolders));
+  test('for a lock that the operator cannot write', inWorld(testUnwritableLocks));
+  test('for a mesh proxy that outlives the work', inWorld(testMeshProxy));
+  test('for a rolling update that waits for itself', inWorld(testRolloutRemedies));
 });
 
 /** Kills the container of the leading operator. Then deletes its Pod, because a new Pod starts without a backoff. */
@@ -223,7 +241,13 @@ test(
 describe('the uninstall commands of the manual leave no Pod gated and no lock held', () => {
   /** Starts a Pod that holds a lock, and a Pod and a program that wait for it. */
   async function startQueue(world: World): Promise<void> {
-    for (const name of ['holder', 'waiter']) await createLockingPod(world, name, 'work');
+    // Without a grace period, the holder also has the operator's finalizer.
+    const containers = [shell(world, 'main', 'sleep infinity & wait')];
+    await createLockingPod(world, 'holder', 'work', {
+      terminationGracePeriodSeconds: 0,
+      containers,
+    });
+    await createLockingPod(world, 'waiter', 'work');
     const { running, gated } = await untilTurn(world, 'work', { running: 1, gated: 1 });
     await untilWaitsFor(world, gated[0], running[0]);
     await world.runPod('client', 'hold', LONG_TTL);
@@ -233,7 +257,7 @@ describe('the uninstall commands of the manual leave no Pod gated and no lock he
   /** Runs the first code block after a heading. The commands are limited to the namespaces of the test. */
   async function runManual(world: World, heading: string): Promise<void> {
     const { kubectl, kubeconfig } = world.surroundings;
-    const [, section = ''] = readPage('docs/pod-locks.md').split(`${heading}\n`);
+    const [, section = ''] = readPage('docs/guides/pod-locks.md').split(`${heading}\n`);
     const script = (/^```console\n(.*?)^```$/ms.exec(section)?.[1] ?? 'false')
       .replaceAll(/^\$ /gm, '')
       .replaceAll(' -A ', ` -n ${world.namespace} `)

@@ -30,12 +30,13 @@ function leaderAmong(pods: readonly string[]): Promise<string> {
 test('`npm run kind` deploys three replicas and Pods that take turns, can deploy them again, and suggests commands that work', async () => {
   const { surroundings, namespace } = world();
   const target = { ...surroundings, helm: await helmPath(world()), namespace };
-  await deployExample(target);
+  // Limit the operator to this namespace, so that it does not race with the operators of other tests.
+  await deployExample(target, [namespace]);
   const previous = await world().podsOf('app.kubernetes.io/component=operator');
   previous.push(...(await world().pods('tickets')));
   expect(previous).toHaveLength(5);
 
-  await deployExample(target);
+  await deployExample(target, [namespace]);
   await eventually('the replacement of all Pods', async () =>
     (await world().podsOf('')).every((name) => !previous.includes(name)),
   );

@@ -5,6 +5,7 @@
  * - With `--kind`, it uses the cluster of `npm run kind`.
  * - With LEASEHOLD_E2E_KUBECONFIG, it uses that cluster. Its nodes must have LEASEHOLD_E2E_IMAGE or be able to pull it.
  *
+ * `--node-failures` runs only the scenarios in which a node fails, and `--release` only the test of `npm run release`.
  * Other arguments are passed to vitest.
  */
 import { spawn } from 'node:child_process';
@@ -17,16 +18,18 @@ import { ClusterProcessError, ClusterUnavailableError } from '../../harness/clus
 import { type Builder, dockerBuilder, findDaemonlessBuilder } from '../../harness/image/builder.ts';
 import { buildClientsImage, buildProjectImage } from '../../harness/image/project.ts';
 import { ensureCluster, loadImage, requireTools } from '../../harness/kind/kind.ts';
-import { startNode } from '../../harness/node/node.ts';
+import { startNodes } from '../../harness/node/node.ts';
 import { findHostPrograms } from '../../harness/node/packages.ts';
 import { type E2eEnvironment, surroundingsVariable } from '../../harness/pods/surroundings.ts';
 
 const KIND_FLAG = '--kind';
+/** Flags that select a folder of this suite, including its long tests. */
+const FOLDER_FLAGS = ['--node-failures', '--release'];
 const args = process.argv.slice(2);
 const image = 'leasehold.test/leasehold:e2e';
 const publicPython = 'docker.io/library/python:3-slim';
 const clientsImage = 'leasehold.test/clients:e2e';
-/** The limit for the unpacked image size that docs/install.md states. */
+/** The limit for the unpacked image size that docs/operations/install.md states. */
 const maxMegabytes = 200;
 /** Aborts on SIGINT or SIGTERM. The script then cleans up and exits. */
 const interruption = new AbortController();
@@ -68,19 +71,17 @@ async function start(
   const builder = await findDaemonlessBuilder();
   const archive = await buildImage(builder, directory);
   const clientsArchive = join(directory, 'clients.tar');
-  await buildClientsImage(builder, clientsImage);
+  await buildClientsImage(builder, clientsImage, image);
   await builder.save(clientsImage, clientsArchive);
-  const node = await startNode();
-  cleanup.defer(() => node.stop());
-  await node.importImage(archive);
-  await node.importImage(clientsArchive);
-  const { cluster, podLogs, kubelet } = node;
+  const archives = [archive, clientsArchive];
+  const { cluster, nodes } = cleanup.use(await startNodes({ archives }));
+  const [{ podLogs, kubelet }] = nodes;
   return {
     kubeconfig: cluster.kubeconfigPath,
     image,
     python: clientsImage,
     clients: clientsImage,
-    node: { kubelet: await kubelet.processIds(), podLogs },
+    node: { kubelet: await kubelet.processIds(), podLogs, archives },
   };
 }
 
@@ -98,9 +99,13 @@ async function buildImage(builder: Builder, directory: string): Promise<string> 
 
 /** Runs the suite; resolves with its exit code. */
 async function runSuite(path: string, hasLocalNode: boolean): Promise<number> {
-  const vitestArgs = args.filter((arg) => arg !== KIND_FLAG);
-  // alive.test.ts freezes the kubelet, which is only possible on the local node.
-  if (!hasLocalNode) vitestArgs.push('--exclude', '**/alive.test.ts');
+  const vitestArgs = args.filter((arg) => arg !== KIND_FLAG && !FOLDER_FLAGS.includes(arg));
+  const folders = FOLDER_FLAGS.filter((flag) => args.includes(flag));
+  vitestArgs.unshift(...folders.map((flag) => `e2e/${flag.slice('--'.length)}/`));
+  if (folders.length === 0) vitestArgs.push('--exclude', '**/*.long.test.ts');
+  // These tests freeze a kubelet or start their own nodes, which is only possible locally.
+  if (!hasLocalNode)
+    vitestArgs.push('--exclude', '**/alive.test.ts', '--exclude', '**/{node-failures,release}/*');
   const vitest = spawn('vitest', ['run', '--project', 'e2e', ...vitestArgs], {
     stdio: 'inherit',
     env: { ...process.env, [surroundingsVariable]: path },

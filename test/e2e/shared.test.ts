@@ -1,8 +1,8 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { load } from 'js-yaml';
 import { expect, test } from 'vitest';
 import { LANGUAGES } from '../../harness/clients/languages.ts';
+import { sidecarContainer } from '../../harness/pods/holders/kinds.ts';
 import { installOperator } from '../../harness/pods/operator.ts';
 import { rollOut } from '../../harness/pods/rollout.ts';
 import { surroundings } from '../../harness/pods/surroundings.ts';
@@ -15,13 +15,6 @@ const root = join(import.meta.dirname, '../..');
 
 const world = useWorld();
 
-/** The patch by which `deploy/sidecar` adds a sidecar. */
-interface Patch {
-  readonly spec: {
-    readonly template: { readonly spec: { readonly initContainers: readonly [{ name: string }] } };
-  };
-}
-
 /** Deploys a non-Node application, with the sidecar container from `deploy/sidecar/container.yaml`. */
 async function deploy(
   name: string,
@@ -29,8 +22,7 @@ async function deploy(
   main: object,
   volumes: readonly object[] = [],
 ): Promise<void> {
-  const patch = await readFile(join(root, 'deploy/sidecar/container.yaml'), 'utf8');
-  const [sidecar] = (load(patch) as Patch).spec.template.spec.initContainers;
+  const sidecar = sidecarContainer();
   const labels = { app: name };
   // Make the sidecar the Pod's default container, because `killContainer` kills the default container.
   const annotations = { 'kubectl.kubernetes.io/default-container': sidecar.name };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { runChaos, type ChaosOptions } from './chaos.ts';
+import { runChaos, type ChaosOptions, type ChaosResult } from './chaos.ts';
 import type { Figures } from './figures.ts';
 import { renderPage } from './report.ts';
 
@@ -23,7 +23,7 @@ function faultsOf({ faults }: Figures): number {
  * Counts the situations that a run must exercise, such as handovers and downgrades. A run in which they never occur
  * would pass without proving much.
  */
-function countsOf(figures: Figures): Record<string, number> {
+function countsOf({ figures }: ChaosResult): Record<string, number> {
   const { handoffs, rests, calms, modes } = figures;
   return {
     handoffs,
@@ -45,7 +45,7 @@ function countsOf(figures: Figures): Record<string, number> {
  */
 async function expectNoViolations(
   options: Omit<ChaosOptions, 'seed' | 'workers'>,
-  seen: (figures: Figures) => Record<string, number>,
+  seen: (result: ChaosResult) => Record<string, number>,
   minimums: Readonly<Record<string, number>>,
 ): Promise<void> {
   const total: Record<string, number> = {};
@@ -59,7 +59,7 @@ async function expectNoViolations(
     const result = await runChaos({ ...options, seed, workers });
     process.stdout.write(`${renderPage(result, command, 'of this checkout')}\n`);
     expect(result.timelines, `repeat with: ${command}`).toEqual([]);
-    for (const [name, times] of Object.entries(seen(result.figures))) {
+    for (const [name, times] of Object.entries(seen(result))) {
       total[name] = (total[name] ?? 0) + times;
     }
     if (unseen().length === 0) return;
@@ -83,7 +83,11 @@ test(
     expectNoViolations(
       // With a TTL below 4 s, the lock servers fail to renew their sessions in time under the load of this test.
       { locks: 'servers', milliseconds: 35_000, ttl: 4 },
-      (figures) => ({ handoffs: figures.handoffs, faults: faultsOf(figures) }),
+      ({ figures, recoveries }) => ({
+        handoffs: figures.handoffs,
+        faults: faultsOf(figures),
+        recoveries: recoveries.confirmed,
+      }),
       { handoffs: 300, faults: 20 },
     ),
   WORKER_COUNTS.length * 230_000,

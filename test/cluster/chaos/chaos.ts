@@ -7,13 +7,19 @@ import { freePort } from '../../../harness/process/ports.ts';
 import { startCluster, type Cluster } from '../../../harness/cluster/server.ts';
 import { judge } from './checker.ts';
 import { recoveryLimit, type Violation } from './evidence.ts';
-import { planOnLeases, planOnLockServers, type FaultPlan } from './fault-plans.ts';
+import {
+  planOnLeases,
+  planOnLockServers,
+  withMemberFaults,
+  type FaultPlan,
+} from './fault-plans.ts';
 import { FaultScheduler } from './faults.ts';
 import { figuresOf, type Figures } from './figures.ts';
 import { monotonic } from './history.ts';
 import { LockServers } from './lock-servers.ts';
 import { probeApiServers } from './api-probe.ts';
 import { SeededRandom } from '../../../harness/util/seeded-random.ts';
+import { RecoveryWatch } from './recovery.ts';
 import { StallWatch } from './stalls.ts';
 import { renderViolation, timeline } from './timeline.ts';
 import { endWorkers, WorkerSlot, type WorkerTraits, type Workload } from './workers.ts';
@@ -26,6 +32,8 @@ export interface ChaosOptions {
   readonly workers: number;
   /** The TTL of the lock servers, in seconds. */
   readonly ttl: number;
+  /** With three members, etcd also loses its leader and its quorum. Default: 1. */
+  readonly etcdMembers?: 1 | 3;
   /** If set, only faults whose kind begins with one of these prefixes are injected. */
   readonly only?: readonly string[] | undefined;
   /** If set, the workers' history files are written to this directory and kept after the run. */
@@ -34,7 +42,10 @@ export interface ChaosOptions {
 
 export interface ChaosResult {
   readonly locks: ChaosOptions['locks'];
+  readonly etcdMembers: number;
   readonly figures: Figures;
+  /** The number of storms and single faults, and after how many of them every contended lock was granted again. */
+  readonly recoveries: { readonly expected: number; readonly confirmed: number };
   readonly violations: readonly Violation[];
   /** The first few violations, each with a timeline of the surrounding events. */
   readonly timelines: readonly string[];
@@ -83,10 +94,10 @@ const MAX_DRIFT = 0.05;
  */
 export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
   await using stack = new AsyncDisposableStack();
-  const { locks, seed, keep } = options;
+  const { locks, seed, keep, etcdMembers = 1 } = options;
   const directory = keep ?? (await mkdtemp(join(tmpdir(), 'leasehold-chaos-')));
   if (keep === undefined) stack.defer(() => rm(directory, { recursive: true, force: true }));
-  const cluster = stack.use(await startCluster());
+  const cluster = stack.use(await startCluster({ etcdMembers }));
   const namespace = await cluster.createNamespace();
   const { servers, lockServers, ttls, silence, plan } =
     locks === 'leases'
@@ -97,11 +108,15 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
   const watch = new StallWatch();
   stack.defer(() => watch.stop());
   await probeApiServers(servers, watch);
+  const recovery = new RecoveryWatch(watch.stalls, recoveryLimit(silence));
   const workload: Workload = {
     namespace,
     directory,
     seed,
     watch,
+    onGrant: (lock, at) => {
+      recovery.granted(lock, at);
+    },
     lockServers: lockServers && {
       name: SERVICE,
       ports: lockServers.slots.map(({ port }) => port),
@@ -125,8 +140,8 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
   }
   const all = [...workers, ...sidecars];
   const scheduler = new FaultScheduler(
-    { cluster, workers: all, random, watch, lockServers },
-    plan,
+    { cluster, workers: all, random, recovery, lockServers },
+    etcdMembers === 1 ? plan : withMemberFaults(plan),
     options.only,
   );
   for (const worker of all) worker.start();
@@ -164,7 +179,9 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosResult> {
   const { longestGap: longest } = figures;
   return {
     locks,
+    etcdMembers,
     figures,
+    recoveries: { expected: scheduler.storms.length, confirmed: recovery.confirmed },
     violations,
     timelines,
     ports,

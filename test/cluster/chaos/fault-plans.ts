@@ -40,8 +40,11 @@ export const FAULTS = {
   'server-kill': [2, 1, 'SIGKILL of an API server, then a restart'],
   'server-stop': [1, 0, 'SIGTERM of an API server, then a restart'],
   'server-pause': [2, 2, 'SIGSTOP of an API server for up to 4 s'],
-  'etcd-kill': [1.5, 0, 'SIGKILL of etcd, then a restart'],
-  'etcd-pause': [1, 1, 'SIGSTOP of etcd for up to 3 s'],
+  'etcd-kill': [1.5, 0, 'SIGKILL of an etcd member, then a restart'],
+  'etcd-pause': [1, 1, 'SIGSTOP of an etcd member for up to 3 s'],
+  'etcd-leader-kill': [0, 0, "SIGKILL of etcd's leader, and a restart once another member leads"],
+  'etcd-leader-pause': [0, 0, "SIGSTOP of etcd's leader until another member leads"],
+  'etcd-quorum-kill': [0, 0, 'SIGKILL of two of three etcd members, and a restart after 3 to 6 s'],
 } as const;
 
 export type FaultKind = keyof typeof FAULTS;
@@ -59,7 +62,7 @@ export interface FaultPlan {
   readonly betweenStorms: number;
   /**
    * Returns the length of the fault-free period after a single fault or after a storm of overlapping faults, in
-   * milliseconds. Recovery is checked only in periods that exceed the time allowed for recovery.
+   * milliseconds. The scheduler extends the period while a lock has not recovered.
    */
   readonly calmAfter: (what: FaultKind | 'storm') => number;
 }
@@ -69,6 +72,19 @@ function weightsOf(locks: 0 | 1): [FaultKind, number][] {
   return kinds
     .map((kind): [FaultKind, number] => [kind, FAULTS[kind][locks]])
     .filter(([, weight]) => weight > 0);
+}
+
+/** The faults that need an etcd of three members. */
+export const MEMBER_FAULTS = ['etcd-leader-kill', 'etcd-quorum-kill', 'etcd-leader-pause'] as const;
+
+/** Adds the faults of a replicated etcd. Each also occurs alone after the first storm, so that a short run has all. */
+export function withMemberFaults(plan: FaultPlan): FaultPlan {
+  return {
+    ...plan,
+    weights: [...plan.weights, ...MEMBER_FAULTS.map((kind) => [kind, 3] as const)],
+    singles: [...MEMBER_FAULTS, ...plan.singles],
+    betweenStorms: Math.max(plan.betweenStorms, MEMBER_FAULTS.length),
+  };
 }
 
 /** @param limit - the time allowed for recovery after a storm, in milliseconds */

@@ -3,10 +3,10 @@ import type { Cluster } from '../../../harness/cluster/server.ts';
 import { monotonic, type Fault } from './history.ts';
 import type { FaultKind, FaultPlan } from './fault-plans.ts';
 import type { LockServers } from './lock-servers.ts';
-import { CLEAR, type Conditions, type FaultProxy } from './proxy.ts';
+import { CLEAR, type Conditions, type FaultProxy } from '../../../harness/cluster/fault-proxy.ts';
 import type { SeededRandom } from '../../../harness/util/seeded-random.ts';
 import { ServerFaults } from './server-faults.ts';
-import { isHarmful, type StallWatch } from './stalls.ts';
+import type { RecoveryWatch } from './recovery.ts';
 import type { WorkerSlot } from './workers.ts';
 
 /**
@@ -16,11 +16,6 @@ import type { WorkerSlot } from './workers.ts';
 const SINGLE_FAULT_TTLS = 1.5;
 /** An isolated fault should hit a lock holder. The scheduler waits at most this long for some worker to hold a lock. */
 const HOLD_TIMEOUT_MS = 3_000;
-/**
- * The maximum time by which stalls of the machine can extend a fault-free period. Each stall restarts the period.
- * Without a limit, a run would never end on a machine that keeps stalling.
- */
-const MAX_CALM_EXTENSION_MS = 20_000;
 /** Probability of choosing a kind of fault that has not been injected yet. */
 const NEW_KIND_PROBABILITY = 0.5;
 
@@ -36,7 +31,7 @@ interface FaultSchedulerDeps {
   readonly cluster: Cluster;
   readonly workers: readonly WorkerSlot[];
   readonly random: SeededRandom;
-  readonly watch: StallWatch;
+  readonly recovery: RecoveryWatch;
   readonly lockServers?: LockServers | undefined;
 }
 
@@ -49,7 +44,7 @@ export class FaultScheduler {
   readonly #workers: readonly WorkerSlot[];
   readonly #servers: ServerFaults;
   readonly #random: SeededRandom;
-  readonly #watch: StallWatch;
+  readonly #recovery: RecoveryWatch;
   readonly #lockServers: LockServers | undefined;
   readonly #plan: FaultPlan;
   readonly #kinds: readonly (readonly [FaultKind, number])[];
@@ -59,14 +54,14 @@ export class FaultScheduler {
 
   /** @param only - if set, only faults whose kind begins with one of these prefixes are injected */
   constructor(
-    { cluster, workers, random, watch, lockServers }: FaultSchedulerDeps,
+    { cluster, workers, random, recovery, lockServers }: FaultSchedulerDeps,
     plan: FaultPlan,
     only?: readonly string[],
   ) {
     this.#workers = workers;
     this.#servers = new ServerFaults(cluster, random);
     this.#random = random;
-    this.#watch = watch;
+    this.#recovery = recovery;
     this.#lockServers = lockServers;
     this.#plan = plan;
     this.#kinds = plan.weights.filter(
@@ -86,7 +81,7 @@ export class FaultScheduler {
     let next = 0;
     while (monotonic() < end && this.#kinds.length > 0) {
       await this.#storm(false, () => this.#injectUntil(Math.min(monotonic() + stormMs, end)));
-      await this.#calm(calmAfter('storm'));
+      await this.#recovery.calm(calmAfter('storm'));
       for (let count = 0; count < betweenStorms && monotonic() <= end; count += 1) {
         const single = singles[next % singles.length];
         next += 1;
@@ -95,22 +90,8 @@ export class FaultScheduler {
           await this.#untilHeld();
           await this.#begin(single);
         });
-        await this.#calm(calmAfter(single));
+        await this.#recovery.calm(calmAfter(single));
       }
-    }
-  }
-
-  /**
-   * Waits for a fault-free period of `length` milliseconds. If the machine stalls for long enough to make a session
-   * expire, the wait starts again.
-   */
-  async #calm(length: number): Promise<void> {
-    const from = monotonic();
-    const deadline = from + length + MAX_CALM_EXTENSION_MS;
-    for (let end = from + length; monotonic() < Math.min(end, deadline);) {
-      await sleep(Math.min(end, deadline) - monotonic());
-      const stallEnds = this.#watch.stalls.filter(isHarmful).map(({ until }) => until);
-      end = Math.max(from, ...stallEnds) + length;
     }
   }
 

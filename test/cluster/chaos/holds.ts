@@ -83,6 +83,7 @@ export async function keep(
   const now = monotonic();
   const until = validUntil(claim) ?? now;
   record({ type: 'held', call: call.call, lock, fence: String(claim.fence), beside, until });
+  if (until > now) sendToParent({ type: 'granted', lock, at: now });
   if (duration === 0) return;
   if (duration >= LONG_HOLD_MS) sendToParent({ type: 'holds' });
   await sampleValidity(call, claim, duration, isOver);

@@ -10,7 +10,7 @@ import { freePort } from '../../../harness/process/ports.ts';
 import { childrenOf } from '../../../harness/process/program.ts';
 import { killTogether, signal } from '../../../harness/process/child.ts';
 import { monotonic } from './history.ts';
-import type { FaultProxy } from './proxy.ts';
+import type { FaultProxy } from '../../../harness/cluster/fault-proxy.ts';
 import type { SeededRandom } from '../../../harness/util/seeded-random.ts';
 import { linkTo, type Link } from './workers.ts';
 

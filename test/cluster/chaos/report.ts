@@ -19,6 +19,7 @@ export function renderPage(result: ChaosResult, command: string, commit: string)
 \`${command}\`, commit \`${commit}\`.
 
 ${isInLeases ? inLeases(result) : onLockServers(result)}
+etcd has ${result.etcdMembers === 1 ? 'one member' : 'three members'}.
 Each process reaches the servers through its own proxy. A process that is killed starts again (${String(figures.processes)} in all).
 After each storm, everything has time to recover. Afterwards a checker verifies the histories of all processes, using the
 machine's monotonic clock.
@@ -44,12 +45,14 @@ ${faults(figures)}
 
 ## Recovery
 
+Every contended lock was granted again after ${number(result.recoveries.confirmed)} of ${number(result.recoveries.expected)} storms and single faults.
+
 ${costs(figures)}
 `;
 }
 
 function inLeases({ workers }: ChaosResult): string {
-  return `${String(workers.length)} processes use locks, a semaphore and an election. There are two kube-apiservers with one etcd. Storms of
+  return `${String(workers.length)} processes use locks, a semaphore and an election. There are two kube-apiservers. Storms of
 faults last 12 s and alternate with single faults.`;
 }
 

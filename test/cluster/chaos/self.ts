@@ -25,6 +25,7 @@ export interface WorkerSettings {
 
 export type FromWorker =
   | { readonly type: 'ready' | 'holds' | 'free' }
+  | { readonly type: 'granted'; readonly lock: string; readonly at: number }
   | { readonly type: 'stalled'; readonly at: number; readonly until: number };
 export type ToWorker =
   { readonly type: 'finish' } | { readonly type: 'jump'; readonly milliseconds: number };

@@ -1,11 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiServer } from '../../../harness/cluster/api-server.ts';
+import type { Etcd } from '../../../harness/cluster/etcd.ts';
 import type { Cluster } from '../../../harness/cluster/server.ts';
 import { monotonic, type Fault } from './history.ts';
 import type { SeededRandom } from '../../../harness/util/seeded-random.ts';
 
 /** Minimum time between two faults of an API server or etcd. Each restart uses a full CPU core for several seconds. */
 const COOLDOWN_MS = 5_000;
+const ELECTION_TIMEOUT_MS = 60_000;
+const POLL_MS = 100;
 
 /** Injects faults into an API server or etcd, one fault at a time. */
 export class ServerFaults {
@@ -64,6 +67,23 @@ export class ServerFaults {
       await pause(0, 1_000);
       await cluster.etcd.start();
       await cluster.untilReady();
+    } else if (kind === 'etcd-leader-kill' || kind === 'etcd-leader-pause') {
+      const leader = await leaderOf(cluster.etcdMembers);
+      if (kind === 'etcd-leader-kill') await leader.end();
+      else leader.signal('SIGSTOP');
+      await leaderOf(cluster.etcdMembers.filter((member) => member !== leader));
+      await pause(0, 2_000);
+      if (kind === 'etcd-leader-kill') await leader.start();
+      else leader.signal('SIGCONT');
+      await cluster.untilReady();
+    } else if (kind === 'etcd-quorum-kill') {
+      // If the leader survives, it accepts writes for a moment, which may commit long after their requests timed out.
+      const survivor = this.#random.pick(cluster.etcdMembers);
+      const others = cluster.etcdMembers.filter((member) => member !== survivor);
+      await Promise.all(others.map((member) => member.end()));
+      await pause(3_000, 6_000);
+      await Promise.all(others.map((member) => member.start()));
+      await cluster.untilReady();
     } else {
       // After SIGTERM, the API server waits for open watches until its shutdown timeout. To save that time, kill the
       // server after a few seconds.
@@ -76,4 +96,14 @@ export class ServerFaults {
       await server.start();
     }
   }
+}
+
+/** Waits until one of these running members leads. */
+async function leaderOf(members: readonly Etcd[]): Promise<Etcd> {
+  const end = monotonic() + ELECTION_TIMEOUT_MS;
+  while (monotonic() < end) {
+    for (const member of members) if (await member.isLeader()) return member;
+    await sleep(POLL_MS);
+  }
+  throw new Error('etcd has elected no leader');
 }

@@ -11,7 +11,7 @@ import { connectWithRetry, end, finishing, record, settings } from './self.ts';
 const leasehold = await connectWithRetry();
 const sidecar = new Sidecar(leasehold);
 const gate = new PodGate({}, 'chaos');
-const server = new HttpServer((...args) => sidecar.handle(...args), gate, leasehold.clock);
+const server = new HttpServer(sidecar, gate, leasehold.clock);
 await server.listen(settings.sidecar ?? 0);
 if (!finishing.aborted) await once(finishing, 'abort');
 record({ type: 'closing' });

@@ -8,7 +8,7 @@ import { Child } from '../../../harness/process/child.ts';
 import { monotonic, type Killed } from './history.ts';
 import type { RecordedProcess } from './merge.ts';
 import { seedOf } from '../../../harness/util/random.ts';
-import { FaultProxy } from './proxy.ts';
+import { FaultProxy } from '../../../harness/cluster/fault-proxy.ts';
 import { timeOf, type StallWatch } from './stalls.ts';
 import type { ClockSettings } from './worker-clock.ts';
 import type { FromWorker, ToWorker, WorkerSettings } from './self.ts';
@@ -20,6 +20,7 @@ export interface Workload {
   readonly seed: number;
   /** Receives the stalls that workers report. */
   readonly watch: StallWatch;
+  readonly onGrant: (lock: string, at: number) => void;
   /**
    * Set only if the locks are on lock servers. Contains the name that the servers share, and the port of each server.
    */
@@ -133,6 +134,7 @@ export class WorkerSlot {
     const onMessage = (message: FromWorker): void => {
       if (message.type === 'holds') start.holds += 1;
       if (message.type === 'free') start.holds -= 1;
+      if (message.type === 'granted') this.#workload.onGrant(message.lock, message.at);
       if (message.type === 'stalled') watch.add(message.at, message.until, this.name);
     };
     const supervisor = supervised ? [process.execPath, CLI, 'run', '--'] : undefined;

@@ -351,7 +351,7 @@ test('the chart accepts all-digit names, and an upgrade with replicas=null keeps
   await site.helm('upgrade', ...release, '--set', 'lockServers[0].replicas=null');
   expect(await site.kubectl('get', ...server, '-o', 'jsonpath={.spec.replicas}')).toBe('7');
   await site.helm('uninstall', '2024', '-n', '4444412');
-  // The cleanup command from docs/install.md.
+  // The cleanup command from docs/operations/install.md.
   const label = 'app.kubernetes.io/instance=2024';
   await site.kubectl('delete', 'clusterrole,rolebinding', '-A', '-l', label);
   expect(await site.list(label)).toEqual([]);

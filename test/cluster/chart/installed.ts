@@ -51,11 +51,11 @@ export class ChartCluster implements AsyncDisposable {
 
   /** Runs the real kubectl as admin. */
   kubectl(...args: readonly string[]): Promise<string> {
-    return this.#kubectl(args);
+    return this.kubectlWithInput(args);
   }
 
   /** @param input - the standard input, which kubectl reads as the file `-` */
-  async #kubectl(args: readonly string[], input = ''): Promise<string> {
+  async kubectlWithInput(args: readonly string[], input = ''): Promise<string> {
     const env = { ...process.env, KUBECONFIG: this.cluster.kubeconfigPath };
     const running = promisify(execFile)(await findKubectl(), args, { cwd: root, env });
     running.child.stdin?.end(input);
@@ -71,7 +71,7 @@ export class ChartCluster implements AsyncDisposable {
     const how = ['--server-side', '--force-conflicts', '--dry-run=server', '--validate=strict'];
     const list = { apiVersion: 'v1', kind: 'List', items: manifests };
     const args = ['apply', ...how, '-o', 'name', '-f', '-'];
-    return lines(await this.#kubectl(args, JSON.stringify(list)));
+    return lines(await this.kubectlWithInput(args, JSON.stringify(list)));
   }
 
   /** Lists all objects that match a label selector, as `kind namespace/name`. */

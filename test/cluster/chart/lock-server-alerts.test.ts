@@ -84,14 +84,15 @@ testAlerts('operator.enabled=false,lockServers[0].name=orders', 'shop', start, {
       server.crash();
     },
     labels: { ...labels, severity: 'warning' },
-    summary: 'of 16 partitions of lock server orders in shop grant nothing after a takeover',
+    summary: 'of 16 partitions of lock server orders in shop are still recovering after a failover',
   },
   LeaseholdServerLocksLost: {
     fault: (scene) => disconnectHolder(scene, 30),
     within: 1,
     harmless: (scene) => disconnectHolder(scene, 5),
     labels: { ...labels, severity: 'warning' },
-    summary: '1 locks of lock server orders in shop were taken from silent processes',
+    summary:
+      '1 locks of lock server orders in shop were taken from processes that stopped sending heartbeats',
   },
   LeaseholdServerRefuses: {
     fault: (scene) => requestAgain(scene, LIMITS.ofClient),

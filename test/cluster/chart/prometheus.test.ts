@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { root } from '../../../harness/helm/helm.ts';
-import { POD_LOCK_PROBLEM_KINDS } from '../../../src/protocol/pod-lock/problems.ts';
+import { POD_LOCK_PROBLEM_KINDS } from '../../../src/diagnosis/pod-locks/kinds.ts';
 import { HOLDER_PREFIX } from '../../../src/protocol/record.ts';
 import { wallTimeOf } from '../../../src/testing/virtual/host.ts';
 import type { TestPod } from '../../standalone/unit/operator-world.ts';
@@ -124,7 +124,15 @@ async function terminatingHolder({ world }: AlertFixture): Promise<void> {
   await pods.create('first');
   await pods.create('second');
   await pods.bind('first');
+  await pods.loseNode('first');
   await pods.delete('first', 30);
+}
+
+async function waitingPod({ world }: AlertFixture): Promise<void> {
+  const pods = new TestPods(world);
+  await pods.create('first');
+  await pods.create('second');
+  await pods.bind('first');
 }
 
 function invalidPod({ world }: AlertFixture): Promise<void> {
@@ -140,7 +148,7 @@ testAlerts('operator.enabled=true', 'leasehold', start, {
     within: 6,
     harmless: briefly(4, stopAll, ({ world }) => world.replica('operator-c')),
     labels: { severity: 'warning' },
-    summary: 'No metrics of the leasehold operator',
+    summary: 'Prometheus has no metrics from the leasehold operator',
   },
   LeaseholdOperatorNoLeader: {
     fault: async (scene) => {
@@ -156,7 +164,7 @@ testAlerts('operator.enabled=true', 'leasehold', start, {
       world.crash(leader);
     },
     labels: { ...OF_OPERATOR, severity: 'warning' },
-    summary: 'No replica of the leasehold operator in leasehold leads',
+    summary: 'The leasehold operator in leasehold has no leader',
   },
   LeaseholdOperatorTwoLeaders: {
     fault: ({ standby }) => {
@@ -169,7 +177,7 @@ testAlerts('operator.enabled=true', 'leasehold', start, {
       ({ leader }) => leader.host.resume(),
     ),
     labels: { ...OF_OPERATOR, severity: 'info' },
-    summary: 'Two replicas of the leasehold operator in leasehold think that they lead',
+    summary: 'Two replicas of the leasehold operator in leasehold both report being the leader',
   },
   LeaseholdOperatorForbidden: {
     fault: refusing('watch', 403),
@@ -191,7 +199,7 @@ testAlerts('operator.enabled=true', 'leasehold', start, {
     within: 24,
     harmless: briefly(12, refusing('list', 500), refusing('list')),
     labels: { ...OF_OPERATOR, severity: 'warning' },
-    summary: 'The leasehold operator tries the same again and again',
+    summary: 'An action of the leasehold operator keeps failing',
   },
   LeaseholdOperatorDeaf: {
     fault: ({ standby }) => {
@@ -207,14 +215,15 @@ testAlerts('operator.enabled=true', 'leasehold', start, {
       pod: 'operator-b',
       instance: '10.0.0.2:8080',
     },
-    summary: 'Replica operator-b of the leasehold operator has not heard of leases for 15m',
+    summary:
+      'Replica operator-b of the leasehold operator has received nothing from its watch on leases for 15m',
   },
   LeaseholdLockUnreadable: {
     fault: damagedLock,
     within: 6,
     harmless: briefly(4, damagedLock, ({ world }) => world.deleteLease('damaged')),
     labels: { severity: 'critical', ...OF_LOCKS },
-    summary: 'Locks in default with a holder that cannot be read: 1',
+    summary: 'Locks in default whose holder annotation cannot be parsed: 1',
   },
   LeaseholdQueueStuck: {
     fault: async ({ world }) => {
@@ -223,7 +232,7 @@ testAlerts('operator.enabled=true', 'leasehold', start, {
     within: 11,
     harmless: (scene) => wait(scene, 9),
     labels: { severity: 'warning', lock: 'held', ...OF_LOCKS },
-    summary: 'Queues in default that do not move, for locks that are held: 1',
+    summary: 'Stuck queues in default, for locks that are held: 1',
   },
   LeaseholdLocksStolen: {
     fault: async ({ world }) => {
@@ -237,14 +246,14 @@ testAlerts('operator.enabled=true', 'leasehold', start, {
       await world.time.settled(next);
     },
     labels: { ...OF_OPERATOR, severity: 'warning' },
-    summary: 'Somebody has taken locks from their holders',
+    summary: 'Locks were taken from their holders by force',
   },
   LeaseholdWaitsLong: {
     fault: (scene) => wait(scene, 11),
     within: 28,
     harmless: (scene) => wait(scene, 9),
     labels: { severity: 'info', ...OF_LOCKS },
-    summary: 'One in ten waits over ten minutes for a lock in default',
+    summary: '10% of the lock requests wait more than ten minutes in default',
   },
   LeaseholdJobTrouble: {
     fault: async (scene) => {
@@ -263,7 +272,7 @@ testAlerts('operator.enabled=true', 'leasehold', start, {
   },
   LeaseholdPodLockNodeLost: {
     fault: terminatingHolder,
-    within: 8,
+    within: 7,
     harmless: briefly(4, terminatingHolder, ({ world }) => new TestPods(world).delete('first', 0)),
     labels: { severity: 'critical', ...OF_LOCKS },
     summary: 'Pods that hold a lock in default and whose node may be lost: 1',
@@ -274,6 +283,13 @@ testAlerts('operator.enabled=true', 'leasehold', start, {
     harmless: briefly(9, invalidPod, ({ world }) => new TestPods(world).delete('invalid', 0)),
     labels: { severity: 'warning', problem: 'invalid-request', ...OF_LOCKS },
     summary: 'Pod locks in default with the problem invalid-request: 1',
+  },
+  LeaseholdPodLockLongWait: {
+    fault: waitingPod,
+    within: 123,
+    harmless: briefly(115, waitingPod, ({ world }) => new TestPods(world).delete('second', 0)),
+    labels: { severity: 'warning', ...OF_LOCKS },
+    summary: 'A Pod has waited for a lock in default for more than two hours',
   },
   LeaseholdSessionsSilent: {
     fault: async (scene) => {
@@ -291,7 +307,8 @@ testAlerts('operator.enabled=true', 'leasehold', start, {
       world.crash(alone);
     },
     labels: { ...OF_OPERATOR, severity: 'warning' },
-    summary: 'Processes that do not renew their sessions, though their Pods are still there: 1',
+    summary:
+      'Processes that have stopped renewing their sessions, although their Pods still exist: 1',
   },
   LeaseholdHoldersDie: {
     // Kill 21 holders in two batches. Between the batches, the leading operator restarts and the other replica takes
@@ -309,14 +326,14 @@ testAlerts('operator.enabled=true', 'leasehold', start, {
       await killed(scene, 20);
     },
     labels: { ...OF_OPERATOR, severity: 'info' },
-    summary: '21 processes ended without giving up their sessions in 15 minutes',
+    summary: '21 processes exited without closing their sessions in the last 15 minutes',
   },
   LeaseholdReclaimSlow: {
     fault: (scene) => reportedLate(scene, 8),
     within: 17,
     harmless: (scene) => reportedLate(scene, 2),
     labels: { ...OF_OPERATOR, severity: 'info' },
-    summary: 'One in ten locks of dead processes waits over 5 s for its next holder',
+    summary: '10% of the locks of dead processes take more than 5 s to reach their next holder',
   },
 });
 
@@ -376,9 +393,9 @@ describe('Pod locks', () => {
     expect(found[0]?.annotations.description).toMatch(/out-of-service.*delete the Node/);
   });
 
-  test('have a remedy in docs/alerts.md for every kind of problem', async () => {
-    const runbook = await readFile(join(root, 'docs/alerts.md'), 'utf8');
-    for (const kind of POD_LOCK_PROBLEM_KINDS.filter((one) => one !== 'holder-node-lost')) {
+  test('have a remedy in docs/operations/troubleshooting.md for every kind of problem', async () => {
+    const runbook = await readFile(join(root, 'docs/operations/troubleshooting.md'), 'utf8');
+    for (const kind of POD_LOCK_PROBLEM_KINDS) {
       expect(runbook).toContain(`\n| \`${kind}\` `);
     }
   });

@@ -30,6 +30,24 @@ describe('the rendered chart', () => {
     },
   );
 
+  test.each([
+    [{ operator: 'Exists' }, []],
+    [
+      { key: 'node.kubernetes.io/not-ready', effect: 'NoExecute', tolerationSeconds: 600 },
+      [{ key: 'node.kubernetes.io/unreachable' }],
+    ],
+  ])('does not override the toleration %j', async (own, added) => {
+    const manifests = await render('--set-json', `operator.tolerations=${JSON.stringify([own])}`);
+    expect(find(manifests, 'Deployment', 'leasehold-operator').spec).toMatchObject({
+      template: { spec: { tolerations: [own, ...added] } },
+    });
+  });
+
+  test('adds no anti-affinity if spreadOver omits the hostname', async () => {
+    const manifests = await render('--set', 'operator.spreadOver={zone}');
+    expect(JSON.stringify(manifests)).not.toContain('podAntiAffinity');
+  });
+
   test('links alerts to the runbook URL from the values', async () => {
     const { spec } = find(await render(...EVERYTHING), 'PrometheusRule', 'leasehold-operator');
     const runbook = 'https://docs.example.com/leasehold/alerts#leaseholdoperatorabsent';

@@ -62,6 +62,12 @@ describe('the roles of the operator', () => {
       isPermitted,
     );
   });
+
+  test.each([true, false])('permit reading Nodes only with Pod locks: %s', async (podLocks) => {
+    const manifests = await render('--set', `operator.podLocks=${String(podLocks)}`);
+    const permissions = manifests.flatMap(({ rules }) => permissionsOf(rules));
+    expect(permissions.includes(' nodes get')).toBe(podLocks);
+  });
 });
 
 /** Returns the permissions that the operator checks at startup, by namespace. '' means all namespaces. */

@@ -9,6 +9,7 @@ import { manifestsIn } from '../../../harness/docs/manifests.ts';
 import type { ClusterAccess } from '../../../harness/cluster/access.ts';
 import { findKubectl } from '../../../harness/cluster/binaries.ts';
 import { sharedCluster } from '../../../harness/cluster/shared.ts';
+import { VERSION } from '../../../src/client/version.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const ALL = 'leasehold/deploy/sidecar';
@@ -261,13 +262,13 @@ test('deploy/sidecar includes its RBAC objects, sets a non-root runAsUser, and d
   expect(sidecar?.env?.map(({ name }) => name)).not.toContain('LEASEHOLD_HOST_IP');
 });
 
-test('the Kustomization of docs/sidecar.md is accepted by the API server', async () => {
-  const [kustomization = {}] = manifestsIn('docs/sidecar.md');
+test('the Kustomization of docs/guides/sidecar.md is accepted by the API server', async () => {
+  const [kustomization = {}] = manifestsIn('docs/guides/sidecar.md');
   const built = await build({
     'kustomization.yaml': kustomization,
     'deployment.yaml': workload('Deployment', 'invoices', 'true'),
   });
   expect(built.map(({ kind }) => kind)).toEqual(['Role', 'RoleBinding', 'Deployment']);
-  expect(sidecarIn(built)?.image).toBe('registry.example.com/leasehold:0.2.0');
+  expect(sidecarIn(built)?.image).toBe(`registry.example.com/leasehold:${VERSION}`);
   await expectAccepted(built);
 });

@@ -63,7 +63,7 @@ test.each(['ecec1ab3', '22013ae2'])(
   },
 );
 
-test('--reuse-values from the last release leaves Pod locks off, and one value turns them on with their policies', async () => {
+test('--reuse-values from a release without Pod locks leaves them off, and one value turns them on with their policies', async () => {
   const home = await site.cluster.createNamespace();
   await site.helm('install', 'reused', await chartOf('b5bcb804'), '-n', home);
   const upgraded = async (...options: readonly string[]): Promise<string> => {
@@ -76,6 +76,23 @@ test('--reuse-values from the last release leaves Pod locks off, and one value t
     expect(enabled).toContain(text);
   }
   await site.helm('uninstall', 'reused', '-n', home);
+});
+
+test('an upgrade from the first release with Pod locks, and its rollback, keep them on', async () => {
+  const home = await site.cluster.createNamespace();
+  const released = await chartOf('0a7593e4');
+  for (const [command, ...words] of [
+    ['install', released, '--set', 'operator.podLocks=true'],
+    ['upgrade', chart, '--reuse-values'],
+    ['rollback'],
+  ] as const) {
+    await site.helm(command, 'locking', ...words, '-n', home);
+    const kinds = 'deployments,validatingadmissionpolicybindings';
+    const selector = 'app.kubernetes.io/instance=locking';
+    const live = await site.kubectl('get', kinds, '-n', home, '-l', selector, '-o', 'yaml');
+    for (const text of ['--pod-locks', 'pod-lock-request']) expect(live, command).toContain(text);
+  }
+  await site.helm('uninstall', 'locking', '-n', home);
 });
 
 /**

@@ -12,8 +12,8 @@ test('helm lint passes', async () => {
   expect(await runHelm(['lint', '--strict', chart, ...EVERYTHING])).toContain('0 chart(s) failed');
 });
 
-test('the example values in docs/install.md create a RoleBinding for each of the three teams', async () => {
-  const docs = await readFile(join(root, 'docs/install.md'), 'utf8');
+test('the example values in docs/operations/install.md create a RoleBinding for each of the three teams', async () => {
+  const docs = await readFile(join(root, 'docs/operations/install.md'), 'utf8');
   const [, values = ''] = /```yaml\n(# values\.yaml\n[^]*?)```/.exec(docs) ?? [];
   const bindings = (await renderFile(values)).filter(
     ({ kind, metadata }) => kind === 'RoleBinding' && metadata.name === 'leasehold-application',

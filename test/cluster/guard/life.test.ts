@@ -261,7 +261,6 @@ test('held locks survive a handover between two lock servers', async () => {
 
 test('with the RBAC verb `settle`, the operator releases the Lease of a terminated leader', async () => {
   const { cluster, namespace } = guarded;
-  await guarded.label({ 'leasehold.dev/reclaim': 'enabled' });
   const [first, second] = await Promise.all([guarded.pod('first'), guarded.pod('second')]);
   const operator = await guarded.pod('operator', 'operator');
   const subject = { kind: 'ServiceAccount', name: 'operator', namespace } as const;

@@ -1,5 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import type { Lease } from '../../../src/protocol/lease.ts';
+import { handoverPatch } from '../../../src/protocol/handover-patch.ts';
+import { parseRecord } from '../../../src/protocol/record.ts';
+import { settle } from '../../../src/protocol/settle.ts';
+import { now } from './attacks.ts';
 import { until } from '../../../harness/cluster/helpers.ts';
 import { guarded, other, thief, useGuardedPods, victim } from './pods.ts';
 import {
@@ -351,6 +355,51 @@ describe('the permit limit of a semaphore', () => {
     const held = await attempt(thief, permits(1, 3));
     const changed = await resized(await createLockWith([held]), 'limit=1 stated=3');
     await expectRejected(changed, await thief.send('DELETE', changed.metadata.name), 'delete');
+  });
+});
+
+describe('a handover that was decided before the latest join', () => {
+  /** `victim` was granted the lock in this mode and `other` waits. `thief` joins after the version `read`. */
+  async function afterJoin(mode: string) {
+    const [first, holder, next, late] = await attempts(
+      writes(other),
+      [victim, mode],
+      writes(other),
+      writes(thief),
+    );
+    const created = await createLockWith([first], [holder]);
+    const granted = accepted(
+      await put(other, created, { [holderKey(first)]: null, ...grantTo(created, holder) }),
+    );
+    const read = accepted(await patch(other, granted, { [queueKey(next)]: next.text }));
+    const locked = accepted(await patch(thief, read, { [queueKey(late)]: late.text }));
+    const decidedOn = (version: Lease): Entries => ({
+      [holderKey(holder)]: null,
+      [queueKey(next)]: null,
+      [holderKey(next)]: holding(next, version),
+    });
+    return { created, read, locked, decidedOn };
+  }
+
+  test("is accepted as the library's patch, with a token above the exclusive holder's", async () => {
+    const record = parseRecord((await afterJoin('exclusive')).read);
+    const settlement = settle(record, () => false, record.holders[0]?.id);
+    const operations = handoverPatch(record, settlement, now());
+    const contentType = 'application/json-patch+json';
+    accepted(await victim.send('PATCH', record.lease.metadata.name, operations, { contentType }));
+  });
+
+  test("is rejected with the holder's own token, or one above the next version", async () => {
+    const { created, locked, decidedOn } = await afterJoin('exclusive');
+    const resourceVersion = String(BigInt(locked.metadata.resourceVersion ?? 0) + 1n);
+    const future = { metadata: { ...locked.metadata, resourceVersion } };
+    await expectRejectedBy('fence', victim, locked, decidedOn(created));
+    await expectRejectedBy('fence', victim, locked, decidedOn(future));
+  });
+
+  test('is rejected from a reader, because other readers may have had higher tokens', async () => {
+    const { read, locked, decidedOn } = await afterJoin('shared');
+    await expectRejectedBy('fence', victim, locked, decidedOn(read));
   });
 });
 

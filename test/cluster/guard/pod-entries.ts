@@ -1,6 +1,7 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 import { randomHex } from '../../../src/protocol/lease-name.ts';
 import { annotated, type Lease } from '../../../src/protocol/lease.ts';
+import { alignedLease } from '../../../src/protocol/pod-lock/align-permits.ts';
 import {
   createdLease,
   enqueuedLease,
@@ -165,6 +166,27 @@ function sessionTests(): void {
 }
 
 function entryTests(): void {
+  test.each([
+    ['holder', '3', '2'],
+    ['waiter', '2', '3'],
+  ])(
+    'of a %s gets another number of permits only with the verb `settle`',
+    async (_, first, second) => {
+      const holder = newcomer(undefined, { 'leasehold.dev/permits': first });
+      const created = await create(settler, createdLease(holder, now()));
+      const queued = withQueuedPods(created, 1, { 'leasehold.dev/permits': second });
+      const locked = accepted(await replace(settler, queued));
+      const aligned = alignedLease(parseRecord(locked)) ?? locked;
+      const edited = JSON.parse(
+        JSON.stringify(aligned).replaceAll('until=ready', 'until=end'),
+      ) as Lease;
+      expect((await replace(thief, aligned)).status).toBe(403);
+      expect((await replace(settler, edited)).status).toBe(403);
+      const granted = settled(accepted(await replace(settler, aligned)));
+      expect(parseRecord(accepted(await replace(settler, granted))).holders).toHaveLength(2);
+    },
+  );
+
   /** Creates a lock that `thief` holds, and that two Pods wait for. */
   async function awaited() {
     const own = await attempt(thief, 'exclusive');

@@ -122,6 +122,31 @@ describe("the operator, with the chart's permissions", () => {
     },
   );
 
+  test('keeps a Pod gated while the lock is paused, and leaves no Lease after it is resumed', async () => {
+    const { namespace, cluster } = guarded;
+    const run = (...words: string[]) =>
+      Program.start([...words, '-n', namespace, '--yes'], { KUBECONFIG: cluster.kubeconfigPath })
+        .finished;
+    const { connect } = (await import(LIBRARIES.current)) as typeof Library;
+    const leasehold = await connect({ kubeconfig: victim.kubeconfig, namespace, ttl: '600s' });
+    const held = await leasehold.lock('paused').acquire();
+    expect(await run('resize', 'paused', '--permits', '0')).toMatchObject({ code: 0 });
+    await held.release();
+    await createGatedPod('patient', 'paused');
+    await untilQueued('paused', 1);
+    const acquiring = leasehold.lock('paused').acquire();
+    expect(await untilQueued('paused', 2)).toEqual(['patient', 'process']);
+    expect(recordIn(await guarded.read('paused'))?.holders).toEqual([]);
+
+    expect(await run('resume', 'paused')).toMatchObject({ code: 0 });
+    await untilUngated('patient');
+    await cluster.expect('DELETE', podPath('patient'));
+    await (await acquiring).release();
+    expect(await guarded.read('paused')).toBeUndefined();
+    expect(program.output).not.toContain('leasehold-guard');
+    await leasehold.close();
+  });
+
   test('revokes the session of a dead process for a waiting Pod, and then deletes the session', async () => {
     const dead = await attempt(victim, 'exclusive', 1, 1);
     const { name } = (await createLockWith([dead])).metadata;

@@ -1,7 +1,11 @@
 #!/bin/sh
-# Responds to the real kind as Docker and a node would. The file $NODE exists while the node does.
+# Responds to the real kind as Docker and a node would. The file $NODE exists while the node does, and
+# $NODE.stopped while it is stopped.
 PATH=/usr/bin:/bin
 echo "docker $*" >>"$CALLS"
+case "$*" in
+exec*) [ ! -e "$NODE.stopped" ] || { echo 'container is not running' >&2 && exit 1; } ;;
+esac
 case "$*" in
 -v) echo 'Docker version 28.0.0' ;;
 'info --format {{json .}}') echo '{"CgroupVersion":"2"}' ;;
@@ -10,6 +14,8 @@ case "$*" in
 'network ls'*) echo 'network-id' ;;
 run*) touch "$NODE" ;;
 rm*) rm "$NODE" ;;
+'start node-id') rm "$NODE.stopped" ;;
+ps*cluster=leasehold\ *status=exited) [ ! -e "$NODE.stopped" ] || echo 'node-id' ;;
 ps*Names*) [ ! -e "$NODE" ] || echo 'leasehold-control-plane' ;;
 ps*)
   echo 'leasehold-other'

@@ -40,7 +40,7 @@ beforeEach(async () => {
     'helm',
     'echo "helm $KUBECONFIG [$HELM_KUBECONTEXT] $*" >>"$CALLS"; echo "  kubectl from the notes"',
   );
-  await fake('kubectl', 'echo "kubectl $*" >>"$CALLS"; echo kind-leasehold');
+  await fakeKubectl('v1.30.0');
 });
 
 afterEach(() => rm(home, { recursive: true, force: true }));
@@ -48,6 +48,19 @@ afterEach(() => rm(home, { recursive: true, force: true }));
 async function fake(name: string, script: string): Promise<void> {
   await rm(join(home, 'bin', name), { force: true });
   await writeFile(join(home, 'bin', name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+}
+
+/** The API server of this fake fails one readiness check if the file `node.starting` exists. */
+function fakeKubectl(gitVersion: string): Promise<void> {
+  return fake(
+    'kubectl',
+    `echo "kubectl $*" >>"$CALLS"
+case "$*" in
+*/readyz*) [ ! -e "$NODE.starting" ] || { /bin/rm "$NODE.starting"; exit 1; } ;;
+*/version*) echo '${JSON.stringify({ gitVersion })}' ;;
+*) echo kind-leasehold ;;
+esac`,
+  );
 }
 
 function run(script: string, ...args: readonly string[]): Promise<Finished> {
@@ -91,6 +104,30 @@ test('npm run kind creates a single-node cluster, reuses it, and deletes it', as
   expect(await readFile(join(home, 'config'), 'utf8')).toBe(USER_KUBECONFIG);
 });
 
+test('npm run kind starts a stopped cluster, and waits for its API server', async () => {
+  for (const file of ['node', 'node.stopped', 'node.starting'])
+    await writeFile(join(home, file), '');
+  await succeed(KIND_SCRIPT);
+  expect(await calls('docker start')).toEqual(['docker start node-id']);
+  expect(await calls('kubectl get --raw /readyz')).toHaveLength(2);
+  expect(await calls('docker run')).toEqual([]);
+  expect(await calls('imported image archive')).toHaveLength(1);
+});
+
+test('npm run kind rejects a too old Kubernetes before it builds the image, in a new and in a reused cluster', async () => {
+  await fakeKubectl('v1.29.14');
+  for (const { code, errors } of [await run(KIND_SCRIPT), await run(KIND_SCRIPT)]) {
+    expect(errors).toMatch(
+      /runs Kubernetes v1\.29\.14, but 1\.30 or later is needed: .*--delete"\n$/,
+    );
+    expect(code).toBe(1);
+  }
+  expect(await calls('docker build')).toEqual([]);
+  await fakeKubectl('v1.30.0');
+  await succeed(KIND_SCRIPT);
+  expect(await calls('docker build')).not.toEqual([]);
+});
+
 test("npm run kind never runs or suggests a command that uses the current context of the user's kubeconfig", async () => {
   const { output, errors } = await run(KIND_SCRIPT);
   expect(await calls('helm')).toEqual([expect.stringContaining(`helm ${kubeconfig} [] `)]);
@@ -111,7 +148,7 @@ test("npm run e2e -- --kind runs the suite on the kind cluster with the user's t
   });
   expect(await calls('imported image archive')).toHaveLength(1);
   expect(await calls('vitest')).toEqual([
-    'vitest run --project e2e crash --exclude **/alive.test.ts',
+    'vitest run --project e2e crash --exclude **/*.long.test.ts --exclude **/alive.test.ts --exclude **/node-failures/*',
   ]);
 });
 

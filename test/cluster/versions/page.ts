@@ -1,18 +1,25 @@
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
 import type { Pair } from './pairs.ts';
 import type { Result, Results } from './results.ts';
 import { SUITES } from './suites.ts';
 
-const path = join(import.meta.dirname, '../../../docs/versions.md');
+const path = join(import.meta.dirname, '../../../docs/design/reliability.md');
+const BEGIN = '<!-- begin: written by `npm run versions` -->';
+const END = '<!-- end: written by `npm run versions` -->';
 
+/** Replaces the results between the markers of the page. */
 export async function writePage(pairs: readonly Pair[], results: Results): Promise<void> {
+  const page = await readFile(path, 'utf8');
+  const [begin, end] = [page.indexOf(BEGIN), page.indexOf(END)];
+  if (begin === -1 || end === -1) throw new Error(`${path} has no markers for the results`);
+  const parts = [page.slice(0, begin) + BEGIN, renderResults(pairs, results), page.slice(end)];
   const style = await resolveConfig(path);
-  await writeFile(path, await format(renderPage(pairs, results), { ...style, parser: 'markdown' }));
+  await writeFile(path, await format(parts.join('\n\n'), { ...style, parser: 'markdown' }));
 }
 
-function renderPage(pairs: readonly Pair[], results: Results): string {
+function renderResults(pairs: readonly Pair[], results: Results): string {
   const rows = pairs.map(({ name, kubernetes, storage }) => {
     const found = results[name] ?? {};
     const commits = SUITES.flatMap((suite) => found[suite]?.commit ?? []);
@@ -25,24 +32,9 @@ function renderPage(pairs: readonly Pair[], results: Results): string {
     ];
     return `| ${cells.join(' | ')} |`;
   });
-  return `# Versions of Kubernetes
-
-The tests that need an API server run on each of these pairs of API server and storage.
-
-| pair | kube-apiserver | storage | ${SUITES.join(' | ')} | commit |
+  return `| pair | kube-apiserver | storage | ${SUITES.join(' | ')} | commit |
 |${' --- |'.repeat(SUITES.length + 4)}
 ${rows.join('\n')}
-
-The command that runs them and writes this page:
-
-\`\`\`console
-$ npm run versions                       # all pairs
-$ npm run versions -- 1.30 1.34/etcd-3.5 # some
-\`\`\`
-
-The first run takes about 5 minutes on 2 cores to build each API server.
-
-Some of these servers answer differently: \`test/cluster/conformance\` says how.
 ${failures(pairs, results)}`;
 }
 
@@ -61,5 +53,5 @@ function failures(pairs: readonly Pair[], results: Results): string {
     }
   }
   const lines = [...pairsOf].map(([test, names]) => `- ${test}: ${names.join(', ')}`);
-  return lines.length === 0 ? '' : `\n## Failed\n\n${lines.join('\n')}\n`;
+  return lines.length === 0 ? '' : `\n### Failed\n\n${lines.join('\n')}\n`;
 }

@@ -10,7 +10,7 @@ import { runSuite, type Suite, SUITES } from './suites.ts';
 const usage = `Usage: npm run versions -- [<pair>...] [--suite <s>]... [--jobs <n>] [--again] [--build-only]
 
 Runs the tests on other versions of the API server and with other storage, such as 1.30 or 1.36/etcd-3.5,
-and writes docs/versions.md. Suites that have passed on a pair are left out until something has changed.
+and updates docs/design/reliability.md. Suites that have passed on a pair are left out until something has changed.
 
   --suite <s>   run only this suite: ${SUITES.join(', ')}
   --jobs <n>    number of pairs tested in parallel (default: 2)

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { onTestFinished } from 'vitest';
-import { FaultProxy } from '../../cluster/chaos/proxy.ts';
+import { FaultProxy } from '../../../harness/cluster/fault-proxy.ts';
 import { useFixture } from '../../support/fixture.ts';
 import { eventually, Program as Command } from '../../../harness/process/program.ts';
 import { installed, needs } from '../../support/conditions.ts';

@@ -78,7 +78,7 @@ test('doctor reports broken Leases and suggests commands that repair them', asyn
   const flags = `--kubeconfig ${fixture().environment.KUBECONFIG} --context `;
   const revoke = `leasehold revoke dead-1 -n ${fixture().namespace} ${flags}`;
   expect(remedies).toContainEqual(expect.stringContaining(revoke));
-  const release = `leasehold release orphan --force -n ${fixture().namespace}`;
+  const release = `leasehold release orphan --force --attempt 0a-1 -n ${fixture().namespace}`;
   expect(remedies).toContainEqual(expect.stringContaining(release));
   const bad = all.filter(({ level }) => level === 'bad');
   expect(bad.map(({ check }) => check)).toEqual(['unreadable']);
@@ -94,7 +94,7 @@ test('doctor reports broken Leases and suggests commands that repair them', asyn
   // The suggested commands repair the problems.
   const repaired = [
     await fixture().run('revoke', 'dead-1', '--now', '--yes'),
-    await fixture().run('release', 'orphan', '--force', '--yes'),
+    await fixture().run('release', 'orphan', '--force', '--yes', '--attempt', '0a-1'),
     await fixture().run('release', 'blocked', '--force', '--yes', '--attempt', '0a-1'),
   ];
   expect(repaired.map(({ code }) => code)).toEqual([0, 0, 0]);

@@ -46,7 +46,7 @@ test('the leader hands over to a higher-priority candidate, and `leasehold descr
   });
   expect(output).toMatch(/^Value +at high$/m);
   expect(output).toMatch(/^Priority +2$/m);
-  expect(output).toMatch(/^Candidates +2 with a priority, the best first$/m);
+  expect(output).toMatch(/^Candidates +2 with a priority, highest first$/m);
   expect(output).toMatch(
     /^ {2}high: priority 2, leads, session .+\n {2}low: priority 1, session /m,
   );

@@ -4,7 +4,7 @@ import { useSharedFixture } from '../../support/fixture.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 
 const fixture = useSharedFixture();
-const PAGE = 'docs/cli-json.md';
+const PAGE = 'docs/reference/cli-json.md';
 /** `ITEM` lists the fields that every list item has. `RESULT` lists the fields that every command result has. */
 const ITEM = ['kind', 'namespace', 'name', 'lease'];
 const RESULT = ['apiVersion', 'kind', 'namespace'];
@@ -50,7 +50,7 @@ beforeAll(async () => {
   await make('heartbeat', {}, { holderIdentity: 'somebody', ...times });
 });
 
-describe('docs/cli-json.md documents every JSON field of', () => {
+describe('docs/reference/cli-json.md documents every JSON field of', () => {
   test('ls and describe', async () => {
     const list = await json(0, 'ls', '--kind', 'all');
     expectFields([list], fieldsFrom(PAGE, '`leasehold ls -o json` prints one `List`'));

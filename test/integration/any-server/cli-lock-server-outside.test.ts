@@ -147,9 +147,11 @@ describe('when the Pods of lock servers are not directly reachable', () => {
       run(['ls', '--server', 'orders'], { KUBERNETES_SERVICE_HOST: '127.0.0.1' }),
     ]);
     expect(toOther).toMatchObject({ code: 69 });
-    expect(toOther.errors).toMatch(/127\.0\.0\.1:\d+: cut off before TLS began/);
+    expect(toOther.errors).toMatch(/127\.0\.0\.1:\d+: closed during the TLS handshake/);
     expect(inPod).toMatchObject({ code: 69 });
-    expect(inPod.errors).toMatch(/127\.0\.0\.1:\d+: no response, as if a NetworkPolicy forbids it/);
+    expect(inPod.errors).toMatch(
+      /127\.0\.0\.1:\d+: no response, perhaps because a NetworkPolicy blocks the connection/,
+    );
     expect(outside.forwarding.requests).toHaveLength(before);
   });
 });

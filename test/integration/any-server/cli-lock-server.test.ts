@@ -10,7 +10,7 @@ import { onlyIf } from '../../support/conditions.ts';
 import { client, type Client } from '../../../harness/cluster/helpers.ts';
 
 const fixture = useSharedFixture();
-const PAGE = 'docs/cli-json.md';
+const PAGE = 'docs/reference/cli-json.md';
 const SERVED = fieldsFrom(PAGE, '| with `--server` ');
 let servers: readonly Program[];
 let holder: Client;
@@ -116,10 +116,12 @@ describe('the locks of a lock server', () => {
       onServer('release order/17 --force'),
     );
     expect(await hints('ls', '--kind', 'lock')).toEqual(onServer('ls'));
-    const inLease = [`perhaps it is in a Lease: leasehold describe order-99 -n ${namespace}`];
+    const inLease = [
+      `perhaps it is a Lease-based lock, so try without --server: leasehold describe order-99 -n ${namespace}`,
+    ];
     expect(await hints('describe', 'order-99', '--server', 'orders')).toEqual(inLease);
     expect(await hints('release', 'order-99', '--server', 'orders', '--force')).toEqual([
-      `perhaps it is in a Lease: leasehold release order-99 --force -n ${namespace}`,
+      `perhaps it is a Lease-based lock, so try without --server: leasehold release order-99 --force -n ${namespace}`,
     ]);
   });
 
@@ -234,6 +236,8 @@ test('doctor warns about a single lock server replica, and fails if no replica i
   // server.
   expect(one.output).not.toContain('leasehold server');
   expect(one.output).toMatch(/kubectl get deployments,pods/);
+  // The embedded API server has no workloads, which is no problem.
+  expect(one.output).not.toContain('Pod locks');
   await second?.end();
   const none = await fixture().run('doctor');
   expect(none).toMatchObject({ code: 1 });

@@ -189,7 +189,9 @@ describe('leasehold resize', () => {
     expect(await fixture().eventsAbout('gpu')).toEqual([]);
     const resized = await fixture().run('resize', 'gpu', '--permits', '3', '--yes');
     expect(resized).toMatchObject({ code: 0, errors: '' });
-    expect(resized.output).toMatch(/Semaphore gpu has 3 permits now; its programs state 2\.\n$/);
+    expect(resized.output).toMatch(
+      /Semaphore gpu has 3 permits now; its programs are configured with 2\.\n$/,
+    );
     const next = await waiting;
     expect([held.valid, next.valid]).toEqual([true, true]);
     expect(await fixture().eventsAbout('gpu')).toEqual(['Resized']);
@@ -197,6 +199,31 @@ describe('leasehold resize', () => {
     await leasehold.close();
     const { metadata } = await fixture().mustLease('gpu');
     expect(metadata.annotations).toEqual({ 'leasehold.dev/permits': 'limit=3 stated=2' });
+  });
+
+  test('pauses an unused lock, and `resume` admits its waiter and leaves no Lease', async () => {
+    const { cluster, namespace, run } = fixture();
+    const paused = await run('resize', 'db', '--permits', '0', '--yes');
+    expect(paused).toMatchObject({ code: 0, errors: '' });
+    expect(paused.output.replaceAll(/\s+/g, ' ')).toContain(
+      'It does not stop programs whose semaphore',
+    );
+    expect(paused.output).toContain(
+      `is paused.\nTo resume it: leasehold resume db -n ${namespace}`,
+    );
+    const { leasehold } = await client(cluster, namespace);
+    const waiting = leasehold.lock('db').acquire();
+    await eventually('a waiter', () => fixture().waiters('db'));
+    expect((await run('resume', 'db', '--yes')).output).toContain('Lock db is resumed.');
+    const held = await waiting;
+    expect((await run('resume', 'db', '--yes')).output).toContain('lock db is not paused');
+
+    expect((await run('pause', 'db', '--yes')).errors).toContain('leasehold resize db --permits 0');
+    expect(await run('resize', 'db', '--permits', '0', '--yes')).toMatchObject({ code: 0 });
+    await held.release();
+    expect(await leasehold.lock('db').tryAcquire()).toBeUndefined();
+    expect(await fixture().json(0, 'resume', 'db', '--yes')).toMatchObject({ deleted: true });
+    await leasehold.close();
   });
 
   test('creates a Lease for an unused semaphore, and deletes the Lease when the original size is restored', async () => {

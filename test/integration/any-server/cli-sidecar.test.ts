@@ -48,6 +48,25 @@ async function send(what: string, { headers = {}, body = '', to = sidecar }: Opt
   return { status: response.statusCode, headers: response.headers, text: responseText, json };
 }
 
+test('the metrics port counts holders and responses, and serves no locks', async () => {
+  const program = fixture().start('sidecar', '--port', '0', '--metrics-port', '0', '--ttl', '60s');
+  const [, metricsPort = '', port = ''] = await program.printedToStderr(
+    /metrics at port (\d+)\n.*127\.0\.0\.1:(\d+)\n/,
+  );
+  const metrics = { to: { program, port: metricsPort } };
+  await send('POST /locks/counted?id=counted', { to: { program, port } });
+  expect((await send('GET /metrics', metrics)).text.split('\n')).toEqual(
+    expect.arrayContaining([
+      'leasehold_sidecar_holders 1',
+      'leasehold_sidecar_waiters 0',
+      'leasehold_sidecar_responses_total{code="200"} 1',
+      'leasehold_sidecar_lock_wait_seconds_count 1',
+    ]),
+  );
+  expect((await send('POST /locks/remote?id=remote', metrics)).status).toBe(404);
+  expect(await program.end()).toMatchObject({ code: 0 });
+});
+
 test('the sidecar sets the container annotation to `*`, so its own exit does not make the operator free its locks', async () => {
   await send('POST /locks/relied?id=relied');
   await eventually('a term', async () => (await send('GET /leader/led')).status === 200);
@@ -218,7 +237,7 @@ test('after SIGTERM the sidecar grants no new locks, and exits once all held loc
   await send('POST /locks/ending?id=a&hold=4m', { to });
   const longPoll = send('GET /locks/ending/a?wait=4m', { to });
   to.program.child.kill('SIGTERM');
-  expect((await longPoll).json.releaseRequested).toBe('the sidecar ends');
+  expect((await longPoll).json.releaseRequested).toBe('the sidecar is shutting down');
   expect(await send('POST /locks/other', { to })).toMatchObject({
     status: 503,
     json: { code: 'CLOSED' },

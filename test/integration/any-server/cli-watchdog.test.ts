@@ -1,18 +1,18 @@
-import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { onlyIf } from '../../support/conditions.ts';
 import { useFixture } from '../../support/fixture.ts';
+import { stateOf } from '../../../harness/process/process-table.ts';
 import { childOf, eventually, isAlive } from '../../../harness/process/program.ts';
 import { STUBBORN } from './stubborn.ts';
 
 const fixture = useFixture();
 
 /**
- * Whether the process is stopped, which is state `T` in /proc. State `D` counts as stopped too. A shell that is stopped
+ * Whether the process is stopped, which is state `T`. State `D` counts as stopped too. A shell that is stopped
  * while spawning a child stays in state `D` until the child continues.
  */
 function isStopped(id: number): boolean {
-  const stat = readFileSync(`/proc/${String(id)}/stat`, 'latin1');
-  return /^[TD]/.test(stat.slice(stat.lastIndexOf(')') + 2));
+  return /^[TD]/.test(stateOf(id));
 }
 
 test('the command receives SIGTERM immediately when exec is killed', async () => {
@@ -49,19 +49,22 @@ test('if its watchdog process is killed, exec kills the command and releases the
   expect(await fixture().lease('unwatched')).toBeUndefined();
 });
 
-test.each([
-  // A shell with job control runs each job in its own process group.
-  ['jobs of a shell', 0, 'set -m; sleep 1000 & echo "pid $!"'],
-  [
-    'a command whose watchdog died before reporting its PID',
-    70,
-    'echo "pid $$"; kill -KILL $PPID; while :; do sleep 0.05; done',
-  ],
-])('exec kills %s', async (what, code, script) => {
-  const program = fixture().start('exec', what, '--', 'sh', '-c', script);
-  const [, id] = await program.printed(/pid (\d+)/);
-  expect(await program.finished).toMatchObject({ code });
-  expect(isAlive(Number(id))).toBe(false);
+// exec finds these processes in /proc.
+onlyIf(process.platform === 'linux').describe('on Linux', () => {
+  test.each([
+    // A shell with job control runs each job in its own process group.
+    ['jobs of a shell', 0, 'set -m; sleep 1000 & echo "pid $!"'],
+    [
+      'a command whose watchdog died before reporting its PID',
+      70,
+      'echo "pid $$"; kill -KILL $PPID; while :; do sleep 0.05; done',
+    ],
+  ])('exec kills %s', async (what, code, script) => {
+    const program = fixture().start('exec', what, '--', 'sh', '-c', script);
+    const [, id] = await program.printed(/pid (\d+)/);
+    expect(await program.finished).toMatchObject({ code });
+    expect(isAlive(Number(id))).toBe(false);
+  });
 });
 
 test('the watchdog survives a SIGTERM that is sent to all processes', async () => {

@@ -1,7 +1,7 @@
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { FaultProxy } from '../../cluster/chaos/proxy.ts';
+import { FaultProxy } from '../../../harness/cluster/fault-proxy.ts';
 import type { ClusterAccess } from '../../../harness/cluster/access.ts';
 import { applicationKubeconfig } from '../../../harness/cluster/application.ts';
 import { sharedCluster } from '../../../harness/cluster/shared.ts';
@@ -233,7 +233,9 @@ describe('when the API server is unreachable, leasehold run', () => {
     const { program } = await cutOff('unreachable');
     const { code, errors } = await program.end();
     expect(code).toBe(137);
-    expect(errors).toMatch(/^leasehold: the locks of the command wait for their ttl: .*$/m);
+    expect(errors).toMatch(
+      /^leasehold: the locks of the command are freed only after their ttl: .*$/m,
+    );
     expect(await readLease(cluster, namespace, 'unreachable')).toBeDefined();
   });
 });

@@ -1,7 +1,7 @@
 import { Program, eventually } from '../../../harness/process/program.ts';
 
 /**
- * The RBAC rules from docs/operator.md, for a namespaced Role. They include the rules for the operator's own leader
+ * The RBAC rules from docs/operations/operator.md, for a namespaced Role. They include the rules for the operator's own leader
  * election.
  */
 export const OPERATOR_RULES = [

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { openCluster } from '../../../src/kube/cluster.ts';
 import { Program, childrenOf, eventually, isAlive } from '../../../harness/process/program.ts';
+import { AS_ON_WINDOWS } from '../../support/windows.ts';
 import { expectNoLeftovers } from './leftovers.ts';
 
 const RUN = fileURLToPath(new URL('../../../demo/run.ts', import.meta.url));
@@ -63,6 +64,17 @@ describe('npm run demo', () => {
     expect(output).toMatch(/^ {2}[1-9]\d* refused /m);
     expect(output).toMatch(/^ {2}0 overlaps +of holders/m);
     expect(output).toMatch(/^ {2}0 overlaps +of Pods, in [1-9]\d* runs/m);
+    expect(code).toBe(0);
+  });
+
+  it('on Windows, goes on to the next fault instead of a freeze', async () => {
+    const environment = { TMPDIR: directory, ...AS_ON_WINDOWS };
+    const demo = Program.spawn(process.execPath, [RUN, ...LONG_RUN_ARGS], environment);
+    started.push(demo);
+    // On other platforms, a freeze precedes this fault.
+    await demo.printed(/lock-server-\d+ is killed \(SIGKILL\)/);
+    const { code, output } = await demo.end('SIGINT');
+    expect(output).not.toMatch(/is frozen|resumes/);
     expect(code).toBe(0);
   });
 

@@ -525,7 +525,7 @@ needs(BROWSER).describe('the dashboard', () => {
     await problem.getByRole('link', { name: 'orders', exact: true }).waitFor();
     await problem.getByRole('link', { name: 'warehouse', exact: true }).waitFor();
     expect(await problem.count()).toBe(1);
-    expect(await page.locator('.state.bad').allInnerTexts()).toEqual(Array(3).fill('deadlock'));
+    expect(await page.locator('.state.warn').allInnerTexts()).toEqual(Array(3).fill('deadlock'));
   });
 
   it('shows a loading message until the Leases have been listed', async () => {

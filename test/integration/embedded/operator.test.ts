@@ -1,12 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import { platform } from 'node:os';
-import { beforeEach, describe, expect, onTestFinished } from 'vitest';
+import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { sum } from '../../../harness/util/statistics.ts';
 import { ApiServer } from '../../../src/testing/index.ts';
 import { useDirectory } from '../../support/directory.ts';
 import { Program, eventually } from '../../../harness/process/program.ts';
-import { needs } from '../../support/conditions.ts';
 import {
   LOCKS,
   NAMESPACE,
@@ -41,67 +39,64 @@ beforeEach(async () => {
 });
 
 describe('leasehold operator', () => {
-  needs({ description: 'the /proc of Linux', isMet: platform() === 'linux' }).test(
-    `tracks ${String(SESSIONS)} sessions, ${String(LOCKS)} locks and ${String(PODS)} Pods within ${String(MAX_MEBIBYTES)} MiB, and sends no unnecessary requests`,
-    async () => {
-      populate(server.handler.store);
-      const kubeconfig = directory('kubeconfig');
-      await writeFile(kubeconfig, server.kubeconfig(), { mode: 0o600 });
-      const operator = Program.start(['operator', '--port', '0'], {
-        KUBECONFIG: kubeconfig,
-        NODE_OPTIONS,
-      });
-      onTestFinished(() => void operator.child.kill());
-      const [, port = ''] = await operator.printed(/"event":"started","port":(\d+)/);
-      const metrics = async (): Promise<string> =>
-        (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
-      await eventually('the first sweep', async () => {
-        return (await metrics()).includes(`leasehold_sessions{state="live"} ${String(SESSIONS)}`);
-      });
-      await eventually('the look at the Leases of others', () => {
-        return served.some((request) => request.includes('%21leasehold.dev'));
-      });
-      const text = await metrics();
-      const labels = `namespace="${NAMESPACE}",lock_namespace="${NAMESPACE}"`;
-      expect(text).toContain(`leasehold_locks{${labels}} ${String(LOCKS)}`);
-      expect(text).toContain(`leasehold_pods ${String(PODS)}`);
+  test(`tracks ${String(SESSIONS)} sessions, ${String(LOCKS)} locks and ${String(PODS)} Pods within ${String(MAX_MEBIBYTES)} MiB, and sends no unnecessary requests`, async () => {
+    populate(server.handler.store);
+    const kubeconfig = directory('kubeconfig');
+    await writeFile(kubeconfig, server.kubeconfig(), { mode: 0o600 });
+    const operator = Program.start(['operator', '--port', '0'], {
+      KUBECONFIG: kubeconfig,
+      NODE_OPTIONS,
+    });
+    onTestFinished(() => void operator.child.kill());
+    const [, port = ''] = await operator.printed(/"event":"started","port":(\d+)/);
+    const metrics = async (): Promise<string> =>
+      (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+    await eventually('the first sweep', async () => {
+      return (await metrics()).includes(`leasehold_sessions{state="live"} ${String(SESSIONS)}`);
+    });
+    await eventually('the look at the Leases of others', () => {
+      return served.some((request) => request.includes('%21leasehold.dev'));
+    });
+    const text = await metrics();
+    const labels = `namespace="${NAMESPACE}",lock_namespace="${NAMESPACE}"`;
+    expect(text).toContain(`leasehold_locks{${labels}} ${String(LOCKS)}`);
+    expect(text).toContain(`leasehold_pods ${String(PODS)}`);
 
-      const before = served.length;
-      const { store } = server.handler;
-      putPod(store, 7, terminated(7));
-      const left = LOCKS - (LOCKS / SESSIONS) * (SESSIONS / PODS);
-      const locks = (): number =>
-        store.list('leases').filter(({ metadata }) => metadata.name?.startsWith('lock-')).length;
-      await eventually('the locks of that Pod to go', () => locks() === left);
-      await eventually('the Events', () => store.list('events').length === 10);
-      // The expected requests are 1 list, 1 write for each of 5 sessions, 2 requests for each of 10 locks, 10 Events,
-      // and 2 reads for third-party elections. Requests for the operator's own election are not counted.
-      const isOwn = (request: string): boolean => request.includes('leases/leasehold-operator');
-      const needed = (): string[] => served.slice(before).filter((request) => !isOwn(request));
-      const count = 1 + 5 + 2 * 10 + 10 + 2;
-      await eventually('the requests', () => needed().length >= count);
-      expect(needed()).toHaveLength(count);
-      // Exclude watches: the server records them only when they end.
-      const isOver = (request: string): boolean => !/[?&]watch=/.test(request);
-      await eventually('a count of all requests, those of its election included', async () => {
-        const counts = [
-          ...(await metrics()).matchAll(
-            /^leasehold_api_requests_total\{verb="(?!watch")\w+",code="(\w+)"\} (\d+)$/gm,
-          ),
-        ];
-        const total = (rows: typeof counts): number => sum(rows.map(([, , some]) => Number(some)));
-        const answered = total(counts.filter(([, code]) => code !== 'none'));
-        // The server may count fewer requests than the operator. A request that got no response may never have reached
-        // the server.
-        const { length } = served.filter(isOver);
-        return answered <= length && length <= total(counts);
-      });
+    const before = served.length;
+    const { store } = server.handler;
+    putPod(store, 7, terminated(7));
+    const left = LOCKS - (LOCKS / SESSIONS) * (SESSIONS / PODS);
+    const locks = (): number =>
+      store.list('leases').filter(({ metadata }) => metadata.name?.startsWith('lock-')).length;
+    await eventually('the locks of that Pod to go', () => locks() === left);
+    await eventually('the Events', () => store.list('events').length === 10);
+    // The expected requests are 1 list, 1 write for each of 5 sessions, 2 requests for each of 10 locks, 10 Events,
+    // and 2 reads for third-party elections. Requests for the operator's own election are not counted.
+    const isOwn = (request: string): boolean => request.includes('leases/leasehold-operator');
+    const needed = (): string[] => served.slice(before).filter((request) => !isOwn(request));
+    const count = 1 + 5 + 2 * 10 + 10 + 2;
+    await eventually('the requests', () => needed().length >= count);
+    expect(needed()).toHaveLength(count);
+    // Exclude watches: the server records them only when they end.
+    const isOver = (request: string): boolean => !/[?&]watch=/.test(request);
+    await eventually('a count of all requests, those of its election included', async () => {
+      const counts = [
+        ...(await metrics()).matchAll(
+          /^leasehold_api_requests_total\{verb="(?!watch")\w+",code="(\w+)"\} (\d+)$/gm,
+        ),
+      ];
+      const total = (rows: typeof counts): number => sum(rows.map(([, , some]) => Number(some)));
+      const answered = total(counts.filter(([, code]) => code !== 'none'));
+      // The server may count fewer requests than the operator. A request that got no response may never have reached
+      // the server.
+      const { length } = served.filter(isOver);
+      return answered <= length && length <= total(counts);
+    });
 
-      const status = readFileSync(`/proc/${String(operator.pid)}/status`, 'latin1');
-      const mebibytes = Number(/VmRSS:\s+(\d+)/.exec(status)?.[1]) / 1_024;
-      process.stdout.write(`resident, from the sources: ${mebibytes.toFixed(0)} MiB\n`);
-      expect(mebibytes).toBeLessThan(MAX_MEBIBYTES);
-      expect(await operator.end()).toMatchObject({ code: 0, errors: '' });
-    },
-  );
+    const status = readFileSync(`/proc/${String(operator.pid)}/status`, 'latin1');
+    const mebibytes = Number(/VmRSS:\s+(\d+)/.exec(status)?.[1]) / 1_024;
+    process.stdout.write(`resident, from the sources: ${mebibytes.toFixed(0)} MiB\n`);
+    expect(mebibytes).toBeLessThan(MAX_MEBIBYTES);
+    expect(await operator.end()).toMatchObject({ code: 0, errors: '' });
+  });
 });

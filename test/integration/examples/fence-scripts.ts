@@ -52,16 +52,17 @@ export function pipe(command: string, args: readonly string[], input: string): s
 }
 
 /**
- * Extracts the fencing example for this database from docs/concepts.md: the definition of the token column, and the
+ * Extracts the fencing example for this database from docs/guides/fencing.md: the definition of the token column, and the
  * UPDATE statement.
  */
 export function columnRecipe(database: 'PostgreSQL' | 'MySQL'): {
   definition: string;
   update: string;
 } {
-  const page = readFileSync(new URL('../../../docs/concepts.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../docs/guides/fencing.md', import.meta.url), 'utf8');
   const [, definition] = /^ALTER TABLE account ADD (.+);$/m.exec(page) ?? [];
   const [, update] = new RegExp(`^-- ${database}.*\\n(UPDATE .+);$`, 'm').exec(page) ?? [];
-  if (!definition || !update) throw new Error(`docs/concepts.md has no recipe for ${database}`);
+  if (!definition || !update)
+    throw new Error(`docs/guides/fencing.md has no recipe for ${database}`);
   return { definition, update };
 }

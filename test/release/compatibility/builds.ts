@@ -49,7 +49,7 @@ export default async function setup(): Promise<void> {
   await Promise.all([buildCurrent(), findReleased()]);
 }
 
-function directoryOf(commit: Release): string {
+export function directoryOf(commit: Release): string {
   return join(cacheRoot(), `released-${commit}`);
 }
 

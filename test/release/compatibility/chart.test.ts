@@ -79,7 +79,7 @@ function incompatibilities(
 describe('the chart, compared with the released chart,', () => {
   const root = join(import.meta.dirname, '../../..');
   /** The Helm values files from the chart tests of the released version. */
-  const files = globSync(join(PACKAGES.released, 'test/chart/*.yaml'));
+  const files = globSync(join(PACKAGES.released, 'test/{,cluster/}chart/*.yaml'));
   const values: [string, string[]][] = [
     ['no values', []],
     ...files.map((file): [string, string[]] => [basename(file), ['-f', file]]),

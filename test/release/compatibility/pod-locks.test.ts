@@ -3,14 +3,18 @@ import { eventually } from '../../../harness/process/program.ts';
 import { openCluster } from '../../../src/kube/cluster.ts';
 import type { KubeRequest, Transport } from '../../../src/kube/transport/transport.ts';
 import { microTime, type Lease } from '../../../src/protocol/lease.ts';
-import { isPodSession } from '../../../src/protocol/pod-lock/entry.ts';
+import { isPodSession, podOfEntry } from '../../../src/protocol/pod-lock/entry.ts';
 import { lockingPod } from '../../../src/protocol/pod-lock/locking-pod.ts';
 import { parseRecord } from '../../../src/protocol/record.ts';
 import { isSessionRevoked } from '../../../src/protocol/session-lease.ts';
+import { onlyIf } from '../../support/conditions.ts';
+import { RELEASE } from './builds.ts';
+import { COMMITS } from './releases.ts';
 import { MixedCluster } from './mixed-cluster.ts';
 
 const PODS = '/api/v1/namespaces/default/pods';
 const LEASES = '/apis/coordination.k8s.io/v1/namespaces/default/leases';
+const HAS_POD_LOCKS = COMMITS.indexOf(RELEASE) >= COMMITS.indexOf('0a7593e4966a');
 
 let cluster: MixedCluster;
 let transport: Transport;
@@ -41,12 +45,13 @@ function startOperator(...words: Parameters<MixedCluster['start']>) {
 }
 
 /** Creates a gated Pod, and returns its uid. */
-async function createPod(name: string, lock: string): Promise<string> {
+async function createPod(name: string, lock: string, spec = {}): Promise<string> {
   const created = await send('POST', PODS, {
     metadata: { name, labels: { 'leasehold.dev/lock': lock } },
     spec: {
       schedulingGates: [{ name: 'leasehold.dev/lock' }],
       containers: [{ name: 'main', image: 'x' }],
+      ...spec,
     },
   });
   return lockingPod(created)?.uid ?? '';
@@ -60,6 +65,16 @@ async function tokenOf(name: string): Promise<bigint> {
 
 async function recordOf(lock: string) {
   return parseRecord(await send<Lease>('GET', `${LEASES}/${lock}`));
+}
+
+async function isGated(name: string): Promise<boolean | undefined> {
+  return lockingPod(await send('GET', `${PODS}/${name}`))?.isGated;
+}
+
+/** The names of the Pods that hold the lock, and then of those that wait. */
+async function podsIn(lock: string): Promise<string[]> {
+  const { holders, queue } = await recordOf(lock);
+  return [...holders, ...queue].flatMap((entry) => podOfEntry(entry)?.name ?? []);
 }
 
 it('a released client waits behind a Pod and grants the lock to a Pod, and the tokens grow', async () => {
@@ -131,4 +146,55 @@ it('a released operator leaves the session of a Pod alone when its container res
   const session = await send<Lease>('GET', `${LEASES}/${before.holders[0]?.session ?? ''}`);
   expect([isPodSession(session), isSessionRevoked(session)]).toEqual([true, false]);
   expect((await recordOf('reports')).holders).toEqual(before.holders);
+});
+
+onlyIf(HAS_POD_LOCKS).test(
+  'an upgrade and a rollback of the operator keep the holder and the order of Pods',
+  async () => {
+    const pods = ['turn-0', 'turn-1', 'turn-2', 'turn-3', 'turn-4', 'turn-5'];
+    const versions = ['released', 'current', 'released', 'current'] as const;
+    const toCreate = [...pods];
+    let lastToken = 0n;
+    for (const [turn, version] of versions.entries()) {
+      // Each operator releases a holder that the other version has ungated, and queues Pods for that version.
+      const operator = startOperator(version, '--pod-locks');
+      for (const name of toCreate.splice(0, turn === 0 ? 3 : 1)) {
+        await createPod(name, 'turns', { terminationGracePeriodSeconds: 0 });
+      }
+      const holder = Math.max(0, turn - 1);
+      await tokenOf(pods[holder] ?? '');
+      await expect.poll(() => podsIn('turns')).toEqual(pods.slice(holder, turn + 3));
+      for (const name of pods.slice(holder + 1, turn + 3)) expect(await isGated(name)).toBe(true);
+      if (turn > 0) {
+        await send('PATCH', `${PODS}/${pods[holder] ?? ''}/status`, {
+          status: { phase: 'Succeeded' },
+        });
+      }
+      const token = await tokenOf(pods[turn] ?? '');
+      expect(token).toBeGreaterThan(lastToken);
+      lastToken = token;
+      await operator.end();
+    }
+  },
+);
+
+it('a Pod stays gated if a released client grants it a paused lock', async () => {
+  startOperator('current', '--pod-locks');
+  const client = await cluster.join('released', 'unaware');
+  const run = (...words: string[]) => cluster.start('current', ...words, '--yes').finished;
+  await client.call('lock', 'paused');
+  expect(await run('resize', 'paused', '--permits', '0')).toMatchObject({ code: 0 });
+  await createPod('granted', 'paused');
+  await expect.poll(() => podsIn('paused')).toEqual(['granted']);
+  await client.call('release', 'paused');
+  expect((await recordOf('paused')).holders.map(podOfEntry)).toMatchObject([{ name: 'granted' }]);
+
+  // The second Pod is queued by a reconcile that began after the operator had seen the grant.
+  for (const name of ['later', 'last']) {
+    await createPod(name, 'paused');
+    await expect.poll(() => podsIn('paused')).toContain(name);
+  }
+  expect(await isGated('granted')).toBe(true);
+  expect(await run('resume', 'paused')).toMatchObject({ code: 0 });
+  await tokenOf('granted');
 });

@@ -26,6 +26,10 @@ export const RELEASES = {
     build: ['scripts/build.ts'],
     without: [],
   },
+  '0a7593e4966a': {
+    build: ['scripts/build.ts'],
+    without: [],
+  },
 } as const satisfies Readonly<Record<string, Released>>;
 
 export type Release = keyof typeof RELEASES;

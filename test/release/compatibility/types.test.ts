@@ -83,7 +83,7 @@ it("the released version's code samples and examples compile against the current
   const given = join(directory, 'given.d.ts');
   writeFileSync(given, surroundings.replace('../src/index.ts', 'leasehold'));
   // Skip the reference pages: their code blocks are signatures, which do not compile on their own.
-  const exclude = ['docs/reference*.md'];
+  const exclude = ['docs/reference*.md', 'docs/reference/library*.md'];
   const pages = globSync(['README.md', 'docs/**/*.md'], { cwd: released, exclude });
   const files = pages.flatMap((page) => {
     const text = readFileSync(join(released, page), 'utf8');

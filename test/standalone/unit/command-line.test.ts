@@ -120,6 +120,7 @@ describe('a suggested command', () => {
       'after that:',
       second,
     ]);
+    expect(wrapped(`${first}; or wait`, 500)).toEqual([`${first};`, 'or wait']);
   });
 });
 

@@ -3,6 +3,7 @@ import { previewAction } from '../../../src/dashboard/server/action-preview.ts';
 import { actionOn } from '../../../src/dashboard/server/actions.ts';
 import { pageOf } from '../../../src/dashboard/server/page.ts';
 import { EMPTY_POD_CONTEXT } from '../../../src/dashboard/server/pod-context.ts';
+import { ViewModel } from '../../../src/dashboard/server/view-model.ts';
 import { findProblems } from '../../../src/dashboard/server/problems.ts';
 import { rowsOf } from '../../../src/dashboard/server/rows.ts';
 import { parseSubject } from '../../../src/dashboard/server/subjects.ts';
@@ -15,8 +16,8 @@ import type { Change } from '../../../src/inspect/views.ts';
 import type { Transport } from '../../../src/kube/transport/transport.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { lockingPod, type LockingPod } from '../../../src/protocol/pod-lock/locking-pod.ts';
-import { POD_LOCK_PROBLEM_KINDS } from '../../../src/protocol/pod-lock/problems.ts';
-import { AT, ago, entry, lock, session } from './leases.ts';
+import { POD_LOCK_PROBLEM_KINDS } from '../../../src/diagnosis/pod-locks/kinds.ts';
+import { AT, ago, entry, lock, pausedLock, session } from './leases.ts';
 
 const NEVER = 2_147_483_647;
 const DATABASE = parseSubject(['lock', 'ns', 'database']);
@@ -93,8 +94,19 @@ describe("Pod locks in the dashboard's list", () => {
 });
 
 describe("Pod locks in the dashboard's problem list", () => {
-  const ofRevision = (revision: string) => ({ deployment: { name: 'web', revision } });
+  const ofRevision = (revision: string) => ({
+    workload: { kind: 'Deployment', name: 'web', revision } as const,
+  });
   const ownCall = { 'queue/0b-1': entry('app-0b', { seen: 1, principal: 'pod:uid-holder' }) };
+  const crashed = {
+    name: 'main',
+    isRunning: false,
+    isReady: false,
+    reason: 'Error',
+    restarts: 5,
+    exitedAt: AT,
+  };
+  const paused = pausedLock('database');
   const cases = {
     'invalid-request': ['invalid', [], pod('a', {}, { 'leasehold.dev/permits': 'x' })],
     'not-gated': ['not gated', [], pod('a', { isGated: false })],
@@ -110,8 +122,20 @@ describe("Pod locks in the dashboard's problem list", () => {
       pod('holder', { ...RUNNING, phase: 'Pending', unschedulable: '0/3 nodes are available.' }),
     ],
     'holder-not-ready': ['not ready', held({ until: 'ready' }), pod('holder', RUNNING)],
-    'holder-node-lost': [
-      'node lost',
+    'lock-lost': ['lock lost', [], pod('a', RUNNING)],
+    'holder-not-working': [
+      'not working',
+      held(),
+      pod('holder', { ...RUNNING, containers: [crashed] }),
+      pod('a'),
+    ],
+    'holder-ending': ['ending', held(), pod('holder', { ...RUNNING, end: 'unproven' }), pod('a')],
+    'holder-copied': ['copied', held({ name: 'prod/holder', in: 'prod' })],
+    'other-gate': ['other gate', [], pod('a', { otherGates: ['kueue'] })],
+    paused: ['paused', [paused], pod('a')],
+    'holder-node-lost': ['node lost', held(), pod('holder', { ...RUNNING, nodeNotReadySince: AT })],
+    'holder-not-stopping': [
+      'not stopping',
       held(),
       pod('holder', { ...RUNNING, deletionDeadline: AT - 60_000 }),
     ],
@@ -120,7 +144,7 @@ describe("Pod locks in the dashboard's problem list", () => {
       'disagreement',
       held({ mode: 'permit', weight: 1, of: 3 }),
       pod('holder', RUNNING),
-      pod('a', {}, { 'leasehold.dev/permits': '2' }),
+      pod('a'),
     ],
     'waits-for-itself': [
       'deadlock',
@@ -135,10 +159,22 @@ describe("Pod locks in the dashboard's problem list", () => {
     const [{ problem } = {}] = snapshotOf(leases, pods).podLocks.problems();
     expect(problem?.kind).toBe(kind);
     const found = problemsOf(leases, ...pods);
-    expect(found).toMatchObject([{ state, remedy: problem?.remedy, isPodProblem: true }]);
-    expect(found[0]?.sentence).toContain(problem?.message.slice(1));
-    const offersDelete = kind === 'holder-unschedulable' || kind === 'holder-not-ready';
+    expect(found).toMatchObject([{ state, remedy: problem?.remedy[0].text, isPodProblem: true }]);
+    expect(found[0]?.sentence).toContain(problem?.cause.slice(1));
+    const offersDelete = /^holder-(unschedulable|not-ready|not-working)$/.test(kind);
     expect(found[0]?.action?.target).toBe(offersDelete ? 'holder' : undefined);
+  });
+
+  it('shows a lost lock only once the watch of Pods has had time to catch up', () => {
+    const model = new ViewModel();
+    const list = { pods: [pod('a', RUNNING)], listed: 'all', namespace: 'ns' } as const;
+    const after = (ms: number) =>
+      model.updateProblems(new Snapshot([], AT + ms, list), EMPTY_POD_CONTEXT);
+    expect([after(0), after(1_000), after(5_000)]).toMatchObject([
+      undefined,
+      undefined,
+      [{ state: 'lock lost' }],
+    ]);
   });
 
   it('warns of a long hold by a Pod only if a process waits', () => {
@@ -204,7 +240,9 @@ describe('the page of a Pod lock', () => {
   });
 
   it('offers no release request, and deletes the Pod in its own namespace', () => {
-    const other = snapshotOf(held({ name: 'team/holder' }), []);
+    const other = snapshotOf(held({ name: 'team/holder' }), [
+      pod('holder', { ...RUNNING, namespace: 'team' }, { 'leasehold.dev/lock-namespace': 'ns' }),
+    ]);
     expect(pageOf(other, DATABASE, []).actions).toMatchObject([
       { repair: 'delete-pod', namespace: 'team', lockingPod: { lockNamespace: 'ns' } },
       { repair: 'take', namespace: 'ns' },

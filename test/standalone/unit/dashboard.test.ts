@@ -82,12 +82,12 @@ describe("the dashboard's problem list", () => {
       lock('invoices', ['a', minutes * MINUTE], ['b', minutes * MINUTE], ['c', 10]),
     );
 
-  it('warns when a live holder has blocked waiters for a minute, and raises the severity after five minutes', () => {
-    expect(held(0.9)).toEqual([]);
-    expect(held(2)).toMatchObject([{ tone: 'warn', state: 'held long' }]);
+  it('warns when a live holder has blocked waiters for 20 TTLs', () => {
+    expect(held(5)).toEqual([]);
+    expect(held(5.1)).toMatchObject([{ tone: 'warn', state: 'held long' }]);
     expect(held(12)).toMatchObject([
       {
-        tone: 'bad',
+        tone: 'warn',
         name: 'invoices',
         since: NOW - 12 * MINUTE * 1_000,
         sentence: 'Held by Pod a, which is alive. 2 waiting.',
@@ -129,7 +129,7 @@ describe("the dashboard's problem list", () => {
     expect(found).toMatchObject([
       {
         state: 'deadlock',
-        tone: 'bad',
+        tone: 'warn',
         locks: expect.arrayContaining([
           { kind: 'lock', namespace: 'ns', name: 'x', lease: 'x' },
           { kind: 'lock', namespace: 'ns', name: 'y', lease: 'y' },
@@ -430,10 +430,10 @@ describe('the list', () => {
   });
 
   it('rejects a dashboard URL with a namespace or name that is unsafe in an API request path', () => {
-    expect(() => parseSubject(['lock', 'ns', '../pods'])).toThrow('has to name');
-    expect(() => parseSubject(['served', 'ns', 'orders'])).toThrow('has to name');
+    expect(() => parseSubject(['lock', 'ns', '../pods'])).toThrow('must contain a valid kind');
+    expect(() => parseSubject(['served', 'ns', 'orders'])).toThrow('must contain a valid kind');
     expect(() => parseSubject(['lock', 'a/b', 'x'])).toThrow('namespace');
-    expect(() => parseSubject(['node', 'ns', 'x'])).toThrow('has to name');
+    expect(() => parseSubject(['node', 'ns', 'x'])).toThrow('must contain a valid kind');
   });
 });
 

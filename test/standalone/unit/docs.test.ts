@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { EXIT, EXIT_OF_ERROR } from '../../../src/cli-runtime/exit-codes.ts';
 import { COMMANDS } from '../../../src/cli/commands.ts';
 import { levelOf, TEXTS } from '../../../src/client/log.ts';
+import { POD_LOCK_PROBLEM_KINDS, podProblem } from '../../../src/diagnosis/pod-locks/kinds.ts';
 import { readPage, rows } from '../../../harness/docs/tables.ts';
 
 const PAGES = ['README.md', ...globSync('docs/**/*.md')];
@@ -12,12 +13,12 @@ const unquoted = (text = ''): string => text.replaceAll('`', '');
 
 describe('the docs', () => {
   it('list every error code', () => {
-    const codes = rows('docs/errors.md', 'code').map(([, code]) => unquoted(code));
+    const codes = rows('docs/reference/errors.md', 'code').map(([, code]) => unquoted(code));
     expect(codes.sort()).toEqual(Object.keys(EXIT_OF_ERROR).sort());
   });
 
   it('list every event with its log level', () => {
-    const events = rows('docs/telemetry.md', 'type').map(([, type, level]) => [
+    const events = rows('docs/reference/telemetry.md', 'type').map(([, type, level]) => [
       unquoted(type),
       level,
     ]);
@@ -29,20 +30,47 @@ describe('the docs', () => {
   it('list every reason of a Kubernetes Event', () => {
     const source = readPage('src/operator/events/event-writer.ts');
     const reasons = source.matchAll(/(?:normal|warning)\('(\w+)'/g);
-    // In these two files, every PascalCase string literal with at least two words is an Event reason.
-    const ofPodLocks = ['events/pod-lock-notices', 'controllers/pod-locks/pod-events'].flatMap(
-      (file) => [...readPage(`src/operator/${file}.ts`).matchAll(/'((?:[A-Z][a-z]+){2,})'/g)],
-    );
-    const documented = rows('docs/operator.md', 'reason').flatMap(([, cell = '']) =>
-      cell.split(', ').map(unquoted),
-    );
+    // In these files, every PascalCase string literal with at least two words is an Event reason.
+    const files = [
+      'operator/events/pod-lock-notices',
+      'operator/controllers/pod-locks/pod-events',
+      'diagnosis/pod-locks/kinds',
+    ];
+    const ofPodLocks = files.flatMap((file) => [
+      ...readPage(`src/${file}.ts`).matchAll(/'((?:[A-Z][a-z]+){2,})'/g),
+    ]);
+    const documented = [
+      ...rows('docs/operations/operator.md', 'reason').map(([, cell]) => cell),
+      ...rows('docs/operations/troubleshooting.md', 'problem').map(([, , cell]) => cell),
+    ].flatMap((cell) => cell?.match(/(?<=`)[A-Z]\w+(?=`)/g) ?? []);
     expect(new Set(documented)).toEqual(
       new Set([...reasons, ...ofPodLocks].map(([, reason]) => reason)),
     );
   });
 
+  it('list every problem of a Pod lock with its Event and its name in the dashboard', () => {
+    const documented = rows('docs/operations/troubleshooting.md', 'problem');
+    const pod = { namespace: 'billing', name: 'backup', uid: '1' };
+    for (const kind of POD_LOCK_PROBLEM_KINDS) {
+      const { reason, label } = podProblem(kind, pod, { cause: '', remedy: [{ text: '' }] });
+      const names = documented
+        .filter(([, problem]) => unquoted(problem) === kind)
+        .map(([, , event, shown]) => [/\w+/.exec(event ?? '')?.[0], shown]);
+      expect(names).toContainEqual([reason, label]);
+    }
+  });
+
+  it('list every label and annotation', () => {
+    const keysIn = (file: string): string[] =>
+      readPage(file).match(
+        /\b(?:(?:holder|queue|release|applied|party)\.leasehold\.dev\/|(?:schedule\.|(?<!\.))leasehold\.dev\/[a-z][a-z-]*)/g,
+      ) ?? [];
+    const used = globSync(['src/**/*.ts', '{charts,deploy}/**/*.{yaml,tpl}']).flatMap(keysIn);
+    expect(new Set(keysIn('docs/reference/labels.md'))).toEqual(new Set(used));
+  });
+
   it('list every rule of the admission policies in deploy/guard', () => {
-    const documented = rows('docs/guard.md', 'rule').flatMap(([, names = '']) =>
+    const documented = rows('docs/operations/guard.md', 'rule').flatMap(([, names = '']) =>
       names.split(', ').map(unquoted),
     );
     const manifests = ['elections', 'locks'].map((name) => readPage(`deploy/guard/${name}.yaml`));
@@ -52,7 +80,7 @@ describe('the docs', () => {
 
   it('list only exit codes that exist', () => {
     const known = new Set<number>([0, ...Object.values(EXIT)]);
-    const documented = rows('docs/cli.md', 'code').map(([, code]) => code);
+    const documented = rows('docs/operations/cli.md', 'code').map(([, code]) => code);
     expect(documented.filter((code) => code !== '128+n' && !known.has(Number(code)))).toEqual([]);
   });
 });
@@ -62,8 +90,8 @@ describe('the CLI', () => {
   for (const add of COMMANDS) add(program);
   const commands = new Map(program.commands.map((command) => [command.name(), command]));
 
-  it('has exactly the commands that docs/cli.md lists', () => {
-    const named = rows('docs/cli.md', 'command').flatMap(([, names = '']) =>
+  it('has exactly the commands that docs/reference/commands.md lists', () => {
+    const named = rows('docs/reference/commands.md', 'command').flatMap(([, names = '']) =>
       [...names.matchAll(/`([a-z]+)`/g)].map(([, name]) => name),
     );
     expect(named.sort()).toEqual([...commands.keys()].sort());

@@ -1,9 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import {
-  blockingSessions,
-  checkDeadlocks,
-  checkStuck,
-} from '../../../src/admin/doctor/check-stuck.ts';
+import { checkDeadlocks, checkStuck } from '../../../src/admin/doctor/check-stuck.ts';
 import { judgeGuard } from '../../../src/admin/doctor/check-guard.ts';
 import { checkTtl, latencyOf, rateLatency } from '../../../src/admin/doctor/check-latency.ts';
 import { checkLeases } from '../../../src/admin/doctor/check-leases.ts';
@@ -12,6 +8,7 @@ import {
   recoveryOf,
   limitWarnings,
 } from '../../../src/admin/doctor/check-lock-servers.ts';
+import { withPublished } from '../../../src/protocol/election-lease.ts';
 import { judgeOperator } from '../../../src/admin/doctor/check-operator.ts';
 import { judgePermissions } from '../../../src/admin/doctor/check-permissions.ts';
 import {
@@ -20,6 +17,7 @@ import {
   checkVersion,
   type VersionProbe,
 } from '../../../src/admin/doctor/check-server.ts';
+import { blockingSessions } from '../../../src/inspect/observe-lock.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import type { PartitionStats } from '../../../src/lock-server/server/queries.ts';
 import { AT, ago, entry, lease, lock, snapshotOf, session } from './leases.ts';
@@ -33,7 +31,7 @@ function reached(
 }
 
 function check(...leases: readonly Lease[]) {
-  return checkLeases('billing', snapshotOf(...leases));
+  return checkLeases(snapshotOf(...leases));
 }
 
 /** Matches any string that contains `part`. */
@@ -151,7 +149,7 @@ describe('the Lease check', () => {
     );
     expect(silent).toMatchObject({
       level: 'warning',
-      remedy: 'leasehold revoke c-1 -n billing',
+      remedy: 'if its process is gone: leasehold revoke c-1 -n ns',
       data: { sessions: 3, silent: ['a-1', 'c-1'] },
     });
     expect(check(session('a-1', 16))[0]?.message).toContain('none of which holds a lock');
@@ -184,7 +182,7 @@ describe('the Lease check', () => {
     expect(orphaned.find(({ check }) => check === 'locks')).toMatchObject({
       level: 'warning',
       remedy: expect.stringMatching(
-        /^nothing if nobody needs it; .*: leasehold release x --force -n billing$/,
+        /^no action is needed, .*: leasehold release x --force --attempt 1-1 -n ns$/,
       ) as string,
       data: { orphaned: ['x', 'y'] },
     });
@@ -198,11 +196,11 @@ describe('the Lease check', () => {
     expect(findings.filter(({ check }) => check === 'unreadable')).toMatchObject([
       {
         level: 'bad',
-        remedy: containing('leasehold release x --force --attempt 0a-1 -n billing'),
+        remedy: containing('leasehold release x --force --attempt 0a-1 -n ns'),
       },
       {
         level: 'warning',
-        remedy: containing('kubectl annotate lease y -n billing queue.leasehold.dev/0b-2-'),
+        remedy: containing('kubectl annotate lease y -n ns queue.leasehold.dev/0b-2-'),
       },
     ]);
   });
@@ -212,22 +210,23 @@ describe('the Lease check', () => {
       check(session('web-1-0a', silentFor), unreadable).find(({ level }) => level === 'bad');
     expect(blocked(1)).toMatchObject({
       message: containing('web-1 probably holds it, and is alive'),
-      remedy: 'end web-1; when it has ended: leasehold release x --force --attempt 0a-1 -n billing',
+      remedy:
+        'stop it first, or the lock could have two holders: end web-1; when it has ended: leasehold release x --force --attempt 0a-1 -n ns',
     });
     expect(blocked(60)?.remedy).toMatch(/^find out who wrote it/);
   });
 
-  it('quotes lock names in suggested commands to prevent shell injection', () => {
+  it('suggests commands with the name of the Lease, which needs no quotes', () => {
     const name = "x'; rm -rf $(pwd)";
     const bad = check(lock('x', { 'holder/0a-1': 'garbage', 'leasehold.dev/name': name })).find(
       ({ level }) => level === 'bad',
     );
-    expect(bad?.remedy).toContain(String.raw`release 'x'\''; rm -rf $(pwd)' --force`);
+    expect(bad?.remedy).toContain('leasehold release x --force');
   });
 });
 
 describe('the check for stuck objects', () => {
-  const stuck = (...leases: readonly Lease[]) => checkStuck('billing', snapshotOf(...leases));
+  const stuck = (...leases: readonly Lease[]) => checkStuck(snapshotOf(...leases));
   const HEALTHY = [{ level: 'good' }];
   /**
    * Builds a lock with one holder and one waiter. `held` and `waits` are the seconds for which they have held and
@@ -244,8 +243,8 @@ describe('the check for stuck objects', () => {
     expect(stuck(...SESSIONS, waited(301, 400))).toMatchObject([
       {
         level: 'warning',
-        message: 'lock x has not moved for 5m1s: a holds it, and 1 waits',
-        remedy: 'leasehold describe x -n billing',
+        message: 'the queue of lock x has not moved for 5m1s: a holds it, and 1 waits',
+        remedy: containing('request a release: leasehold release x --ask -n ns'),
         data: { lock: 'x', seconds: 301 },
       },
     ]);
@@ -260,19 +259,22 @@ describe('the check for stuck objects', () => {
       {
         level: 'warning',
         message:
-          'a holds lock x, and has probably ended: it renewed 5m10s ago. 1 waits, for 4m50s more',
-        remedy: 'if its process is gone: leasehold revoke a-1 --now -n billing',
+          'a holds lock x, and has probably ended: it renewed 5m10s ago; 1 waits. This ends by itself within about 5m',
+        remedy: 'if its process is gone: leasehold revoke a-1 --now -n ns',
       },
     ]);
     expect(stuck(killed(290), session('b-1'), waited(320, 300))).toMatchObject(HEALTHY);
-    expect(stuck(killed(580), session('b-1'), waited(320, 300))).toMatchObject(HEALTHY);
+    expect(stuck(killed(580), session('b-1'), waited(320, 300))).toMatchObject([
+      { message: containing('within about 5m') },
+    ]);
+    expect(stuck(session('a-1', 10), session('b-1'), waited(320, 300))).toMatchObject(HEALTHY);
     expect(stuck(killed(310), session('b-1', 60), waited(320, 310))).toMatchObject(HEALTHY);
   });
 
   it('reports a holder whose container has restarted', () => {
     const snapshot = snapshotOf(...SESSIONS, waited(100, 90));
     expect(blockingSessions(snapshot)).toMatchObject([{ lease: 'a-1' }]);
-    expect(checkStuck('billing', snapshot, false, new Set(['a-1']))).toMatchObject([
+    expect(checkStuck(snapshot, false, new Set(['a-1']))).toMatchObject([
       { message: containing('has ended: its container was restarted') },
     ]);
   });
@@ -332,7 +334,7 @@ describe('the check for stuck objects', () => {
           message:
             'the last run of job report ended with outcome failed (no paper), and is not retried',
           remedy:
-            'find the reason: leasehold describe report -n billing; when it is fixed, run the job: leasehold trigger report -n billing',
+            'find the reason in the log of a; when it is fixed, run the job: leasehold trigger report -n ns',
         },
       ]);
     });
@@ -370,7 +372,7 @@ describe('the check for stuck objects', () => {
 
   it('does not report level `good` if another check has found a blocked lock', () => {
     expect(stuck(lock('x'))).toMatchObject(HEALTHY);
-    expect(checkStuck('billing', snapshotOf(lock('x')), true)).toEqual([]);
+    expect(checkStuck(snapshotOf(lock('x')), true)).toEqual([]);
   });
 });
 
@@ -394,7 +396,7 @@ describe('the lock server check', () => {
       lock('orders.server.members', { 'holder/1-1': entry('a-1') }),
       session('a-1', 60),
     );
-    expect(await checkLockServers({}, 'billing', snapshot)).toMatchObject([
+    expect(await checkLockServers({}, snapshot)).toMatchObject([
       { level: 'bad', message: 'no server of orders runs: applications wait for its locks' },
     ]);
   });
@@ -433,6 +435,26 @@ describe('the operator check', () => {
     expect(judged([election('old', 60), election('leasehold', 8)])).toMatchObject({
       level: 'good',
       data: { installed: true, running: true, namespace: 'leasehold' },
+    });
+  });
+
+  it("shows the version and the commit that the operator's leader has published", () => {
+    const leading = (value: string): Lease => withPublished(election('billing', 0), { value });
+    const commit = '0123abcd'.repeat(5);
+    expect(judged([leading(`1.2.3-rc.1+${commit}`)])).toMatchObject({
+      message: containing('operator-1 leads, with version 1.2.3-rc.1 (commit 0123abcd)'),
+      data: { version: '1.2.3-rc.1', commit },
+    });
+    expect(judged([leading('1.2.3')]).data).toMatchObject({ version: '1.2.3', commit: null });
+    expect(judged([leading('1.2.3\nok')]).data).toMatchObject({ version: null });
+  });
+
+  it('shows no version after a rollback to an operator that publishes none, and keeps the old annotation', () => {
+    const { metadata } = withPublished(election('billing', 0), { value: '1.2.3' });
+    expect(judged([{ ...election('billing', 0, 'operator-2'), metadata }])).toMatchObject({
+      level: 'good',
+      message: containing('operator-2 leads, and does not report its version'),
+      data: { running: true, version: null, commit: null },
     });
   });
 

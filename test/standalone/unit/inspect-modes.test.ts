@@ -68,9 +68,13 @@ function viewOf(lease: Lease, sessions = SESSIONS): LockView {
   return views(lease, ...sessions)[0] as LockView;
 }
 
+function describeLock(lease: Lease, sessions = SESSIONS, restarted?: readonly string[]): string[] {
+  return described(snapshotOf(lease, ...sessions), undefined, restarted);
+}
+
 /** The lines of the "What to do" section of `leasehold describe`. */
 function adviceOn(lease: Lease, sessions?: Lease[], restarted?: readonly string[]): string[] {
-  const lines = described(viewOf(lease, sessions), restarted);
+  const lines = describeLock(lease, sessions, restarted);
   return lines.slice(lines.indexOf('What to do') + 1);
 }
 
@@ -96,42 +100,44 @@ describe('a lock, semaphore or group', () => {
 
   it('gets advice in `leasehold describe` if a live holder blocks waiters', () => {
     expect(adviceOn(lock('config', [reader('a', 8), reader('b', 90)], [['c', 10]]))).toEqual([
-      '  train-9pl2c holds it. If it should have released it by now:',
-      '  Request a release. This is safe, because the holder decides:',
-      '  leasehold release config -n ns --ask',
-      '  Or replace its process. All its locks are free when it has ended:',
-      '  end it on train-9pl2c.',
-      '  Or take this lock from it. If it is alive, two hold it until it notices:',
-      '  leasehold release config -n ns --force',
+      '  Cause: the queue of lock config has not moved for 8s: train-x2kq4, train-9pl2c hold it, and 1 waits.',
+      '  If train-9pl2c should have finished by now, request a release:',
+      '  leasehold release config --ask -n ns',
+      '  If it hangs, replace its process: end train-9pl2c.',
+      '  Only if it has ended and still holds the lock:',
+      '  leasehold release config --force --attempt 5e0c44aa-2 -n ns',
     ]);
     const soon = lock('config', [reader('b', 90)], [['c', 9]]);
-    expect(described(viewOf(soon))).not.toContain('What to do');
+    expect(describeLock(soon)).not.toContain('What to do');
   });
 
   const disk = lock('disk', [['a', 400]], [['b', 390]]);
 
   it('gets advice in `leasehold describe` if a holder with a long TTL misses renewals', () => {
     const sessions = [sessionOf('a', 350, 600), sessionOf('b')];
-    expect(described(viewOf(disk, sessions))).toContain(
+    expect(describeLock(disk, sessions)).toContain(
       '  Session   live: 4m10s of its ttl left, 2m old, has missed a renewal',
     );
     expect(adviceOn(disk, sessions)).toEqual([
-      '  train-x2kq4 has not renewed for 5m50s, and has probably ended. A waiter takes the lock in 4m10s.',
-      '  To free all its locks now, if its process is gone:',
+      '  Cause: train-x2kq4 holds lock disk, and has probably ended: it renewed 5m50s ago; 1 waits. This ends by itself within about 4m10s.',
+      '  If its process is gone:',
       '  leasehold revoke train-x2kq4-1f9a3c21 --now -n ns',
     ]);
   });
 
   it("gets advice in `leasehold describe` if the holder's container has restarted", () => {
     expect(adviceOn(disk, SESSIONS, [PODS.a])).toEqual([
-      '  train-x2kq4 acquired it before its container was restarted, so that process has ended. To free all its locks:',
+      '  Cause: train-x2kq4 holds lock disk, and has ended: its container was restarted; 1 waits. This ends by itself within about 12s.',
+      '  To free all its locks:',
       '  leasehold revoke train-x2kq4-1f9a3c21 --now -n ns',
     ]);
   });
 
   it('gets advice in `leasehold describe` if the first waiter does not acquire the free lock', () => {
     expect(adviceOn(lock('disk', [], [['b', 50]]))).toEqual([
-      '  Nobody holds it, and train-9pl2c does not take it. Its log says why:',
+      '  Cause: the queue of lock disk has not moved for 50s: no holder blocks train-9pl2c, but it does not take the lock, and the reason is unknown.',
+      '  Look for failed requests in its log.',
+      '  If there are none, replace its process: end train-9pl2c.',
     ]);
   });
 
@@ -143,7 +149,7 @@ describe('a lock, semaphore or group', () => {
       'LOCK     HOLDER     STATE  HELD  WAITERS  LONGEST',
       'workers  2 members  held   8s    0        -',
     ]);
-    const lines = described(viewOf(workers));
+    const lines = describeLock(workers);
     expect(lines).toContain('Members     2');
     expect(lines).toContain('  Metadata  {"address":"10.0.0.7:80","note":"a b"}');
     const mixed = lock('mixed', [reader('a', 8, { data }), reader('b', 2)]);
@@ -156,13 +162,13 @@ describe('a lock, semaphore or group', () => {
 
   it('is described with the permits or mode of each holder and waiter', () => {
     const gpu = lock('gpu', [permits('a', 3, 8), permits('b', 4, 2)], [permits('c', 5, 5)], '3');
-    const lines = described(viewOf(gpu));
+    const lines = describeLock(gpu);
     expect(lines).toEqual([
       'Lock        gpu',
       'Namespace   ns',
       'State       held',
-      'Permits     7 of 3 held, 4 too many: they are kept',
-      'Resized     to 3 permits; its programs state 5',
+      'Permits     7 of 3 held, 4 over the limit: their holders keep them',
+      'Resized     to 3 permits; its programs are configured with 5',
       '',
       'Holder      train-x2kq4-1f9a3c21',
       '  Process   train-x2kq4',
@@ -178,19 +184,22 @@ describe('a lock, semaphore or group', () => {
       '  Attempt   5e0c44aa-2, 4 permits',
       '  Fence     5323620352',
       '',
-      'Queue       1 waiting, the longest for 5s; they go in this order',
+      'Queue       1 waiting, the longest for 5s; in queue order',
       '  #  SESSION               WAITED  MODE       STATE  TTL LEFT  ATTEMPT',
       '  1  train-m8w6j-0d91b7f2  5s      5 permits  live   12s       0d91b7f2-1',
       '',
       'Events      none',
       '',
       'What to do',
-      '  The next in the queue wants more permits than there are. If by mistake:',
+      '  Cause: lock gpu has too few permits (3): its next waiter train-m8w6j needs 5.',
+      '  If that limit is no longer needed:',
       '  leasehold resize gpu --permits 5 -n ns',
     ]);
     expect(lines.filter((line) => line.length > 80)).toEqual([]);
-    const config = described(viewOf(lock('config', [reader('a', 8), reader('b', 2)], [['c', 5]])));
-    expect(config).toContain('Readers     2; a writer waits until there is none');
+    const config = describeLock(lock('config', [reader('a', 8), reader('b', 2)], [['c', 5]]));
+    expect(config).toContain(
+      'Readers     2; a writer waits until all readers have released the lock',
+    );
     expect(config).toContain('  Attempt   1f9a3c21-1, mode shared');
     expect(config.filter((line) => line.includes('exclusive'))).toEqual([
       '  1  train-m8w6j-0d91b7f2  5s      exclusive  live   12s       0d91b7f2-1',

@@ -4,14 +4,16 @@ import { judgeOperator } from '../../../src/admin/doctor/check-operator.ts';
 import { checkPodLocks } from '../../../src/admin/doctor/check-pod-locks.ts';
 import { checkStuck } from '../../../src/admin/doctor/check-stuck.ts';
 import { description } from '../../../src/admin/output/description.ts';
+import { Diagnosis } from '../../../src/inspect/diagnosis.ts';
+import { actionsOf } from '../../../src/dashboard/server/actions.ts';
 import { factsOf } from '../../../src/inspect/facts.ts';
 import type { PodList } from '../../../src/inspect/pod-list.ts';
 import { Snapshot } from '../../../src/inspect/snapshot.ts';
 import type { Lease } from '../../../src/protocol/lease.ts';
 import { formatPodEntry, newPodSession } from '../../../src/protocol/pod-lock/entry.ts';
 import { lockingPod, type WaitingPod } from '../../../src/protocol/pod-lock/locking-pod.ts';
-import { POD_LOCK_PROBLEM_KINDS } from '../../../src/protocol/pod-lock/problems.ts';
-import { AT, ago, entry, lease, listed, lock, session } from './leases.ts';
+import { POD_LOCK_PROBLEM_KINDS } from '../../../src/diagnosis/pod-locks/kinds.ts';
+import { AT, ago, entry, lease, listed, lock, pausedLock, session } from './leases.ts';
 
 const HOUR_AGO = ago(3_600);
 const LABEL = { 'leasehold.dev/lock': 'db' };
@@ -63,9 +65,11 @@ function viewOf(snapshot: Snapshot) {
 }
 
 function described(snapshot: Snapshot): string {
-  return [...description(viewOf(snapshot), { nodes: new Map(), events: [], at: AT }, 80)].join(
-    '\n',
-  );
+  const facts = snapshot.lockNamed('ns', 'db');
+  const problems = facts ? new Diagnosis(snapshot).of(facts) : [];
+  return [
+    ...description(viewOf(snapshot), { nodes: new Map(), events: [], at: AT, problems }, 80),
+  ].join('\n');
 }
 
 const holder = running('holder');
@@ -93,7 +97,7 @@ describe('a lock with Pods', () => {
         Attempt   h-1, mode exclusive
         Fence     393216
 
-      Queue       2 waiting, the longest for 60m; they go in this order
+      Queue       2 waiting, the longest for 60m; in queue order
         #  WAITER            WAITED  STATE  WILL HOLD
         1  Pod next          60m     gated  until it ends
         2  Pod team/outside  60m     gated  until it is ready, at most 10m
@@ -101,8 +105,9 @@ describe('a lock with Pods', () => {
       Events      none
 
       What to do
-        Pod holder holds it until it ends. If it should have finished by now, delete
-        it:
+        Cause: the queue of lock db has not moved for 60m: Pod holder holds it, and 2
+        wait.
+        If Pod holder should have finished by now, delete it:
         kubectl delete pod holder -n ns"
     `);
     expect(listed(snapshot, 'lock', true)).toMatchInlineSnapshot(`
@@ -135,7 +140,7 @@ describe('a lock with Pods', () => {
     const foreign = running('foreign', { metadata: { namespace: 'team', annotations } });
     const snapshot = snapshotOf(record(foreign, [next]), [foreign, next]);
     expect(viewOf(snapshot).holders).toMatchObject([{ pod: null, podLock: { namespace: 'team' } }]);
-    expect(described(snapshot)).toContain('kubectl delete pod foreign -n team');
+    expect(described(snapshot)).toContain('kubectl describe pod foreign -n team');
   });
 
   it('is shown from its record alone, with a note, if Pods cannot be listed', () => {
@@ -176,7 +181,46 @@ describe('doctor', () => {
   const permits = (count: string) => ({ annotations: { 'leasehold.dev/permits': count } });
   const DELETE = 'kubectl delete pod holder -n ns';
 
+  const production = running('holder', { metadata: { namespace: 'prod' } });
+  /** The entries of older operators do not name their lock's namespace. */
+  const restored = JSON.parse(
+    JSON.stringify(record(production, [next])).replace(' in=prod', ''),
+  ) as Lease[];
+  const nodeLost = [
+    { type: 'Ready', status: 'False', lastTransitionTime: ago(1) },
+    { type: 'ContainersReady', status: 'True' },
+  ];
+
   const cases = {
+    'lock-lost': [snapshotOf([], [holder]), DELETE],
+    'holder-not-working': [
+      heldBy({ status: { phase: 'Running', containerStatuses: [{ name: 'main' }] } }, [next]),
+      DELETE,
+    ],
+    'holder-ending': [
+      heldBy({ status: { phase: 'Failed' } }, [next]),
+      'kubectl describe pod holder',
+    ],
+    'holder-not-stopping': [
+      heldBy({ metadata: { deletionTimestamp: ago(60) } }),
+      'kubectl get node node-1',
+    ],
+    'holder-copied': [
+      snapshotOf(restored, [production, next]),
+      'leasehold release db --force --attempt h-1 -n ns',
+    ],
+    'other-gate': [
+      snapshotOf(
+        [],
+        [
+          gated('holder', {
+            spec: { schedulingGates: [...GATED.schedulingGates, { name: 'kueue' }] },
+          }),
+        ],
+      ),
+      DELETE,
+    ],
+    paused: [snapshotOf([pausedLock('db')], [next]), 'leasehold resume db -n ns'],
     'invalid-request': [snapshotOf([], [gated('holder', { metadata: permits('x') })]), DELETE],
     'not-gated': [snapshotOf([], [gated('holder', { spec: {} })]), DELETE],
     'rollout-deadlock': [
@@ -186,7 +230,7 @@ describe('doctor', () => {
     'holder-unschedulable': [heldBy({ spec: { schedulingGates: [{ name: 'kueue' }] } }), DELETE],
     'holder-not-ready': [heldBy({ status: { phase: 'Pending' } }), DELETE],
     'holder-node-lost': [
-      heldBy({ metadata: { deletionTimestamp: ago(60) } }),
+      heldBy({ status: { phase: 'Running', conditions: nodeLost } }),
       'kubectl taint node node-1 node.kubernetes.io/out-of-service',
     ],
     'holder-missing': [snapshotOf(record(holder, []), []), 'kubectl get pods -A'],
@@ -212,11 +256,39 @@ describe('doctor', () => {
   it.for([
     [[], 'no operator is installed', 'helm install'],
     [[election(600)], 'does not run', 'kubectl get pods'],
-    [[election(1)], 'without --pod-locks', '--reuse-values --set operator.podLocks=true'],
+    [[election(1)], 'the cause is unknown', '--reuse-values --set operator.podLocks=true'],
   ] as const)('says why gated Pods are not queued: case %#', ([leases, why, command]) => {
     const [finding] = checkPodLocks('ns', snapshotOf([], [next]), operator([...leases]));
     expect(finding?.message).toContain(why);
     expect(finding?.remedy).toContain(command);
+  });
+
+  it("quotes the operator's error instead of guessing that Pod locks are off", () => {
+    const evidence = {
+      suspected: new Set(['not-processed next']),
+      errors: new Map([['next', 'denied by policy scc']]),
+    };
+    const [finding] = checkPodLocks('ns', snapshotOf([], [next]), RUNS, evidence);
+    expect(finding?.message).toContain('denied by policy scc');
+    expect(finding?.remedy).not.toContain('podLocks');
+  });
+
+  it.for(['all', 'some'] as const)(
+    'never suggests deleting the Pod of a restored entry, with %s Pods listed',
+    (listed) => {
+      const snapshot = snapshotOf(restored, listed === 'all' ? [production, next] : [next], {
+        listed,
+      });
+      expect(described(snapshot)).not.toContain('delete pod');
+      expect(actionsOf(viewOf(snapshot)).map(({ repair }) => repair)).toEqual(['take']);
+    },
+  );
+
+  it('recognizes a restored entry when it checks all namespaces', () => {
+    const part = snapshotOf(restored, [production, next], { namespace: undefined })
+      .byNamespace()
+      .get('ns');
+    expect(part?.podLocks.problems()).toMatchObject([{ problem: { kind: 'holder-copied' } }]);
   });
 
   it('reports Pods that are queued while no operator runs', () => {
@@ -226,15 +298,17 @@ describe('doctor', () => {
 
   it('reports a holder that has ended only if a second read confirms it', () => {
     const snapshot = heldBy({ spec: {}, status: { phase: 'Failed' } });
-    expect(checkPodLocks('ns', snapshot, RUNS)).toMatchObject([{ level: 'good' }]);
-    expect(checkPodLocks('ns', snapshot, RUNS, new Set(['holder']))).toMatchObject([
+    const after = (...keys: string[]) =>
+      checkPodLocks('ns', snapshot, RUNS, { suspected: new Set(keys), errors: new Map() });
+    expect(after()).toMatchObject([{ level: 'good' }]);
+    expect(after('not-processed holder')).toMatchObject([
       { level: 'bad', data: { kind: 'not-processed' } },
     ]);
   });
 
-  it('does not report a missing holder if some Pods could not be listed', () => {
+  it('says that a holder was not checked if some Pods could not be listed', () => {
     const snapshot = snapshotOf(record(holder, []), [], { listed: 'some' });
-    expect(checkPodLocks('ns', snapshot, RUNS)).toMatchObject([{ level: 'good' }]);
+    expect(checkPodLocks('ns', snapshot, RUNS)).toMatchObject([{ level: 'info' }]);
   });
 
   it('reports one finding for many Pods of a wrong template', () => {
@@ -246,8 +320,8 @@ describe('doctor', () => {
     const leases = record(holder, [next]).filter(({ metadata }) => metadata.name !== 'holder-0a');
     const snapshot = snapshotOf([...leases, sessionOf(gated('left'))], [holder, next]);
     const findings = [
-      ...checkLeases('ns', snapshot),
-      ...checkStuck('ns', snapshot),
+      ...checkLeases(snapshot),
+      ...checkStuck(snapshot),
       ...checkPodLocks('ns', snapshot, RUNS),
     ];
     expect(findings.filter(({ level }) => level !== 'good')).toEqual([]);
@@ -257,7 +331,9 @@ describe('doctor', () => {
 
   it('reports a process that has blocked waiting Pods for a long time', () => {
     const leases = record(undefined, [next], { 'holder/p-1': entry('p-0') });
-    const [finding] = checkStuck('ns', snapshotOf([...leases, session('p-0')], [next]));
-    expect(finding?.message).toBe('lock db has not moved for 60m: p holds it, and 1 waits');
+    const [finding] = checkStuck(snapshotOf([...leases, session('p-0')], [next]));
+    expect(finding?.message).toBe(
+      'the queue of lock db has not moved for 60m: p holds it, and 1 waits',
+    );
   });
 });

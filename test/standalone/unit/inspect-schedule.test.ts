@@ -58,7 +58,7 @@ function shown(...leases: Lease[]) {
   const snapshot = snapshotOf(...leases);
   const [view] = snapshot.views(snapshot.facts) as Iterable<ScheduleView>;
   if (!view) throw new Error('there is no schedule');
-  return { view, table: listed(snapshot, 'schedule', true), lines: described(view) };
+  return { view, table: listed(snapshot, 'schedule', true), lines: described(snapshot) };
 }
 
 describe('the view of a schedule', () => {
@@ -80,8 +80,8 @@ describe('the view of a schedule', () => {
       'Namespace   ns',
       'State       idle',
       'When        0 3 * * * Europe/Berlin',
-      'Limits      a run may take 10m; the next begins 30s later at the earliest',
-      'Missed      left out',
+      'Limits      a run may take at most 10m; the next begins 30s later at the earliest',
+      'Missed      skipped',
       'Next        in 16h, at 2026-11-22 02:00:00Z',
       '',
       'Last run    none yet',

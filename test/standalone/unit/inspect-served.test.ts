@@ -26,7 +26,7 @@ function shown(reported: LockSnapshot, sessions = new Map<string, SessionFacts>(
   const snapshot = new Snapshot([...sessions.values(), facts], AT);
   return {
     line: [...listing(snapshot, [facts], { namespaces: false, wide: false })][1],
-    text: described(snapshot.view(facts)).join('\n'),
+    text: described(snapshot, facts).join('\n'),
   };
 }
 
@@ -55,7 +55,7 @@ describe('the view of a lock on a lock server', () => {
     expect(text).toMatch(/^ {2}Asked +to release it: a deployment waits$/m);
     expect(text).toMatch(/^Queue +250 waiting/m);
     expect(text).toMatch(/^ {2}and 150 more$/m);
-    expect(text).toMatch(/^ {2}leasehold release 'order 17' --server orders -n shop --ask$/m);
+    expect(text).toMatch(/^ {2}leasehold release 'order 17' --server orders --ask -n shop$/m);
   });
 
   it('shows the total number of held permits even if the lock server lists only some holders', () => {

@@ -2,11 +2,12 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { changeLine } from '../../../src/admin/output/change-line.ts';
 import { description } from '../../../src/admin/output/description.ts';
+import { Diagnosis } from '../../../src/inspect/diagnosis.ts';
 import { hangingLines } from '../../../src/cli-runtime/output/wrapped.ts';
 import { widthOf } from '../../../src/cli-runtime/output/text.ts';
 import type { Change, LockView, View } from '../../../src/inspect/views.ts';
 import { must } from '../virtual/world/helpers.ts';
-import { AT, ago, entry, lock as lockLease, session, views } from './leases.ts';
+import { AT, ago, entry, lock as lockLease, session, snapshotOf, views } from './leases.ts';
 
 const [ONE, OTHER] = ['billing-7c9d8f6b5-x2kq4-1f9a3c21', 'billing-7c9d8f6b5-9pl2c-5e0c44aa'];
 
@@ -100,6 +101,8 @@ describe('the output of leasehold describe', () => {
   ].map((one) => ({ ...one, metadata: { ...one.metadata, namespace } }));
   const [waitedFor] = views(...all) as [LockView];
   const waiter = must(waitedFor.queue[0]);
+  const snapshot = snapshotOf(...all);
+  const problems = new Diagnosis(snapshot).of(must(snapshot.facts[0]));
   const lock = { ...waitedFor, queue: [] };
   const event = {
     time: '2026-11-21T09:30:01Z',
@@ -110,7 +113,7 @@ describe('the output of leasehold describe', () => {
     source: 'leasehold',
   };
   const lines = (view: View, width?: number): string[] => [
-    ...description(view, { nodes: new Map(), events: [event], at: AT }, width),
+    ...description(view, { nodes: new Map(), events: [event], at: AT, problems }, width),
   ];
   const after = (head: RegExp, all: string[]): string[] =>
     all.slice(all.findIndex((line) => head.test(line)) + 1);
@@ -119,15 +122,16 @@ describe('the output of leasehold describe', () => {
     const command = `  leasehold revoke ${ONE} -n billing-of-the-european-tenants`;
     expect(widthOf(command)).toBeGreaterThan(80);
     expect(after(/^What to do/, lines(lock, 60))).toEqual([
-      '  Nothing if nobody needs it: the next process that wants',
-      '  the lock gets it about one ttl later.',
-      '  To free it now, if its process is gone:',
+      '  Cause: billing-7c9d8f6b5-x2kq4 holds lock invoices, and',
+      '  has probably ended: it renewed 27s ago; nobody waits.',
+      '  No action is needed, because the next waiter frees the',
+      '  lock.',
+      '  If its process is gone:',
       command,
     ]);
-    const queue = [{ ...waiter, sessionState: 'live' as const }];
-    const [first, ...rest] = after(/^What to do/, lines({ ...lock, queue }));
+    const [first, ...rest] = after(/^What to do/, lines(lock));
     expect(widthOf(first ?? '')).toBeGreaterThan(60);
-    expect(rest).toEqual([]);
+    expect(rest).toHaveLength(3);
   });
 
   it('wraps Event messages', () => {

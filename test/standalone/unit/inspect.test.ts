@@ -1,6 +1,5 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { advice } from '../../../src/admin/output/advice.ts';
 import { candidateFields, candidatesOf } from '../../../src/protocol/candidates.ts';
 import { withPublished } from '../../../src/protocol/election-lease.ts';
 import { leaseName } from '../../../src/protocol/lease-name.ts';
@@ -148,7 +147,9 @@ describe('the view of a lock', () => {
     expect(lost.probableHolders).toMatchObject([
       { attempt: 'aa-1', session: 's-aa', sessionState: 'live' },
     ]);
-    expect(advice(lost)[0]).toMatch(/is alive, and probably holds it. Stop it first/);
+    expect(
+      described(snapshotOf(lock('lock', { 'holder/aa-1': 'v=0' }), session('s-aa'))).join(''),
+    ).toMatch(/probably holds it, and is alive. +Stop it first/);
     const queue = lockView(lock('lock', { ...held, 'queue/bb-1': '?' }), session('s-aa'));
     expect(queue).toMatchObject({ state: 'held', unreadableQueue: ['bb-1'] });
   });
@@ -237,7 +238,8 @@ describe('the view of an election', () => {
       'holder/x-1': `${entry('s-aa')} ${candidateFields(a)}`,
       'holder/x-2': `${entry('gone')} ${candidateFields(b)}`,
     });
-    const [view] = views(told, list, session('s-aa', 2));
+    const snapshot = snapshotOf(told, list, session('s-aa', 2));
+    const [view] = snapshot.views(snapshot.facts);
     expect(view).toMatchObject({
       value: 'v',
       priority: 2,
@@ -246,7 +248,7 @@ describe('the view of an election', () => {
         { ...a, session: 's-aa', sessionState: 'live' },
       ],
     });
-    const lines = view && described(view);
+    const lines = described(snapshot);
     expect(lines).toContain('  b c: priority 7, session gone: missing');
     expect(lines).toContain('  a: priority 2, leads, session s-aa');
     const followed = { ...told, spec: { ...led, holderIdentity: 'b', leaseTransitions: 4 } };
@@ -307,7 +309,7 @@ describe('a counter, latch or barrier', () => {
   });
 
   it('is shown by leasehold describe, which suggests reset() for a broken barrier', () => {
-    const all = [...snapshot.views(snapshot.facts)].map((view) => described(view));
+    const all = snapshot.facts.map((facts) => described(snapshot, facts));
     expect(all[0]?.slice(0, 5)).toEqual([
       'Counter     orders',
       'Namespace   ns',

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { upcomingProblems } from '../../../src/protocol/job-problems.ts';
+import { upcomingProblems } from '../../../src/diagnosis/job-timing.ts';
 import type { LastRun, RunEntry, RunOutcome } from '../../../src/protocol/schedule.ts';
 import { PLAN, lastRun } from './leases.ts';
 

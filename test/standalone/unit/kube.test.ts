@@ -68,6 +68,13 @@ describe('an HTTP response', () => {
     expect(isConflict(outcomeOf(409, 'a proxy'))).toBe(false);
   });
 
+  it('about an unreachable webhook is not blamed on the network', () => {
+    const text = 'Internal error occurred: failed calling webhook "w.io": no endpoints';
+    const outcome = outcomeOf(500, statusBody('InternalError', text));
+    if (outcome.kind !== 'unknown') throw new Error(outcome.kind);
+    expect(errorOf(outcome, 'try').message).toContain('repair that webhook');
+  });
+
   it.each([
     [401, statusBody('Unauthorized'), 'UNAUTHORIZED', true],
     [403, statusBody('Forbidden'), 'FORBIDDEN', false],

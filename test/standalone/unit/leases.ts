@@ -2,6 +2,7 @@ import { description } from '../../../src/admin/output/description.ts';
 import { listing } from '../../../src/admin/output/listing.ts';
 import { formatEntry, parseEntry, type Entry } from '../../../src/protocol/entry.ts';
 import { microTime, type Lease } from '../../../src/protocol/lease.ts';
+import { Diagnosis } from '../../../src/inspect/diagnosis.ts';
 import { factsOf, type Facts } from '../../../src/inspect/facts.ts';
 import { Snapshot } from '../../../src/inspect/snapshot.ts';
 import type { LastRun, Plan } from '../../../src/protocol/schedule.ts';
@@ -124,7 +125,25 @@ export function listed(snapshot: Snapshot, kind: Facts['kind'], wide = false): s
 }
 
 /** The output of `leasehold describe`. */
-export function described(view: View, restarted: readonly string[] = []): string[] {
-  const known = { nodes: new Map<string, string>(), events: [], at: AT };
-  return [...description(view, { ...known, restarted: new Set(restarted) })];
+export function described(
+  snapshot: Snapshot,
+  facts = snapshot.facts[0],
+  restarted: readonly string[] = [],
+): string[] {
+  if (!facts) throw new Error('the snapshot is empty');
+  const problems = new Diagnosis(snapshot, new Set(restarted)).of(facts);
+  return [
+    ...description(snapshot.view(facts), {
+      nodes: new Map(),
+      events: [],
+      at: snapshot.at,
+      problems,
+    }),
+  ];
+}
+
+/** A free lock that was resized to 0 permits. */
+export function pausedLock(name: string): Lease {
+  const annotations = { 'leasehold.dev/permits': 'limit=0 stated=1' };
+  return lease(name, { labels: { 'leasehold.dev/role': 'lock' }, annotations });
 }

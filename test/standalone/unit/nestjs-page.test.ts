@@ -18,9 +18,9 @@ const MODULES: Readonly<Record<string, unknown>> = {
   vitest,
 };
 
-/** Finds the example in docs/nestjs.md that contains `text`. Runs the example and returns its exports. */
+/** Finds the example in docs/guides/nestjs.md that contains `text`. Runs the example and returns its exports. */
 function run(text: string, globals: Readonly<Record<string, unknown>>): Record<string, unknown> {
-  const examples = readPage('docs/nestjs.md').matchAll(/^```ts\n([\s\S]*?)^```$/gm);
+  const examples = readPage('docs/guides/nestjs.md').matchAll(/^```ts\n([\s\S]*?)^```$/gm);
   const example = [...examples].map(([, code = '']) => code).find((code) => code.includes(text));
   if (example === undefined) throw new Error(`no example has ${text}`);
   const { outputText } = ts.transpileModule(example, {
@@ -49,7 +49,7 @@ const { Invoices } = run('class Invoices', { database: { query }, sendInvoice })
   Invoices: new () => { send: (id: string) => Promise<void> };
 };
 
-// docs/nestjs.md contains an example of a vitest test. Evaluating that example registers its test in this file.
+// docs/guides/nestjs.md contains an example of a vitest test. Evaluating that example registers its test in this file.
 run("test('the job reminds'", { Invoices });
 
 it('the documented example sends an invoice once when two replicas handle the same request', async () => {

@@ -137,7 +137,7 @@ describe('a session is not considered dead because of', () => {
     expect(proof(given)).toBeUndefined();
   });
 
-  it('a terminated container, if any container of the Pod may be using the session', () => {
+  it('the termination of a sidecar that is alone in its Pod', () => {
     expect(proof(pod(), session('11:00:00.500000', ANY_CONTAINER))).toBeUndefined();
   });
 
@@ -153,6 +153,45 @@ describe('a session is not considered dead because of', () => {
     expect(proof(pod(), { ...lease, spec: { ...spec, acquireTime: null } })).toBeUndefined();
     expect(proof(pod(), { ...lease, spec: { ...spec, acquireTime: 'soon' } })).toBeUndefined();
     expect(proof(pod(), { ...lease, metadata: { ...metadata, labels: {} } })).toBeUndefined();
+  });
+});
+
+describe("a sidecar's session", () => {
+  const lease = session('11:00:00.500000', ANY_CONTAINER);
+  const sidecar = { state: ended() };
+  const main = { state: ended('11:30:05', { containerID: TWO }) };
+
+  it('is dead when all containers have terminated, even if one did so before the session began', () => {
+    const setup = { state: ended('10:00:01', { containerID: 'containerd://setup' }) };
+    expect(proof(pod({ statuses: { setup, sidecar, main } }), lease)).toMatchObject({
+      container: 'main',
+    });
+  });
+
+  it('is not dead if it began after the terminations', () => {
+    const later = session('11:30:05.500000', ANY_CONTAINER);
+    expect(proof(pod({ statuses: { sidecar, main } }), later)).toBeUndefined();
+  });
+
+  const again = { containerID: TWO, state: running('11:20:00'), lastState: ended('11:20:00') };
+  const lost = { state: ended('11:30:00', { reason: 'ContainerStatusUnknown' }) };
+
+  it.each(
+    Object.entries({
+      'the program runs': pod({ statuses: { sidecar, main: alive } }),
+      'the program restarted before the sidecar died': pod({ statuses: { sidecar, main: again } }),
+      'the kubelet has lost track of the program': pod({ statuses: { sidecar, main: lost } }),
+      'an init container may run': pod({
+        statuses: { sidecar, main },
+        spec: { initContainers: [{ name: 'migrate' }] },
+      }),
+      'the Pod uses the host network': pod({
+        statuses: { sidecar, main },
+        spec: { hostNetwork: true },
+      }),
+    }),
+  )('is not dead if %s', (_, given) => {
+    expect(proof(given, lease)).toBeUndefined();
   });
 });
 

@@ -8,7 +8,7 @@ import {
   verdictOnTerm,
   type TermEnd,
   type TermVerdict,
-} from '../../../src/operator/controllers/terms/term-controller.ts';
+} from '../../../src/operator/proofs/term-end.ts';
 
 /** The random suffix of a leader identity in the format of client-go, `<pod name>_<uuid>`. */
 export const UUID = '6f1c1c6a-8d5b-4a53-9a0e-2f3f6f0b7f11';
@@ -162,7 +162,7 @@ export function verdictOnLeader(
   seenAt?: string,
   patterns = holderPatterns(),
 ): TermVerdict | undefined {
-  return verdictOnTerm(lease, pods, patterns, at(seenAt));
+  return verdictOnTerm(lease, { known: pods, patterns, isOptedIn: true, serverTime: at(seenAt) });
 }
 
 /**

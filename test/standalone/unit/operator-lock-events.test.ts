@@ -215,7 +215,13 @@ describe('a stuck queue', () => {
     expect(reportsOf('stuck')).toEqual([]);
     await world.time.advance(60_000);
     expect(reportsOf('stuck')).toMatchObject([
-      { lock: 'invoices', behind: 'alive', waiting: 1, pod: { name: 'waiter' } },
+      {
+        lock: 'invoices',
+        behind: 'alive',
+        problem: 'held-long',
+        waiting: 1,
+        pod: { name: 'waiter' },
+      },
     ]);
     expect(events()).toEqual([
       'Warning WaiterStuck Lease invoices',
@@ -256,5 +262,27 @@ describe('a stuck queue', () => {
     });
     await world.time.advance(STUCK_MS + STUCK_CHECK_MS);
     expect(reportsOf('stuck')).toMatchObject([{ lock: 'left', behind }]);
+  });
+});
+
+describe('a release that grants the lock to nobody is not reported as stolen', () => {
+  it('if the last two readers release together', async () => {
+    const lockOf = (name: string) => world.process(name, '').leasehold.readWriteLock('invoices');
+    const first = await world.time.settled(lockOf('first').read.acquire());
+    const second = await world.time.settled(lockOf('second').read.acquire());
+    const next = lockOf('writer').write.acquire();
+    await world.time.advance(2_000);
+    await world.time.settled(Promise.all([first.release(), second.release(), next]));
+    await world.time.advance(1_000);
+    expect(reportsOf('lost')).toEqual([]);
+  });
+
+  it('if the lock is paused', async () => {
+    const { held } = await world.holderAndWaiter(2_000);
+    const annotations = { 'leasehold.dev/permits': 'limit=0 stated=1' };
+    await world.patchLease('invoices', { metadata: { annotations } });
+    await world.time.settled(held.release());
+    await world.time.advance(1_000);
+    expect([holderKey(), reportsOf('lost')]).toEqual(['', []]);
   });
 });

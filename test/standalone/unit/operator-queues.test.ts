@@ -1,5 +1,4 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { WorkQueue } from '../../../src/operator/work-queue.ts';
 import { RevocationQueue } from '../../../src/operator/controllers/sessions/revocation-queue.ts';
 import { VirtualHost } from '../../../src/testing/virtual/host.ts';
 import { VirtualTime } from '../../../src/testing/virtual/time.ts';
@@ -131,30 +130,6 @@ describe('RevocationQueue', () => {
     expect(await results[0]).toBe(true);
     expect(await results[BURST]).toBeUndefined();
   });
-});
-
-it('WorkQueue processes each lane (group of keys) independently, and batches the values that arrive for a busy lane', async () => {
-  const time = new VirtualTime();
-  const workQueue = new WorkQueue<string>(new VirtualHost(time), {
-    laneOf: (value) => value.slice(0, 1),
-  });
-  const stopping = new AbortController();
-  const worked: string[] = [];
-  const blocked = Promise.withResolvers<undefined>();
-  const lasts = workQueue.run(stopping.signal, async (values) => {
-    worked.push(values.join(' '));
-    if (values.includes('a1')) await blocked.promise;
-  });
-  for (const value of ['a1', 'b1']) workQueue.add(value);
-  await time.advance(1);
-  for (const value of ['a2', 'a3', 'b2']) workQueue.add(value);
-  await time.advance(1);
-  expect(worked).toEqual(['a1', 'b1', 'b2']);
-  blocked.resolve(undefined);
-  await time.advance(1);
-  expect(worked).toEqual(['a1', 'b1', 'b2', 'a2 a3']);
-  stopping.abort();
-  await time.settled(lasts);
 });
 
 it('a revocation that the guard policy denies is retried later, and does not block other revocations', async () => {

@@ -209,4 +209,15 @@ describe('the probe server', () => {
     expect(await (await fetch(`${url}/metrics`)).text()).toContain('\nleasehold_x 1\n');
     expect(await status('/x')).toBe(404);
   });
+
+  it('fails /healthz with the cause if the operator is wedged', async () => {
+    const sources = {
+      isReady: () => true,
+      livenessProblem: () => 'stuck',
+      registry: new Registry(),
+    };
+    server = await serveProbes(sources, 0);
+    const response = await fetch(`http://127.0.0.1:${String(server.port)}/healthz`);
+    expect([response.status, await response.text()]).toEqual([500, 'stuck\n']);
+  });
 });

@@ -1,5 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ServerMetrics } from '../../../src/cli/lock-server/metrics.ts';
+import { SidecarMetrics } from '../../../src/sidecar/metrics.ts';
+import { noResponse, type Outcome } from '../../../src/kube/outcome.ts';
 import { Metrics } from '../../../src/operator/metrics/metrics.ts';
 import { readPage } from '../../../harness/docs/tables.ts';
 import { refused } from '../sim/world/responses.ts';
@@ -153,17 +155,58 @@ describe("the metrics of the operator's state", () => {
   });
 });
 
-it('docs/metrics.md lists exactly the metrics and labels of the operator and of lock servers', () => {
+it('the metrics of work queues and reconciles count a failure and its retry, by controller', async () => {
   const metrics = new Metrics(leader.host);
   metrics.observe(leader.operator);
-  const described = [metrics, new ServerMetrics('orders')].flatMap(({ registry }) =>
-    registry.getMetricsAsArray().map((metric) => {
-      const { name, labelNames = [] } = metric as { name: string; labelNames?: string[] };
-      return labelNames.length === 0 ? name : `${name} (${labelNames.join(', ')})`;
-    }),
+  const { holder } = await world.holderAndWaiter();
+  const response = Promise.withResolvers<Outcome<never>>();
+  const responses = [response.promise];
+  intercept(leader.requests, ({ path }, send) =>
+    path === '/api/v1/namespaces/default' ? (responses.pop() ?? send()) : send(),
   );
-  const documented = readPage('docs/metrics.md').matchAll(/^\| `(leasehold_\w+)`( \(.*?\))? +\|/gm);
+  const labels = '{name="terms",controller="terms"}';
+  const expectSeries = async (...series: string[]): Promise<void> => {
+    expect((await metrics.registry.metrics()).split('\n')).toEqual(expect.arrayContaining(series));
+  };
+  await world.die(holder);
+  await world.die(await world.pod('second'));
+  await world.time.advance(2_000);
+  await expectSeries(
+    `workqueue_depth${labels} 1`,
+    `workqueue_adds_total${labels} 2`,
+    'controller_runtime_active_workers{controller="terms"} 1',
+    'controller_runtime_reconcile_errors_total{controller="terms"} 0',
+  );
+  response.resolve(noResponse(new Error('timeout')));
+  await world.time.advance(1_000);
+  await expectSeries(
+    `workqueue_depth${labels} 0`,
+    `workqueue_retries_total${labels} 1`,
+    `workqueue_queue_duration_seconds_count${labels} 3`,
+    'workqueue_queue_duration_seconds_bucket{le="1",name="terms",controller="terms"} 2',
+    'controller_runtime_active_workers{controller="terms"} 0',
+    'controller_runtime_reconcile_total{controller="terms",result="error"} 1',
+    'controller_runtime_reconcile_total{controller="terms",result="success"} 2',
+    'controller_runtime_reconcile_errors_total{controller="terms"} 1',
+    'controller_runtime_reconcile_time_seconds_bucket{le="1",controller="terms"} 2',
+    'controller_runtime_reconcile_time_seconds_count{controller="terms"} 3',
+  );
+});
+
+it('docs/reference/metrics.md lists exactly the metrics and labels of the operator, lock servers and sidecars', () => {
+  const metrics = new Metrics(leader.host);
+  metrics.observe(leader.operator);
+  const described = [metrics, new ServerMetrics('orders'), new SidecarMetrics(0)].flatMap(
+    ({ registry }) =>
+      registry.getMetricsAsArray().map((metric) => {
+        const { name, labelNames = [] } = metric as { name: string; labelNames?: string[] };
+        return labelNames.length === 0 ? name : `${name} (${labelNames.join(', ')})`;
+      }),
+  );
+  const documented = readPage('docs/reference/metrics.md').matchAll(
+    /^\| `((?:leasehold|workqueue|controller_runtime)_\w+)`( \(.*?\))? +\|/gm,
+  );
   expect([...documented].map(([, name = '', labels = '']) => name + labels).toSorted()).toEqual(
-    described.filter((name) => name.startsWith('leasehold_')).toSorted(),
+    described.filter((name) => !/^(process|nodejs)_/.test(name)).toSorted(),
   );
 });

@@ -4,10 +4,8 @@ import { holderPatterns } from '../../../src/operator/proofs/holder-identity.ts'
 import type { ObservedPod } from '../../../src/operator/cache/observed-pod.ts';
 import { PodStore } from '../../../src/operator/cache/pod-store.ts';
 import { LARGE_VERSION } from '../../../harness/cluster/large-version.ts';
-import {
-  isReclaimable,
-  type TermEnd,
-} from '../../../src/operator/controllers/terms/term-controller.ts';
+import { isReclaimable } from '../../../src/operator/controllers/terms/reclaim-policy.ts';
+import type { TermEnd } from '../../../src/operator/proofs/term-end.ts';
 import {
   UUID,
   ended,
@@ -334,16 +332,18 @@ describe('isReclaimable', () => {
   const labelled = (value: string): Lease => held({ labels: { 'leasehold.dev/reclaim': value } });
 
   it('accepts an election Lease with a leader, given the opt-in label on the Lease or namespace', () => {
-    expect(isReclaimable(held(), false)).toBe(false);
-    expect(isReclaimable(held(), true)).toBe(true);
-    expect(isReclaimable(labelled('enabled'), false)).toBe(true);
-    expect(isReclaimable(labelled('disabled'), true)).toBe(false);
-    expect(isReclaimable(labelled('yes'), false)).toBe(false);
+    expect(isReclaimable(held(), 'default')).toBe(false);
+    expect(isReclaimable(held(), 'enabled')).toBe(true);
+    expect(isReclaimable(labelled('enabled'), 'default')).toBe(true);
+    expect(isReclaimable(labelled('disabled'), 'enabled')).toBe(false);
+    expect(isReclaimable(labelled('yes'), 'default')).toBe(false);
   });
 
   it('rejects lock, session and state Leases, Leases without a holder, heartbeat Leases and coordinated elections', () => {
     for (const role of ['lock', 'session', 'state', 'other']) {
-      expect(isReclaimable(held({ labels: { 'leasehold.dev/role': role } }), true)).toBe(false);
+      expect(isReclaimable(held({ labels: { 'leasehold.dev/role': role } }), 'enabled')).toBe(
+        false,
+      );
     }
     for (const spec of [
       { holderIdentity: '' },
@@ -351,7 +351,7 @@ describe('isReclaimable', () => {
       { leaseTransitions: undefined },
       { strategy: 'OldestEmulationVersion', preferredHolder: 'controller-1' },
     ]) {
-      expect(isReclaimable(held({ spec }), true)).toBe(false);
+      expect(isReclaimable(held({ spec }), 'enabled')).toBe(false);
     }
   });
 });

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { microTime } from '../../../src/protocol/lease.ts';
 import type { Report } from '../../../src/operator/events/report.ts';
 import { unknown } from '../sim/world/responses.ts';
-import { OperatorWorld, electionLease, intercept } from './operator-world.ts';
+import { OperatorWorld, electionLease, intercept, type TestPod } from './operator-world.ts';
 
 /**
  * A timeout far below the lease duration of 15 s. The Lease cannot expire this quickly. So if a candidate takes over
@@ -17,9 +17,15 @@ beforeEach(() => {
   world = new OperatorWorld();
 });
 
+/** Creates a Pod whose process does not know its Pod. Like other libraries, it writes only an identity. */
+async function anonymousPod(name: string): Promise<TestPod> {
+  const { uid } = await world.pod(name);
+  return { ...world.process(name, ''), uid };
+}
+
 /** Creates a leader Pod and a candidate Pod, and lets the term run for 5 s. */
 async function leaderAndSuccessor(identity?: string) {
-  const leader = await world.pod('leader');
+  const leader = await anonymousPod('leader');
   const successor = await world.pod('successor');
   const options = identity === undefined ? {} : { identity };
   await world.time.settled(leader.leasehold.election('controller', options).acquire());
@@ -199,7 +205,7 @@ describe('a leader that is not proven dead', () => {
 
 it('the operator does not change an election Lease that is recreated between its read and its write', async () => {
   const { requests, reports } = world.leader();
-  const leader = await world.pod('leader');
+  const leader = await anonymousPod('leader');
   await world.time.settled(leader.leasehold.election('controller').acquire());
   await optIn();
   await world.time.advance(5_000);

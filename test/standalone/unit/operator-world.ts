@@ -50,10 +50,12 @@ export class OperatorWorld {
     this.#admin = new DirectRequests(this.handler, new VirtualHost(this.time), token);
   }
 
-  async pod(name: string): Promise<TestPod> {
+  /** @param others - the names of further containers, besides `main` */
+  async pod(name: string, others: readonly string[] = []): Promise<TestPod> {
+    const containers = ['main', ...others].map((container) => ({ name: container, image: 'x' }));
     const body = {
       metadata: { name },
-      spec: { nodeName: 'node', containers: [{ name: 'main', image: 'x' }] },
+      spec: { nodeName: 'node', containers },
     };
     const path = `/api/v1/namespaces/${NAMESPACE}/pods`;
     const created = await this.request<{ metadata: { uid: string } }>({

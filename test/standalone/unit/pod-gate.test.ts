@@ -23,7 +23,8 @@ async function serve(env: NodeJS.ProcessEnv) {
   const log: string[] = [];
   const clock = { ...systemClock(), now: () => time.now };
   const gate = new PodGate(env, SCOPE, { clock, log: (line) => void log.push(line) });
-  const server = new HttpServer(() => ({ status: 200, text: '' }), gate, systemClock());
+  const handler = { handle: () => ({ status: 200, text: '' }), headers: () => ({}) };
+  const server = new HttpServer(handler, gate, systemClock());
   const port = await server.listen(0);
   onTestFinished(() => server.close());
 

@@ -5,9 +5,8 @@ import {
   type LockingPod,
   type WaitingPod,
 } from '../../../src/protocol/pod-lock/locking-pod.ts';
-import { lockProblems } from '../../../src/protocol/pod-lock/problems.ts';
+import { diagnosePodLocks } from '../../../src/diagnosis/pod-locks/problems.ts';
 import { parseRequest } from '../../../src/protocol/pod-lock/request.ts';
-import { podLockStates } from '../../../src/protocol/pod-lock/states.ts';
 import { parseRecord } from '../../../src/protocol/record.ts';
 
 const CREATED = '2026-01-01T00:00:00Z';
@@ -39,9 +38,10 @@ function problems(holders: WaitingPod[], others: LockingPod[], seconds: number, 
   const metadata = { name: 'database', namespace: 'shop', annotations };
   const records = holders.length > 0 ? [parseRecord({ metadata })] : [];
   const pods = new Map([...holders, ...others].map((one) => [one.uid, one]));
-  const states = podLockStates(records, { all: () => pods.values(), get: (uid) => pods.get(uid) });
+  const known = { all: () => pods.values(), get: (uid: string) => pods.get(uid) };
+  const facts = { records, pods: known, hasAllPods: true, hasLocksOf: () => true };
   const now = Date.parse(CREATED) + seconds * 1_000;
-  return states.flatMap((state) => lockProblems(state, now)).map(({ kind }) => kind);
+  return diagnosePodLocks(facts, now).problems.map(({ problem }) => problem.kind);
 }
 
 function replica(revision: string, more: object = {}) {
@@ -74,13 +74,55 @@ describe('the problems of a Pod lock', () => {
     ],
     ['holder-not-ready', 300, { status: { phase: 'Pending' } }],
     ['holder-not-ready', 300, { metadata: { annotations: { 'leasehold.dev/until': 'ready' } } }],
-    ['holder-node-lost', 30, { metadata: { deletionTimestamp: CREATED } }],
-    ['holder-node-lost', 330, { status: unready('True') }],
+    ['holder-not-stopping', 30, { metadata: { deletionTimestamp: CREATED } }],
+    [
+      'holder-node-lost',
+      30,
+      {
+        metadata: { deletionTimestamp: CREATED },
+        status: { conditions: [{ type: 'DisruptionTarget', reason: 'DeletionByTaintManager' }] },
+      },
+    ],
+    ['holder-not-ready', 300, { status: { phase: 'Unknown' } }],
+    [
+      'holder-not-ready',
+      300,
+      {
+        status: {
+          ...unready('False'),
+          containerStatuses: [{ name: 'main', state: { running: {} } }],
+        },
+      },
+    ],
   ])('%s is reported after %d s for the holder %j', (kind, seconds, parts) => {
     const holder = pod('holder', parts);
     expect(problems([holder], [waiter], seconds - 1)).toEqual([]);
     expect(problems([holder], [waiter], seconds)).toEqual([kind]);
   });
+
+  test('a lost node is reported at once', () => {
+    expect(problems([pod('holder', { status: unready('True') })], [], 0)).toEqual([
+      'holder-node-lost',
+    ]);
+  });
+
+  test.each([
+    [{}, {}, 29, []],
+    [{}, {}, 30, ['lock-lost']],
+    [{ 'leasehold.dev/until': 'ready' }, { startTime: CREATED }, 60, ['lock-lost']],
+    [{ 'leasehold.dev/until': 'ready' }, { startTime: '2025-12-31T23:59:00Z' }, 60, []],
+    [{ 'leasehold.dev/at-most': '10m' }, {}, 500, ['lock-lost']],
+    [{ 'leasehold.dev/at-most': '10m' }, {}, 600, []],
+    [{ 'leasehold.dev/at-most': '10m' }, { phase: 'Pending' }, 600, ['lock-lost']],
+  ])(
+    'an unready Pod without an entry, with %j and %j, has after %d s the problems %j',
+    (options, status, seconds, kinds) => {
+      const metadata = { annotations: { 'leasehold.dev/fence': '1', ...options } };
+      expect(
+        problems([], [pod('a', { metadata, status: { ...unready('False'), ...status } })], seconds),
+      ).toEqual(kinds);
+    },
+  );
 
   test('a holder that is unready because of a container or a readiness gate has not lost its node', () => {
     const spec = { nodeName: 'node-1', readinessGates: [{ conditionType: 'load-balancer' }] };
@@ -182,7 +224,7 @@ describe('the end of a Pod', () => {
   test.each([
     ['proven', 'all containers have exited', exited(0, 'Completed'), exited(1)],
     ['proven', 'the init container has failed', exited(1), { waiting: {} }],
-    ['unproven', 'the main container may have started', exited(0, 'Completed'), { waiting: {} }],
+    ['proven', 'the main container was never created', exited(0, 'Completed'), { waiting: {} }],
     [
       'unproven',
       'the kubelet has lost a container',

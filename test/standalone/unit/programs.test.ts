@@ -101,6 +101,33 @@ it('the kubectl plugin calls itself "kubectl leasehold" in help and hints', asyn
   expect(errors).toMatch(/: kubectl leasehold ls --kind server -n billing .* --context here\n/);
 });
 
+it.each(['leasehold', 'kubectl-leasehold'])(
+  '%s --help groups the commands by task, one line each, within 80 columns',
+  async (program) => {
+    const { output } = await start(program, '--help').finished;
+    const groups = [...output.matchAll(/^(.*)Commands:\n((?: .*\n)+)/gm)].map(
+      ([, task = '', lines = '']) => [
+        task.trim(),
+        lines
+          .trimEnd()
+          .split('\n')
+          .map((line) => /^ {2}([a-z]+) {2,}\S/.exec(line)?.[1]),
+      ],
+    );
+    expect(groups).toEqual([
+      ['Basic', ['exec', 'elect', 'run']],
+      ['Inspection and Troubleshooting', ['ls', 'describe', 'watch', 'doctor', 'dashboard']],
+      [
+        'Repair and Maintenance',
+        ['release', 'revoke', 'resign', 'resize', 'pause', 'resume', 'trigger'],
+      ],
+      ['Cluster Component', ['operator', 'server', 'sidecar', 'probe']],
+      ['Setup and Development', ['dev', 'fence', 'completion']],
+    ]);
+    expect(output.split('\n').filter((line) => line.length > 80)).toEqual([]);
+  },
+);
+
 it('completion offers all names of a paginated list', async () => {
   const { output } = await run('__complete', 'elect', '');
   const names = output.split('\n').map((line) => line.split('\t')[0]);
@@ -119,7 +146,7 @@ it.each([
   [['ls', '--deadlocks='], [':4']],
   [['ls', '--kubeconfig=/et'], [':0']],
   [['--kubeconfig', ''], [':0']],
-  [['doc'], ['doctor\tcheck configuration, permissions, latency, locks', ':4']],
+  [['doc'], ['doctor\tcheck configuration, permissions, latency and locks', ':4']],
   [
     ['completion', 'f'],
     ['fish', ':4'],

@@ -8,6 +8,7 @@ import { Transport } from '../../../src/kube/transport/transport.ts';
 import { ApiServer } from '../../../src/testing/index.ts';
 import {
   createAuthority,
+  createIntermediateAuthority,
   createServingCertificate,
 } from '../../../harness/cluster/certificates.ts';
 import { kubeconfigOf } from '../../../harness/cluster/kubeconfig.ts';
@@ -270,4 +271,43 @@ it('the trailing dot of a hostname is omitted from the TLS server name', async (
   expect(await transport.request(version)).toMatchObject({ kind: 'done' });
   expect(proxy.targets).toEqual([`api.example.:${String(server.port)}`]);
   expect(server.greeted).toEqual(['api.example']);
+});
+
+describe('a cluster whose CA is an intermediate', async () => {
+  const intermediate = await createIntermediateAuthority(authority, 'cluster');
+  const transportTo = (server: NamedServer, more: object = {}): Promise<Transport> =>
+    transportOf({
+      server: `https://127.0.0.1:${String(server.port)}`,
+      'certificate-authority-data': encoded(intermediate.certificate),
+      ...more,
+    });
+
+  it.each([
+    ['HTTP/2', 100],
+    ['HTTP/1.1', 0],
+  ])('serves requests and watches over %s without the root CA', async (_, streams) => {
+    const transport = await transportTo(await startServer(intermediate, '127.0.0.1', streams));
+    expect(await transport.request(version)).toMatchObject({ kind: 'done' });
+    await expect(openWatch(transport)).resolves.toBeDefined();
+  });
+
+  it('is reachable through an HTTPS proxy that has a certificate of that CA', async () => {
+    const proxy = await httpProxy({ certificate: await createServingCertificate(intermediate) });
+    const transport = await transportTo(await startServer(intermediate, '127.0.0.1'), {
+      'proxy-url': `https://127.0.0.1:${String(proxy.port)}`,
+    });
+    expect(await transport.request(version)).toMatchObject({ kind: 'done' });
+    expect(proxy.targets).toHaveLength(1);
+  });
+
+  it.each([
+    ['the root CA', () => Promise.resolve(authority)],
+    ['another intermediate', () => createIntermediateAuthority(authority, 'other')],
+    ['another CA with the same name', () => createIntermediateAuthority(authority, 'cluster')],
+  ])('does not trust a server with a certificate of %s', async (_, issuer) => {
+    const server = await startServer(await issuer(), '127.0.0.1');
+    const transport = await transportTo(server);
+    expect(await transport.request(write)).toMatchObject({ kind: 'unknown', sent: false });
+    expect(server.paths).toEqual([]);
+  });
 });

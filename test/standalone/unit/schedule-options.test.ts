@@ -31,7 +31,11 @@ describe('the options of a job', () => {
     ],
     ['a cron expression of four fields', { cron: '0 3 * *', atMost: '1m' }, /minute, hour/],
     ['a cron field out of range', { cron: '61 * * * *', atMost: '1m' }, /minute, hour/],
-    ['a cron expression that never matches', { cron: '0 0 30 2 *', atMost: '1m' }, /never comes/],
+    [
+      'a cron expression that never matches',
+      { cron: '0 0 30 2 *', atMost: '1m' },
+      /never matches a date/,
+    ],
     ['an unknown time zone', { cron: '0 3 * * *', timeZone: 'Mars/Olympus', atMost: '1m' }, /IANA/],
     ['no atMost', { every: '1m' }, /atMost/],
     ['an atMost of 0', { every: '1m', atMost: 0 }, /atMost is 0: give '1s' to '168h'/],

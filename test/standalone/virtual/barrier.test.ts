@@ -257,7 +257,7 @@ describe('a barrier', () => {
   it('rejects invalid arguments without sending a request', async () => {
     const { world, time, a } = new World();
     for (const parties of [0, -1, 0.5, 501, Number.NaN]) {
-      expect(() => phase(a, parties)).toThrow(/from 1 to 500 parties/);
+      expect(() => phase(a, parties)).toThrow(/must have 1 to 500 parties/);
     }
     expect(await outcomeOf(phase(a).arrive({ timeout: -1 }))).toBe('INVALID_ARGUMENT');
     expect(await outcomeOf(phase(a).arrive({ signal: AbortSignal.abort() }))).toBe('ABORTED');

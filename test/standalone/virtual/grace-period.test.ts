@@ -38,7 +38,7 @@ async function contendedOnServer() {
   await cluster.advance('1s');
 
   const editSession = (method: string, body: string): void => {
-    const { session } = must(a.events.find((event) => event.type === 'session-started'));
+    const { session } = must(a.events.findLast((event) => event.type === 'session-started'));
     cluster.handler.handle({
       method,
       url: `/apis/coordination.k8s.io/v1/namespaces/default/leases/${session}`,
@@ -97,6 +97,16 @@ describe('after the holder loses its session, a lock on a lock server', () => {
   it('goes to the next waiter immediately if an administrator revoked the session', async () => {
     const { revokeSession, holdersAfter } = await contendedOnServer();
     revokeSession();
+    expect(await holdersAfter(1)).toEqual(['b']);
+  });
+
+  it("stays taken if an administrator revokes the former holder's next session", async () => {
+    const { deleteSession, revokeSession, stop, holdersAfter } = await contendedOnServer();
+    deleteSession();
+    expect(await holdersAfter(100)).toEqual(['a']);
+    revokeSession();
+    expect(await holdersAfter(100)).toEqual(['a']);
+    stop();
     expect(await holdersAfter(1)).toEqual(['b']);
   });
 

@@ -7,6 +7,7 @@ import {
   type RequestOutcome,
 } from '../../../src/primitives/schedule/pause-and-trigger.ts';
 import type { OnceOptions } from '../../../src/primitives/schedule/options.ts';
+import type { Lease } from '../../../src/protocol/lease.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
 import { type JobRunners, EVERY_MINUTE, UNTIL_FIRST_MS } from './world/job-runners.ts';
 import { MINUTE, must, on, rejection, sleep } from './world/helpers.ts';
@@ -183,13 +184,17 @@ describe('a manually triggered job', () => {
 });
 
 describe('the caller that triggers a job', () => {
-  const ask = async (crew: JobRunners): Promise<RequestOutcome> => {
+  const ask = async (
+    crew: JobRunners,
+    meanwhile?: (before: Lease) => void,
+  ): Promise<RequestOutcome> => {
     const { world } = crew;
     const { casContext } = adminTools(world);
-    const { now } = must(await world.time.settled(findJob(casContext, 'report')));
+    const { now, record } = must(await world.time.settled(findJob(casContext, 'report')));
     const request = { id: 'x', at: now() };
     const open = must(await world.time.settled(requestRun(casContext, 'report', request)));
-    return world.time.settled(awaitRun(casContext, 'report', open), 70_000);
+    meanwhile?.(record.lease);
+    return world.time.settled(awaitRun(casContext, record.lease, open), 70_000);
   };
 
   it('learns which process runs the job', async () => {
@@ -205,6 +210,24 @@ describe('the caller that triggers a job', () => {
     crew.start('b', HOURLY);
     await time.advance(10_000);
     expect(crew.done).toEqual([]);
+  });
+
+  it.each(['deleted', 'replaced'])('gets "missing" if the Lease is %s', async (how) => {
+    const { world, time, crew, a } = await withRunningJob(1_000, HOURLY);
+    await time.settled(a.close());
+    const outcome = await ask(crew, (before) => {
+      world.store.removeByHand('report');
+      if (how === 'replaced') world.store.create(before);
+    });
+    expect(outcome).toEqual({ kind: 'missing' });
+  });
+
+  it('gets "not-begun" if another caller withdraws the request', async () => {
+    const { world, time, crew, a } = await withRunningJob(1_000, HOURLY);
+    await time.settled(a.close());
+    const annotations = { 'schedule.leasehold.dev/request': null };
+    const outcome = await ask(crew, () => world.store.editByHand('report', { annotations }));
+    expect(outcome).toEqual({ kind: 'not-begun' });
   });
 
   it('shares a single run with other callers that trigger the job at the same time', async () => {

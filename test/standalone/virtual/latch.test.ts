@@ -213,7 +213,7 @@ describe('a latch', () => {
   it('rejects an invalid count without sending a request', async () => {
     const { world, a } = new World();
     for (const count of [0, -1, 0.5, 2e9, Number.NaN]) {
-      expect(() => imported(a, count)).toThrow(/counted down from 1/);
+      expect(() => imported(a, count)).toThrow(/count of a latch must be from 1/);
       expect(await outcomeOf(imported(a).countDown(count))).toBe('INVALID_ARGUMENT');
     }
     expect(world.requests).toEqual([]);

@@ -3,7 +3,7 @@ import { firstAbort } from '../../../src/util/abort.ts';
 import type { Fault } from '../sim/world/network.ts';
 import type { VirtualProcess } from '../sim/world/process.ts';
 import { failure } from '../unit/diagnostics.ts';
-import { FAILS, TTL, outcomeOf, on, rejection, sessionOf } from './world/helpers.ts';
+import { FAILS, FORBIDDEN, TTL, outcomeOf, on, rejection, sessionOf } from './world/helpers.ts';
 import { contended, locked } from './world/locked.ts';
 import { World } from './world/world.ts';
 
@@ -25,6 +25,17 @@ describe('a holder whose API requests fail', () => {
     // work time to stop.
     expect(time.now - lostAt).toBeGreaterThanOrEqual(TTL / 5);
     await time.settled(held.release());
+  });
+
+  it('learns which API error has cost it the lock and the leadership', async () => {
+    const { world, time, a } = new World();
+    const held = await time.settled(a.acquire('x'));
+    const term = await time.settled(a.election('led').acquire());
+    world.injectEach(on('a'), FORBIDDEN);
+    await time.advance(TTL);
+    for (const { signal } of [held, term]) {
+      expect(signal.reason).toEqual(failure('LOST', /in time \(.*403/));
+    }
   });
 
   it('keeps the lock for TTL/5 to stop its work, even if the outage ends right after the session expires', async () => {

@@ -11,6 +11,8 @@ export const GATE = { name: 'leasehold.dev/lock' };
  * Pod's default grace period plus a safety margin.
  */
 export const GRACE_MS = 40_000;
+/** The same time for a Pod that the operator has not seen running. */
+export const STARTUP_GRACE_MS = 330_000;
 
 /** A simulated cluster for Pods that request the lock `database`. The test acts as the scheduler and as the kubelet. */
 export class PodLockWorld extends OperatorWorld {
@@ -40,18 +42,22 @@ export class PodLockWorld extends OperatorWorld {
   }
 
   /** Starts a Pod that gets the lock. Also creates a Pod named `next`, which waits for the lock. */
-  async holderAndNext(options: Record<string, string> = {}): Promise<void> {
-    await this.gated('holder', options);
+  async holderAndNext(options: Record<string, string> = {}, spec = {}): Promise<void> {
+    await this.gated('holder', options, spec);
     await this.gated('next');
     await this.start('holder');
   }
 
-  /** Binds an ungated Pod to a node, and reports its container as running. */
-  async start(name: string): Promise<void> {
+  bind(name: string): void {
     const { store } = this.handler;
     const stored = store.get('pods', `default/${name}`);
     if (!stored || this.podNamed(name).isGated) throw new Error(`Pod ${name} cannot be scheduled`);
     store.put('pods', { ...stored, spec: { ...(stored.spec as object), nodeName: 'node' } });
+  }
+
+  /** Binds an ungated Pod to a node, and reports its container as running. */
+  async start(name: string): Promise<void> {
+    this.bind(name);
     const running = { startedAt: seconds(wallTimeOf(this.time)) };
     await this.report(name, {
       phase: 'Running',

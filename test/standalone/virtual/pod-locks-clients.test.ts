@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { changeLine } from '../../../src/admin/output/change-line.ts';
+import { unlistedPodsText } from '../../../src/admin/output/pod-lines.ts';
 import { listSnapshot } from '../../../src/inspect/list.ts';
 import { LiveView } from '../../../src/inspect/live-view.ts';
 import type { Requests } from '../../../src/kube/transport/transport.ts';
@@ -24,9 +25,9 @@ async function createJobs(count: number): Promise<string[]> {
 }
 
 /** The requests of a user who may not list or watch Pods at these paths. */
-function denying(paths: RegExp): Requests {
+function denying(paths: Pick<RegExp, 'test'>, status = 403): Requests {
   const { requests } = app;
-  const denial = Promise.resolve(refused(403, 'Forbidden', 'pods is forbidden'));
+  const denial = Promise.resolve(refused(status, '', 'no Pods'));
   return {
     request: (request) => (paths.test(request.path) ? denial : requests.request(request)),
     openWatch: (path, ...rest) => (paths.test(path) ? denial : requests.openWatch(path, ...rest)),
@@ -62,6 +63,12 @@ describe('a process that shares a lock with Pods', () => {
     ]);
     expect(status.waiting).toBe(11);
     expect(status.queue.map(({ podLock }) => podLock?.name)).toEqual(waiting);
+  });
+
+  test('sees in status() which container ends the hold of a Pod', async () => {
+    await world.holderAndNext({ until: 'exited:main' }, { restartPolicy: 'Never' });
+    const { holders } = await world.time.settled(app.leasehold.lock('database').status());
+    expect(holders).toMatchObject([{ podLock: { until: 'end', untilExited: 'main' } }]);
   });
 
   test('status() lists no Pods for a lock without Pods, and reports the token of a process', async () => {
@@ -131,6 +138,7 @@ async function watch(requests: Requests, lines: string[]): Promise<LiveView> {
       changed: (change) =>
         lines.push(changeLine(change, { namespaces: false }).split(/ +/).slice(1).join(' ')),
       listed: ignore,
+      podWatchFailed: (failure) => lines.push(failure ?? 'recovered'),
       stale: ignore,
       resumed: ignore,
     },
@@ -167,4 +175,32 @@ test('watch reports Pods by name, also beyond the queue, and is silent about the
       "waiting database Pod patient, place 8",
     ]
   `);
+});
+
+test.each([
+  [403, 'need the verb list'],
+  [429, 'cannot list Pods: the API server refused (429'],
+])('a list of Pods that fails with %i is explained by "%s"', async (status, text) => {
+  await world.holderAndNext();
+  const listing = listSnapshot(denying(/pods$/, status), app.host, { namespace: 'default' });
+  const { snapshot } = await world.time.settled(listing);
+  const facts = snapshot.lockNamed('default', 'database');
+  expect(facts && unlistedPodsText(snapshot.view(facts))).toContain(text);
+});
+
+test('a failing watch of Pods is reported once, and its stale Pods are not shown', async () => {
+  await world.holderAndNext();
+  let isFailing = false;
+  const lines: string[] = [];
+  const view = await watch(
+    denying({ test: (path) => isFailing && path.endsWith('/pods') }, 429),
+    lines,
+  );
+  isFailing = true;
+  await world.time.advance(300_000);
+  expect(view.snapshot().podLocks.listed).toBe('none');
+  isFailing = false;
+  await world.time.advance(60_000);
+  expect(view.snapshot().podLocks.listed).toBe('all');
+  expect(lines).toEqual([expect.stringContaining('cannot watch Pods'), 'recovered']);
 });

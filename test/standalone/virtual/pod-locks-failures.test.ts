@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { noResponse } from '../../../src/kube/outcome.ts';
 import type { KubeRequest } from '../../../src/kube/transport/transport.ts';
 import { electionLease, intercept, type TestOperator } from '../unit/operator-world.ts';
-import { GATE, GRACE_MS, noticesAbout, PodLockWorld } from './pod-lock-world.ts';
+import { GATE, GRACE_MS, noticesAbout, PodLockWorld, STARTUP_GRACE_MS } from './pod-lock-world.ts';
 
 let world: PodLockWorld;
 
@@ -10,7 +10,8 @@ beforeEach(() => {
   world = new PodLockWorld();
 });
 
-const isUngating = ({ method, path }: KubeRequest) => method === 'PATCH' && path.includes('/pods/');
+const isUngating = ({ method, path, query }: KubeRequest) =>
+  method === 'PATCH' && path.includes('/pods/') && !query?.dryRun;
 
 /** Holds back the operator's matching requests. The returned function delivers them. */
 function holdBack({ requests }: TestOperator, matches: (request: KubeRequest) => boolean) {
@@ -91,7 +92,7 @@ describe('Pod locks when operators fail', () => {
     await world.gated('other');
     await world.operate();
     await world.gated('web-0');
-    await world.time.advance(GRACE_MS + 1_000);
+    await world.time.advance(STARTUP_GRACE_MS + 1_000);
     await deliver();
     expect(world.ungated()).toEqual(['other']);
   });
@@ -119,7 +120,7 @@ describe('Pod locks when operators fail', () => {
     await operateWithStalePods();
     await world.operate();
     await world.holderAndNext();
-    await world.time.advance(3 * GRACE_MS);
+    await world.time.advance(2 * STARTUP_GRACE_MS);
     expect(world.entries()).toEqual(['holder', 'next']);
   });
 
@@ -178,7 +179,7 @@ describe('Pod locks when operators fail', () => {
     operator.stop();
     await world.remove('holder');
     await world.operate();
-    await world.time.advance(129_000);
+    await world.time.advance(419_000);
     expect(world.ungated()).toEqual([]);
     await world.time.advance(2_000);
     expect(world.ungated()).toEqual(['next']);

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { failures, intercept, type TestOperator } from '../unit/operator-world.ts';
-import { GATE, GRACE_MS, noticesAbout, PodLockWorld } from './pod-lock-world.ts';
+import { GRACE_MS, noticesAbout, PodLockWorld } from './pod-lock-world.ts';
 
 let world: PodLockWorld;
 let operator: TestOperator;
@@ -93,14 +93,6 @@ describe('Pods that take a lock by their label', () => {
     expect(world.ungated()).toHaveLength(100);
   });
 
-  test('keep the scheduling gates of other controllers', async () => {
-    await world.gated('job', {}, { schedulingGates: [{ name: 'kueue.x-k8s.io/admission' }, GATE] });
-    expect(world.podNamed('job')).toMatchObject({
-      isGated: false,
-      otherGates: ['kueue.x-k8s.io/admission'],
-    });
-  });
-
   test('stay gated if an option is invalid', async () => {
     await world.gated('job', { permits: 'three' });
     await world.time.advance(3_000);
@@ -126,7 +118,7 @@ describe('Pods that take a lock by their label', () => {
     await world.holderAndNext();
     await world.time.advance(60_000);
     await world.remove('holder');
-    await world.time.advance(3_000);
+    await world.time.advance(7_000);
     expect(noticesAbout(operator, 'next').at(-1)).toMatch(/^HolderMissing: Pod holder holds lock/);
     expect(noticesAbout(operator, 'holder')).not.toContainEqual(expect.stringMatching(/^Holder/));
   });
@@ -152,12 +144,12 @@ describe('Pods that take a lock by their label', () => {
     expect(noticesAbout(operator, 'job')).toEqual([expect.stringMatching(/^RunningWithoutLock/)]);
   });
 
-  test("stay gated with a warning if their number of permits differs from the holder's", async () => {
-    await world.gated('old', { permits: '2' });
+  test('stay gated with a warning if they state permits, and the holder does not', async () => {
+    await world.gated('old');
     await world.gated('new', { permits: '3' });
     await world.time.advance(3_000);
     expect(world.ungated()).toEqual(['old']);
-    expect(noticesAbout(operator, 'new')[0]).toMatch(/^PermitsDisagree: .*3 permits.*2 permits/);
+    expect(noticesAbout(operator, 'new')[0]).toMatch(/^PermitsDisagree: .*3 permits.*no permits/);
     await finish('old');
     expect(world.ungated()).toEqual(['new']);
   });
@@ -236,12 +228,13 @@ describe('the hold of a Pod', () => {
     expect(world.entries()).toEqual(['next', 'last']);
   });
 
-  test('ends `at-most` after the ungating, even if the operator restarts', async () => {
+  test('ends `at-most` after the start, even if the operator restarts', async () => {
     await world.gated('first');
     await world.gated('limited', { 'at-most': '10m' });
     await world.gated('next');
     await world.time.advance(900_000);
     await finish('first');
+    await world.start('limited');
     await world.time.advance(300_000);
     operator.stop();
     await world.operate();

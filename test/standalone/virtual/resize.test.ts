@@ -216,7 +216,7 @@ describe('the number of permits that processes declare for a semaphore', () => {
     const [key = '', text = ''] = entries.find(([name]) => name.startsWith(QUEUE_PREFIX)) ?? [];
     world.store.editByHand('gpu', { annotations: { [key]: text.replace('of=2', 'of=3') } });
     expect(await time.settled(rejection(findSemaphore(casContext, 'gpu')))).toEqual(
-      failure('INVALID_ARGUMENT', /state different numbers .* 2 \(a-.*\) and 3 \(b-/),
+      failure('INVALID_ARGUMENT', /are configured with different numbers .* 2 \(a-.*\) and 3 \(b-/),
     );
     expect(await world.snapshot(3)).toMatchObject({ stated: 3, limit: 3 });
     b.crash();

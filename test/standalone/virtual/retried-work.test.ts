@@ -217,8 +217,8 @@ describe('ScheduledJob.tryRun', () => {
 
 describe('the retry options of a job', () => {
   it.each([
-    [{ retries: -1 }, 'retries is a whole number from 0 to 100'],
-    [{ retries: 1.5 }, 'retries is a whole number from 0 to 100'],
+    [{ retries: -1 }, 'retries must be a whole number from 0 to 100'],
+    [{ retries: 1.5 }, 'retries must be a whole number from 0 to 100'],
     [{ retries: 1, backoff: '10m' }, 'before atMost is over'],
     [{ retries: 1, cron: '* * * * *', backoff: '1m' }, 'before the next tick'],
   ] as const)(

@@ -225,7 +225,9 @@ describe('a semaphore', () => {
     await using cluster = new TestCluster();
     const { leasehold } = cluster.process('a');
     for (const permits of [0, 1.5, 1_000_001]) {
-      expect(() => leasehold.semaphore('gpu', { permits })).toThrow(/from 1 to 1,000,000 permits/);
+      expect(() => leasehold.semaphore('gpu', { permits })).toThrow(
+        /must have 1 to 1,000,000 permits/,
+      );
     }
   });
 });

@@ -339,3 +339,20 @@ async function take({ time }: ServerWorld, by: VirtualProcess): Promise<void> {
   const { session, id } = told.lock.holders[0] ?? {};
   await time.settled(locks.query({ what: 'take', name, session, id }, name));
 }
+
+it.each([
+  ['connected', []],
+  ['between two connections', [{ why: 'a lock server may still have holds of this session' }]],
+])(
+  'a client that closes while %s counts only a sent goodbye as acknowledged',
+  async (state, abandoned) => {
+    const { world, time, a, held } = await withHolder();
+    await time.settled(held.release());
+    if (state !== 'connected') {
+      for (const pipe of world.connections.openOf(a.host)) pipe.close(pipe.near, 'reset');
+    }
+    await time.advance(5);
+    await time.settled(a.close());
+    expect(a.eventsOf('void')).toMatchObject(abandoned);
+  },
+);

@@ -402,7 +402,7 @@ describe('shards', () => {
     const running = shards.run(() => undefined);
     expect(await rejection(shards.run(() => undefined))).toMatchObject({ code: 'REENTRANT' });
     for (const count of [3, 0, 1.5, 10_001, Number.NaN]) {
-      expect(() => a.shards.shards('orders', { count })).toThrow(/shards/);
+      expect(() => a.shards.shards('orders', { count })).toThrow(/shard count must be/);
     }
     await time.settled(a.close(), 20_000);
     await time.settled(running);

@@ -113,7 +113,9 @@ describe('a job run that an application starts through the sidecar', () => {
   test('can finish while the sidecar shuts down', async () => {
     await a.request(`${START}&id=a`);
     const closed = a.sidecar.close().then(() => a.process.leasehold.close());
-    expect((await a.request('PUT /jobs/x/a')).releaseRequested).toBe('the sidecar ends');
+    expect((await a.request('PUT /jobs/x/a')).releaseRequested).toBe(
+      'the sidecar is shutting down',
+    );
     await a.request('DELETE /jobs/x/a');
     await cluster.settled(closed);
     expect(lastRun()?.outcome).toBe('done');

@@ -232,7 +232,10 @@ describe('a sidecar that shuts down', () => {
     const closing = sidecar.close();
     const next = other.leasehold.lock('x').acquire();
     expect(await waiting).toMatchObject({ status: 503, code: 'CLOSED' });
-    expect(await longPoll).toMatchObject({ status: 200, releaseRequested: 'the sidecar ends' });
+    expect(await longPoll).toMatchObject({
+      status: 200,
+      releaseRequested: 'the sidecar is shutting down',
+    });
     expect(await call('POST /locks/z')).toMatchObject({ status: 503, code: 'CLOSED' });
     await call('DELETE /locks/y/b');
     await cluster.advance('3s');

@@ -17,6 +17,8 @@ Deployment leasehold-operator:
           - key: dedicated
             operator: Exists
             effect: NoSchedule
+          - { key: node.kubernetes.io/not-ready, tolerationSeconds: 10 }
+          - { key: node.kubernetes.io/unreachable, tolerationSeconds: 10 }
         affinity:
           podAntiAffinity:
             preferredDuringSchedulingIgnoredDuringExecution:

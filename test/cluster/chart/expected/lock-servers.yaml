@@ -86,6 +86,8 @@ Deployment leasehold-server-users:
           - key: dedicated
             operator: Exists
             effect: NoSchedule
+          - { key: node.kubernetes.io/not-ready, tolerationSeconds: 10 }
+          - { key: node.kubernetes.io/unreachable, tolerationSeconds: 10 }
         affinity:
           nodeAffinity:
             requiredDuringSchedulingIgnoredDuringExecution:

@@ -10,8 +10,10 @@ import { client } from '../../../../harness/cluster/helpers.ts';
 import { chart } from '../../../../harness/helm/helm.ts';
 import { Program, eventually } from '../../../../harness/process/program.ts';
 import { LONG_TERM } from '../../../../harness/util/durations.ts';
+import { onlyIf } from '../../../support/conditions.ts';
 import { useTools } from '../fixture.ts';
 import { ChartCluster } from '../installed.ts';
+import { ADMISSION, canMutate } from './admission.ts';
 import {
   CONTAINER,
   OTHER_GATE,
@@ -121,16 +123,13 @@ function ungated(namespace: string, { metadata }: Pod): Promise<Pod> {
   });
 }
 
-/** Two Pods in different namespaces share a lock. The first Pod also has another controller's gate. */
+/** Two Pods in different namespaces share a lock. */
 async function expectPodsToTakeTurns(operator: Program, lock: string): Promise<void> {
   const labels = { 'leasehold.dev/lock': lock };
   const subject = { kind: 'ServiceAccount', name: 'default', namespace: shop } as const;
   await site.cluster.grant(billing, subject, applicationRules());
-  const first = await ungated(
-    billing,
-    await create(billing, { labels, gates: [OTHER_GATE, LOCK_GATE] }),
-  );
-  expect(gatesOf(first)).toEqual([OTHER_GATE]);
+  const spec = { terminationGracePeriodSeconds: 0 };
+  const first = await ungated(billing, await create(billing, { labels, spec }));
   const annotations = { [LOCK_NAMESPACE_ANNOTATION]: billing };
   const waiter = await create(shop, { labels, annotations, spec: RICH_SPEC });
   await site.cluster.expect('DELETE', podsPath(billing, first.metadata.name));
@@ -172,13 +171,58 @@ describe('in all namespaces, the operator', () => {
     [{ annotations: null }, 'this annotation'],
     [{ finalizers: ['example.com/other'] }, 'the finalizers'],
     [{ finalizers: null }, 'the finalizers'],
-    [{ ownerReferences: [{ ...OWNER, uid: 'other' }] }, 'the finalizers, owners'],
-    [{ ownerReferences: null }, 'the finalizers, owners'],
-    [{ generateName: 'other-' }, 'the finalizers, owners or other metadata'],
+    [{ ownerReferences: [{ ...OWNER, uid: 'other' }] }, 'the owners'],
+    [{ ownerReferences: null }, 'the owners'],
+    [{ generateName: 'other-' }, 'the owners or other metadata'],
   ])('cannot patch the metadata with %j, although others can', async (metadata, what) => {
     expect(await rejectionOf({ metadata })).toContain(`may not change ${what}`);
     expect(await rejection(site.cluster, 'PATCH', target, { metadata })).toBeUndefined();
   });
+
+  test('can add its finalizer only to a Pod without a grace period, and remove it from any Pod', async () => {
+    const others = { finalizers: ['example.com/keep'] };
+    const both = { finalizers: [...others.finalizers, 'leasehold.dev/lock'] };
+    const pathOf = async (metadata: object, terminationGracePeriodSeconds: number) => {
+      const spec = { terminationGracePeriodSeconds };
+      return podsPath(shop, (await create(shop, { ...PLAIN, metadata, spec })).metadata.name);
+    };
+    expect(await rejectionOf({ metadata: both }, await pathOf(others, 0))).toBeUndefined();
+    expect(await rejectionOf({ metadata: both }, await pathOf(others, 1))).toContain('only to a');
+    const path = await pathOf(both, 1);
+    expect(await rejectionOf({ metadata: others }, path)).toBeUndefined();
+    expect(await rejectionOf({ metadata: { finalizers: null } }, path)).toContain('the finalizers');
+  });
+
+  onlyIf(canMutate).test(
+    'can update Pods once a mutating policy has the matchCondition of the rejection',
+    async () => {
+      const namespace = await namespaceForPods(site.cluster);
+      const { name } = (await create(namespace, { ...PLAIN, labels: { app: 'a' } })).metadata;
+      const rule = { apiGroups: [''], apiVersions: ['v1'], resources: ['pods'] };
+      const addLabel = "[JSONPatch{op: 'add', path: '/metadata/labels/team', value: 'data'}]";
+      await site.cluster.expect('POST', `${ADMISSION}/mutatingadmissionpolicies`, {
+        metadata: { name },
+        spec: {
+          reinvocationPolicy: 'Never',
+          matchConstraints: {
+            resourceRules: [{ ...rule, operations: ['UPDATE'], resourceNames: [name] }],
+          },
+          mutations: [{ patchType: 'JSONPatch', jsonPatch: { expression: addLabel } }],
+        },
+      });
+      const binding = { metadata: { name }, spec: { policyName: name } };
+      await site.cluster.expect('POST', `${ADMISSION}/mutatingadmissionpolicybindings`, binding);
+      const patch = { metadata: { annotations: { [FENCE_ANNOTATION]: '1' } } };
+      const update = () => rejectionOf(patch, podsPath(namespace, name));
+
+      const message = await eventually('the mutation', update);
+      const [, expression] = /A mutating webhook or policy .* "(.*)"$/.exec(message) ?? [];
+      await site.cluster.expect('PATCH', `${ADMISSION}/mutatingadmissionpolicies/${name}`, {
+        spec: { matchConditions: [{ name: 'not-leasehold', expression }] },
+      });
+      await eventually('the condition', async () => (await update()) === undefined);
+    },
+  );
 
   test('cannot change a Pod that requests no lock', async () => {
     const { metadata } = await create(shop, PLAIN);

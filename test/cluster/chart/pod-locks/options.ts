@@ -9,12 +9,37 @@ const VALUES = {
     invalid: [...NOT_NUMBERS, 'three', '1000001', '10000000', '9'.repeat(30)],
   },
   mode: { valid: ['read', 'write'], invalid: ['', 'Read', 'shared', 'read\n', '"read"'] },
-  until: { valid: ['ready', 'end'], invalid: ['', 'Ready', 'ready ', 'true'] },
+  until: {
+    valid: ['ready', 'end'],
+    invalid: [
+      '',
+      'Ready',
+      'ready ',
+      'true',
+      'exited',
+      'exited:',
+      'exited:Main',
+      'exited: main',
+      'exited:other',
+      'exited:main',
+    ],
+  },
   'at-most': {
-    valid: ['1s', '90s', '10m', '2h', '2147483s', '35791m', '596h'],
+    valid: [
+      '1s',
+      '90s',
+      '10m',
+      '2h',
+      '2147483s',
+      '35791m',
+      '596h',
+      '1h30m',
+      '1h05m0s',
+      '596h31m23s',
+    ],
     invalid: [
       ...NOT_NUMBERS.map((count) => `${count}s`),
-      ...['', '10', '500ms', '1d', '1h30m', '10M', '10m\n'],
+      ...['', '10', '500ms', '1d', '30m1h', '0h30m', '1h30', '596h31m24s', '10M', '10m\n'],
       ...['2147484s', '35792m', '597h', '9999999h', `${'9'.repeat(30)}s`],
     ],
   },
@@ -30,7 +55,7 @@ function each(kind: 'valid' | 'invalid'): Texts[] {
   );
 }
 
-function prefixed(options: Texts): Texts {
+export function prefixed(options: Texts): Texts {
   return Object.fromEntries(
     Object.entries(options).map(([name, value]) => [`leasehold.dev/${name}`, value]),
   );

@@ -7,13 +7,12 @@ import {
   MODE_ANNOTATION,
   parseRequest,
 } from '../../../../src/protocol/pod-lock/request.ts';
-import { isBefore, serverVersion } from '../../../../harness/cluster/version.ts';
 import { chart } from '../../../../harness/helm/helm.ts';
 import { eventually } from '../../../../harness/process/program.ts';
 import { onlyIf } from '../../../support/conditions.ts';
-import { sharedCluster } from '../../../../harness/cluster/shared.ts';
 import { useTools } from '../fixture.ts';
 import { ChartCluster } from '../installed.ts';
+import { canMutate } from './admission.ts';
 import { INVALID_OPTIONS, VALID_OPTIONS } from './options.ts';
 import {
   CONTAINER,
@@ -29,7 +28,6 @@ import {
   type PodOptions,
 } from './pods.ts';
 
-const canMutate = !isBefore(await serverVersion(await sharedCluster()), '1.36');
 const LABELS = { [LOCK_LABEL]: 'database' };
 const LEASES = { apiGroups: ['coordination.k8s.io'], resources: ['leases'] };
 
@@ -58,6 +56,8 @@ beforeAll(async () => {
   };
   for (const namespace of [manual, automatic]) {
     await untilRejected(cluster, 'POST', podsPath(namespace), newPod({ labels: {} }));
+    const unnamed = newPod({ labels: { [LOCK_LABEL]: '' } });
+    await untilRejected(cluster, 'POST', podsPath(namespace), unnamed);
   }
   const { metadata } = await create(manual, PLAIN);
   const patch = { metadata: { labels: LABELS } };
@@ -109,13 +109,23 @@ describe('a new Pod', () => {
     expect({ invalid: await rejectionOfNew({ labels }) }).toEqual(parseRequest(manual, labels, {}));
   });
 
-  test('is rejected if it already has a fencing token', async () => {
-    expect(await rejectionOfNew({ annotations: { [FENCE_ANNOTATION]: '7' } })).toContain(
-      'leasehold.dev/fence is "7": remove it',
-    );
+  test('is accepted with the fencing token of a backup, but only with the gate', async () => {
+    const annotations = { [FENCE_ANNOTATION]: '7' };
+    expect(await rejectionOfNew({ annotations })).toBeUndefined();
+    expect(await rejectionOfNew({ annotations, gates: [] })).toContain('no scheduling gate');
   });
 
-  test('is neither checked nor changed in a namespace that no operator watches', async () => {
+  test('is rejected with nodeName, and accepted with the nodeSelector of the message', async () => {
+    for (const namespace of [manual, automatic]) {
+      expect(await rejectionOfNew({ gates: [], spec: { nodeName: 'a' } }, namespace)).toContain(
+        'nodeSelector: { kubernetes.io/hostname: "a" }',
+      );
+    }
+    const spec = { nodeSelector: { 'kubernetes.io/hostname': 'a' } };
+    expect(await rejectionOfNew({ spec })).toBeUndefined();
+  });
+
+  test('is neither rejected nor changed in a namespace that no operator watches', async () => {
     expect(gatesOf(await create(unwatched, { gates: [] }))).toEqual([]);
     expect(await rejectionOfNew({ labels: {} }, unwatched)).toBeUndefined();
   });
@@ -137,8 +147,19 @@ describe('the policy and the operator', () => {
 
   test.each(INVALID_OPTIONS)('both reject %j with the same message', async (annotations) => {
     const invalid = await rejectionOfNew({ annotations });
-    expect(parseRequest(manual, LABELS, annotations)).toStrictEqual({ invalid });
+    const spec = { containers: [CONTAINER] };
+    expect(parseRequest(manual, LABELS, annotations, spec)).toStrictEqual({ invalid });
   });
+
+  test.each(['Never', 'OnFailure'])(
+    'both accept until: exited with restartPolicy %s',
+    async (restartPolicy) => {
+      const annotations = { 'leasehold.dev/until': 'exited:main' };
+      const spec = { containers: [CONTAINER], restartPolicy };
+      expect(parseRequest(manual, LABELS, annotations, spec)).toHaveProperty('name');
+      expect(await rejectionOfNew({ annotations, spec })).toBeUndefined();
+    },
+  );
 
   test('an option that is too long to quote is rejected with its fix', async () => {
     expect(await rejectionOfNew({ annotations: { [MODE_ANNOTATION]: 'x'.repeat(100_000) } })).toBe(

@@ -1,7 +1,7 @@
 import { DirectRequests } from '../../../../src/testing/virtual/direct-requests.ts';
-import { VirtualHost } from '../../../../src/testing/virtual/host.ts';
+import { VirtualHost, wallTimeOf } from '../../../../src/testing/virtual/host.ts';
 import type { KubeRequest } from '../../../../src/kube/transport/transport.ts';
-import type { OperatorWorld } from '../../../standalone/unit/operator-world.ts';
+import { seconds, type OperatorWorld } from '../../../standalone/unit/operator-world.ts';
 import { newPod, podsPath, type Texts } from './pods.ts';
 
 const NAMESPACE = 'default';
@@ -30,6 +30,16 @@ export class TestPods {
     const patch = { method: 'PATCH', contentType: 'application/merge-patch+json' } as const;
     await this.#send({ ...patch, path, body: { spec: { nodeName: 'node' } } });
     await this.#send({ ...patch, path: `${path}/status`, body: { status: { phase: 'Running' } } });
+  }
+
+  /** Marks the Pod as the node controller does if its node is not ready. */
+  loseNode(name: string): Promise<void> {
+    const lastTransitionTime = seconds(wallTimeOf(this.#world.time));
+    const conditions = [
+      { type: 'Ready', status: 'False', lastTransitionTime },
+      { type: 'ContainersReady', status: 'True' },
+    ];
+    return this.#world.patch(`${podsPath(NAMESPACE, name)}/status`, { status: { conditions } });
   }
 
   delete(name: string, gracePeriodSeconds: number): Promise<void> {

@@ -24,6 +24,8 @@ export interface GroundTruth {
   isRelied(sessionUid: string): boolean;
   /** Whether this lock entry is still in use: its process holds or awaits the lock, and has a valid session. */
   isEntryCurrent(entry: Entry): boolean;
+  /** The resourceVersion of the write that added this waiter to its queue. */
+  joinedAt(waiter: Entry): bigint | undefined;
 }
 
 const RECORDS = new WeakMap<Lease, LockRecord>();
@@ -67,7 +69,9 @@ function checkRecord(
     // Find a remaining waiter that should have got the lock first. If the new holder was never in the queue, every
     // remaining waiter qualifies.
     const passed = before?.queue.find(
-      (other) => waiting.has(other.id) && (!own || isBefore(other, own)),
+      (other) =>
+        waiting.has(other.id) &&
+        (!own || (isBefore(other, own) && !joinedDuringHandover(other, entry, before, truth))),
     );
     if (!passed) continue;
     throw new Violation('queue-order', `${lock}: ${entry.id} was granted before ${passed.id}`);
@@ -77,6 +81,22 @@ function checkRecord(
     if (known.has(entry.id) || truth.ownerOf(entry.sessionUid) !== undefined) continue;
     throw new Violation('unconfirmed', `${lock}: ${entry.id} names session ${entry.session}`);
   }
+}
+
+/**
+ * Whether the waiter joined after the version on which an exclusive holder decided this grant. Only a handover patch
+ * can be written after such a join, and it is ordered before that join.
+ */
+function joinedDuringHandover(
+  waiter: Entry,
+  { fence }: Entry,
+  { holders }: LockRecord,
+  truth: GroundTruth,
+): boolean {
+  const joinedAt = truth.joinedAt(waiter);
+  if (holders[0]?.mode !== 'exclusive' || fence === undefined || joinedAt === undefined)
+    return false;
+  return joinedAt >= fence;
 }
 
 /**

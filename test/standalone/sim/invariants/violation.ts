@@ -24,6 +24,8 @@ export type Invariant =
   | 'ungranted'
   /** A Pod has at most one entry in a lock. While no faults are injected, it has an entry in only one lock. */
   | 'queued-twice'
+  /** The diagnosis reports each Pod that runs without its lock or blocks a waiter without working, and no other. */
+  | 'diagnosis'
   /** An election counts each change of leader exactly once. */
   | 'transitions'
   /** No client of a lock server loses a lock while no faults are injected. */

@@ -43,6 +43,7 @@ export class GatedPod implements CheckedPod {
   readonly #listeners = new Map<Moment, () => void>();
   #state: 'unscheduled' | 'scheduled' | 'stopped' = 'unscheduled';
   #ungatedAt = Infinity;
+  #startedAt = Infinity;
   #wasReady = false;
   #run = 0;
   #status = { phase: 'Pending', isReady: false, state: { waiting: {} } as object };
@@ -89,7 +90,7 @@ export class GatedPod implements CheckedPod {
 
   get isHoldOver(): boolean {
     const { untilReady, atMostSeconds = Infinity } = this.spec;
-    const isLimitReached = this.#world.time.now >= this.#ungatedAt + atMostSeconds * 1_000;
+    const isLimitReached = this.#world.time.now >= this.#startedAt + atMostSeconds * 1_000;
     return this.hasStopped || (untilReady && this.#wasReady) || isLimitReached;
   }
 
@@ -135,6 +136,7 @@ export class GatedPod implements CheckedPod {
     const dice = this.#dice;
     const duration = this.spec.runs[this.#run] ?? 0;
     this.#run += 1;
+    this.#startedAt = Math.min(this.#startedAt, this.#world.time.now);
     this.#world.note(`Pod ${this.name}`, 'started');
     this.reach(this.#run === 1 ? 'started' : 'restarted');
     this.#report({ phase: 'Running', isReady: false, state: { running: {} } });
@@ -188,7 +190,15 @@ export class GatedPod implements CheckedPod {
 
 /** Returns a patch of the status, as a kubelet sends it. */
 export function statusOf(phase: string | undefined, ready: boolean, state: object): object {
-  const container = { name: CONTAINER, image: 'x', imageID: 'x', ready, restartCount: 0, state };
+  const container = {
+    name: CONTAINER,
+    containerID: 'containerd://1',
+    image: 'x',
+    imageID: 'x',
+    ready,
+    restartCount: 0,
+    state,
+  };
   const conditions = [{ type: 'Ready', status: ready ? 'True' : 'False' }];
   return { status: { phase, conditions, containerStatuses: [container] } };
 }

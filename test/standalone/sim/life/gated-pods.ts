@@ -5,6 +5,7 @@ import type { StoreEvent } from '../../../../src/testing/api-server/object-store
 import { textAt } from '../../../../src/testing/api-server/object.ts';
 import { DirectClient } from '../../../../src/testing/virtual/direct-requests.ts';
 import { POD_FAULTS } from '../faults/pods.ts';
+import { PodDiagnosisChecker } from '../invariants/pod-diagnosis.ts';
 import { LOCK_NAMESPACE, PodHoldChecker } from '../invariants/pod-holds.ts';
 import type { Dice } from '../world/dice.ts';
 import type { World } from '../world/world.ts';
@@ -18,6 +19,8 @@ const FAULTS = Object.entries(POD_FAULTS).map(([kind, fault]) => ({ kind, ...fau
 const FORBIDDEN_POD_MS = 20_000;
 /** The interval at which Pods that have stopped may be deleted. */
 const CLEANUP_MS = 3_000;
+/** The operator's margin for a holder that it has not seen running. */
+const STARTUP_MARGIN_MS = 300_000;
 
 /** Creates Pods that request locks, injects their faults, and reports their writes to the checker. */
 export class GatedPods {
@@ -29,6 +32,8 @@ export class GatedPods {
   readonly #pods = new Map<string, GatedPod>();
   /** The Pods that have not stopped yet. */
   readonly #active = new Set<GatedPod>();
+  /** When each holder was first seen stopped, without its kubelet's confirmation in the API server. */
+  readonly #unconfirmedSince = new Map<GatedPod, number>();
 
   constructor(world: World, dice: Dice, handler: ApiHandler) {
     this.#world = world;
@@ -36,6 +41,10 @@ export class GatedPods {
     this.#handler = handler;
     this.checker = new PodHoldChecker(world.invariants, world.margins);
     handler.store.subscribe((event) => world.check(() => this.#onEvent(event)));
+    const diagnosis = new PodDiagnosisChecker(handler.store, this.#pods, world.time);
+    handler.store.subscribe(({ storage }) => {
+      if (storage === 'pods') world.check(() => diagnosis.check());
+    });
   }
 
   get haveAllStopped(): boolean {
@@ -44,6 +53,17 @@ export class GatedPods {
       this.#active.delete(pod);
     }
     return true;
+  }
+
+  /** Whether one of these locks may rightly be idle, because the operator waits for the margin of a holder. */
+  isWithinMargin(locks: readonly string[], now: number): boolean {
+    const unconfirmed = locks
+      .flatMap((lock) => this.checker.podsIn(lock, 'holders'))
+      .flatMap(({ uid }) => this.#pods.get(uid) ?? [])
+      .filter((pod) => pod.hasStopped && !(pod.object.exists && pod.isReporting));
+    const since = this.#unconfirmedSince;
+    for (const pod of unconfirmed) if (!since.has(pod)) since.set(pod, now);
+    return unconfirmed.some((pod) => now - (since.get(pod) ?? now) < STARTUP_MARGIN_MS);
   }
 
   /** Creates a Pod with random options, apart from those given. */

@@ -9,7 +9,7 @@ import { mutate } from './mutant.ts';
 import { MUTANTS } from './rules/index.ts';
 
 const protocol = readFileSync('docs/protocol.md', 'utf8');
-const pages = words(protocol + readFileSync('docs/server-protocol.md', 'utf8'));
+const pages = words(protocol + readFileSync('docs/design/server-protocol.md', 'utf8'));
 const quotes = MUTANTS.flatMap(({ name, rule }) =>
   rule.split(' / ').map((quote) => ({ name, quote })),
 );

@@ -27,7 +27,8 @@ const SETTLE_MS = 10_000;
 const IDLE_MS = 130_000;
 /** How long a lock may be awaited but not used. It covers the operator's longest backoff and a grace period. */
 const MAX_IDLE_MS = 120_000;
-const DRAIN_TIMEOUT_MS = 900_000;
+/** Covers the margins of several holders that are deleted before they start. */
+const DRAIN_TIMEOUT_MS = 3_600_000;
 /** The operator sweeps every five minutes, and needs several sweeps to remove what a crashed process has left. */
 const CLEANUP_TIMEOUT_MS = 1_500_000;
 
@@ -65,8 +66,10 @@ class PodLockCluster {
 
   async run(): Promise<void> {
     const world = this.#world;
+    let lastMarginAt = 0;
     const calm = new FaultFreeChecker(world, (now, since) => {
-      world.progress.check(now, since, MAX_IDLE_MS);
+      if (this.#pods.isWithinMargin([...LOCKS, SEMAPHORE.name], now)) lastMarginAt = now;
+      world.progress.check(now, Math.max(since, lastMarginAt), MAX_IDLE_MS);
     });
     calm.since = world.time.now;
     this.#operators.start();

@@ -226,7 +226,7 @@ function dropResponse(outcome: Outcome<unknown>): void {
 /** The 403 response of an API server that has not loaded its RBAC rules yet. */
 function forbidden({ process, verb, name }: SentRequest): Outcome<never> {
   const what = `leases.coordination.k8s.io "${name}" is forbidden`;
-  const message = `${what}: User "${process}" cannot ${verb} resource "leases"`;
+  const message = `${what}: User "${process}" cannot ${verb} resource "leases" in API group "coordination.k8s.io"`;
   return refusal({ kind: 'refuse', status: 403, reason: 'Forbidden', message });
 }
 

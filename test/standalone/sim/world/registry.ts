@@ -1,5 +1,5 @@
 import type { Entry } from '../../../../src/protocol/entry.ts';
-import type { Lease } from '../../../../src/protocol/lease.ts';
+import { versionOf, type Lease } from '../../../../src/protocol/lease.ts';
 import { HOLDER_PREFIX, QUEUE_PREFIX } from '../../../../src/protocol/record.ts';
 import { isSessionRevoked, isSession } from '../../../../src/protocol/session-lease.ts';
 import type { Session } from '../../../../src/session/session.ts';
@@ -34,6 +34,8 @@ export class Registry implements GroundTruth {
   readonly #takenFences = new Map<string, bigint>();
   readonly #everStolen = new Set<string>();
   readonly #revived = new Set<string>();
+  /** The resourceVersion at which each waiter last joined a queue, keyed by attempt id. */
+  readonly #joinedAt = new Map<string, bigint>();
   readonly #podSessions = new Set<string>();
 
   constructor(time: VirtualTime) {
@@ -117,6 +119,10 @@ export class Registry implements GroundTruth {
     return this.#sessions.get(entry.sessionUid)?.session.isCurrent(entry.id) ?? false;
   }
 
+  joinedAt(waiter: Entry): bigint | undefined {
+    return this.#joinedAt.get(waiter.id);
+  }
+
   /** Whether the process that made this lock attempt still considers the attempt's session valid. */
   isAttemptRelied(attempt: string): boolean {
     const known = this.#ofAttempt(attempt);
@@ -161,6 +167,7 @@ export class Registry implements GroundTruth {
 
   /** Called for each write of a Lease. For a manual action, records the removed holders and the revoked session. */
   wrote({ before, after, process }: Write): void {
+    if (after) this.#recordJoins(before, after);
     for (const id of holdersOf(after)) {
       if (!holdersOf(before).includes(id)) this.#stolen.delete(id);
     }
@@ -179,6 +186,13 @@ export class Registry implements GroundTruth {
     const { uid = '' } = before.metadata;
     const isEnded = before.spec?.holderIdentity && after && !after.spec?.holderIdentity;
     if (isEnded && isTarget(uid)) this.#stolen.add(uid);
+  }
+
+  #recordJoins(before: Lease | undefined, after: Lease): void {
+    for (const key of Object.keys(after.metadata.annotations ?? {})) {
+      if (!key.startsWith(QUEUE_PREFIX) || before?.metadata.annotations?.[key]) continue;
+      this.#joinedAt.set(key.slice(QUEUE_PREFIX.length), versionOf(after));
+    }
   }
 
   #names(lease: Lease | undefined, id: string): boolean {

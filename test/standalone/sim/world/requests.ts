@@ -93,7 +93,9 @@ export class SimulatedRequests extends ProcessRequests {
       case 'replace':
         return store.replace(body as Lease, writer);
       case 'patch':
-        return store.patch(name, body as LeasePatch, writer);
+        return Array.isArray(body)
+          ? store.jsonPatch(name, body, writer)
+          : store.patch(name, body as LeasePatch, writer);
       case 'remove':
         return store.remove(
           name,

@@ -1,6 +1,9 @@
 import type { Lease } from '../../../../src/protocol/lease.ts';
 import type { LeasePatch } from '../../../../src/kube/lease/lease-api.ts';
 import type { LeaseOutcome, Outcome } from '../../../../src/kube/outcome.ts';
+import type { PatchOperation } from '../../../../src/protocol/handover-patch.ts';
+import { jsonPatch } from '../../../../src/testing/api-server/patch.ts';
+import { unlessThrown } from '../../../../src/util/errors.ts';
 import { conflict, done, invalid, notFound, refused } from './responses.ts';
 import { FieldOwners } from './field-owners.ts';
 import { frozen, isSame, jsonOf, merged } from './objects.ts';
@@ -160,6 +163,15 @@ export class LeaseStore {
     const mismatch = mismatchOf(lease, { resourceVersion });
     if (mismatch) return mismatch;
     return this.#change(stored, merged(lease, patch) as Lease, writer);
+  }
+
+  /** An RFC 6902 JSON patch. */
+  jsonPatch(name: string, operations: readonly PatchOperation[], writer = LEASEHOLD): LeaseOutcome {
+    const stored = this.#leases.get(name);
+    if (!stored) return notFound(name);
+    const patched = unlessThrown(() => jsonPatch({ ...stored.lease }, operations));
+    if (!patched) return refused(422, 'Invalid', 'the server rejected our request');
+    return this.#change(stored, patched as Lease, writer);
   }
 
   remove(name: string, conditions: Conditions, writer = LEASEHOLD): Outcome<unknown> {

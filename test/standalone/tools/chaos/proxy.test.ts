@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { CLEAR, FaultProxy } from '../../../cluster/chaos/proxy.ts';
+import { CLEAR, FaultProxy } from '../../../../harness/cluster/fault-proxy.ts';
 
 let server: Server;
 let proxy: FaultProxy;

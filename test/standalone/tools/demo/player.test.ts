@@ -17,7 +17,7 @@ function moment(worker: string, kind: 'open' | 'read'): WorkerStep {
 
 it("a demo button injects its fault between a worker's read and write, but does not wait if the worker is frozen", () => {
   const stage = { kill: vi.fn(), freeze: vi.fn(), thaw: vi.fn(), killServer: vi.fn() };
-  const player = new ManualControls({ ...stage, board: () => board });
+  const player = new ManualControls({ ...stage, canFreeze: true, board: () => board });
   expect(player.press('freeze worker-9')).toBeUndefined();
   expect(player.begun.aborted).toBe(false);
   player.press('freeze worker-1');

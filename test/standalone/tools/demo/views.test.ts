@@ -220,6 +220,7 @@ const played: ManualState = {
   happened: [],
   latest: undefined,
   isManual: true,
+  canFreeze: true,
 };
 
 function cards(): string[] {
@@ -236,6 +237,12 @@ function hint(changes: Partial<Board>, more: Partial<ManualState> = {}): string 
 }
 
 describe('the page of the demo', () => {
+  it('offers no Freeze button if the platform cannot freeze a process', () => {
+    const [workers] = panelOf(playing, { ...played, canFreeze: false }).groups;
+    const labels = workers?.cards.flatMap(({ buttons }) => buttons.map(({ label }) => label));
+    expect(new Set(labels)).toEqual(new Set(['Kill']));
+  });
+
   it("shows each worker's state and buttons", () => {
     expect(cards().join('\n')).toMatchInlineSnapshot(`
       "worker-1 | waiting | frozen at its next write | (Freeze) | (Kill)

@@ -1,3 +1,4 @@
+import type { RequestContext } from '../../../../src/sidecar/http-server.ts';
 import { toErrorResponse } from '../../../../src/sidecar/http-error.ts';
 import { readRequest } from '../../../../src/sidecar/request.ts';
 import { Sidecar } from '../../../../src/sidecar/sidecar.ts';
@@ -20,9 +21,9 @@ export class SidecarPod {
   readonly log: string[] = [];
   readonly #cluster: TestCluster;
 
-  constructor(cluster: TestCluster, name: string) {
+  constructor(cluster: TestCluster, name: string, ttl = '15s') {
     this.#cluster = cluster;
-    this.process = cluster.process(name);
+    this.process = cluster.process(name, { ttl });
     this.sidecar = new Sidecar(this.process.leasehold, (line) => this.log.push(line));
   }
 
@@ -31,11 +32,19 @@ export class SidecarPod {
   }
 
   /** Sends a request such as `PUT /locks/x/a` to the sidecar, without advancing virtual time. */
-  async send(request: string, gone = new AbortController().signal): Promise<SidecarResponse> {
+  async send(
+    request: string,
+    gone = new AbortController().signal,
+    context: Partial<RequestContext> = {},
+  ): Promise<SidecarResponse> {
     const [method = '', url = ''] = request.split(' ');
     try {
       const call = readRequest(method, url, '');
-      const { status, json } = await this.sidecar.handle(call, { arrivedAt: this.now, gone });
+      const { status, json } = await this.sidecar.handle(call, {
+        arrivedAt: this.now,
+        gone,
+        ...context,
+      });
       return { ...(json as object), status };
     } catch (error) {
       const { status, code } = toErrorResponse(error);
@@ -44,7 +53,7 @@ export class SidecarPod {
   }
 
   /** Sends a request to the sidecar, and advances virtual time until the response arrives. */
-  request(request: string): Promise<SidecarResponse> {
-    return this.#cluster.settled(this.send(request));
+  request(request: string, processId?: string): Promise<SidecarResponse> {
+    return this.#cluster.settled(this.send(request, undefined, { processId }));
   }
 }

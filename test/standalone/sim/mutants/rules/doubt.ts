@@ -15,10 +15,10 @@ export const doubt: Rules = {
     without:
       'A release never arrives, but the client assumes that it succeeded. The entry stays, and its session is alive.',
     file: 'src/primitives/lock/release.ts',
-    find: 'write: () => writeRelease(target, attempt, record, maySettle)',
+    find: 'write: () => writeRelease(target, attempt, record, rejections)',
     replace: `
       write: async () => {
-        const outcome = await writeRelease(target, attempt, record, maySettle);
+        const outcome = await writeRelease(target, attempt, record, rejections);
         return outcome.kind === 'unknown' ? { kind: 'done' } : outcome;
       }
     `,

@@ -12,6 +12,7 @@ import { podLocks } from './pod-locks.ts';
 import { repair } from './repair.ts';
 import { schedules } from './schedules.ts';
 import { sessions } from './sessions.ts';
+import { sidecar } from './sidecar.ts';
 import { state } from './state.ts';
 import { supervisor } from './supervisor.ts';
 
@@ -21,6 +22,7 @@ export const MUTANTS: readonly Mutant[] = [
   modes,
   death,
   supervisor,
+  sidecar,
   operator,
   doubt,
   fencing,

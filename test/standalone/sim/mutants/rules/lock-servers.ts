@@ -1,6 +1,6 @@
 import type { Rules } from '../mutant.ts';
 
-/** The mutants for lock servers. Their `rule` texts quote docs/server-protocol.md. */
+/** The mutants for lock servers. Their `rule` texts quote docs/design/server-protocol.md. */
 export const lockServers: Rules = {
   'server-speaks-without-its-lock': {
     rule: 'Right before it sends anything, a server checks that its hold of the partition is valid',
@@ -454,6 +454,14 @@ export const lockServers: Rules = {
       'The Pod is deleted by force, and others get its locks while its work is still stopping.',
     file: 'src/lock-server/client/service.ts',
     find: 'await Promise.all(gracePeriods);',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/grace-period.test.ts' },
+  },
+  'served-revocation-ends-earlier-grace-periods': {
+    rule: "Holds of the client's earlier sessions keep theirs",
+    without: 'Revoking a session frees a lock of the session before, whose work is still stopping.',
+    file: 'src/lock-server/client/partition-client.ts',
+    find: 'ofSession.has(hold.entry) &&',
     replace: '',
     shownBy: { test: 'test/standalone/virtual/grace-period.test.ts' },
   },

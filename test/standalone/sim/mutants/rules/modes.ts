@@ -34,6 +34,14 @@ export const modes: Rules = {
     replace: 'of ?? 0',
     shownBy: { test: 'test/standalone/virtual/resize.test.ts' },
   },
+  'pause-ignored': {
+    rule: 'While the limit is 0, settle grants the lock to no entry of any mode',
+    without: 'A paused lock is granted during maintenance.',
+    file: 'src/protocol/mode.ts',
+    find: 'if (isPausedFor(entry, resized)) return false;',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/lock-pause.test.ts' },
+  },
   'resized-record-is-deleted': {
     rule: 'and keeps the record while it is empty',
     without: 'When nobody holds permits, the limit that somebody has set is forgotten.',

@@ -3,11 +3,14 @@ import type { Evidence, Rules } from '../mutant.ts';
 
 const CONTROLLER = 'src/operator/controllers/pod-locks';
 const RECONCILER = `${CONTROLLER}/lock-reconciler.ts`;
+const SELECTOR = `${CONTROLLER}/pod-selector.ts`;
+const RELEASE_RULES = 'src/protocol/pod-lock/release-rules.ts';
 const HOLD_ENDS = `${CONTROLLER}/hold-ends.ts`;
-const LOCKING_POD = 'src/protocol/pod-lock/locking-pod.ts';
+const POD_END = 'src/protocol/pod-lock/pod-end.ts';
 const ENQUEUE = 'src/protocol/pod-lock/enqueue.ts';
 
 const HOLD_TESTS = { test: 'test/standalone/virtual/pod-locks.test.ts' };
+const MISTAKE_TESTS = { test: 'test/standalone/virtual/pod-locks-mistakes.test.ts' };
 const FAILURE_TESTS = { test: 'test/standalone/virtual/pod-locks-failures.test.ts' };
 
 /** A run ends at the first seed that fails, which is usually one of the first five. */
@@ -52,7 +55,7 @@ export const podLocks: Rules = {
   'pod-follows-its-label': {
     rule: 'A queued Pod keeps its place if its label is edited',
     without: 'The Pod starts with the second lock, and also blocks the first one.',
-    file: RECONCILER,
+    file: SELECTOR,
     find: '|| this.#isInOtherLock(pod)',
     replace: '',
     shownBy: breaks('queued-twice'),
@@ -68,7 +71,7 @@ export const podLocks: Rules = {
   'pod-access-not-reviewed': {
     rule: 'A lock in another namespace needs a SubjectAccessReview',
     without: "Any Pod can block the locks of any namespace, with the operator's permissions.",
-    file: RECONCILER,
+    file: SELECTOR,
     find: 'await this.#deps.access.isAllowed(pod)',
     replace: 'true',
     shownBy: breaks('ungranted'),
@@ -125,8 +128,8 @@ export const podLocks: Rules = {
     rule: "whatever happens to the Pod's labels and annotations",
     without: 'A Pod whose label is removed runs beside the next holder.',
     file: HOLD_ENDS,
-    find: "pod?.end === 'proven' ||",
-    replace: "pod?.end === 'proven' || (pod && !pod.request) ||",
+    find: 'lockingPods.hasEnded(owner.uid)',
+    replace: 'lockingPods.hasEnded(owner.uid) || (pod && !pod.request)',
     shownBy: breaks('dropped'),
   },
   'pod-released-by-edited-option': {
@@ -140,15 +143,15 @@ export const podLocks: Rules = {
   'pod-released-at-container-exit': {
     rule: 'the kubelet reports a terminal phase / A container that restarts',
     without: 'A container restarts in place after its lock was released.',
-    file: LOCKING_POD,
-    find: 'if (!isTerminal) return undefined;',
-    replace: 'if (!isTerminal && !haveAllExited(spec, status)) return undefined;',
+    file: POD_END,
+    find: 'if (!isTerminal(status)) return undefined;',
+    replace: 'if (!isTerminal(status) && !haveAllExited(spec, status)) return undefined;',
     shownBy: breaks('dropped'),
   },
   'pod-released-without-container-exit': {
     rule: 'and the exit of each container that has started',
     without: 'The kubelet has lost track of a container that still runs.',
-    file: LOCKING_POD,
+    file: POD_END,
     find: '&& haveAllExited(spec, status)',
     replace: '',
     shownBy: breaks('dropped'),
@@ -157,17 +160,17 @@ export const podLocks: Rules = {
     rule: 'if one field manager wrote both the phase and the container statuses',
     without:
       'The control plane fails a Pod whose container has restarted since its last reported exit.',
-    file: LOCKING_POD,
+    file: POD_END,
     find: 'isPhaseFromKubelet(metadata) &&',
     replace: '',
     shownBy: breaks('dropped'),
   },
   'pod-released-while-terminating': {
-    rule: 'a Pod that stays `Terminating`, keep the lock',
+    rule: 'any other Pod that stays `Terminating`, keep the lock',
     without: 'A Pod on an unreachable node runs beside the next holder.',
-    file: LOCKING_POD,
-    find: 'if (!isTerminal) return undefined;',
-    replace: "if (!isTerminal) return metadata.deletionTimestamp ? 'unproven' : undefined;",
+    file: POD_END,
+    find: 'if (!isTerminal(status)) return undefined;',
+    replace: "if (!isTerminal(status)) return metadata.deletionTimestamp ? 'unproven' : undefined;",
     shownBy: breaks('dropped'),
   },
   'pod-released-at-deletion': {
@@ -194,16 +197,17 @@ export const podLocks: Rules = {
     replace: 'pod && !pod.isGated',
     shownBy: breaks('dropped'),
   },
-  'pod-at-most-counts-while-gated': {
-    rule: 'that long after the ungating',
-    without: 'The time in the queue shortens the hold, or removes the entry of a gated Pod.',
+  'pod-at-most-counts-before-start': {
+    rule: 'that long after the Pod has started',
+    without:
+      'A Pod that waits for a node or an image loses its lock, and starts beside the next holder.',
     file: HOLD_ENDS,
-    find: '|| pod.isGated ||',
-    replace: '||',
+    find: '|| !pod.hasStarted ||',
+    replace: '|| pod.isGated ||',
     shownBy: breaks('dropped'),
   },
   'pod-at-most-ignores-truncation': {
-    rule: "It takes the time since the ungating from the API server's clock",
+    rule: "by the API server's clock",
     without: 'Timestamps have whole seconds, so the hold ends up to a second early.',
     file: HOLD_ENDS,
     find: '- TRUNCATION_MS;',
@@ -214,24 +218,24 @@ export const podLocks: Rules = {
     rule: 'a linearizable read that finds no such Pod',
     without: "An operator whose cache of Pods is behind removes a new Pod's entry.",
     file: HOLD_ENDS,
-    find: 'if (read) observation.recheckAt',
-    replace: 'if (false) observation.recheckAt',
-    shownBy: breaks('dropped'),
+    find: '!(await readPod(requests, owner))',
+    replace: 'true',
+    shownBy: FAILURE_TESTS,
   },
   'pod-grace-period-ignored': {
     rule: 'a holder after the grace period',
     without: 'The container uses its grace period, and runs beside the next holder.',
-    file: HOLD_ENDS,
-    find: 'Math.max(owner.graceSeconds, graceSeconds) * 1_000 +',
+    file: RELEASE_RULES,
+    find: 'pod.graceSeconds * 1_000 +',
     replace: '',
     shownBy: breaks('dropped'),
   },
   'pod-grace-period-without-margin': {
     rule: 'after the grace period and 10 s',
     without: 'The kubelet learns of the deletion late, so the container outlives its grace period.',
-    file: HOLD_ENDS,
-    find: '+ MARGIN_MS;',
-    replace: ';',
+    file: RELEASE_RULES,
+    find: '? MARGIN_MS',
+    replace: '? 0',
     shownBy: breaks('dropped'),
   },
   'pod-longer-grace-period-forgotten': {
@@ -243,6 +247,78 @@ export const podLocks: Rules = {
     replace: 'owner.graceSeconds',
     shownBy: breaks('dropped'),
   },
+  'pod-margin-ignores-image-pull': {
+    rule: '5 minutes if the operator has not seen the Pod running',
+    without: 'The kubelet finishes an image pull, and starts a deleted Pod beside the next holder.',
+    file: RELEASE_RULES,
+    find: ': STARTUP_MARGIN_MS',
+    replace: ': MARGIN_MS',
+    shownBy: MISTAKE_TESTS,
+  },
+  'pod-without-grace-has-no-finalizer': {
+    rule: 'the same patch adds the finalizer',
+    without: 'An eviction removes a Pod that still runs on an unreachable node.',
+    file: `${CONTROLLER}/pod-api.ts`,
+    find: '...(lacksFinalizer(pod) &&',
+    replace: '...(false &&',
+    shownBy: MISTAKE_TESTS,
+  },
+  'pod-finalizer-removed-at-deletion': {
+    rule: 'until the Pod has ended or has left the lock',
+    without: 'An eviction removes a Pod that still runs on an unreachable node.',
+    file: `${CONTROLLER}/pod-finalizers.ts`,
+    find: 'pod.end !== undefined',
+    replace: '(pod.end ?? pod.deletionDeadline) !== undefined',
+    shownBy: MISTAKE_TESTS,
+  },
+  'pod-lost-container-never-ran': {
+    rule: 'it has no id, last state or restart',
+    without: 'A container that its kubelet has lost track of runs beside the next holder.',
+    file: POD_END,
+    find: 'isAbsent && !hasHistory',
+    replace: 'isAbsent',
+    shownBy: MISTAKE_TESTS,
+  },
+  'pod-rejected-after-start': {
+    rule: "the kubelet's first report is a rejection",
+    without: 'A restarted kubelet rejects a Pod whose containers still run.',
+    file: 'src/operator/cache/locking-pod-store.ts',
+    find: '&& isFirstReport',
+    replace: '',
+    shownBy: MISTAKE_TESTS,
+  },
+  'pod-released-before-container-restart': {
+    rule: 'that container has exited, and cannot restart',
+    without: 'A failed container restarts without the lock.',
+    file: POD_END,
+    find: '&& hasSucceeded',
+    replace: '',
+    shownBy: MISTAKE_TESTS,
+  },
+  'pod-rejected-holder-dropped': {
+    rule: 'it never removes a holder for that',
+    without: 'Another operator ungates the Pod, which then runs without the lock.',
+    file: RECONCILER,
+    find: 'record.queue.includes(entry) &&',
+    replace: '',
+    shownBy: MISTAKE_TESTS,
+  },
+  'pod-permits-aligned-upwards': {
+    rule: 'to the strictest number',
+    without: 'More Pods hold the lock than one of them allows.',
+    file: 'src/protocol/pod-lock/align-permits.ts',
+    find: 'limit(a) - limit(b)',
+    replace: 'limit(b) - limit(a)',
+    shownBy: MISTAKE_TESTS,
+  },
+  'pod-unreadable-is-deleted': {
+    rule: 'finds no such Pod or namespace',
+    without: 'A Pod loses its lock when the operator loses its access to the namespace.',
+    file: HOLD_ENDS,
+    find: 'isNamespaceDeleted(requests, namespace)',
+    replace: 'Promise.resolve(true)',
+    shownBy: MISTAKE_TESTS,
+  },
   'pod-session-deleted-with-entry': {
     rule: 'The operator deletes the session 30 s after the entry',
     without: 'A client that has just read the entry waits for ever for the missing session.',
@@ -250,5 +326,38 @@ export const podLocks: Rules = {
     find: 'addAfter(session, DELETE_AFTER_MS)',
     replace: 'add(session)',
     shownBy: HOLD_TESTS,
+  },
+  'unreachable-node-is-off': {
+    rule: 'if it has the taint `node.kubernetes.io/out-of-service`',
+    without: 'The next Pod starts while the holder runs on a node that is only cut off.',
+    file: 'src/protocol/pod-lock/node-state.ts',
+    find: 'isTainted &&',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/pod-locks-lost-node.test.ts' },
+  },
+  'tainted-node-is-off': {
+    rule: 'its condition `Ready` is `Unknown`',
+    without:
+      'A running node is tainted by mistake, and the next Pod starts while the holder shuts down.',
+    file: 'src/protocol/pod-lock/node-state.ts',
+    find: "&& ready.status === 'Unknown'",
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/pod-locks-lost-node.test.ts' },
+  },
+  'unreadable-node-is-off': {
+    rule: 'A Node that is missing or unreadable proves nothing',
+    without: 'An operator without the permission releases the lock of every evicted Pod.',
+    file: 'src/operator/controllers/pod-locks/hold-ends.ts',
+    find: 'isOutOfService ?? false',
+    replace: 'isOutOfService ?? true',
+    shownBy: { test: 'test/standalone/virtual/pod-locks-lost-node.test.ts' },
+  },
+  'out-of-service-without-deletion': {
+    rule: 'the Pod is terminating or deleted, and a later read shows',
+    without: 'The node boots, and restarts a holder that tolerates the taint beside the next Pod.',
+    file: 'src/operator/cache/locking-pod-store.ts',
+    find: 'pod.deletionDeadline !== undefined &&',
+    replace: '',
+    shownBy: { test: 'test/standalone/virtual/pod-locks-lost-node.test.ts' },
   },
 };

@@ -200,15 +200,17 @@ export const sessions: Rules = {
         find: `
           #checkExpiry(): void {
             if (this.#state === 'kept' && this.#clock.now() >= this.#validUntil) {
-              this.#lose({
         `,
         replace: `
           #isTold = false;
           #checkExpiry(): void {
             if (!this.#isTold && this.#state === 'kept' && this.#clock.now() >= this.#validUntil) {
               this.#isTold = true;
-              this.#owner.onLost({
         `,
+      },
+      {
+        find: "this.#lose({ reason: 'expired',",
+        replace: "this.#owner.onLost({ reason: 'expired',",
       },
     ],
     shownBy: { test: 'test/standalone/virtual/loss.test.ts' },

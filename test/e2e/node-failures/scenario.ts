@@ -1,0 +1,118 @@
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { expect, onTestFinished } from 'vitest';
+import { root } from '../../../harness/helm/helm.ts';
+import type { LocalNode } from '../../../harness/node/node.ts';
+import { ContendedLock } from '../../../harness/pods/holders/contended-lock.ts';
+import { type HolderKind, SERVER_LOCK } from '../../../harness/pods/holders/kinds.ts';
+import { serverPods } from '../../../harness/pods/orders.ts';
+import { surroundings } from '../../../harness/pods/surroundings.ts';
+import { startTwoNodes, untilUnreachable } from '../../../harness/pods/two-nodes.ts';
+import type { World } from '../../../harness/pods/world.ts';
+import { expectDisjoint, type Turn } from '../succession.ts';
+
+/** Includes the start of a cluster on a busy machine. */
+export const SCENARIO_TIMEOUT = { timeout: 900_000 };
+
+/** A lock with its holder on the failing node, and a waiter on the other node. */
+interface Pair {
+  readonly lock: ContendedLock;
+  readonly holder: string;
+  readonly waiter: string;
+}
+
+interface Scenario {
+  readonly world: World;
+  /** The node that runs all holders and the leading operator. */
+  readonly failing: LocalNode;
+  readonly pairs: readonly Pair[];
+  /** The pairs whose holds expire. */
+  readonly programs: readonly Pair[];
+  readonly podLocks: readonly Pair[];
+}
+
+/** Starts a cluster for the current test, with a holder and a waiter of each kind. */
+export async function startScenario(kinds: readonly HolderKind[]): Promise<Scenario> {
+  const { node, ...environment } = await surroundings();
+  if (!node) throw new Error('this test needs local nodes');
+  const hasServers = kinds.includes(SERVER_LOCK);
+  const values = hasServers ? ['lockServers[0].name=orders'] : [];
+  const cluster = await startTwoNodes(environment, node.archives, ...values);
+  const { world, directory } = cluster;
+  onTestFinished(async ({ task }) => {
+    await using _ = cluster;
+    if (task.result?.state !== 'fail') return;
+    console.error(world.logs.text(), await world.kubectl('get', 'nodes,pods,leases', '-o', 'wide'));
+  });
+  const { leading, standby } = await cluster.nodes();
+  if (hasServers) {
+    const servers = await Promise.all((await serverPods(world)).map((pod) => world.pod(pod)));
+    expect(new Set(servers.map(({ spec }) => spec.nodeName)).size, 'nodes with a lock server').toBe(
+      2,
+    );
+  }
+  const pairs = await Promise.all(
+    kinds.map(async (kind) => {
+      const lock = await ContendedLock.create(world, kind, directory);
+      return { lock, holder: await lock.addHolder(leading), waiter: await lock.addWaiter(standby) };
+    }),
+  );
+  return {
+    world,
+    failing: leading,
+    pairs,
+    programs: pairs.filter(({ lock }) => lock.kind.uses !== 'pod-lock'),
+    podLocks: pairs.filter(({ lock }) => lock.kind.uses === 'pod-lock'),
+  };
+}
+
+/** Waits until the original holder, or the original waiter, of each pair records that it holds the lock. */
+export async function untilHeldBy(
+  role: 'holder' | 'waiter',
+  pairs: readonly Pair[],
+  from = Date.now(),
+): Promise<void> {
+  await Promise.all(pairs.map((pair) => pair.lock.untilHolds(pair[role], from)));
+}
+
+export async function expectStillWaiting(pairs: readonly Pair[]): Promise<void> {
+  for (const { lock, waiter } of pairs) {
+    expect((await lock.world.pod(waiter)).spec.nodeName, `the node of ${waiter}`).toBeUndefined();
+  }
+}
+
+/** Checks that each lock has changed hands, in the order of its fencing tokens and without an overlap. */
+export async function expectNoOverlap(pairs: readonly Pair[]): Promise<void> {
+  for (const { lock } of pairs) {
+    const turns = new Map<string, Turn>();
+    for (const { pod, fence = '', at } of await lock.holds()) {
+      const key = `${pod} ${fence}`;
+      turns.set(key, [fence, turns.get(key)?.[1] ?? at, at]);
+    }
+    expect(turns.size, `the holds of ${lock.name}`).toBeGreaterThan(1);
+    const sorted = [...turns.values()].sort(([a], [b]) => Number(BigInt(a) - BigInt(b)));
+    expect(() => expectDisjoint(sorted), lock.name).not.toThrow();
+  }
+}
+
+/** Checks that `doctor` names the node long before Kubernetes evicts its Pods, which it does after five minutes. */
+export async function expectDoctorReports(world: World, node: LocalNode): Promise<void> {
+  await untilUnreachable(world, node);
+  await expect
+    .poll(() => doctor(world), { timeout: 120_000 })
+    .toContain(`kubectl taint node ${node.name}`);
+}
+
+function doctor({ namespace, surroundings: { kubeconfig } }: World): Promise<string> {
+  const args = [
+    join(root, 'src/cli/main.ts'),
+    'doctor',
+    '--kubeconfig',
+    kubeconfig,
+    '-n',
+    namespace,
+  ];
+  return new Promise((resolve) => {
+    execFile(process.execPath, args, (_, stdout, stderr) => resolve(stdout + stderr));
+  });
+}

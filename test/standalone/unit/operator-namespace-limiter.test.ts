@@ -1,0 +1,52 @@
+import { expect, it } from 'vitest';
+import { noResponse, type Outcome } from '../../../src/kube/outcome.ts';
+import { MAX_SOCKETS } from '../../../src/kube/transport/sockets.ts';
+import { limitPerNamespace } from '../../../src/operator/namespace-limiter.ts';
+import { pause } from '../../../src/util/clock.ts';
+import { PodLockWorld } from '../virtual/pod-lock-world.ts';
+import { intercept } from './operator-world.ts';
+
+const HALF = MAX_SOCKETS.requests / 2;
+
+it('requests that hang in one namespace do not delay another, and fail unsent after a long wait', async () => {
+  const world = new PodLockWorld();
+  const { host, requests } = world.process('operator', '');
+  intercept(requests, async ({ path }) => {
+    if (path.includes('/slow/')) await pause(host, 30_000);
+    return noResponse(new Error('sent'));
+  });
+  const limited = limitPerNamespace(requests, host);
+  const get = (namespace: string): Promise<Outcome<unknown>> =>
+    limited.request({ method: 'GET', path: `/api/v1/namespaces/${namespace}/pods` });
+  const slow = Array.from({ length: 100 }, () => get('slow'));
+  expect(await get('other')).toMatchObject({ sent: true });
+  await world.time.advance(30_001);
+  const sent = (await Promise.all(slow)).filter((one) => one.kind === 'unknown' && one.sent);
+  expect(sent).toHaveLength(HALF);
+  const later = get('slow');
+  await world.time.advance(30_001);
+  expect(await later).toMatchObject({ sent: true });
+});
+
+it('the operator uses at most half of its connections to ungate the holders of a semaphore', async () => {
+  const world = new PodLockWorld();
+  for (let at = 0; at < 30; at += 1) await world.gated(`pod-${String(at)}`, { permits: '30' });
+  const { host, requests, lead } = world.operator({ podLocks: true });
+  let [pending, maxPending] = [0, 0];
+  let isRejecting = true;
+  intercept(requests, async ({ method, query }, send) => {
+    if (method !== 'PATCH' || query?.dryRun) return send();
+    if (isRejecting) return noResponse(new Error('the webhook is down'));
+    pending += 1;
+    maxPending = Math.max(maxPending, pending);
+    await pause(host, 1_000);
+    pending -= 1;
+    return send();
+  });
+  lead();
+  await world.time.advance(1_000);
+  isRejecting = false;
+  await world.time.advance(60_000);
+  expect(world.ungated()).toHaveLength(30);
+  expect(maxPending).toBe(HALF);
+});

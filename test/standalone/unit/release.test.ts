@@ -1,0 +1,52 @@
+import { spawnSync } from 'node:child_process';
+import { cpSync, globSync, readFileSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { expect, it } from 'vitest';
+import { Program } from '../../../harness/process/program.ts';
+import { VERSION } from '../../../src/client/version.ts';
+import { useDirectory } from '../../support/directory.ts';
+
+const directory = useDirectory();
+
+it('the version check fails after a change of package.json alone, and its remedy leaves no old version', () => {
+  const files = globSync(
+    [
+      '{README.md,CHANGELOG.md,SECURITY.md,package.json,package-lock.json,src/client/version.ts}',
+      '{charts,clients,deploy,docs,examples}/**/*.{md,yaml,xml,toml}',
+    ],
+    { exclude: ['**/{node_modules,target,.venv}/**'] },
+  );
+  for (const file of files) cpSync(file, join(directory(), file));
+  const read = (file: string) => readFileSync(join(directory(), file), 'utf8');
+  const run = (...args: string[]) =>
+    spawnSync(process.execPath, [resolve('scripts/version.ts'), ...args], {
+      cwd: directory(),
+      encoding: 'utf8',
+    });
+  writeFileSync(join(directory(), 'package.json'), read('package.json').replace(VERSION, '7.8.9'));
+
+  const { status, stderr } = run('--check');
+  expect(status).toBe(1);
+  expect(stderr).toContain('Chart.yaml has another version than 7.8.9: run "npm run version"');
+
+  expect(run().status).toBe(0);
+  expect(run('--check').stderr.trim().split('\n')).toEqual([
+    'CHANGELOG.md needs the heading "## 7.8.9"',
+    'SECURITY.md must say that 7.8.x is supported',
+  ]);
+  // The lock file may have other packages of the same version.
+  const others = files.filter((file) => !['CHANGELOG.md', 'package-lock.json'].includes(file));
+  expect(others.filter((file) => read(file).includes(VERSION))).toEqual([]);
+});
+
+it.each([
+  [['--registry', 'https://registry.example.com'], 'such as registry.example.com/team'],
+  [['--registry', 'team'], 'such as registry.example.com/team'],
+  [['--registry', 'registry.example.com:5000/team'], 'add --no-clients'],
+  [['--no-clients'], 'helm is not in the PATH'],
+])('npm run release %j names the fix before it builds anything', async (args, message) => {
+  const release = Program.spawn(process.execPath, ['scripts/release.ts', ...args], { PATH: '' });
+  const { code, errors } = await release.finished;
+  expect(code).toBe(1);
+  expect(errors).toContain(message);
+});
