@@ -59,8 +59,7 @@ function otherGate(
 function disagreement(lock: PodLockState): PodLockProblem | undefined {
   const { namespace, name, waiting } = lock;
   const entries = entriesOf(lock);
-  // The operator lets Pods share the lock at their smallest number, unless a process states one.
-  const isAligned = entries.every((entry) => entry.mode !== 'permit' || podOfEntry(entry));
+  const isAligned = canAlignPermits(lock);
   const permits = (of: number | undefined): string =>
     of === undefined ? 'no permits' : `${String(of)} ${of === 1 ? 'permit' : 'permits'}`;
   // The holders come first. So the report names a waiter that disagrees with the holders, if there is one.
@@ -78,6 +77,14 @@ function disagreement(lock: PodLockState): PodLockProblem | undefined {
     });
   }
   return undefined;
+}
+
+/** Whether the operator lets Pods share the lock at their smallest number. A process or a resize can prevent that. */
+function canAlignPermits(lock: PodLockState): boolean {
+  const entries = entriesOf(lock).filter(({ mode }) => mode === 'permit');
+  if (!entries.every(podOfEntry)) return false;
+  const resized = lock.record?.resized;
+  return !resized || isLockPaused(resized) || entries.every(({ of }) => of === entries[0]?.of);
 }
 
 /** The first in the queue is a Pod, and no holder excludes it. */

@@ -15,13 +15,15 @@ export function alignedLease({ lease, holders, queue, resized }: LockRecord): Le
   const entries = [...holders, ...queue].filter(({ mode }) => mode === 'permit');
   if (!entries.every(podOfEntry)) return undefined;
   const limit = (of: number): number => limitOf({ of }, resized);
-  const [strictest] = entries.map(statedPermits).sort((a, b) => limit(a) - limit(b) || a - b);
+  const [strictest = 1] = entries.map(statedPermits).sort((a, b) => limit(a) - limit(b) || a - b);
+  // A pause or resize can make a higher number the strictest. Once it ends, that number would admit too many holders.
+  const aligned = (entry: Entry): number => Math.min(strictest, statedPermits(entry));
   const changes = entries
-    .filter(({ of }) => of !== strictest)
+    .filter((entry) => entry.of !== aligned(entry))
     .map((entry) => {
       const key = (holders.includes(entry) ? HOLDER_PREFIX : QUEUE_PREFIX) + entry.id;
       const text = withField(entry.text, 'permits', String(statedPermits(entry)));
-      return [key, withField(text, 'of', String(strictest))] as const;
+      return [key, withField(text, 'of', String(aligned(entry)))] as const;
     });
   return changes.length === 0 ? undefined : annotated(lease, Object.fromEntries(changes));
 }

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { Refused } from '../../../src/kube/outcome.ts';
 import { failures, intercept, type TestOperator } from '../unit/operator-world.ts';
-import { GATE, GRACE_MS, PodLockWorld, STARTUP_GRACE_MS } from './pod-lock-world.ts';
+import { GATE, GRACE_MS, noticesAbout, PodLockWorld, STARTUP_GRACE_MS } from './pod-lock-world.ts';
 
 let world: PodLockWorld;
 let operator: TestOperator;
@@ -287,6 +287,25 @@ describe('Pods that state different numbers of permits', () => {
     await world.patchLease('database', { metadata: { annotations } });
     await create('2', 'b');
     expect(world.ungated()).toEqual(['a']);
+  });
+
+  test.each([
+    ['a pause', 'limit=0 stated=4', false],
+    ['a resize', 'limit=1 stated=4', true],
+  ])('keep a lower number after %s of the higher one ends', async (_, resized, isReported) => {
+    const override = async (value: string | null) => {
+      const annotations = { 'leasehold.dev/permits': value };
+      await world.patchLease('database', { metadata: { annotations } });
+      await world.idle();
+    };
+    await create('4', 'a');
+    await override(resized);
+    await create('2', 'b', 'c', 'd');
+    await world.time.advance(5_000);
+    const notices = noticesAbout(operator, 'b').join();
+    await override(null);
+    expect(world.ungated()).toEqual(['a', 'b']);
+    expect(notices.includes('PermitsDisagree')).toBe(isReported);
   });
 });
 

@@ -311,6 +311,14 @@ export const podLocks: Rules = {
     replace: 'limit(b) - limit(a)',
     shownBy: MISTAKE_TESTS,
   },
+  'pod-permits-raised-during-pause': {
+    rule: 'to the strictest number',
+    without: 'After a pause or resize ends, more Pods hold the lock than one of them allows.',
+    file: 'src/protocol/pod-lock/align-permits.ts',
+    find: 'Math.min(strictest, statedPermits(entry))',
+    replace: 'strictest',
+    shownBy: MISTAKE_TESTS,
+  },
   'pod-unreadable-is-deleted': {
     rule: 'finds no such Pod or namespace',
     without: 'A Pod loses its lock when the operator loses its access to the namespace.',
