@@ -52,11 +52,15 @@ export function checkPodLocks(
     const message = `${counted(waiting.length, 'Pod')} cannot start before an operator removes the scheduling gate`;
     findings.push(withOperator(message, undefined, operator, { kind: 'not-processed' }));
   }
+  const isUsed = hasEntries || podLocks.withoutLease.length > 0;
+  if (isUsed && podLocks.failure !== undefined) {
+    const message = `Pods use locks here, but not all were checked: ${podLocks.failure}`;
+    const remedy = 'run it again once the API server responds';
+    return [...findings, { check: CHECK, level: 'warning', message, remedy }];
+  }
   if (hasEntries && podLocks.listed === 'none') {
     const message = 'Pods use locks here, but were not checked, because they cannot be listed';
-    const remedy =
-      podLocks.failure ??
-      'add to a Role: { apiGroups: [""], resources: ["pods"], verbs: ["list"] }';
+    const remedy = 'add to a Role: { apiGroups: [""], resources: ["pods"], verbs: ["list"] }';
     return [...findings, { check: CHECK, level: 'info', message, remedy }];
   }
   for (const other of unlistedNamespaces(snapshot)) {
@@ -64,7 +68,6 @@ export function checkPodLocks(
     const remedy = `run this as a user who may list Pods in all namespaces: ${cmd`leasehold doctor -n ${namespace}`}`;
     findings.push({ check: CHECK, level: 'info', message, remedy });
   }
-  const isUsed = hasEntries || podLocks.withoutLease.length > 0;
   if (findings.length === 0 && isUsed) {
     findings.push({ check: CHECK, level: 'good', message: 'no Pod lock has a problem' });
   }

@@ -306,6 +306,18 @@ describe('doctor', () => {
     ]);
   });
 
+  it.for(['none', 'some'] as const)(
+    'warns if a list of Pods fails, and %s are listed',
+    (listed) => {
+      const pods = listed === 'some' ? [holder] : [];
+      const failure = 'cannot list Pods: timeout';
+      const snapshot = snapshotOf(record(holder), pods, { listed, failure });
+      expect(checkPodLocks('ns', snapshot, RUNS)).toMatchObject([
+        { level: 'warning', message: expect.stringContaining(failure) as unknown },
+      ]);
+    },
+  );
+
   it('says that a holder was not checked if some Pods could not be listed', () => {
     const snapshot = snapshotOf(record(holder, []), [], { listed: 'some' });
     expect(checkPodLocks('ns', snapshot, RUNS)).toMatchObject([{ level: 'info' }]);
