@@ -42,11 +42,19 @@ export function lostLocks(lock: PodLockState, now: number): PodLockProblem[] {
 
 function mayHaveEndedByOption(pod: LockingPod, now: number): boolean {
   const { untilReady, untilExited = '', atMostSeconds = Infinity } = pod.request ?? {};
-  // `at-most` counts from the Pod's start, which is after the ungating. The margin allows for a wrong clock.
-  const earliestLimit = (pod.ungatedAt ?? pod.createdAt) + atMostSeconds * 1_000 - REACTION_MS;
+  // The margin allows for a wrong clock.
+  const earliestLimit = earliestStart(pod) + atMostSeconds * 1_000 - REACTION_MS;
   return (
     (untilReady === true && !pod.wasNeverReady) ||
     pod.finishedContainers.includes(untilExited) ||
     (pod.phase !== 'Pending' && now >= earliestLimit)
   );
+}
+
+/** The earliest time from which `at-most` may count. After a restart, the status no longer shows the first start. */
+function earliestStart(pod: LockingPod): number {
+  const { createdAt, ungatedAt = createdAt, startedAt = 0, reportedAt = Infinity } = pod;
+  if (pod.containers.some(({ restarts }) => restarts > 0)) return ungatedAt;
+  // `startedAt` is by the node's clock, so limit it to the API server's timestamps before and after the start.
+  return Math.max(ungatedAt, Math.min(startedAt, reportedAt));
 }

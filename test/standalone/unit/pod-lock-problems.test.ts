@@ -124,6 +124,25 @@ describe('the problems of a Pod lock', () => {
     },
   );
 
+  test.each([
+    [0, 3_900, ['lock-lost']],
+    [0, 4_200, []],
+    [1, 3_900, []],
+  ])(
+    'a Pod without an entry, with at-most 10m, a start after an hour and %d restarts, has after %d s the problems %j',
+    (restartCount, seconds, kinds) => {
+      const annotations = { 'leasehold.dev/fence': '1', 'leasehold.dev/at-most': '10m' };
+      const state = { running: { startedAt: '2026-01-01T01:00:00Z' } };
+      const status = {
+        phase: 'Running',
+        containerStatuses: [{ name: 'main', restartCount, state }],
+      };
+      expect(problems([], [pod('a', { metadata: { annotations }, status })], seconds)).toEqual(
+        kinds,
+      );
+    },
+  );
+
   test('a holder that is unready because of a container or a readiness gate has not lost its node', () => {
     const spec = { nodeName: 'node-1', readinessGates: [{ conditionType: 'load-balancer' }] };
     expect(problems([pod('holder', { status: unready('False') })], [waiter], 3_600)).toEqual([]);
