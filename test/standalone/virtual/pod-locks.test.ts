@@ -1,6 +1,8 @@
 import { beforeEach, describe, expect, test } from 'vitest';
+import { createdLease } from '../../../src/protocol/pod-lock/enqueue.ts';
+import type { WaitingPod } from '../../../src/protocol/pod-lock/locking-pod.ts';
 import { failures, intercept, type TestOperator } from '../unit/operator-world.ts';
-import { GRACE_MS, noticesAbout, PodLockWorld } from './pod-lock-world.ts';
+import { GATE, GRACE_MS, noticesAbout, PodLockWorld } from './pod-lock-world.ts';
 
 let world: PodLockWorld;
 let operator: TestOperator;
@@ -91,6 +93,22 @@ describe('Pods that take a lock by their label', () => {
   test('are limited to 100 in one record', async () => {
     for (const name of names(105)) await world.gated(name, { mode: 'read' });
     expect(world.ungated()).toHaveLength(100);
+  });
+
+  test('keep the gates of other controllers if an older operator has granted them the lock', async () => {
+    await world.gated('job', {}, { schedulingGates: [{ name: 'kueue.x-k8s.io/admission' }, GATE] });
+    const pod = world.podNamed('job') as WaitingPod;
+    const session = { name: 'job-0123abcd', uid: 'session' };
+    const { metadata, spec } = createdLease(
+      { pod, seen: 0n, session },
+      '2026-01-01T00:00:00.000000Z',
+    );
+    await world.createLock('database', { ...metadata.annotations }, spec);
+    await world.idle();
+    expect(world.podNamed('job')).toMatchObject({
+      isGated: false,
+      otherGates: ['kueue.x-k8s.io/admission'],
+    });
   });
 
   test('stay gated if an option is invalid', async () => {
