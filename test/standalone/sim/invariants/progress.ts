@@ -25,6 +25,11 @@ export class LivenessChecker {
     return () => void waits.delete(wait);
   }
 
+  /** Restarts the idle time of a lock that is rightly idle now. */
+  reset(name: string): void {
+    this.#idleSince.delete(name);
+  }
+
   /**
    * Checks that no lock with a waiter stays without a holder for too long. Called periodically.
    *

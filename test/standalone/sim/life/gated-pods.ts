@@ -55,10 +55,10 @@ export class GatedPods {
     return true;
   }
 
-  /** Whether one of these locks may rightly be idle, because the operator waits for the margin of a holder. */
-  isWithinMargin(locks: readonly string[], now: number): boolean {
-    const unconfirmed = locks
-      .flatMap((lock) => this.checker.podsIn(lock, 'holders'))
+  /** Whether this lock may rightly be idle, because the operator waits for the margin of a holder. */
+  isWithinMargin(lock: string, now: number): boolean {
+    const unconfirmed = this.checker
+      .podsIn(lock, 'holders')
       .flatMap(({ uid }) => this.#pods.get(uid) ?? [])
       .filter((pod) => pod.hasStopped && !(pod.object.exists && pod.isReporting));
     const since = this.#unconfirmedSince;

@@ -66,10 +66,11 @@ class PodLockCluster {
 
   async run(): Promise<void> {
     const world = this.#world;
-    let lastMarginAt = 0;
     const calm = new FaultFreeChecker(world, (now, since) => {
-      if (this.#pods.isWithinMargin([...LOCKS, SEMAPHORE.name], now)) lastMarginAt = now;
-      world.progress.check(now, Math.max(since, lastMarginAt), MAX_IDLE_MS);
+      for (const lock of [...LOCKS, SEMAPHORE.name]) {
+        if (this.#pods.isWithinMargin(lock, now)) world.progress.reset(lock);
+      }
+      world.progress.check(now, since, MAX_IDLE_MS);
     });
     calm.since = world.time.now;
     this.#operators.start();
