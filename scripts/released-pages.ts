@@ -1,5 +1,5 @@
 /**
- * The paths in docs/ that messages and alerts of released versions name, with their anchors. Those programs keep
+ * The paths in docs/ that messages, alerts and schemas of released versions name, with their anchors. Those programs keep
  * running, so these paths must keep working.
  */
 
@@ -39,14 +39,18 @@ export const FORWARDING_PAGES: Readonly<Record<string, readonly string[]>> = {
   'cli.md': [],
   'cli-json.md': [],
   'deadlocks.md': [],
+  'errors.md': [],
   'guard.md': [],
   'install.md': [],
   'lock-server.md': ['install', 'networks-and-service-meshes'],
   'operations.md': ['install', ...anchorsOf(ALERTS_OF_0_1)],
   'operator.md': [],
+  'other-leaders.md': [],
   'permissions.md': [],
   'pod-locks.md': [],
+  'reference.md': [],
   'security.md': [],
+  'sizing.md': [],
 };
 
 export const RELEASED_PAGES: Readonly<Record<string, readonly string[]>> = {
