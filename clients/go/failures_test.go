@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -167,5 +168,27 @@ func TestHoldSurvivesASlowSidecar(t *testing.T) {
 		check(t, err)
 		time.Sleep(time.Minute)
 		check(t, hold.Release())
+	})
+}
+
+func TestHoldSurvivesARenewalThatHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var renewals atomic.Int32
+		client, _ := leasehold.New(leasehold.WithTransport(transportFunc(func(r *http.Request) (*http.Response, error) {
+			if r.Method == "GET" {
+				time.Sleep(100 * time.Millisecond)
+			}
+			if r.Method == "PUT" && renewals.Add(1) == 1 {
+				<-r.Context().Done()
+				return nil, r.Context().Err()
+			}
+			// The shortest validity that a healthy sidecar with the default TTL grants.
+			return grantFor(r, 7), nil
+		})))
+		hold, err := client.Lock("a").Acquire(t.Context())
+		check(t, err)
+		time.Sleep(time.Minute)
+		check(t, hold.Release())
+		time.Sleep(time.Second) // Lets the last poll end.
 	})
 }

@@ -48,6 +48,7 @@ type Hold struct {
 
 	mu        sync.Mutex
 	deadline  time.Time
+	renewedAt time.Time // When the last successful renewal was sent.
 	reason    *string
 	lossCause error // Why the hold was lost, or will be without another renewal.
 	expiry    *time.Timer
@@ -197,9 +198,25 @@ func (h *Hold) renewUntilEnd() {
 				sleep(h.life, min(retryInterval, time.Until(renewAt)))
 			}
 		}
-		for h.Valid() && h.renew() != nil {
-			sleep(h.life, min(retryInterval, max(h.remaining()/3, minRenewDelay)))
-		}
+		h.renewWithRetries()
+	}
+}
+
+// renewWithRetries returns when a renewal has succeeded or the hold has ended. A request
+// that takes half of the remaining time may be stuck or only slow, so it is hedged.
+func (h *Hold) renewWithRetries() {
+	pending, succeed := context.WithCancel(h.life)
+	defer succeed()
+	for pending.Err() == nil && h.Valid() {
+		attempt, fail := context.WithCancel(pending)
+		go func() {
+			defer fail()
+			if h.renew() == nil {
+				succeed()
+			}
+		}()
+		sleep(attempt, h.remaining()/2)
+		sleep(pending, min(retryInterval, max(h.remaining()/3, minRenewDelay)))
 	}
 }
 
@@ -208,15 +225,16 @@ func (h *Hold) renew() error {
 	response, err := h.exchange(http.MethodPut, "", max(h.remaining()/2, minRenewTimeout))
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	// A response that arrives after the deadline must not revive the hold.
-	if !h.validLocked() {
+	// A response that arrives after the deadline must not revive the hold, and one
+	// that a later renewal has overtaken must not shorten it.
+	if !h.validLocked() || sentAt.Before(h.renewedAt) {
 		return err
 	}
 	if err != nil {
 		h.lossCause = cmp.Or(h.lossCause, err)
 		return err
 	}
-	h.deadline = response.deadline(sentAt)
+	h.renewedAt, h.deadline = sentAt, response.deadline(sentAt)
 	h.expiry.Reset(time.Until(h.deadline))
 	h.lossCause = nil
 	if response.HeldFor < minExtension.Seconds() {
