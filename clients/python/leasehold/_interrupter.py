@@ -4,31 +4,53 @@ from __future__ import annotations
 
 import asyncio
 import sys
+from weakref import WeakKeyDictionary
 
 from ._event import Event
+
+# Replaces `Task.cancelling()` before Python 3.11. It counts only the cancellations of this module.
+_cancellations: WeakKeyDictionary[object, int] = WeakKeyDictionary()
 
 
 class Interrupter:
     """Cancels the current task when an event is set, as `asyncio.timeout` does at a deadline."""
 
-    def __init__(self, event: Event) -> None:
+    def __init__(self, event: Event, *, again: Event | None = None) -> None:
+        """If `again` is set later than `event`, the task is cancelled a second time."""
         task = asyncio.current_task()
         if task is None:
             raise RuntimeError("leasehold must be awaited inside an asyncio task")
         self.task = task
-        self._fired = False
-        self._earlier_cancellations = task.cancelling() if sys.version_info >= (3, 11) else 0
-        self._watcher = asyncio.ensure_future(self._watch(event))
+        self._fired = 0
+        self._earlier_cancellations = self._cancelling()
+        self._watcher = asyncio.ensure_future(self._watch(event, again))
 
     def stop(self, error: BaseException | None) -> bool:
         """Returns whether `error` is a cancellation that nobody but this object has requested."""
         self._watcher.cancel()
         if not self._fired:
             return False
-        if sys.version_info >= (3, 11) and self.task.uncancel() > self._earlier_cancellations:
+        _cancellations[self.task] -= self._fired
+        if sys.version_info >= (3, 11):
+            for _ in range(self._fired):
+                self.task.uncancel()
+        if self._cancelling() > self._earlier_cancellations:
             return False
         return isinstance(error, asyncio.CancelledError)
 
-    async def _watch(self, event: Event) -> None:
+    async def _watch(self, event: Event, again: Event | None) -> None:
         await event.wait_async()
-        self._fired = self.task.cancel()
+        self._cancel()
+        if again is not None and not again.is_set():
+            await again.wait_async()
+            self._cancel()
+
+    def _cancel(self) -> None:
+        if self.task.cancel():
+            self._fired += 1
+            _cancellations[self.task] = _cancellations.get(self.task, 0) + 1
+
+    def _cancelling(self) -> int:
+        if sys.version_info >= (3, 11):
+            return self.task.cancelling()
+        return _cancellations.get(self.task, 0)

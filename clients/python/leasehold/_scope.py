@@ -91,7 +91,9 @@ class Scoped(ABC):
     async def __aenter__(self) -> Held:
         frame = sys._getframe(1)
         held = await self.acquire_async()
-        self._push_block(_Block(held, frame, Interrupter(self._interrupt_event(held))))
+        # A leader may finish its work after a request to resign, but not after a loss.
+        interrupter = Interrupter(self._interrupt_event(held), again=held.lost)
+        self._push_block(_Block(held, frame, interrupter))
         return held
 
     async def _leave_async(self, frame: FrameType, error: BaseException | None) -> bool:

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import sys
-from contextlib import AsyncExitStack, ExitStack
+from contextlib import AsyncExitStack, ExitStack, suppress
 
 import pytest
-from support import forever
+from support import TIMEOUT, forever
 
 import leasehold
 
@@ -118,3 +118,55 @@ def test_a_loss_ends_nested_blocks_of_one_hold_with_lock_lost(fake):
 
     with pytest.raises(leasehold.LockLost):
         asyncio.run(main())
+
+
+def test_a_lost_inner_lock_does_not_swallow_the_cancellation_of_a_lost_outer_lock(fake):
+    continued = []
+
+    async def main():
+        async with fake.lock("outer"):
+            with suppress(leasehold.LockLost):
+                async with fake.lock("inner"):
+                    await asyncio.sleep(0)  # Both blocks now wait for their loss.
+                    fake.lose("outer")
+                    fake.lose("inner")
+                    await forever()
+            continued.append(True)
+
+    with pytest.raises(leasehold.LockLost, match="outer"):
+        asyncio.run(main())
+    assert not continued
+
+
+def test_a_loss_cancels_a_leader_that_finishes_its_work_after_a_request_to_resign(fake):
+    finished = []
+
+    async def main():
+        async with fake.election("x"):
+            fake.request_release("x")
+            with suppress(asyncio.CancelledError):
+                await forever()
+            fake.lose("x")
+            await asyncio.sleep(TIMEOUT)
+            finished.append(True)
+
+    with pytest.raises(leasehold.LockLost):
+        asyncio.run(main())
+    assert not finished
+
+
+def test_a_loss_cancels_a_leader_only_once_so_that_its_cleanup_can_await(fake):
+    cleaned = []
+
+    async def main():
+        async with fake.election("x"):
+            fake.lose("x")
+            try:
+                await forever()
+            finally:
+                await asyncio.sleep(0.01)
+                cleaned.append(True)
+
+    with pytest.raises(leasehold.LockLost):
+        asyncio.run(main())
+    assert cleaned
