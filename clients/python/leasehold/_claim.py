@@ -55,6 +55,8 @@ class Claim:
         self.key = (transport.url, path)
         self.process = current_process()
         self.cancelled = Event()
+        self.is_persistent = False
+        """Set by `Election.run`, whose end nobody may notice in the background."""
         self._path = path
         self.query = query
         self._is_job = collection == "jobs"
@@ -143,8 +145,9 @@ class Claim:
                 self.transport.request("DELETE", f"{self._path}/{self.id}", query, WITHDRAW_TIMEOUT)
 
     def _is_transient(self, error: LeaseholdError) -> bool:
-        """A candidate often runs in the background, where nobody would notice its end."""
-        return self._is_election and (error.status in (403, 421, 429) or error.status >= 500)
+        if error.status == 429:
+            return self._is_election
+        return self.is_persistent and (error.status in (403, 421) or error.status >= 500)
 
     def _lock_delay(self) -> float:
         return _time.seconds(self.query.get("lockDelay", 0), "lock_delay")

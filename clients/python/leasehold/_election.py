@@ -120,6 +120,7 @@ class Election(Scoped):
         """Returns the next term, or None after `stop`."""
         while not self._stopped:
             claim = self._new_claim()
+            claim.is_persistent = True
             cancel = partial(_withdraw_in_background, claim)
             self._on_stop.append(cancel)
             try:
@@ -136,7 +137,7 @@ class Election(Scoped):
         while process.is_current and not self._stopped:
             term = None
             try:
-                async with self as term:
+                async with _PersistentElection(self._resource, self._wait) as term:
                     reject_deferred(await work(term))
                     if not term.should_stop:
                         return
@@ -147,6 +148,15 @@ class Election(Scoped):
         if term is not None and not term.lost:
             raise error  # The work has lost a lock of its own.
         logger.warning("Lost the leadership of %r: %s", self.name, error)
+
+
+class _PersistentElection(Election):
+    """Leads for one term of `run_async`."""
+
+    def _new_claim(self) -> Claim:
+        claim = super()._new_claim()
+        claim.is_persistent = True
+        return claim
 
 
 def _withdraw_in_background(claim: Claim) -> None:

@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import asyncio
 import errno
 import signal
 import socket
@@ -198,6 +199,26 @@ def test_a_candidate_logs_a_rejection_and_retries_until_its_wait_ends(monkeypatc
         leasehold.Client(url).election("x").run(terms.append)
     assert len(terms) == 1
     assert caplog.text.count("not now") == 1
+
+
+@pytest.mark.parametrize("status", [403, 421, 500])
+def test_a_campaign_for_one_term_retries_only_an_overload(monkeypatch, status):
+    monkeypatch.setattr(_claim, "REJECTION_RETRY_DELAY", 0)
+    statuses = [429, status] * 3
+
+    def respond(method, _):
+        if method == "POST" and statuses:
+            return statuses.pop(0), {"code": "ANY", "message": "not now"}
+        return 200, grant()
+
+    with scripted_sidecar(respond) as url:
+        election = leasehold.Client(url).election("x")
+        for campaign in (election.acquire, lambda: asyncio.run(election.acquire_async())):
+            with pytest.raises(leasehold.LeaseholdError) as caught:
+                campaign()
+            assert caught.value.status == status
+        asyncio.run(election.run_async(lambda _: asyncio.sleep(0)))
+    assert not statuses
 
 
 @pytest.mark.parametrize(("held_for", "cause"), [(600, "was paused"), (100, "at the API server")])
