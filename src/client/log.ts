@@ -13,7 +13,7 @@ type Type = LeaseholdEvent['type'];
 type Texts = { [T in Type]: (event: Extract<LeaseholdEvent, { type: T }>) => string };
 
 const WHY_MISSED = {
-  late: 'no process could run it for a minute',
+  late: 'no process could start the job within a minute',
   running: 'the previous run had not ended',
 } as const;
 
@@ -24,7 +24,8 @@ const LINES = {
     'session-started': (event) => `session ${event.session} started`,
     'session-ended': (event) =>
       `session ${event.session} ended${event.deleted ? '' : ', its revoked Lease remains'}`,
-    waiting: (event) => `waiting for lock ${event.lock} behind ${String(event.position)}`,
+    waiting: (event) =>
+      `waiting for lock ${event.lock} behind ${String(event.position)} in the queue`,
     acquired: (event) => `acquired lock ${event.lock}`,
     granted: (event) => `granted lock ${event.lock} to ${event.to}`,
     released: (event) => `released lock ${event.lock}`,
@@ -39,20 +40,22 @@ const LINES = {
     'long-wait': (event) =>
       `still waiting for lock ${event.lock} after ${seconds(event.waitedMs)}: ${event.why}`,
     settled: (event) =>
-      `settled lock ${event.lock} for others: dropped ${event.dropped.join(', ')}`,
+      `updated the queue of lock ${event.lock}; dead holders or waiters removed: ${event.dropped.join(', ') || 'none'}`,
     'release-requested': (event) =>
-      `asked to release lock ${event.lock}${event.reason === '' ? '' : `: ${event.reason}`}`,
-    doubt: (event) => `it is unknown whether the ${event.request} of lock ${event.lock} was done`,
+      `this process was asked to release lock ${event.lock}${event.reason === '' ? '' : `: ${event.reason}`}`,
+    doubt: (event) =>
+      `it is unknown whether the ${event.request} request for lock ${event.lock} took effect on the API server`,
     void: (event) => `attempt ${event.attempt} was abandoned: ${event.why}`,
     challenge: (event) =>
       `asked session ${event.session} to confirm that it holds lock ${event.lock}`,
     'server-answers': (event) => `lock server ${event.server} answers`,
     leading: (event) => `leading ${event.election}`,
-    'resign-requested': (event) => `asked to resign leadership of ${event.election}`,
+    'resign-requested': (event) =>
+      `this process was asked to resign leadership of ${event.election}`,
     'leadership-released': (event) => `resigned leadership of ${event.election}`,
     preempting: (event) =>
       `asked ${event.leader} to hand ${event.election} over, because this candidate has a higher priority`,
-    healthy: (event) => `healthy again, so it may lead ${event.election}`,
+    healthy: (event) => `this process is healthy again, and may lead election ${event.election}`,
     'leader-changed': (event) => `leader of ${event.election}: ${event.leader ?? 'nobody'}`,
     'run-began': (event) =>
       `started the run of ${event.schedule} for ${event.tick}${event.tryNumber === 1 ? '' : `, try ${String(event.tryNumber)}`}`,
@@ -79,7 +82,7 @@ const LINES = {
       `released lock ${event.lock} after ${seconds(event.heldMs)}, because atMost was reached; its work may still be running`,
     deadlock: (event) => `a deadlock: ${event.cycle}`,
     'queue-full': (event) =>
-      `the queue of lock ${event.lock} is full (${String(event.waiting)} wait)`,
+      `the queue of lock ${event.lock} is full (${String(event.waiting)} waiting)`,
     unreadable: (event) => `Lease ${event.lease} cannot be read: ${event.detail}`,
     'api-trouble': (event) => event.error,
     'api-warning': (event) => `the API server warns: ${event.warning}`,

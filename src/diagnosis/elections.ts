@@ -24,7 +24,7 @@ export function diagnoseElection(election: ObservedElection): Problem<'no-leader
           command: ['kubectl', 'get', 'pods', '-n', namespace],
         },
         {
-          text: 'only if its program was removed permanently',
+          text: 'only if the application was removed permanently',
           command: ['kubectl', 'delete', 'lease', lease, '-n', namespace],
         },
       ],

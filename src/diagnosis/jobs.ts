@@ -17,7 +17,7 @@ export function diagnoseJob(job: ObservedJob, now: number): ScheduleProblem[] {
   if (job.unreadable !== undefined) {
     const cause = `this version cannot run job ${job.name}: ${job.unreadable}`;
     const text =
-      'correct its annotations, or use the version that wrote them. Without them, or without the Lease, a tick may run twice';
+      'correct its annotations, or use the version that wrote them. Without them, or without the Lease, a scheduled run may be repeated';
     return [{ kind: 'job-unreadable', severity: 'warning', cause, remedy: [{ text }] }];
   }
   const current = upcomingProblems(job).filter(({ from }) => now > from);
@@ -36,7 +36,7 @@ function late({ name, namespace }: ObservedJob, duration: string): Explanation {
     cause: `job ${name} has been due for ${duration}, and no process starts it`,
     remedy: [
       {
-        text: 'check whether a process that runs it is up',
+        text: 'check whether the application that schedules the job is running',
         command: ['kubectl', 'get', 'pods', '-n', namespace],
       },
     ],

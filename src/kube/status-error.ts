@@ -84,7 +84,7 @@ function rejectionError(refused: Refused, action: string, permission?: string): 
   if (isTemporaryGuardDenial(refused.message)) {
     return new LeaseholdError(
       'FORBIDDEN',
-      `cannot ${action}: the guard of the namespace refuses for now (${response}); wait for what the message names, or act at once with the verb steal (docs/operations/guard.md)`,
+      `cannot ${action}: the guard of the namespace refuses for now (${response}); the guard is an admission policy: wait as its message says, or override it as a user with the RBAC verb steal (docs/operations/guard.md)`,
     );
   }
   if (cause.kind === 'guard') {

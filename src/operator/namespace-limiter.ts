@@ -43,6 +43,8 @@ export function limitPerNamespace(requests: Requests, clock: Clock): Requests {
 }
 
 function notSent(namespace: string): Promise<Outcome<never>> {
-  const error = new Error(`earlier requests in namespace ${namespace} took too long`);
+  const error = new Error(
+    `the operator did not send this API request: it limits concurrent requests per namespace, and earlier requests in namespace ${namespace} took too long`,
+  );
   return Promise.resolve(noResponse(error, false));
 }

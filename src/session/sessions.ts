@@ -391,5 +391,7 @@ export class Sessions {
 }
 
 function errorCause(outcome: Outcome<unknown>): unknown {
-  return outcome.kind === 'unknown' ? outcome.error : new Error('the session was deleted at once');
+  return outcome.kind === 'unknown'
+    ? outcome.error
+    : new Error('the session Lease was deleted right after it was created');
 }

@@ -99,7 +99,7 @@ export class Supervisor {
       String(done.reduce((total, one) => total + count(one), 0));
     if (done.some(({ sessions, terms }) => sessions + terms > 0)) {
       this.#log(
-        `the command died without closing its client: revoked ${sum((one) => one.sessions)} session(s), settled ${sum((one) => one.locks)} lock(s), ${sum((one) => one.passedOn)} of them passed on, gave up ${sum((one) => one.terms)} leadership(s), in ${took} ms`,
+        `the command died without closing its client: revoked ${sum((one) => one.sessions)} session(s), cleaned up ${sum((one) => one.locks)} lock(s) that it held or waited for, ${sum((one) => one.passedOn)} of them now held by others, gave up ${sum((one) => one.terms)} leadership(s), in ${took} ms`,
       );
     }
     const failed = results.find((one) => one.status === 'rejected');
@@ -125,7 +125,7 @@ export class Supervisor {
     };
     const logDelay = (): void => {
       this.#log(
-        `the API server does not answer; trying for up to ${String(timeoutMs / 1_000)} s to pass the locks of the command on, or until SIGTERM`,
+        `the API server does not answer; trying for up to ${String(timeoutMs / 1_000)} s to release the locks of the command, or until SIGTERM`,
       );
     };
     if (shutdown.aborted) onShutdown();
@@ -170,7 +170,7 @@ export class Supervisor {
     if (access.server.replace(/\/$/, '') !== process.server.replace(/\/$/, '')) {
       throw new LeaseholdError(
         'CONFIGURATION',
-        `it used the API server ${process.server}, but leasehold run finds ${access.server}; give both the same kubeconfig`,
+        `the command used the API server ${process.server}, but leasehold run finds ${access.server}; give both the same kubeconfig`,
       );
     }
     const api = leaseApi(transport, process.namespace, REQUEST_DEADLINE_MS);

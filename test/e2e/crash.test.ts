@@ -24,7 +24,7 @@ describe("when the lock holder's process is killed inside its container", () => 
     );
     expect(message.pod).toBe(holder.pod);
     expect(message.text).toMatch(
-      /revoked 1 session\(s\), settled 1 lock\(s\), 1 of them passed on/,
+      /revoked 1 session\(s\), cleaned up 1 lock\(s\) that it held or waited for, 1 of them now held by others/,
     );
     // The container restarts, and its new process waits for the lock.
     const [again] = await world().logs.until(

@@ -30,7 +30,7 @@
     severity: warning
   annotations:
     summary: The API server refuses requests of the leasehold operator ({{ $labels.verb }}, {{ $labels.code }})
-    description: The operator lacks an RBAC permission, or the verb settle in a namespace with the leasehold guard. Its log has the error.
+    description: The operator lacks an RBAC permission, such as the custom verb settle, which the admission policies of the leasehold guard require. Its log has the error.
 - alert: LeaseholdOperatorApiErrors
   expr: |-
     sum by (namespace, job) (rate(leasehold_api_requests_total{code=~"none|429|5.."}[5m]))
@@ -56,7 +56,7 @@
     severity: warning
   annotations:
     summary: Replica {{ or $labels.pod $labels.instance }} of the leasehold operator has received nothing from its watch on {{ $labels.resource }} for {{ $value | humanizeDuration }}
-    description: Meanwhile, the locks of dead processes are freed only by the periodic check every five minutes, or when their TTL expires. Restart that Pod.
+    description: Meanwhile, the locks of dead processes are freed only by the periodic check every five minutes, or when their TTL expires. A restart rarely helps. Check the replica's log for watch errors, and whether a proxy in front of the API server buffers or drops the stream.
 - alert: LeaseholdLockUnreadable
   expr: max by (namespace, lock_namespace) (leasehold_unreadable_locks) > 0
   for: 5m

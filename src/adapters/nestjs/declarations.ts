@@ -144,7 +144,7 @@ export class Declarations {
       const known = this.#jobs.get(name);
       const isSame = known?.key === key && prototypeOf(known.instance) === prototype;
       if (known && !isSame) {
-        throw invalidJob('another method has the same name, and only one of them would run');
+        throw invalidJob('another method has the same job name, and only one of them would run');
       }
       const job = { ...declaration, instance, key };
       this.#jobs.set(name, job);

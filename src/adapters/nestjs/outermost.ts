@@ -45,7 +45,7 @@ export function orderHooks(modules: ModulesContainer, innermost: object): void {
   } catch (cause) {
     throw new LeaseholdError(
       'INVALID_ARGUMENT',
-      'instrument.instanceDecorator has wrapped the ModulesContainer in a proxy, which breaks a Map: let it return each Map as it is',
+      'LeaseholdModule cannot list the modules of Nest, because your instrument.instanceDecorator has wrapped the ModulesContainer, a Map, in a proxy: change that function to return every Map unwrapped',
       { cause },
     );
   }

@@ -70,7 +70,9 @@ export async function suggestOtherNamespaces(
     .map(({ metadata }) => metadata.namespace ?? '')
     .filter((other) => other !== namespace);
   for (const other of others.slice(0, MAX_NAMESPACES)) {
-    printMessage(`namespace ${other} has one of that name: ${cmd`leasehold ${words} -n ${other}`}`);
+    printMessage(
+      `namespace ${other} has a Lease of that name: ${cmd`leasehold ${words} -n ${other}`}`,
+    );
   }
 }
 

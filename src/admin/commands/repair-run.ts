@@ -155,7 +155,7 @@ export class RepairRun {
     const why = lacksPermission(outcome)
       ? 'not permitted; the rule to add is { apiGroups: [""], resources: ["events"], verbs: ["create"] }'
       : errorOf(outcome, 'write it').message;
-    this.printError(`it was done, but writing an Event about it failed: ${why}`);
+    this.printError(`the change was made, but writing an Event about it failed: ${why}`);
     return false;
   }
 

@@ -48,8 +48,8 @@ export function runPause(name: string, flags: PauseFlags, isPause: boolean): Pro
     show(run, name, { record, now });
     run.paragraph(
       isPause
-        ? 'Its processes skip its ticks until you resume it. A run in progress continues.'
-        : 'It runs at its next tick. Ticks that were skipped are not caught up.',
+        ? 'Scheduled runs are skipped until you resume the job. A run in progress continues.'
+        : 'The job runs at its next scheduled time. Skipped runs are not caught up.',
     );
     const declined = await run.confirm(isPause ? 'Pause it?' : 'Resume it?');
     if (declined !== undefined) return declined;
@@ -90,8 +90,8 @@ export function runTrigger(name: string, flags: RepairFlags): Promise<number> {
     show(run, name, job);
     run.paragraph(
       record.run
-        ? 'One of its processes runs it once after the current run, provided that this run ends within a minute.'
-        : 'One of its processes runs it once, immediately, outside of its schedule.',
+        ? 'One process runs the job once after the current run, provided that this run ends within a minute.'
+        : 'One process runs the job once, immediately, outside of its schedule.',
     );
     const declined = await run.confirm('Run it?');
     if (declined !== undefined) return declined;

@@ -80,10 +80,10 @@ async function requestRelease(
   const eventWritten = await lock.note({
     type: 'Normal',
     reason: 'ReleaseRequested',
-    message: `attempt ${asked.join(', ')} was asked to release the lock${reason === '' ? '' : `: ${reason}`}`,
+    message: `holder ${asked.join(', ')} was asked to release the lock${reason === '' ? '' : `: ${reason}`}`,
   });
   const kept = await waitForRelease(run, lock, asked).catch(() => null);
-  if (kept === null) run.line('Whether it was released is unknown.');
+  if (kept === null) run.line('Could not check whether the holder has released the lock.');
   else if (kept.length === 0) run.line('It was released.');
   else {
     run.line(
@@ -162,7 +162,7 @@ async function forceRelease(
     await run.report({ result: 'declined' });
     return EXIT.declined;
   }
-  const declined = await run.confirm('Take the lock from it?');
+  const declined = await run.confirm('Take the lock from this holder?');
   if (declined !== undefined) return declined;
   const taken = await holder.take();
   const { result } = taken;
@@ -177,7 +177,7 @@ async function forceRelease(
         : 'no waiter was granted the lock';
   run.line(
     others > 0
-      ? `Attempt ${id} does not hold lock ${name} any more${unconfirmedNote}, others do; ${next}.`
+      ? `Holder ${id} does not hold lock ${name} any more${unconfirmedNote}, others do; ${next}.`
       : `Lock ${name} was released${unconfirmedNote}; ${next}.`,
   );
   if (pod) run.line(deletePodAdvice(`If Pod ${pod.name} still runs, stop it`, pod, run.namespace));

@@ -67,7 +67,9 @@ async function confirmAndResign(
     forced: force,
     to: to ?? null,
   });
-  const declined = await run.confirm(force ? 'Take the Lease from it?' : 'Ask it to resign?');
+  const declined = await run.confirm(
+    force ? 'Take the Lease from this leader?' : 'Ask it to resign?',
+  );
   if (declined !== undefined) return declined;
   const asked = await (force ? forceResign : requestResignation)(run.casContext, term, to);
   if (asked.kind === 'over' && !asked.inDoubt) {
@@ -75,7 +77,7 @@ async function confirmAndResign(
     return run.unchanged(why, { result: 'over', leaderNow: leaderOf(asked.lease) });
   }
   const eventWritten = await run.note(term.lease, notice(term, flags));
-  if (!force) run.line('It was asked to resign; waiting until its work has ended.');
+  if (!force) run.line('The leader was asked to resign; waiting until its work has ended.');
   const duration = (spec?.leaseDurationSeconds ?? 0) * 1_000;
   const awaited = await awaitResignation(run.casContext, term, asked.lease ?? term.lease, {
     timeout: timeout ?? Math.max(MIN_TIMEOUT_MS, duration),
@@ -97,7 +99,7 @@ async function confirmAndResign(
   const result = force && leadsAgain ? 'taken-back' : awaited.kind;
   await run.report({ result, leaderNow, eventWritten });
   if (force && leadsAgain) {
-    run.printError(`${old} took election ${name} right back`);
+    run.printError(`${old} re-acquired the Lease at once, and leads election ${name} again`);
     return EXIT.timeout;
   }
   run.line(

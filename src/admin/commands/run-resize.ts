@@ -102,7 +102,7 @@ async function confirmAndResize(
 function preview(run: RepairRun, semaphore: SemaphoreSnapshot, permits: number): string {
   if (!isPlainLock(semaphore, permits)) {
     show(run, semaphore, permits);
-    return `Change it to ${counted(permits, 'permit')}?`;
+    return `Change the limit to ${counted(permits, 'permit')}?`;
   }
   showLock(run, semaphore, queueText(semaphore));
   if (permits > 0) return 'Resume it?';
@@ -170,7 +170,7 @@ function consequences(semaphore: SemaphoreSnapshot, permits: number): string[] {
   const entries = record ? [...record.holders, ...record.queue] : [];
   if (permits > 0 && entries.length > 0 && !entries.some(({ of }) => of === stated)) {
     texts.push(
-      `No holder or waiter is configured with ${counted(stated, 'permit')}. The change applies only to programs that are.`,
+      `No holder or waiter is configured with ${counted(stated, 'permit')}. The new limit applies only to programs that are configured with that number.`,
     );
   }
   const other = record?.resized;
@@ -181,13 +181,15 @@ function consequences(semaphore: SemaphoreSnapshot, permits: number): string[] {
   }
   if (other && other.stated !== stated && permits !== stated) {
     texts.push(
-      `This replaces another change: ${counted(other.limit, 'permit')} for programs configured with ${String(other.stated)}.`,
+      `This cancels an earlier resize, which set a limit of ${counted(other.limit, 'permit')} for programs that are configured with ${counted(other.stated, 'permit')}.`,
     );
   }
   if (permits === stated) {
-    texts.push('Its Lease is then deleted as soon as nobody uses it.');
+    texts.push('After this change, the Lease is deleted as soon as it has no holders or waiters.');
   } else {
-    texts.push('Its Lease exists until the change is cancelled, even if nobody uses it.');
+    texts.push(
+      'The Lease stores the new limit, so it is kept until you undo the resize, even without holders or waiters.',
+    );
   }
   return texts;
 }

@@ -79,7 +79,7 @@ async function inspectSession(
   if (isObserved) {
     const maxWait = seconds(observationTime(first));
     run.printError(
-      `checking for up to ${maxWait} whether it renews. If its process has surely ended, add --now`,
+      `checking for up to ${maxWait} whether the session is still renewed. If its process has surely ended, add --now`,
     );
   }
   const { session, renewed } = isObserved
@@ -185,7 +185,7 @@ function show(run: RepairRun, shown: InspectedSession): void {
 function warning(shown: InspectedSession): string {
   const { session, isAlive, isObserved } = shown;
   if (session.state === 'blank') {
-    return 'It was revoked before. This frees its remaining locks.';
+    return 'The session is already revoked. This frees its remaining locks.';
   }
   if (isPodSession(session.lease)) return podWarning(shown, session.lease.metadata.namespace ?? '');
   if (isAlive) {

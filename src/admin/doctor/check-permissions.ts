@@ -97,7 +97,7 @@ function judgeUse(use: UseCase, allowed: Allowed, namespace: string): Finding {
     : {
         ...base,
         level: 'info',
-        message: `${use.name}: the server does not say whether it is permitted`,
+        message: `${use.name}: the API server did not report whether you have the permissions`,
       };
 }
 

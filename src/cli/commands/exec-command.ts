@@ -81,7 +81,7 @@ export function addExecCommand(program: Command): void {
   const command = program
     .command('exec')
     .summary('run a command while holding a lock')
-    .description('Runs a command while holding a lock: one at a time in the whole cluster.')
+    .description('Runs a command while holding a lock: one at a time per lock and namespace.')
     .usage('NAME [options] -- COMMAND [ARGUMENT...]')
     .argument('<name>', 'the lock')
     .argument('<command...>', 'the command to run, and its arguments')

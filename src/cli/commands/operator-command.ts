@@ -67,13 +67,13 @@ export function addOperatorCommand(program: Command): void {
     )
     .option(
       '--election-namespace <name>',
-      'namespace of its own election (default: that of the Pod or the context)',
+      'namespace of the leader election among operator replicas (default: that of the Pod or the context)',
     )
     .option('--leader-label', 'label the Pods of leaders, so that Services can select them')
     .option('--pod-locks', 'take locks for Pods that have the label leasehold.dev/lock')
     .option(
       '--holder-pattern <regexp>',
-      'how holders of Leases name their Pod, in addition to well-known libraries: a regular expression with a group (?<pod>...), and (?<unique>...) for a part that each process generates; may be repeated',
+      'regular expression that extracts the Pod name from the holderIdentity of a Lease, for libraries that the operator does not know: (?<pod>...) matches the name, and (?<unique>...) a part that each process generates; may be repeated',
       repeated,
     )
     .option(

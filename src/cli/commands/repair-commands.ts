@@ -20,12 +20,13 @@ protects the data that they write. Consider these alternatives first:
   leasehold revoke      frees all locks of a dead process, and checks whether it
                         is dead
 
-It shows the holder and the state of its process, and asks for confirmation.
-Nothing is changed if that holder has released the lock meanwhile, or if its
-session had stopped renewing and has resumed. To remove a holder that is
-'unreadable' in leasehold ls, select it with --attempt.
+With --force, the command first shows the holder and whether it is alive, and
+asks for confirmation. Nothing is changed if, before you confirm, the holder
+releases the lock, or a holder that seemed dead sends a heartbeat again. If
+'leasehold ls' shows the lock as 'unreadable', a holder annotation of the Lease
+cannot be parsed: to remove it, pass that holder's ID with --attempt.
 
-With --server it does the same to a lock of that lock server.
+With --server, the command acts on a lock of that lock server, not on a Lease.
 
 Needs get and update on leases; for --force also delete and patch; and create on
 events, to write an Event on the Lease.
@@ -78,9 +79,8 @@ leader notices: at its next renewal with leasehold, at its renew deadline (10s
 by default) with client-go. Until then only a fencing token protects the data
 that they write.
 
-Only the term that you saw is ended. If somebody else leads by then, nothing is
-changed. Needs get and update on leases, and create on events to write an Event
-on the Lease.
+If the leader changes before you confirm, the command does nothing. Needs get
+and update on leases, and create on events to write an Event on the Lease.
 
 Examples
   leasehold resign controller
@@ -98,13 +98,13 @@ in use, and asks for confirmation.
   more       waiters are admitted while permits are free
   fewer      holders keep their permits, and no waiter is admitted until enough
              permits are released
-  0          no waiter is admitted; this also pauses a plain or unused lock,
-             such as a Pod lock, until 'leasehold resume'
-  as stated  the stated limit removes the override
+  0          pauses any lock, including a Pod lock: holders keep the lock, and
+             no waiter is admitted until 'leasehold resume' ends the pause
+  as stated  passing the configured limit undoes the resize
 
-The stated limit is read from the entries in the Lease. If the semaphore is
-unused, or the entries disagree, as during a rollout, pass it with --stated. If
-another user has changed the limit since it was shown, nothing is changed.
+Holders and waiters record their configured limit in the Lease. If there are
+none, or their limits differ, as during a rollout, pass the limit with --stated.
+If another user resizes the semaphore before you confirm, nothing is changed.
 
 Needs get, create, update and delete on leases, and create on events to write an
 Event on the Lease. If the guard is enforced, it also needs the verb steal.
@@ -176,14 +176,14 @@ export function addRepairCommands(program: Command): void {
     )
     .usage('NAME --ask | --force [options]')
     .argument('<name>', 'the lock')
-    .addOption(new Option('--ask', 'ask the holder to release it').conflicts('force'))
+    .addOption(new Option('--ask', 'ask the holder to release the lock').conflicts('force'))
     .addOption(
       new Option('--reason <text>', 'with --ask: the reason, for the holder').conflicts('force'),
     )
     .option('--force', 'take the lock, although its holder may still be working')
     .option(
       '--attempt <id>',
-      'the ID of the holder, if there are several or its entry cannot be read',
+      'the holder to act on, by the ID that leasehold describe shows as Attempt; use it if the lock has several holders, or a holder annotation is corrupt',
     )
     .option('--server <name>', 'the lock server that has the lock');
   addRepair(
@@ -232,10 +232,13 @@ export function addRepairCommands(program: Command): void {
   const resize = program
     .command('resize')
     .summary("change a semaphore's permits, or pause a lock")
-    .description("Changes the number of a semaphore's permits.")
+    .description("Changes the number of a semaphore's permits, or pauses any lock.")
     .usage('NAME --permits N [options]')
     .argument('<name>', 'the semaphore or lock')
-    .requiredOption('--permits <n>', 'how many permits may be in use, from 0 to 1000000')
+    .requiredOption(
+      '--permits <n>',
+      'how many permits may be in use, from 0 to 1000000; 0 pauses the lock',
+    )
     .option(
       '--stated <n>',
       'the limit that the programs are configured with, if the Lease does not show it',

@@ -44,7 +44,7 @@ export function addRunCommand(program: Command): void {
   program
     .command('run')
     .summary('run an application, and free its locks at once if it dies')
-    .description('Runs an application. If it dies, its locks are passed on within milliseconds.')
+    .description('Runs an application. If it dies, its locks are released within milliseconds.')
     .usage('-- COMMAND [ARGUMENT...]')
     .argument('<command...>', 'the command to run, and its arguments')
     .addHelpText('after', MANUAL)

@@ -26,7 +26,11 @@ const COUNTERS: readonly (readonly [name: string, of: keyof HostStats, help: str
     'forgotten',
     'Processes that have disconnected gracefully, or were found dead.',
   ],
-  ['refusals', 'refused', 'Requests and connections that a limit has refused.'],
+  [
+    'refusals',
+    'refused',
+    'Requests and connections that were rejected because the server had reached a limit.',
+  ],
   ['lost_locks', 'lost', 'Locks lost by processes that sent no heartbeat for their TTL.'],
 ];
 

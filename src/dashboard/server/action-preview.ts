@@ -123,7 +123,7 @@ async function previewTakeFromPod(
   const effect = pod?.phase === 'Pending' ? 'may still start' : 'will keep running';
   const said = [
     `${name} ${effect} concurrently with the next holder, and will not notice that it has lost the lock. ${token}`,
-    'Delete the Pod instead: the operator passes the lock on when the Pod has ended.',
+    'Delete the Pod instead: the operator releases the lock when the Pod has ended.',
   ];
   return { facts, said, risk: UNSAFE, first: deleteLockingPod(holder, lock) };
 }
@@ -137,7 +137,9 @@ function warnings(
   const notices = `The holder is alive. It keeps working until it notices that it has lost the lock: within ${soon}, or later if it is cut off.`;
   if (isReadable) return [notices, 'Until then, only the fencing token protects your data.'];
   const what = holder?.pod ? 'Delete its Pod' : 'Stop its process';
-  return [`It is alive. ${what} first, and remove the entry once it has exited.`];
+  return [
+    `The holder is alive. ${what} first, and remove its entry from the Lease once the process has exited.`,
+  ];
 }
 
 export function lockNamed(
@@ -156,7 +158,7 @@ async function whyProbablyDead(
   transport: Transport,
 ): Promise<string | undefined> {
   if (!session)
-    return 'Its session is gone. If its process is alive, two may work at once for up to one TTL.';
+    return 'The session (heartbeat Lease) of the holder is gone. If its process is alive, two may work at once for up to one TTL.';
   const { state, renewedAgoSeconds } = snapshot.view(session);
   if (state === 'blank') {
     return 'Its session was revoked. If its process is alive, two may work at once for up to one TTL.';

@@ -172,7 +172,7 @@ function overdueSession(view: SessionView): Presentation | undefined {
   if (view.holds.length === 0) return undefined;
   return {
     state: 'overdue',
-    sentence: 'It stopped renewing: its process has died or is cut off.',
+    sentence: 'This session stopped renewing: its process has died or cannot reach the API server.',
     affected: `Holds: ${listed(view.holds, 2)}`,
     action: actionOn('revoke', view),
   };
@@ -241,7 +241,7 @@ function skippedTicks({ plan, pausing }: ScheduleFacts, at: number): number {
 
 function late({ last }: ScheduleView): Presentation {
   const by = last ? ` ${last.process} ran it last.` : '';
-  return { state: 'late', sentence: `It is due, but no process starts it.${by}` };
+  return { state: 'late', sentence: `The job is due, but no process starts it.${by}` };
 }
 
 function failing(view: ScheduleView): Presentation {

@@ -203,7 +203,7 @@ function EmptyList() {
         {/* Most users may not read namespaces, so a mistyped name is not always detected. */}
         {namespace &&
           !isNamespaceMissing &&
-          ` If you expected some, check the name of namespace ${namespace}.`}
+          ` If you expected results, check the name of namespace ${namespace}.`}
       </p>
     );
   }
@@ -212,7 +212,7 @@ function EmptyList() {
     <p class="calm">
       No match{where}. If this is a Pod, it has ended or uses no lock. The search finds what is in
       use, and locks that were used since the dashboard started.
-      {hasServers.value && ' The search finds locks of lock servers by their whole names.'}
+      {hasServers.value && ' To find a lock on a lock server, enter its full name.'}
       {served.value.problems.map((problem) => (
         <small key={problem}> {printable(problem)}.</small>
       ))}

@@ -305,7 +305,7 @@ function Events({ events }: { events: readonly EventView[] | null }) {
 
 function UnreadableEntries({ damage }: { damage: readonly UnreadableEntry[] }) {
   return (
-    <Section title="The entry that cannot be read">
+    <Section title="Lease annotation that cannot be parsed">
       {damage.map(({ attempt, text, by, at }) => (
         <div key={attempt}>
           <Facts

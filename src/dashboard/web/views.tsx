@@ -40,8 +40,8 @@ export function ViewOf({ page }: { page: Page }) {
 const NOT_FOUND_TEXTS: Readonly<Partial<Record<Kind, string>>> = {
   lock: 'This lock is not in use, so it has no Lease.',
   served: 'This lock has no holder and no waiters.',
-  pod: 'A Pod has this page only if its label or annotations keep it from taking a lock.',
-  terraform: 'It is not locked now.',
+  pod: 'Nothing to show: this page is only for Pods whose lock label or annotations are misconfigured.',
+  terraform: 'This Terraform state is not locked now.',
 };
 
 function notFoundText({ subject, served }: Page): string {

@@ -131,7 +131,8 @@ function heldLongRemedy(lock: ObservedLock, holder: ObservedEntry): Remedy {
 }
 
 function endedWaiterStep(lock: ObservedLock, { id, session, liveness }: ObservedEntry): RemedyStep {
-  if (lock.server !== undefined) return { text: 'nothing: the server removes it within seconds' };
+  if (lock.server !== undefined)
+    return { text: 'no action is needed: the lock server removes the waiter within seconds' };
   // The process of an abandoned attempt is alive, and may hold other locks.
   return liveness === 'missing' || liveness === 'abandoned'
     ? removeWaiter('remove its entry', lock, id)

@@ -52,10 +52,10 @@ export function leftBehind(lock: ObservedLock, now: number): LockProblem | undef
   return {
     kind: 'left-behind',
     severity: 'warning',
-    cause: `nobody uses lock ${name}, and nobody deletes its Lease: its programs may lack the verb delete on leases, and then cannot take it`,
+    cause: `lock ${name} has no holders or waiters, but its Lease was not deleted: the applications may lack the verb delete on leases, without which they cannot acquire this lock`,
     remedy: [
       {
-        text: 'compare their role with docs/operations/permissions.md',
+        text: 'compare the RBAC Role of the applications with docs/operations/permissions.md',
         command: ['kubectl', 'auth', 'can-i', 'delete', 'leases', '-n', namespace, '--as', account],
       },
     ],

@@ -49,7 +49,10 @@ function stillGated(holder: Holder): PodLockProblem | undefined {
   const { lock, pod } = holder;
   // The pause is reported as a problem of its own.
   if (isLockPaused(lock.record?.resized)) return undefined;
-  const skip = { text: 'if only this Pod is rejected, pass the lock on', command: deletion(pod) };
+  const skip = {
+    text: 'if the operator fails to remove the scheduling gate of only this Pod, delete the Pod to free the lock',
+    command: deletion(pod),
+  };
   return notProcessed(pod, `${holdsText(holder)}, but is still gated`, skip);
 }
 

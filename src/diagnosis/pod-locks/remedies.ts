@@ -16,7 +16,7 @@ export function showEvents({ namespace, name }: ProblemPod): RemedyStep {
 }
 
 export function passLockOn(pod: ProblemPod): RemedyStep {
-  return { text: 'to pass the lock on', command: deletion(pod) };
+  return { text: 'to free the lock for the next waiter', command: deletion(pod) };
 }
 
 export function replacePod(pod: ProblemPod): RemedyStep {

@@ -72,7 +72,7 @@ function disagreement(lock: PodLockState): PodLockProblem | undefined {
     const owner = other ? podText(other, namespace) : `session ${entry.session}`;
     const text = 'use the same number of permits in all Pods and programs that share this lock';
     return podProblem('permits-disagree', pod, {
-      cause: `${podText(pod, namespace)} states ${permits(pod.request.of)} for lock ${name}, but ${owner} states ${permits(entry.of)}, so they cannot hold it together`,
+      cause: `${podText(pod, namespace)} is configured with ${permits(pod.request.of)} for lock ${name}, but ${owner} with ${permits(entry.of)}, so they cannot hold it together`,
       remedy: [{ text }, replacePod(pod)],
     });
   }

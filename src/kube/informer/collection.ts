@@ -78,7 +78,7 @@ async function collectOnce<Item>(
         if (kept !== undefined) items.push(kept);
       }
       if (!next) return { kind: 'done', body: { items, serverTime, resourceVersion }, serverTime };
-      if (next === from) throw new Error('a page of the list points to itself');
+      if (next === from) throw new Error('a paginated list returned the same continue token twice');
       from = next;
     } catch (error) {
       return noResponse(error);

@@ -579,7 +579,7 @@ export class PartitionClient {
 
   #expire(): void {
     for (const attempt of this.#inState('holds')) {
-      this.#abortHold(attempt, 'no lock server has confirmed it in time');
+      this.#abortHold(attempt, 'no lock server has confirmed in time that the lock is still held');
     }
   }
 

@@ -462,7 +462,8 @@ export class Partition {
   #assignToken(entry: Entry): void {
     this.#counter += 1;
     if (this.#counter === MAX_COUNTER >> 1) this.#options.onFull();
-    if (this.#counter > MAX_COUNTER) throw new Error('the tokens of this epoch are used up');
+    if (this.#counter > MAX_COUNTER)
+      throw new Error('the fencing token counter of this partition has overflowed');
     entry.epoch = this.epoch;
     entry.counter = this.#counter;
   }

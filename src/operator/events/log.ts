@@ -53,7 +53,7 @@ function logReport(logger: EventLogger, report: Exclude<Report, { type: 'failed'
     logger.info({ event, namespace, lease, proof: withIsoTimes(proof), tookMs }, message);
   } else if (report.type === 'doubtful') {
     const { namespace, lease, holder, why, proof } = report;
-    const message = `Lease ${lease} has to expire: the clocks of its node and of the API server disagreed ${CLOCK_SKEW_TEXTS[why]}`;
+    const message = `Lease ${lease} is not released early, and has to expire: the clocks of its holder's node and of the API server disagreed ${CLOCK_SKEW_TEXTS[why]}`;
     logger.warn({ event, namespace, lease, holder, why, proof: withIsoTimes(proof) }, message);
   } else if (report.type === 'leader-label') {
     const { change, namespace, pod, election } = report;

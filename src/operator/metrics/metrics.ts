@@ -35,17 +35,17 @@ export class Metrics {
   );
   readonly #reclaims = this.#counter(
     'leasehold_reclaims_total',
-    'Sessions that the operator revoked, by the kind of proof.',
+    'Sessions of dead processes that the operator revoked, by how it detected the death.',
     { proof: ['container-terminated', 'silent'] },
   );
   readonly #deathToHolder = this.#histogram(
     'leasehold_death_to_holder_seconds',
-    "From the end of a container, by its node's clock, to the next holder, by the operator's clock.",
+    "Time from the termination of a holder's container (node clock) until the next waiter got the lock (operator clock).",
     SHORT_BUCKETS,
   );
   readonly #reclaimTime = this.#histogram(
     'leasehold_reclaim_seconds',
-    'The part of leasehold_death_to_holder_seconds that the operator took, from the proof to the settled lock.',
+    'The part of leasehold_death_to_holder_seconds that the operator took, from detecting the dead holder to updating the Lease of the lock.',
     SHORT_BUCKETS,
   );
   readonly #lost = this.#counter(
@@ -69,7 +69,7 @@ export class Metrics {
   );
   readonly #deleted = this.#counter(
     'leasehold_sessions_deleted_total',
-    'Blank sessions that the operator deleted.',
+    'Revoked sessions (heartbeat Leases of dead processes) that the operator deleted.',
   );
   readonly #released = this.#counter(
     'leasehold_terms_released_total',
@@ -77,7 +77,7 @@ export class Metrics {
   );
   readonly #doubts = this.#counter(
     'leasehold_doubtful_deaths_total',
-    'Leases whose holder has ended but that must expire, by when the clocks disagreed.',
+    'Leases of terminated holders that the operator left to expire because of clock skew between node and API server, by when the skew occurred.',
     { why: ['beginning', 'renewal', 'end'] },
   );
   readonly #labels = this.#counter(
@@ -203,14 +203,20 @@ function observeState(registry: Registry, manager: Manager, clock: Clock): void 
     healthByKind(watches).map((one) => [{ resource: one.kind }, count(one)]);
 
   lockGauge('leasehold_locks', 'Locks that are held or waited for.', () => 1);
-  lockGauge('leasehold_holders', 'Attempts that hold a lock.', ({ holders }) => holders.length);
-  lockGauge('leasehold_waiters', 'Attempts that wait for a lock.', ({ queue }) => queue.length);
-  lockGauge('leasehold_unreadable_locks', 'Locks with an unreadable holder.', ({ isUnreadable }) =>
-    isUnreadable ? 1 : 0,
+  lockGauge('leasehold_holders', 'Current holders of locks.', ({ holders }) => holders.length);
+  lockGauge(
+    'leasehold_waiters',
+    'Requests that are queued for a lock.',
+    ({ queue }) => queue.length,
+  );
+  lockGauge(
+    'leasehold_unreadable_locks',
+    'Locks that are blocked because a holder annotation cannot be parsed.',
+    ({ isUnreadable }) => (isUnreadable ? 1 : 0),
   );
   gauge(
     'leasehold_stuck_waiters',
-    'Queues that do not move, by whether the lock is held, free or unreadable.',
+    'Locks whose waiters make no progress, by state: held, free, or unreadable (a holder annotation cannot be parsed).',
     [...NAMESPACE_LABELS, 'lock'],
     () =>
       [...stuck.all()].map(({ lock: { namespace, holders, isUnreadable } }) => {
@@ -231,25 +237,25 @@ function observeState(registry: Registry, manager: Manager, clock: Clock): void 
   gauge('leasehold_pods', 'Pods that are watched.', [], () => [[{}, pods.size]]);
   gauge(
     'leasehold_sessions',
-    'Sessions in the last sweep of the leader: live, silent for over a ttl, or blank.',
+    'Sessions (heartbeat Leases of processes) at the last periodic scan by the leading operator, by state: live, silent (not renewed within the TTL) or blank (revoked).',
     ['state'],
     () => Object.entries(manager.lastSweep.counts).map(([state, sum]) => [{ state }, sum]),
   );
   gauge(
     'leasehold_oldest_session_age_seconds',
-    'The longest time since the last renewal of a session, in the last sweep.',
+    'The longest time since the last renewal of a session (the heartbeat Lease of a process), at the last periodic scan.',
     [],
     () => [[{}, manager.lastSweep.oldestMs / 1_000]],
   );
   gauge(
     'leasehold_sweep_timestamp_seconds',
-    'When this operator last read all sessions; 0 if it never led.',
+    'Unix time at which this replica last listed all session Leases; 0 if it was never the leader.',
     [],
     () => [[{}, (manager.lastSweep.at ?? 0) / 1_000]],
   );
   gauge(
     'leasehold_watch_heard_timestamp_seconds',
-    'When the watch last received something; 0 before. Bookmarks come about once a minute.',
+    'Unix time of the last watch event from the API server; 0 until the first one. Bookmark events arrive about once a minute.',
     ['resource'],
     watchSamples(({ receivedAt }) => receivedAt / 1_000),
   );

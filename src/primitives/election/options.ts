@@ -140,7 +140,9 @@ function policyOf(options: ElectionOptions, leaseDuration: number) {
     throw invalid('health must be a function that returns whether this process may lead');
   }
   if (healthTimeout !== undefined && health === undefined) {
-    throw invalid('healthTimeout needs health, which was not given');
+    throw invalid(
+      'healthTimeout needs health, the option with the health check function: set both or neither',
+    );
   }
   const timeout = milliseconds(healthTimeout ?? '1s', 'healthTimeout');
   if (timeout < 1) throw invalid('healthTimeout is 0: every health check would time out');

@@ -222,7 +222,7 @@ export class Term implements Leadership {
     if (wasRequested) return;
     const { transferTo } = request;
     this.#emit({ type: 'resign-requested', election: this.name, transferTo });
-    this.#abortWork('ABORTED', `leadership of ${this.name} was asked to resign; stop the work`);
+    this.#abortWork('ABORTED', `the leader of ${this.name} was asked to resign; stop the work`);
   }
 
   #abortWork(code: 'LOST' | 'ABORTED', message: string): void {
@@ -240,7 +240,10 @@ export class Term implements Leadership {
   }
 
   #notPublished(code: 'LOST' | 'ABORTED'): LeaseholdError {
-    return new LeaseholdError(code, `leadership of ${this.name} ended: nothing is published`);
+    return new LeaseholdError(
+      code,
+      `leadership of ${this.name} ended, so publish() cannot complete`,
+    );
   }
 
   #resign(transferTo: string | undefined): Promise<void> {

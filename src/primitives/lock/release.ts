@@ -126,7 +126,10 @@ class ReleaseBackoff implements Backoff {
   onConflict(): number {
     this.rejections += 1;
     if (this.rejections < 2 * MAX_REJECTIONS) return 0;
-    throw new LeaseholdError('API_ERROR', 'the release is refused');
+    throw new LeaseholdError(
+      'API_ERROR',
+      'the API server has repeatedly rejected the write that releases the lock',
+    );
   }
 
   reset(): void {
@@ -149,7 +152,8 @@ async function writeRelease(
   if (rejections < MAX_REJECTIONS && holds && !isShared) {
     const settlement = settle(record, deaths.isDead, attempt.id);
     // This cannot happen: removing a holder always changes the Lease.
-    if (settlement.action === 'none') throw new Error('a release that changes nothing');
+    if (settlement.action === 'none')
+      throw new Error('internal error: releasing the lock would not change its Lease');
     // After a rejection, use compare-and-swap, which every version of the guard accepts.
     const write = rejections === 0 ? handOver : writeSettlement;
     const outcome = await write(target, record, settlement);

@@ -10,7 +10,7 @@ import { tryHold, untilHeld, type DetectDeadlock, type LockBackend } from './unt
 
 export interface SemaphoreOptions {
   /**
-   * The number of permits in the whole cluster, from 1 to 1,000,000. Up to about 1,000 calls can hold permits at the
+   * The number of permits across the namespace, from 1 to 1,000,000. Up to about 1,000 calls can hold permits at the
    * same time; see `docs/guides/semaphore.md`.
    */
   readonly permits: number;

@@ -71,7 +71,7 @@ export function planOf(
   }
   const foreign = cron === undefined ? undefined : foreignCron(cron);
   if (foreign) {
-    fail(`${JSON.stringify(cron)} is written as for ${foreign.of}: write ${foreign.options}`);
+    fail(`${JSON.stringify(cron)} uses the cron syntax of ${foreign.of}: write ${foreign.options}`);
   }
   // Validate at run time, because JavaScript callers have no type checks.
   if (!['skip', 'last'].includes(catchUp)) fail(`catchUp must be 'skip' or 'last'`);
@@ -105,13 +105,13 @@ export function planOf(
   if (shortest === undefined) fail(`cron ${JSON.stringify(cron)} never matches a date`);
   else if (atLeast >= shortest) {
     fail(
-      `atLeast is ${String(atLeast)} ms, and there are ticks ${String(shortest)} ms apart: give a shorter one, or ticks would be skipped`,
+      `atLeast is ${String(atLeast)} ms, but some runs are scheduled only ${String(shortest)} ms apart: shorten atLeast, or runs would be skipped`,
     );
   }
   const retryWindow = Math.min(atMost, shortest ?? Infinity);
   if (retries > 0 && backoff >= retryWindow) {
     fail(
-      `backoff is ${String(backoff)} ms, but a retry has to start within ${String(retryWindow)} ms, before ${retryWindow === atMost ? 'atMost is over' : 'the next tick'}: give a shorter one`,
+      `backoff is ${String(backoff)} ms, but a retry has to start within ${String(retryWindow)} ms, before ${retryWindow === atMost ? 'atMost is over' : 'the next scheduled run'}: shorten backoff`,
     );
   }
   if (cron !== undefined) warnIfAmbiguous(name, cron);

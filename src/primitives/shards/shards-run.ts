@@ -113,7 +113,9 @@ export class ShardsRun {
     if (stop.aborted) return;
     // The membership was lost, and this process will rejoin. Keep the shards that it already owns. Stop waiting for
     // other shards, because they may now be assigned to other members.
-    const reason = this.#aborted('the membership of its owner was lost');
+    const reason = this.#aborted(
+      'this process lost its membership of the group that shares the shards',
+    );
     for (const worker of this.#workers.values()) if (!worker.isOwner) worker.end(reason);
   }
 

@@ -68,7 +68,7 @@ export class Arrival {
       this.#deadline.giveUp(
         new LeaseholdError(
           'LOST',
-          `the session of this process was lost while it waited at barrier ${this.#name}: the generation is broken`,
+          `the session of this process was lost while it waited at barrier ${this.#name}: the barrier is broken for all waiting parties`,
         ),
       );
     };

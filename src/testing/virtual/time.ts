@@ -97,7 +97,9 @@ export class VirtualTime {
     this.#timers.pop();
     this.#stepsWithoutProgress = timer.at > this.#now ? 0 : this.#stepsWithoutProgress + 1;
     if (this.#stepsWithoutProgress > 20_000)
-      throw new Error('virtual time stands still: an endless loop');
+      throw new Error(
+        'virtual time stands still: 20,000 timers fired without advancing the clock, probably in an endless loop',
+      );
     this.#now = timer.at;
     timer.task();
     await this.#drain();

@@ -72,7 +72,9 @@ describe('leasehold release', () => {
       expect(finished.code).toBe(66);
       expect(finished.errors).toContain(what);
       expect(finished.errors).toContain(`in namespace ${elsewhere}`);
-      expect(finished.errors).toContain(`namespace ${namespace} has one of that name: leasehold `);
+      expect(finished.errors).toContain(
+        `namespace ${namespace} has a Lease of that name: leasehold `,
+      );
     }
     const { errors } = await fixture().run('release', 'only-hear', '--ask');
     expect(errors).toMatch(/^leasehold: did you mean only-here\?$/m);

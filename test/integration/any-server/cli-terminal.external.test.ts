@@ -105,7 +105,7 @@ needs(TERMINAL).describe('in a terminal, leasehold', () => {
     const words = ['release', 'asked', '-n', namespace, '--force'];
     for (const answer of ['n', '', 'yesterday', '\u0004']) {
       const asked = Program.startInTerminal(words, environment);
-      await asked.printed(/Take the lock from it\? \[y\/N\]/);
+      await asked.printed(/Take the lock from this holder\? \[y\/N\]/);
       asked.write(answer === '\u0004' ? answer : `${answer}\r`);
       expect(await asked.finished).toMatchObject({ code: 80 });
       expect(asked.output).toMatch(/nothing was changed\s*$/);

@@ -85,7 +85,9 @@ describe('when the application dies, leasehold run', () => {
     expectNobodyRevoked();
     const { code, errors } = await program.finished;
     expect(code).toBe(137);
-    expect(errors).toMatch(/revoked 1 session\(s\), settled 1 lock\(s\), 1 of them passed on/);
+    expect(errors).toMatch(
+      /revoked 1 session\(s\), cleaned up 1 lock\(s\) that it held or waited for, 1 of them now held by others/,
+    );
     await held.release();
     expect(await sessions()).toEqual([]);
   });
@@ -136,7 +138,7 @@ describe('when the application dies, leasehold run', () => {
     const { pid } = await holding(program);
     process.kill(pid, 'SIGKILL');
     expect((await program.finished).errors).toMatch(
-      /revoked 2 session\(s\), settled 200 lock\(s\)/,
+      /revoked 2 session\(s\), cleaned up 200 lock\(s\)/,
     );
     for (const one of [namespace, second]) {
       expect((await leaseNames(cluster, one)).filter((name) => name.startsWith('many-'))).toEqual(
@@ -154,7 +156,7 @@ describe('when the application dies, leasehold run', () => {
     });
     const { pid } = await holding(program);
     process.kill(pid, 'SIGKILL');
-    expect((await program.finished).errors).toMatch(/settled 1 lock/);
+    expect((await program.finished).errors).toMatch(/cleaned up 1 lock/);
     expect(await readLease(cluster, namespace, 'own-kubeconfig')).toBeUndefined();
   });
 
@@ -225,7 +227,7 @@ describe('when the API server is unreachable, leasehold run', () => {
     reconnect();
     const { code, errors } = await program.finished;
     expect(code).toBe(137);
-    expect(errors).toMatch(/revoked 1 session\(s\), settled 1 lock\(s\)/);
+    expect(errors).toMatch(/revoked 1 session\(s\), cleaned up 1 lock\(s\)/);
     expect(await readLease(cluster, namespace, 'late')).toBeUndefined();
   });
 

@@ -41,7 +41,9 @@ it('resign --force takes the Lease from a client-go leader that ignores resign r
     // The test tolerates this race: the old leader acquired the freed Lease again before the new candidate saw the free
     // Lease.
     expect(forced).toMatchObject({ code: 76 });
-    expect(forced.errors).toMatch(/go took election foreign-leader right back/);
+    expect(forced.errors).toMatch(
+      /go re-acquired the Lease at once, and leads election foreign-leader again/,
+    );
   }
   await candidate.end();
 });

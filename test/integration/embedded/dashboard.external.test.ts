@@ -375,7 +375,7 @@ needs(BROWSER).describe('the dashboard', () => {
     const dialog = page.getByRole('dialog');
     const remove = page.getByRole('button', { name: 'Remove the entry' });
     await remove.click();
-    await dialog.getByText(/^Its session is gone/).waitFor();
+    await dialog.getByText(/^The session .* of the holder is gone/).waitFor();
     await hangingPod('billing');
     await page.getByText('alive and renewing').waitFor();
     await dialog.getByRole('button', { name: 'Remove the entry' }).click();
@@ -391,7 +391,9 @@ needs(BROWSER).describe('the dashboard', () => {
     await dialog.getByRole('button', { name: 'Close' }).click();
     await page.getByText('alive and renewing').waitFor({ state: 'detached' });
     await remove.click();
-    await dialog.getByText(/^Pod billing is gone\.|^Its session is gone/).waitFor();
+    await dialog
+      .getByText(/^Pod billing is gone\.|^The session .* of the holder is gone/)
+      .waitFor();
     expect(await dialog.getByText('Two processes may work at once.').count()).toBe(0);
     await dialog.getByRole('button', { name: 'Remove the entry' }).click();
     await dialog.getByText('Done', { exact: true }).waitFor();

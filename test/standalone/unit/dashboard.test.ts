@@ -258,7 +258,7 @@ describe('the dialog for removing a malformed holder annotation', () => {
     const silent =
       'The holder has stopped renewing, 60s ago. If it was only frozen, a late write may still come when it wakes up.';
     expect(await preview(200, session('a', 60))).toMatchObject(calm(silent));
-    expect((await preview(200)).risk?.text).toMatch(/^Its session is gone/);
+    expect((await preview(200)).risk?.text).toMatch(/^The session .* of the holder is gone/);
   });
 });
 

@@ -467,7 +467,7 @@ describe('LeaseholdModule', () => {
       };
       return NestFactory.createApplicationContext(Application, options);
     };
-    await expect(open(() => false)).rejects.toThrow(/let it return each Map as it is/);
+    await expect(open(() => false)).rejects.toThrow(/return every Map unwrapped/);
     const app = await open((one) => one instanceof Map);
     await expect(cluster.settled(app.get(Files).read())).resolves.toBe('report');
     await cluster.settled(app.close());
