@@ -6,6 +6,7 @@ import type { Duplex } from 'node:stream';
 import { connect as connectTls, type ConnectionOptions } from 'node:tls';
 import { builtins } from '../../util/builtins.ts';
 import { textOf } from '../../util/errors.ts';
+import { checkServerIdentity } from '../transport/server-identity.ts';
 import {
   createTlsContext,
   publicAuthorities,
@@ -115,6 +116,7 @@ function tlsToProxy({ ca = [], cert, key, rejectUnauthorized }: AgentOptions): C
   const authorities = [ca, publicAuthorities()].flat();
   return {
     secureContext: createTlsContext({ ca: authorities, cert, key }),
+    checkServerIdentity,
     ...(rejectUnauthorized === undefined ? {} : { rejectUnauthorized }),
   };
 }

@@ -5,6 +5,7 @@ import type { TLSSocket } from 'node:tls';
 import { builtins } from '../../util/builtins.ts';
 import type { Clock } from '../../util/clock.ts';
 import type { Endpoint, RequestHeaders } from './endpoint.ts';
+import { checkServerIdentity } from './server-identity.ts';
 import { secureContextOf, type ClusterAccess } from './sockets.ts';
 
 /**
@@ -120,6 +121,7 @@ export class SharedConnections {
       ...this.#endpoint.address,
       ...tls,
       secureContext: secureContextOf(tls),
+      checkServerIdentity,
       ALPNProtocols: ['h2'],
     };
     // The agent only opens the connection, possibly through a proxy. The connection is not added to the agent's pool.

@@ -4,6 +4,7 @@ import type { AgentOptions } from 'node:https';
 import type { SecureContext, SecureContextOptions } from 'node:tls';
 import { builtins } from '../../util/builtins.ts';
 import { inBackground, type Clock } from '../../util/clock.ts';
+import { checkServerIdentity } from './server-identity.ts';
 
 /** How to reach and authenticate to one API server. */
 export interface ClusterAccess {
@@ -131,7 +132,7 @@ export class Sockets {
     const isSecure = this.#access.server.startsWith('https:');
     const options: AgentOptions & { highWaterMark?: number } = {
       ...this.#tls,
-      ...(isSecure ? { secureContext: secureContextOf(this.#tls) } : {}),
+      ...(isSecure ? { secureContext: secureContextOf(this.#tls), checkServerIdentity } : {}),
       // With this minimal buffer, a paused watch reads at most one more chunk from the kernel.
       ...(lane === 'watches' ? { highWaterMark: 1 } : {}),
       keepAlive: true,

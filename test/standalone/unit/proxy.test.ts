@@ -167,6 +167,22 @@ describe.each([
   });
 });
 
+describe('an API server with an IPv6 address', () => {
+  it('serves the watches beyond the first 16 over one HTTP/2 connection', async () => {
+    const proxy = await httpProxy();
+    const transport = await through(proxy, await serverNamed('::1'), { host: '[::1]' });
+    await Promise.all(Array.from({ length: 30 }, () => openWatch(transport)));
+    expect(proxy.targets).toHaveLength(16 + 1);
+  });
+
+  it('gets no request if its certificate names another address', async () => {
+    const server = await serverNamed('fd00::2');
+    const transport = await through(await httpProxy(), server, { host: '[::1]' });
+    expect(await transport.request(version)).toMatchObject({ kind: 'unknown', sent: false });
+    expect(server.paths).toEqual([]);
+  });
+});
+
 describe('a proxy', () => {
   it('receives an IPv6 target in brackets', async () => {
     const server = await serverNamed('fd00::1');
