@@ -107,6 +107,7 @@ _leasehold_supervise() {
   # This may fail: a lock that nobody renews expires. A command that outlives this shell keeps the lock.
   trap 'trap "" HUP INT TERM; ((lh_runs)) || _leasehold_insist DELETE "$lh_lock/$lh_id" "$((lh_fence ? 300 : 0))"' EXIT
   _leasehold_insist POST "$lh_lock?id=$lh_id$lh_query" "$lh_wait"
+  if [[ $lh_status == 503 && $lh_wait == 0 ]]; then _leasehold_try_again "$lh_lock?id=$lh_id$lh_query"; fi
   if [[ $lh_status != 200 ]]; then
     echo "leasehold_run: $lh_message" >&2
     case $lh_status in 423) exit 76 ;; 503) exit 69 ;; *) exit 70 ;; esac
@@ -271,6 +272,16 @@ _leasehold_insist() {
     if [[ $lh_status != 503 || $lh_now -ge $deadline ]]; then return; fi
     sleep 0.2
   done
+}
+
+# Repeats a try that has timed out. The sidecar may have to observe a dead holder for two TTLs before it responds.
+_leasehold_try_again() {
+  [[ $lh_message == 'curl: (28)'* ]] || return 0
+  local headers
+  headers=$(curl -q --silent --include --noproxy '*' --max-time 1 "${lh_lock%/locks/*}/healthz") || return 0
+  if [[ ${headers,,} =~ leasehold-ttl:\ ([0-9]+) ]]; then
+    _leasehold_ask POST "$1" "$((BASH_REMATCH[1] * 200 + 500))"
+  fi
 }
 
 # Sets lh_status and lh_message, and until when the lock is held, which counts from before the request.

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { isAlive, Program } from '../../harness/process/program.ts';
@@ -47,6 +48,17 @@ describe.concurrent('leasehold_run in bash', () => {
     program.write('7\n');
     expect((await program.finished).code).toBe(7);
     await (await next).release();
+  });
+
+  it('waits for a try while the sidecar observes a dead holder', async () => {
+    const dead = await cluster.startSidecar(SHORT_TTL);
+    await fetch(`${dead.url}/locks/dead-holder?id=${randomUUID()}`, { method: 'POST' });
+    await dead.program.end('SIGKILL');
+    const [holder] = (await cluster.node.lock('dead-holder').status()).holders;
+    // A missing session counts as dead only after a whole TTL.
+    cluster.deleteLease(String(holder?.session));
+    const { finished } = runInBash(sidecar.url, '--wait', '0', 'dead-holder', 'true');
+    expect(await finished).toMatchObject({ code: 0 });
   });
 
   it('keeps the lock while the command runs, even if a signal kills the calling script', async () => {

@@ -3,6 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Leasehold, Lock } from '../../src/index.ts';
 import { ApiServer, connectToServer } from '../../src/testing/index.ts';
+import { DirectClient } from '../../src/testing/virtual/direct-requests.ts';
+import { leasePath } from '../../harness/cluster/helpers.ts';
 import { eventually, MAIN, Program } from '../../harness/process/program.ts';
 
 /** The session TTL for tests that wait until a session expires. */
@@ -48,6 +50,12 @@ export class Cluster implements AsyncDisposable {
     this.#sidecars.push(program);
     const [url] = await program.printedToStderr(/http:\/\/127\.0\.0\.1:\d+(?=\D)/);
     return { program, url };
+  }
+
+  deleteLease(name: string): void {
+    const admin = new DirectClient(this.#server.handler, this.#server.adminToken);
+    const outcome = admin.request({ method: 'DELETE', path: leasePath(this.node.namespace, name) });
+    if (outcome.kind !== 'done') throw new Error(`cannot delete Lease ${name}`, { cause: outcome });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
