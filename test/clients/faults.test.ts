@@ -28,7 +28,7 @@ describe.concurrent.each(APIS.map((api) => [api.title, api] as const))('%s clien
   it('renews a lock before it expires, even if the response to one renewal is lost', async () => {
     await using backend = await start();
     const { driver, proxy } = backend;
-    const [name, hold] = [unique('renewed'), 30_000];
+    const [name, hold] = [unique('renewed'), 12_000];
     proxy.loseFirstResponses('PUT');
     await driver.ok('acquire', { h, name, wait, hold });
     // Without a renewal, the lock would expire after `hold` milliseconds. The Node client waits for the lock for longer

@@ -401,7 +401,8 @@ describe('shards', () => {
     const shards = a.shards.shards('orders', { count: 2 });
     const running = shards.run(() => undefined);
     expect(await rejection(shards.run(() => undefined))).toMatchObject({ code: 'REENTRANT' });
-    for (const count of [3, 0, 1.5, 10_001, Number.NaN]) {
+    expect(() => a.shards.shards('orders', { count: 3 })).toThrow(/2 shards/);
+    for (const count of [0, 1.5, 10_001, Number.NaN]) {
       expect(() => a.shards.shards('orders', { count })).toThrow(/shard count must be/);
     }
     await time.settled(a.close(), 20_000);
