@@ -20,7 +20,7 @@ export function foreignLease(lease: Lease, wanted: string): LeaseholdError {
   const where = namespace === undefined ? '' : ` -n ${namespace}`;
   return new LeaseholdError(
     'FOREIGN_LEASE',
-    `Lease ${name} is no ${wanted}: ${userOf(lease)}. Use another name; to see who uses this one: leasehold describe ${name}${where}`,
+    `Lease ${name} cannot be used for this ${wanted}: ${userOf(lease)}. Use another name; to see who uses this one: leasehold describe ${name}${where}`,
   );
 }
 

@@ -287,7 +287,10 @@ export class Claim {
     if (held && held.validFor <= 0) this.#end(lost(this.lock));
     if (this.over.aborted) throw reasonOf(this.over);
     if (held) return held;
-    throw new LeaseholdError('TIMEOUT', `this id still waits for ${this.lock}`);
+    throw new LeaseholdError(
+      'TIMEOUT',
+      `${this.lock} has not been granted yet: the request with this id is still waiting`,
+    );
   }
 
   #expireAt(moment: number): void {

@@ -58,7 +58,8 @@ export class Locks {
     const atMost = atMostOf(request.atMost);
     const atLeast = atLeastOf(request, timeout, atMost);
     const lockDelay = (lockDelaySeconds(request.lockDelay) ?? 0) * 1_000;
-    if (mode && permits !== undefined) throw invalid('give mode or permits, not both');
+    if (mode && permits !== undefined)
+      throw invalid('set the parameter mode or the parameter permits, not both');
     const backend = this.#backend(request);
     const lock: Lock | Semaphore =
       permits === undefined

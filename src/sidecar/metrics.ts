@@ -27,8 +27,8 @@ export class SidecarMetrics {
     this.#port = port;
     const gauge = computed(this.registry, Gauge);
     for (const [name, help] of [
-      ['holders', 'Locks, terms and runs that programs hold.'],
-      ['waiters', 'Locks, terms and runs that programs wait for.'],
+      ['holders', 'Locks, leaderships and job runs that programs hold.'],
+      ['waiters', 'Locks, leaderships and job runs that programs wait for.'],
     ] as const) {
       gauge(`leasehold_sidecar_${name}`, help, [], () => [
         [{}, this.#sidecar?.countClaims()[name] ?? 0],

@@ -156,7 +156,7 @@ function rejectUnknown(fields: readonly [string, unknown][], { parameters }: Ope
   if (!unknown) return;
   const all =
     known.length === 0 ? 'this request takes none' : `valid parameters are ${known.join(', ')}`;
-  throw invalid(`there is no parameter ${unknown[0]}: ${all}`);
+  throw invalid(`unknown parameter ${unknown[0]}: ${all}`);
 }
 
 function decodeSegment(part: string): string {

@@ -193,7 +193,7 @@ function stealWarning({ entry, session }: Holder, namespace: string): string {
   const left = remainingValidityMs(session);
   const all = `To free all its locks: ${cmd`leasehold revoke ${entry.session} -n ${namespace}`}`;
   return left === 0
-    ? `Its process is dead, paused or partitioned, and its locks have expired by its own clock. Waiters free them automatically. ${all}`
+    ? `The process is dead, paused or partitioned, and its locks have expired. Waiters free them automatically. ${all}`
     : `Its process is dead, paused or partitioned. If it is not dead, it may continue for another ${seconds(left)}, and only the fencing token protects the data that it and the next holder write. ${all}`;
 }
 

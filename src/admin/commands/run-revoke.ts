@@ -196,7 +196,7 @@ function warning(shown: InspectedSession): string {
   }
   const left = remainingValidityMs(session);
   return left === 0
-    ? 'Its process is dead, paused or partitioned, and its locks have expired by its own clock. They become free at once, or after their lock-delay.'
+    ? 'The process is dead, paused or partitioned, and its locks have expired. They become free at once, or after their lock-delay.'
     : `It does not renew. If its process is paused or partitioned rather than dead, it may rely on its locks for another ${seconds(left)}. Until then only the fencing token protects the data that it and the next holders write.`;
 }
 

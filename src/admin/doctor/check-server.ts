@@ -96,7 +96,11 @@ export function checkClock({ response, sentAt, receivedAt }: VersionProbe): Find
   const base = { check: 'clock' };
   const { serverTime } = response;
   if (serverTime === undefined) {
-    return { ...base, level: 'info', message: 'the server does not show its time' };
+    return {
+      ...base,
+      level: 'info',
+      message: 'cannot check for clock skew: the API server sent no Date header',
+    };
   }
   // Compute a lower bound for the clock skew. By the server's clock, the response was sent up to one second after the
   // time in the `Date` header. By the local clock, it was sent between `sentAt` and `receivedAt`.

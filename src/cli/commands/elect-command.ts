@@ -104,7 +104,7 @@ export function addElectCommand(program: Command): void {
     )
     .option(
       '--leader-label',
-      "ask 'leasehold operator --leader-label' to label the leader's Pod for Services",
+      "label the leader's Pod, so that a Service can select it; needs an operator with --leader-label",
     )
     .option('--priority <number>', 'ask leaders with a lower priority to resign (default: none)')
     .option('--value <text>', 'text to publish while this candidate leads, such as an address')

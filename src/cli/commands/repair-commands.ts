@@ -281,7 +281,7 @@ export function addRepairCommands(program: Command): void {
   const trigger = program
     .command('trigger')
     .summary('run a scheduled job once, now')
-    .description('Runs a scheduled job once, outside of its schedule, in one of its processes.')
+    .description('Runs a scheduled job once, now, in one of the processes that schedule it.')
     .usage('NAME [options]')
     .argument('<name>', 'the job');
   addRepair(

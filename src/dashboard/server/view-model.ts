@@ -94,7 +94,7 @@ export class ViewModel {
 }
 
 function resolvedText({ kind }: Problem): string {
-  return kind === 'pod' ? 'The Pod was corrected, or has ended.' : 'It works again.';
+  return kind === 'pod' ? 'The problem was fixed, or the Pod has ended.' : 'It works again.';
 }
 
 function isSame(a: Row, b: Row): boolean {

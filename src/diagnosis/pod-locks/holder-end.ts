@@ -16,7 +16,7 @@ export function copiedHolder({ lock, entry, options }: Omit<Holder, 'pod'>): Pod
   return podProblem('holder-copied', options, {
     cause: `lock ${name} lists ${podText(options, namespace)} as its holder, but that Pod uses the lock of another namespace. The Lease was probably restored from a backup`,
     remedy: [
-      { text: 'remove the stale holder from the restored Lease, and leave that Pod alone' },
+      { text: 'remove the stale holder from the restored Lease, and keep that Pod' },
       {
         text: 'to remove the stale holder',
         command: ['leasehold', 'release', lease, '--force', '--attempt', entry.id, '-n', namespace],

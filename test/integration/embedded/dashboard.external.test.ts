@@ -457,7 +457,7 @@ needs(BROWSER).describe('the dashboard', () => {
     await page.getByRole('heading', { name: 'report', level: 1 }).waitFor();
     await page.getByText(/^Pod report has the label .* runs without the lock/).waitFor();
     await send('DELETE', `${PODS}/report`);
-    await page.getByText('The Pod was corrected, or has ended.').waitFor();
+    await page.getByText('The problem was fixed, or the Pod has ended.').waitFor();
   });
 
   it('shows the holder of a Pod lock if the user may not list Pods, and says what is missing', async () => {

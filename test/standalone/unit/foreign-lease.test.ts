@@ -19,7 +19,7 @@ describe('a Lease that is not a lock', () => {
     const labels = { 'leasehold.dev/role': 'state' };
     const annotations = { 'schedule.leasehold.dev/plan': '{}' };
     expect(refusal({ labels, annotations })).toBe(
-      'Lease report is no lock: a scheduled job uses it. Use another name; to see who uses this one: leasehold describe report -n billing',
+      'Lease report cannot be used for this lock: a scheduled job uses it. Use another name; to see who uses this one: leasehold describe report -n billing',
     );
     expect(refusal({ labels })).toContain('a counter, a latch or a barrier uses it');
     expect(refusal({})).toContain('another program uses it');

@@ -82,8 +82,8 @@ describe('a request to the sidecar', () => {
 
   it.each([
     ['POST', '/locks/x?hold=1m', '{"hold":"2m"}', 'hold is given twice'],
-    ['POST', '/locks/x?timeout=1m', '', 'no parameter timeout'],
-    ['POST', '/locks/x', '{"__proto__":1}', 'no parameter __proto__'],
+    ['POST', '/locks/x?timeout=1m', '', 'unknown parameter timeout'],
+    ['POST', '/locks/x', '{"__proto__":1}', 'unknown parameter __proto__'],
     ['POST', '/locks/x', '[]', 'JSON object'],
     ['POST', '/locks/x?mode=both', '', 'read or write'],
     ['POST', '/locks/x?permits=1.5', '', 'whole number'],

@@ -193,7 +193,7 @@ test('status() rejects for a Lease of another kind, an aborted signal or a close
   const election = viewer.election('n').status();
   await expect(election).rejects.toMatchObject({
     code: 'FOREIGN_LEASE',
-    message: 'Lease n is no election (it is a counter): use another name',
+    message: 'Lease n cannot be used for this election (it is a counter): use another name',
   });
   await expect(viewer.latch('n', { count: 1 }).status()).rejects.toMatchObject({
     code: 'FOREIGN_LEASE',
