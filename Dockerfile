@@ -9,8 +9,10 @@ ARG NODE_IMAGE=docker.io/library/node:24-trixie-slim
 ARG BASE_IMAGE=gcr.io/distroless/cc-debian13:nonroot
 # All commands run in this image, on the builder's own architecture. So other architectures need no emulation.
 ARG BUILD_IMAGE=${NODE_IMAGE}
-# BuildKit sets this by itself. Docker's legacy builder needs, for example, --build-arg BUILDPLATFORM=linux/amd64.
-ARG BUILDPLATFORM
+# BuildKit sets both. Other builders may need them as arguments, such as --build-arg BUILDPLATFORM=linux/amd64.
+# Every stage names its platform, because buildah 1.28 would otherwise keep that of the previous stage.
+ARG BUILDPLATFORM=$BUILDPLATFORM
+ARG TARGETPLATFORM=$TARGETPLATFORM
 
 FROM --platform=$BUILDPLATFORM ${BUILD_IMAGE} AS build
 WORKDIR /source
@@ -24,7 +26,7 @@ ARG COMMIT=
 # Without what only people and compilers read.
 RUN LEASEHOLD_BUILD_COMMIT=$COMMIT npm run build && find dist -name '*.map' -delete -o -name '*.d.ts' -delete
 
-FROM ${NODE_IMAGE} AS node
+FROM --platform=$TARGETPLATFORM ${NODE_IMAGE} AS node
 
 FROM --platform=$BUILDPLATFORM ${BUILD_IMAGE} AS application
 ARG TARGETARCH
@@ -51,7 +53,7 @@ RUN mkdir /app/node_modules/.bin \
  && ln -s ../leasehold/dist/cli/main.js /app/node_modules/.bin/leasehold \
  && ln -s ../leasehold/dist/cli/kubectl-plugin.js /app/node_modules/.bin/kubectl-leasehold
 
-FROM ${BASE_IMAGE}
+FROM --platform=$TARGETPLATFORM ${BASE_IMAGE}
 COPY --from=node /usr/local/bin/node /usr/local/bin/node
 # Process 1: Node does not reap orphans. And env, as that is what scripts of npm begin with.
 COPY --from=application /packages/usr/bin/tini-static /usr/local/bin/tini

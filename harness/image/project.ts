@@ -5,7 +5,7 @@ import { currentCommit } from '../util/commit.ts';
 import { VERSION } from '../../src/client/version.ts';
 import { buildDriver, LANGUAGES } from '../clients/languages.ts';
 import { runCommand } from '../node/command.ts';
-import { type Architecture, type Builder, BUILDPLATFORM } from './builder.ts';
+import { type Architecture, type Builder, BUILDPLATFORM, HOST_ARCHITECTURE } from './builder.ts';
 import { localBases, localNodeImage } from './local-bases.ts';
 
 const projectDirectory = join(import.meta.dirname, '../..');
@@ -28,11 +28,13 @@ export async function buildProjectImage(
   architecture?: Architecture,
 ): Promise<void> {
   const bases = await baseImages(builder, architecture);
+  const TARGETARCH = architecture ?? HOST_ARCHITECTURE;
+  const platforms = { BUILDPLATFORM, TARGETARCH, TARGETPLATFORM: `linux/${TARGETARCH}` };
   await builder.build({
     tag,
     directory: projectDirectory,
     architecture,
-    arguments: { ...bases, BUILDPLATFORM, VERSION, COMMIT: currentCommit() },
+    arguments: { ...bases, ...platforms, VERSION, COMMIT: currentCommit() },
   });
 }
 
