@@ -150,7 +150,7 @@ describe('overriding the guard in an emergency', () => {
     expect(rejectingRule(await rescuer.send('DELETE', name))).toBe('delete');
     const refused = await resign(rescuer, name);
     expect(refused.code).not.toBe(0);
-    expect(refused.errors).toMatch(/held: .*the verb steal/);
+    expect(refused.errors).toMatch(/held: .*the RBAC verb steal/);
     expect(await guarded.read(name)).toEqual(lease);
 
     await guarded.allow('rescuer', 'steal');

@@ -154,10 +154,10 @@ test('given a live holder, `leasehold revoke` and `leasehold release --force` fa
   const name = await createAbandonedLock(lives);
   const revoked = await command('revoke', lives.session.metadata.name, '--now');
   expect(revoked.code).not.toBe(0);
-  expect(revoked.errors).toMatch(/held: .* may be revoked 602 s later.*the verb steal/);
+  expect(revoked.errors).toMatch(/held: .* may be revoked 602 s later.*the RBAC verb steal/);
   const released = await command('release', name, '--force');
   expect(released.code).not.toBe(0);
-  expect(released.errors).toMatch(/leasehold-guard\/settle: .*the verb steal/);
+  expect(released.errors).toMatch(/leasehold-guard\/settle: .*the RBAC verb steal/);
   expect(await holders(name)).toEqual([holderKey(lives)]);
 });
 

@@ -68,7 +68,7 @@ test('resign ends a term gracefully: the command exits first, and then the next 
   );
   expect(await fixture().eventsAbout('orderly')).toEqual(['AskedToResign']);
   expect((await first.end()).errors).toMatch(
-    /leasehold: leadership of orderly was asked to resign; the command was ended\n$/,
+    /leasehold: the leader of orderly was asked to resign; the command was ended\n$/,
   );
   expect(await second.goOn()).toMatchObject({ code: 0 });
 });

@@ -68,7 +68,7 @@ describe('npm run demo', () => {
   });
 
   it('on Windows, goes on to the next fault instead of a freeze', async () => {
-    const environment = { TMPDIR: directory, ...AS_ON_WINDOWS };
+    const environment = { TEMP: directory, ...AS_ON_WINDOWS };
     const demo = Program.spawn(process.execPath, [RUN, ...LONG_RUN_ARGS], environment);
     started.push(demo);
     // On other platforms, a freeze precedes this fault.

@@ -100,7 +100,7 @@ describe('revoke', () => {
     const { world, time, casContext, session } = await setUp();
     world.inject(({ process }) => (process === 'op' ? guardDenial('held') : undefined));
     const error = await time.settled(rejection(revoke(casContext, session, true)), 100);
-    expect(error).toEqual(failure('FORBIDDEN', /held.*the verb steal/));
+    expect(error).toEqual(failure('FORBIDDEN', /held.*the RBAC verb steal/));
   });
 
   it('is noticed by a live process at its next renewal', async () => {
