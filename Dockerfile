@@ -12,7 +12,7 @@ ARG BUILD_IMAGE=${NODE_IMAGE}
 # BuildKit sets both. Other builders may need them as arguments, such as --build-arg BUILDPLATFORM=linux/amd64.
 # Every stage names its platform, because buildah 1.28 would otherwise keep that of the previous stage.
 ARG BUILDPLATFORM=$BUILDPLATFORM
-ARG TARGETPLATFORM=$TARGETPLATFORM
+ARG IMAGE_PLATFORM=$TARGETPLATFORM
 
 FROM --platform=$BUILDPLATFORM ${BUILD_IMAGE} AS build
 WORKDIR /source
@@ -26,7 +26,7 @@ ARG COMMIT=
 # Without what only people and compilers read.
 RUN LEASEHOLD_BUILD_COMMIT=$COMMIT npm run build && find dist -name '*.map' -delete -o -name '*.d.ts' -delete
 
-FROM --platform=$TARGETPLATFORM ${NODE_IMAGE} AS node
+FROM --platform=$IMAGE_PLATFORM ${NODE_IMAGE} AS node
 
 FROM --platform=$BUILDPLATFORM ${BUILD_IMAGE} AS application
 ARG TARGETARCH
@@ -53,7 +53,7 @@ RUN mkdir /app/node_modules/.bin \
  && ln -s ../leasehold/dist/cli/main.js /app/node_modules/.bin/leasehold \
  && ln -s ../leasehold/dist/cli/kubectl-plugin.js /app/node_modules/.bin/kubectl-leasehold
 
-FROM --platform=$TARGETPLATFORM ${BASE_IMAGE}
+FROM --platform=$IMAGE_PLATFORM ${BASE_IMAGE}
 COPY --from=node /usr/local/bin/node /usr/local/bin/node
 # Process 1: Node does not reap orphans. And env, as that is what scripts of npm begin with.
 COPY --from=application /packages/usr/bin/tini-static /usr/local/bin/tini

@@ -29,7 +29,7 @@ export async function buildProjectImage(
 ): Promise<void> {
   const bases = await baseImages(builder, architecture);
   const TARGETARCH = architecture ?? HOST_ARCHITECTURE;
-  const platforms = { BUILDPLATFORM, TARGETARCH, TARGETPLATFORM: `linux/${TARGETARCH}` };
+  const platforms = { BUILDPLATFORM, TARGETARCH, IMAGE_PLATFORM: `linux/${TARGETARCH}` };
   await builder.build({
     tag,
     directory: projectDirectory,
