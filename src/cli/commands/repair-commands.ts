@@ -183,7 +183,7 @@ export function addRepairCommands(program: Command): void {
     .option('--force', 'take the lock, although its holder may still be working')
     .option(
       '--attempt <id>',
-      'the holder to act on, by the ID that leasehold describe shows as Attempt; use it if the lock has several holders, or a holder annotation is corrupt',
+      'the holder to act on, by the ID that the describe command shows as Attempt; use it if the lock has several holders, or a holder annotation is corrupt',
     )
     .option('--server <name>', 'the lock server that has the lock');
   addRepair(

@@ -220,7 +220,7 @@ describe('the retry options of a job', () => {
     [{ retries: -1 }, 'retries must be a whole number from 0 to 100'],
     [{ retries: 1.5 }, 'retries must be a whole number from 0 to 100'],
     [{ retries: 1, backoff: '10m' }, 'before atMost is over'],
-    [{ retries: 1, cron: '* * * * *', backoff: '1m' }, 'before the next tick'],
+    [{ retries: 1, cron: '* * * * *', backoff: '1m' }, 'before the next scheduled run'],
   ] as const)(
     'are rejected if they are invalid or leave no time for a retry: %j',
     async (options, message) => {
