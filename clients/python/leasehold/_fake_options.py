@@ -58,7 +58,7 @@ def parse_options(collection: str, query: Mapping[str, str], *, on_server: bool)
     _require(delay % 1 == 0 and delay <= 3600, "lock_delay must be whole seconds, up to 1 hour")
     _require(not (on_server and delay), "locks of a lock server have no lock_delay")
     _require(query.get("mode") in (None, "read", "write"), "mode must be read or write")
-    _require("mode" not in query or "permits" not in query, "set the parameter mode or the parameter permits, not both")
+    _require("mode" not in query or "permits" not in query, "set mode or permits, not both")
     if collection == "jobs":
         _check_schedule(query, options)
     return options
