@@ -143,6 +143,9 @@ export async function testRolloutRemedies(world: World): Promise<void> {
         return running.length === 1 && (resource !== 'statefulsets' || gated.length === 1);
       });
       await world.kubectl('set', 'env', `${resource}/${name}`, 'UPDATED=yes');
+      // A StatefulSet's advice precedes the update. A Pod that is deleted too early comes back with the old template.
+      const observed = '--for=jsonpath={.status.observedGeneration}=2';
+      await world.kubectl('wait', `${resource}/${name}`, observed, '--timeout=120s');
       await runSuggested(world, await untilEvent(world, name, problem), verb);
       await eventually(`the update of ${name}`, async () => {
         const { running, ungated } = await podsOfLock(world, name);

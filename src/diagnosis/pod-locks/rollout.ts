@@ -71,8 +71,10 @@ export function standbyHint(lock: PodLockState, pod: LockingPod): Remedy | undef
   return [{ text, command: deletionOfAll(replicas, pod.namespace) }];
 }
 
+/** A Pod may be missing for a moment, because its controller is replacing it. */
 function deletionOfAll(pods: readonly LockingPod[], namespace: string): Command {
-  return ['kubectl', 'delete', 'pod', ...pods.map(({ name }) => name), '-n', namespace];
+  const names = pods.map(({ name }) => name);
+  return ['kubectl', 'delete', 'pod', ...names, '-n', namespace, '--ignore-not-found'];
 }
 
 function holdsForLife({ untilReady, atMostSeconds }: Holder['options']): boolean {

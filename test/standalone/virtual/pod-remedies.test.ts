@@ -327,7 +327,7 @@ describe('a rolling update', () => {
     for (const pod of ['holder', 'next']) await own(pod, 'StatefulSet', 'a');
     await world.time.advance(40_000);
     expect(noticesAbout(operator, 'next').at(-1)).toMatch(
-      /web cannot roll out.*: kubectl delete pod next holder -n default$/,
+      /web cannot roll out.*: kubectl delete pod next holder -n default --ignore-not-found$/,
     );
     await own('next', 'StatefulSet', 'b');
     await world.carryOut(await reported('rollout-deadlock', 'next'));

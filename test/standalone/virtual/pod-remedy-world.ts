@@ -49,7 +49,7 @@ export class PodRemedyWorld extends PodLockWorld {
   async carryOut({ remedy }: PodLockProblem): Promise<void> {
     for (const { command } of remedy) {
       if (!command) continue;
-      const [, verb, ...words] = command;
+      const [, verb, ...words] = command.filter((word) => word !== '--ignore-not-found');
       if (verb === 'describe' || verb === 'get') continue;
       if (verb !== 'taint') expect(words.splice(-2)).toEqual(['-n', 'default']);
       await this.#run(verb, words);
