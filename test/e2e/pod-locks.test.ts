@@ -130,7 +130,8 @@ describe.concurrent('Pod locks', () => {
         },
       };
       const endOf = async ([name, spec]: [string, object]): Promise<[string, unknown]> => {
-        await createLockingPod(world, name, name, spec);
+        // PID 1 drops a SIGTERM that arrives before its trap is set, so the kubelet must get to its SIGKILL.
+        await createLockingPod(world, name, name, { terminationGracePeriodSeconds: 30, ...spec });
         if (name.startsWith('deleted')) {
           await eventually(`the kubelet to handle Pod ${name}`, async () =>
             /"running"|ErrImageNeverPull/.test(JSON.stringify((await world.pod(name)).status)),

@@ -57,6 +57,9 @@ export async function startScenario(kinds: readonly HolderKind[]): Promise<Scena
       return { lock, holder: await lock.addHolder(leading), waiter: await lock.addWaiter(standby) };
     }),
   );
+  // The node controller marks only ready Pods when their node is lost.
+  const holders = pairs.map(({ holder }) => holder);
+  await world.kubectl('wait', 'pod', ...holders, '--for=condition=Ready', '--timeout=150s');
   return {
     world,
     failing: leading,
