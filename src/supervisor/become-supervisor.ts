@@ -7,7 +7,7 @@ export const NODE_OPTIONS_OF_COMMAND = 'LEASEHOLD_RUN_NODE_OPTIONS';
 /** This environment variable is set for a supervised lock server and for its supervisor. */
 export const SUPERVISED_SERVER = 'LEASEHOLD_SUPERVISED_SERVER';
 /**
- * Node flags that reduce the supervisor's memory use; `docs/design/decisions.md` has the measurement. The supervisor is idle
+ * Node flags that reduce the supervisor's memory use. The supervisor is idle
  * until the command exits, so it does not need V8's optimizing compilers. `--jitless` is not used because it disables
  * WebAssembly. `fetch` needs WebAssembly, and some kubeconfigs get their credentials with `fetch`.
  */

@@ -76,7 +76,7 @@ export function addSidecarCommand(program: Command): void {
 
 /**
  * Keeps V8's heap small. A sidecar runs in every Pod and is mostly idle, so memory matters more than speed. Without this
- * flag, a busy sidecar uses twice the memory; `docs/design/decisions.md` has the measurement.
+ * flag, a busy sidecar keeps the memory of released locks.
  */
 function optimizeForSize(): void {
   process.getBuiltinModule('node:v8').setFlagsFromString('--optimize-for-size');
