@@ -215,25 +215,23 @@ spec:
   validations:
     - expression: variables.bounded
       reason: Invalid
-      message: 'leasehold-guard/size: a lock has at most 160 annotations'
+      message: 'leasehold-guard/size: the Lease of a lock may have at most 160 annotations'
     - expression: >-
         !variables.update || object.metadata.?labels == oldObject.metadata.?labels || [object, oldObject].all(lease,
         lease.metadata.?labels.orValue({}).all(key, key == 'leasehold.dev/settles' || object.metadata.?labels[?key] ==
         oldObject.metadata.?labels[?key]))
       reason: Forbidden
-      message: 'leasehold-guard/role: the labels of a lock do not change'
+      message: 'leasehold-guard/role: the labels on the Lease of a lock are immutable'
     - expression: >-
         !variables.write || (object.metadata.?finalizers.orValue([]) == [] &&
         object.metadata.?ownerReferences.orValue([]) == [])
       reason: Forbidden
-      message: 'leasehold-guard/owner: a lock has neither ownerReferences nor finalizers'
+      message: 'leasehold-guard/owner: the Lease of a lock must not have ownerReferences or finalizers'
     - expression: >-
         !variables.write || (object.spec.?strategy.orValue('') == '' && object.spec.?leaseDurationSeconds.orValue(0) ==
         2147483647)
       reason: Invalid
-      message: >-
-        leasehold-guard/spec: a lock lasts until its sessions end: leaseDurationSeconds is 2147483647, and it has no
-        strategy
+      message: 'leasehold-guard/spec: the Lease of a lock must have spec.leaseDurationSeconds 2147483647 and no spec.strategy'
     - expression: '!variables.write || object.metadata.?managedFields.orValue([]).size() <= 32'
       reason: Invalid
       message: 'leasehold-guard/fields: metadata.managedFields may have at most 32 entries'
@@ -243,14 +241,14 @@ spec:
         variables.written.exists(own, own.?time == entry.?time)) : object.metadata.?managedFields.orValue([]).size() ==
         1)
       reason: Invalid
-      message: 'leasehold-guard/fields: metadata.managedFields is left to the API server'
+      message: 'leasehold-guard/fields: clients must not set or clear metadata.managedFields'
     - expression: >-
         variables.podsAdded.size() == 0 || (variables.settler && variables.podsAdded.all(key,
         variables.after[key].contains(' ttl=2147483647 ') && !variables.after[key].contains(' principal=')))
       reason: Forbidden
       message: >-
-        leasehold-guard/pod: adding the entry of a Pod needs the verb settle, and the entry has ttl=2147483647 and no
-        principal
+        leasehold-guard/pod: adding a Pod as a holder or waiter needs the RBAC verb settle, and its annotation must have
+        ttl=2147483647 and no principal= field
     - expression: >-
         (variables.added + variables.changed).filter(key, key.startsWith('queue.leasehold.dev/') || key in
         variables.holdersAdded).all(key, key.matches('^[a-z]+[.]leasehold[.]dev/[0-9a-z]+-[0-9]+$') &&
@@ -266,29 +264,33 @@ spec:
         int(weight.substring(7)) <= int(of.substring(3))))))))
       reason: Invalid
       message: >-
-        leasehold-guard/entry: an entry has v=1, session, uid, a ttl of at most 3600, a mode of exclusive, shared or
-        permit (then weight and of, from 1 to 9999999), and no field twice
+        leasehold-guard/entry: a holder or queue annotation must have the fields v=1, session=, uid=, ttl= (at most
+        3600) and mode= (exclusive, shared or permit), and no duplicate field; mode=permit also needs weight= and of= (1
+        to 9999999)
     - expression: >-
         !variables.update || object.spec.?holderIdentity.orValue('') == oldObject.?spec.?holderIdentity.orValue('') ||
         (variables.holdersAfter.size() == 0 ? object.spec.?holderIdentity.orValue('') == '' :
         variables.holdersAfter.exists(key, (' ' + variables.after[key] + ' ').contains(' session=' +
         object.spec.?holderIdentity.orValue('').split(' ')[0] + ' ')))
       reason: Forbidden
-      message: 'leasehold-guard/spec: holderIdentity names the session of a holder'
+      message: 'leasehold-guard/spec: spec.holderIdentity must name the session Lease of a current holder'
     - expression: >-
         request.operation != 'CREATE' || (variables.holdersAfter.size() == 1 && variables.after.all(key, key in
         variables.holdersAfter || key == 'leasehold.dev/name') && variables.holdersAfter.all(key, (key in
         variables.podsAdded || (' ' + variables.after[key] + ' ').contains(variables.mark)) &&
         !variables.after[key].contains(' fence=')))
       reason: Forbidden
-      messageExpression: "'leasehold-guard/principal: a lock is created with one holder, marked principal=' + variables.me"
+      messageExpression: >-
+        'leasehold-guard/principal: a new lock must have exactly one holder annotation, which identifies the requester
+        with principal=' + variables.me
     - expression: >-
         request.operation != 'DELETE' || (variables.resized == '' && ((variables.taken.size() == 0 &&
         variables.dropped.size() == 0) || variables.settler))
       reason: Forbidden
       messageExpression: >-
-        variables.resized != '' ? 'leasehold-guard/delete: the number of permits was changed in it: it is deleted with
-        the verb steal' : 'leasehold-guard/delete: held or waited for by others than the requester ' + variables.me
+        variables.resized != '' ? 'leasehold-guard/delete: this Lease stores the limit of a resized or paused lock, so
+        deleting it needs the RBAC verb steal' : 'leasehold-guard/delete: the Lease cannot be deleted while the lock has
+        holders or waiters other than the requester ' + variables.me
     - expression: >-
         !variables.update || variables.waits || variables.asks || variables.holds || variables.vacant ||
         variables.settles || variables.settler
@@ -300,39 +302,45 @@ spec:
         !variables.update || variables.changed.all(key, !key.startsWith('queue.leasehold.dev/') || key in
         variables.aligned || (' ' + variables.before[key] + ' ').contains(variables.mark))
       reason: Forbidden
-      message: 'leasehold-guard/queue: a queue entry is changed by who waits by it'
+      message: 'leasehold-guard/queue: a queue annotation may be changed only by the waiter that it belongs to'
     - expression: >-
         !variables.update || !(variables.taken + variables.dropped).exists(key, variables.before[key].contains(' pod='))
         || variables.settler
       reason: Forbidden
-      message: 'leasehold-guard/settle: only the operator removes the entry of a Pod'
+      message: >-
+        leasehold-guard/settle: only the operator (RBAC verb settle) may remove a Pod from the holders or waiters of a
+        lock
     - expression: >-
         !variables.update || variables.taken.size() == 0 || variables.settler || (oldObject.?spec.?renewTime.orValue('')
         != object.?spec.?renewTime.orValue('') && variables.stamps.size() == 1 && has(variables.stamps[0].time) &&
         variables.stamps[0].?manager.orValue('') != 'ancient-changes' && timestamp(variables.stamps[0].time) -
         timestamp(object.metadata.creationTimestamp) >= duration('5s'))
       reason: Forbidden
-      message: 'leasehold-guard/settle: a lock is settled for its holder by others 5 s after its creation at the earliest'
+      message: >-
+        leasehold-guard/settle: to remove another holder, the Lease must be at least 5 s old, and the write must update
+        spec.renewTime
     - expression: >-
         !variables.update || variables.granted.all(key, variables.before['queue.leasehold.dev/' +
         key.substring(21)].split(' ') .filter(field, !field.startsWith('seen=') && !field.startsWith('since=') &&
         !field.startsWith('fence=')) == variables.after[key].split(' ') .filter(field, !field.startsWith('seen=') &&
         !field.startsWith('since=') && !field.startsWith('fence=')))
       reason: Forbidden
-      message: 'leasehold-guard/grant: a lock is granted to an entry that waited in it, as it stands'
+      message: >-
+        leasehold-guard/grant: the annotation of a new holder must match its queue annotation, except for the fields
+        seen=, since= and fence=
     - expression: >-
         !variables.granted.exists(key, variables.after[key].contains(' pod=') && variables.after[key].contains('
         seen='))
       reason: Forbidden
-      message: 'leasehold-guard/grant: the entry of a Pod that holds the lock has no seen='
+      message: 'leasehold-guard/grant: the holder annotation of a Pod must not have the field seen=, which is only for waiters'
     - expression: >-
         !variables.update || variables.entered.size() == 0 || (variables.entered.size() == 1 &&
         variables.queueAfter.size() == 0 && variables.entered.all(key, (' ' + variables.after[key] + '
         ').contains(variables.mark)))
       reason: Forbidden
       message: >-
-        leasehold-guard/grant: a lock is granted to an entry that waited in it; without having waited one only enters
-        itself, and if nobody waits
+        leasehold-guard/grant: a new holder must come from the queue; if the queue is empty, the requester may add only
+        itself as a holder
     - expression: >-
         !variables.update || variables.granted.size() == 0 || [variables.granted.map(key, ' ' +
         variables.before['queue.leasehold.dev/' + key.substring(21)] + ' ') .map(text, text.matches(' seen=[0-9]{1,19}
@@ -340,7 +348,7 @@ spec:
         variables.after[key].startsWith('v=1 ')).map(key, ' ' + variables.after[key] + ' ') .all(text, !text.matches('
         seen=[0-9]{1,19} ') || uint(text.split(' seen=')[1].split(' ')[0]) >= last))
       reason: Forbidden
-      message: 'leasehold-guard/order: a lock is granted to those who wait in the order of their seen='
+      message: 'leasehold-guard/order: waiters must get the lock in queue order (the field seen= of their annotations)'
     - expression: >-
         !variables.update || variables.changed.all(key, !key.startsWith('holder.leasehold.dev/') || key in
         variables.downgraded || key in variables.aligned || ([(' ' + variables.before[key] + '
@@ -349,7 +357,7 @@ spec:
         !field.startsWith('fence=') && !field.startsWith(free))) && variables.after[key].size() <=
         (variables.before[key].contains(' pod=') ? 768 : 700) && variables.after[key].split(' data=').size() <= 2))
       reason: Forbidden
-      message: 'leasehold-guard/holder: an entry that holds keeps its session, uid, mode and principal'
+      message: 'leasehold-guard/holder: the fields session=, uid=, mode= and principal= of a holder annotation must not change'
     - expression: >-
         !variables.update || variables.downgraded.all(key, (' ' + variables.before[key] + ' ').contains(variables.mark)
         && variables.before[key].split(' ').filter(field, field.startsWith('mode=')) == ['mode=exclusive'] &&
@@ -357,21 +365,23 @@ spec:
         variables.before[key].split(' ').filter(field, !field.startsWith('fence=') && !field.startsWith('mode=')) ==
         variables.after[key].split(' ').filter(field, !field.startsWith('fence=') && !field.startsWith('mode=')))
       reason: Forbidden
-      message: 'leasehold-guard/holder: the mode of a holder is changed by itself, and from exclusive to shared'
+      message: 'leasehold-guard/holder: only the holder itself may change its lock mode, and only from exclusive to shared'
     - expression: >-
         variables.company.size() <= 1 || (variables.company.all(text, text.contains(' v=1 ') && text.split('
         mode=').size() == 2) && (variables.company.all(text, text.contains(' mode=shared ')) || (variables.permits &&
         variables.company.all(text, text.contains(' of=' + variables.of + ' ')))))
       reason: Forbidden
       message: >-
-        leasehold-guard/exclusive: a lock has one holder, or several that all share it, or that all have permits of the
-        same number
+        leasehold-guard/exclusive: a lock may have several holders only if all use shared mode, or all use it as a
+        semaphore with the same limit
     - expression: >-
         variables.company.size() == 0 || !variables.company.exists(text, text.contains(' mode=permit ')) ||
         (variables.permits && variables.company.map(text, int(text.split(' weight=')[1].split(' ')[0])).sum() <=
         variables.limit)
       reason: Forbidden
-      messageExpression: "'leasehold-guard/permits: those who hold have more permits than there are (' + string(variables.limit) + ')'"
+      messageExpression: >-
+        'leasehold-guard/permits: the holders would use more permits than the semaphore has (' + string(variables.limit)
+        + ')'
     - expression: >-
         !variables.update || variables.holdersAdded.all(key, [variables.after[key].split(' ').filter(field,
         field.startsWith('fence='))].all(fence, fence == ['fence=' + string(int(oldObject.metadata.resourceVersion) +
@@ -379,36 +389,42 @@ spec:
         uint(fence[0].substring(6)) > variables.handedOver[0] && uint(fence[0].substring(6)) <=
         uint(oldObject.metadata.resourceVersion))))
       reason: Forbidden
-      message: 'leasehold-guard/fence: a grant has the fencing token that follows the version it was decided on'
+      message: >-
+        leasehold-guard/fence: the fencing token of a new holder must be the resourceVersion that the requester read,
+        plus 1
     - expression: >-
         !variables.update || variables.changed.all(key, !key.startsWith('holder.leasehold.dev/') ||
         variables.after[key].split(' ').filter(field, field.startsWith('fence=')) in [variables.before[key].split('
         ').filter(field, field.startsWith('fence=')), variables.before[key].contains(' fence=') ? ['none'] : ['fence=' +
         oldObject.metadata.resourceVersion]])
       reason: Forbidden
-      message: 'leasehold-guard/fence: a holder keeps its fencing token, or gets the version that was read if it has none'
+      message: >-
+        leasehold-guard/fence: the fencing token of a holder must not change; a missing token may only be set to the
+        current resourceVersion
     - expression: >-
         (variables.added + variables.changed).all(key, !key.startsWith('queue.leasehold.dev/') || key in
         variables.podsAdded || (variables.after[key].size() <= 576 && variables.after[key].split(' ').filter(field,
         field.startsWith('principal=')) == ['principal=' + variables.me]))
       reason: Forbidden
-      messageExpression: "'leasehold-guard/principal: a queue entry is of at most 576 bytes and marked principal=' + variables.me"
+      messageExpression: >-
+        'leasehold-guard/principal: a queue annotation may have at most 576 bytes, and must identify the requester with
+        principal=' + variables.me
     - expression: >-
         !variables.write || (!variables.added.exists(key, !key.startsWith('holder.leasehold.dev/')) &&
         variables.entered.size() == 0) || variables.after.size() <= 128
       reason: Forbidden
-      message: 'leasehold-guard/full: at most 128 entries hold, wait or ask'
+      message: 'leasehold-guard/full: a lock may have at most 128 holders, waiters and release requests in total'
     - expression: >-
         !variables.added.exists(key, key.startsWith('queue.leasehold.dev/')) || variables.queueAfter.filter(key,
         variables.after[key].contains(variables.mark)).size() <= 8
       reason: Forbidden
-      message: 'leasehold-guard/full: at most 8 entries of one principal wait'
+      message: 'leasehold-guard/full: one Pod or user may have at most 8 waiters in the queue of a lock'
     - expression: >-
         !variables.update || !variables.added.exists(key, key.startsWith('queue.leasehold.dev/') || key in
         variables.entered) || variables.holdersAfter.filter(key, variables.after[key].contains(variables.mark)).size()
         <= 32
       reason: Forbidden
-      message: 'leasehold-guard/full: at most 32 entries of one principal hold'
+      message: 'leasehold-guard/full: one Pod or user may hold a lock at most 32 times at once'
     - expression: >-
         (variables.added + variables.changed + variables.removed).all(key, key.startsWith('queue.leasehold.dev/') ||
         key.startsWith('holder.leasehold.dev/') || (key.startsWith('release.leasehold.dev/') && !(key in
@@ -416,7 +432,9 @@ spec:
         variables.after) && variables.after[?key].orValue('').size() <= 256) || (request.operation == 'CREATE' &&
         variables.after[key].size() <= 1024) || request.operation == 'DELETE')
       reason: Forbidden
-      message: 'leasehold-guard/annotations: only the entries of a lock change, and one request to release it for each holder'
+      message: >-
+        leasehold-guard/annotations: a write may change only the holder and queue annotations of a lock, and add one
+        release request per holder
     - expression: >-
         !variables.update || variables.taken.size() + variables.dropped.size() == 0 || variables.settler ||
         'leasehold.dev/settles' in object.metadata.?labels.orValue({})
@@ -495,7 +513,9 @@ spec:
         oldObject.metadata.annotations[key] + ' ').contains(variables.mark) || key.split('/')[1] in
         params.metadata.?annotations[?'leasehold.dev/void'].orValue('').split(' '))
       reason: Forbidden
-      messageExpression: "'leasehold-guard/settle: the session ' + params.metadata.name + ' of a holder or waiter has not ended'"
+      messageExpression: >-
+        'leasehold-guard/settle: another holder or waiter cannot be removed while its session ' + params.metadata.name +
+        ' has not ended'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -155,21 +155,21 @@ spec:
       messageExpression: >-
         'leasehold-guard/delete: ' + (variables.held ? 'held by ' + variables.oldHolder + ' (' + variables.oldPrincipal + ')' : 'free')
         + ', requester ' + variables.me
-        + ': in a guarded namespace a Lease is deleted by its holder or when it is free, elsewhere only with the verb steal'
+        + ': deleting this Lease needs the RBAC verb steal, unless its whole namespace is guarded and the Lease is free or held by the requester'
     - expression: '!variables.write || object.metadata.?managedFields.orValue([]).size() <= 32'
       reason: Invalid
       message: 'leasehold-guard/fields: metadata.managedFields may have at most 32 entries'
     - expression: >-
         !variables.update || variables.newLabels[?'leasehold.dev/role'].orValue('') == variables.oldLabels[?'leasehold.dev/role'].orValue('')
       reason: Forbidden
-      message: 'leasehold-guard/role: the label leasehold.dev/role does not change'
+      message: 'leasehold-guard/role: the label leasehold.dev/role is immutable'
     - expression: "request.operation != 'CREATE' || variables.newLabels[?'leasehold.dev/guard'].orValue('enforced') == 'enforced'"
       reason: Forbidden
-      message: 'leasehold-guard/label: a Lease is left out of the guard only with the verb steal'
+      message: 'leasehold-guard/label: exempting a Lease from this policy with the label leasehold.dev/guard needs the RBAC verb steal'
     - expression: >-
         !variables.update || variables.optsIn || variables.newLabels[?'leasehold.dev/guard'].orValue('') == variables.oldLabels[?'leasehold.dev/guard'].orValue('')
       reason: Forbidden
-      message: 'leasehold-guard/label: the label leasehold.dev/guard is set while the Lease is free and has managedFields, alone, and taken away only with the verb steal'
+      message: 'leasehold-guard/label: the label leasehold.dev/guard may be added only to a Lease that has managedFields and no holder, in a write that changes nothing else; removing it needs the RBAC verb steal'
     # The session of a Pod changes only when the operator revokes it. No timestamp allows others to revoke it.
     - expression: >-
         !variables.write || !variables.podSession || (variables.update
@@ -177,12 +177,12 @@ spec:
         : variables.session && variables.newPrincipal == '' && object.spec.?leaseDurationSeconds.orValue(0) == 2147483647
         && !has(object.metadata.ownerReferences) && variables.settler)
       reason: Forbidden
-      message: 'leasehold-guard/pod: creating or revoking the session of a Pod needs the verb settle, and the session lasts 2147483647 seconds and has neither principal nor owner'
+      message: 'leasehold-guard/pod: creating or revoking the session Lease of a Pod lock needs the RBAC verb settle; that Lease must have leaseDurationSeconds 2147483647, no holder-principal annotation and no ownerReferences'
     # leasehold also reads a Lease without a role as a lock, but leasehold-guard-locks does not check such a Lease.
     - expression: >-
         variables.session || !variables.newNotes.exists(key, key.startsWith('holder.leasehold.dev/') && variables.newNotes[key].contains(' pod='))
       reason: Forbidden
-      message: 'leasehold-guard/pod: only a Lease with the role lock has the entry of a Pod'
+      message: 'leasehold-guard/pod: only a Lease with the label leasehold.dev/role=lock may list a Pod as a holder'
     # A session belongs to its own pod, so that it goes with it; nothing else has an owner.
     - expression: >-
         !variables.write || (object.metadata.?finalizers.orValue([]) == (oldObject == null ? [] : oldObject.metadata.?finalizers.orValue([]))
@@ -191,14 +191,14 @@ spec:
         : object.metadata.?ownerReferences.orValue([]).all(owner, variables.session && owner.kind == 'Pod'
         && 'pod:' + owner.uid == variables.me && !owner.?controller.orValue(false))))
       reason: Forbidden
-      message: 'leasehold-guard/owner: a session may be owned by the pod that creates it; else ownerReferences and finalizers are neither set nor changed'
+      message: 'leasehold-guard/owner: ownerReferences and finalizers must not be set or changed, except that a Pod may create a session Lease with itself as the owner'
     - expression: "!variables.write || !has(object.spec) || object.spec.?strategy.orValue('') == ''"
       reason: Invalid
-      message: 'leasehold-guard/strategy: a guarded Lease is not elected by the API server'
+      message: 'leasehold-guard/strategy: spec.strategy (coordinated leader election) must not be set on this Lease'
     - expression: >-
         !variables.update || variables.held || variables.optsIn || (!variables.session && variables.newHolder != '')
       reason: Forbidden
-      message: 'leasehold-guard/free: a free Lease is taken or left as it is, and a session that has ended stays so'
+      message: 'leasehold-guard/free: an update of a Lease without a holder must set spec.holderIdentity, and a revoked session Lease must not be updated'
     - expression: >-
         !variables.update || !variables.held || variables.mine || variables.asks
         || (variables.expired && (variables.session ? variables.newHolder == '' : variables.newHolder != ''))
@@ -207,10 +207,10 @@ spec:
       messageExpression: >-
         'leasehold-guard/held: held by ' + variables.oldHolder + ' (' + variables.oldPrincipal + '), requester ' + variables.me
         + (variables.oldStamps.size() == 1 && has(variables.oldStamps[0].time) ? ', last renewed at server time ' + variables.oldStamps[0].time
-        + ', may be ' + (variables.session ? 'revoked ' : 'taken over ') + string(int(oldObject.?spec.?leaseDurationSeconds.orValue(0)) + 2) + ' s later' : ', without a date of the server')
+        + ', may be ' + (variables.session ? 'revoked ' : 'taken over ') + string(int(oldObject.?spec.?leaseDurationSeconds.orValue(0)) + 2) + ' s later' : ', time of the last renewal unknown')
     - expression: "!variables.update || !variables.session || variables.newHolder == '' || variables.newHolder == variables.oldHolder"
       reason: Forbidden
-      message: 'leasehold-guard/session: a session does not change hands'
+      message: 'leasehold-guard/session: spec.holderIdentity of a session Lease may be cleared, but not changed to another holder'
     # Undated or future entries would hide when this write was made from the next writer.
     - expression: >-
         !variables.keeps || (has(object.spec.renewTime) && variables.dated
@@ -218,7 +218,7 @@ spec:
         && object.metadata.managedFields.all(entry, has(entry.time)
         && timestamp(entry.time) <= timestamp(variables.newStamps[0].time) + duration('10s')))
       reason: Invalid
-      message: 'leasehold-guard/stamp: every write of the holder changes spec.renewTime, and leaves metadata.managedFields to the API server'
+      message: 'leasehold-guard/stamp: every write by the holder must update spec.renewTime, and must not set metadata.managedFields'
     # A revoked session keeps the name of whom it belonged to.
     - expression: >-
         !variables.keeps || (variables.newHolder == '' ? variables.newPrincipal == variables.oldPrincipal : variables.newPrincipal == variables.me)
@@ -231,7 +231,7 @@ spec:
         || (variables.newLabels == variables.oldLabels
         && (!variables.session || object.spec.?leaseDurationSeconds == oldObject.spec.?leaseDurationSeconds))
       reason: Forbidden
-      message: 'leasehold-guard/revoke: to revoke a session is to blank its holder and nothing else'
+      message: 'leasehold-guard/revoke: a write that clears the holderIdentity of another process must not change the labels, or the leaseDurationSeconds of a session Lease'
     - expression: >-
         !variables.keeps || !variables.dated || !has(object.spec.renewTime)
         || (timestamp(object.spec.renewTime) - timestamp(variables.newStamps[0].time) < duration('5m')
@@ -239,12 +239,12 @@ spec:
       reason: Invalid
       messageExpression: >-
         'leasehold-guard/clock: spec.renewTime ' + string(object.spec.renewTime) + ' is over 5 min from server time '
-        + string(variables.newStamps[0].time) + ': set the clock of the node right'
+        + string(variables.newStamps[0].time) + ': synchronize the clock of the node'
     - expression: >-
         variables.newHolder == '' || (object.spec.?leaseDurationSeconds.orValue(0) >= 1 && object.spec.leaseDurationSeconds <= 3600)
         || variables.podSession
       reason: Invalid
-      message: 'leasehold-guard/duration: a held Lease lasts from 1 to 3600 seconds'
+      message: 'leasehold-guard/duration: spec.leaseDurationSeconds of a held Lease must be from 1 to 3600'
     - expression: >-
         !variables.write || variables.newHolder == '' || variables.asks
         || (!variables.update ? object.spec.?leaseTransitions.orValue(0) <= 1
@@ -253,11 +253,11 @@ spec:
         : object.spec.?leaseTransitions.orValue(0) - oldObject.?spec.?leaseTransitions.orValue(0)
         in (object.spec.?acquireTime == oldObject.spec.?acquireTime ? [0] : [0, 1]))
       reason: Invalid
-      message: 'leasehold-guard/transitions: spec.leaseTransitions grows by one exactly when the holder changes'
+      message: 'leasehold-guard/transitions: spec.leaseTransitions must increase by 1 when the Lease is acquired, and must not change otherwise'
     - expression: >-
         !variables.update || variables.newHolder != '' || object.?spec.?leaseTransitions.orValue(0) == oldObject.?spec.?leaseTransitions.orValue(0)
       reason: Invalid
-      message: 'leasehold-guard/transitions: spec.leaseTransitions stays when the Lease is given up'
+      message: 'leasehold-guard/transitions: spec.leaseTransitions must not change when the Lease is released'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -166,22 +166,22 @@ spec:
   validations:
     - expression: variables.bounded
       reason: Invalid
-      message: 'leasehold-guard/size: a lock has at most 160 annotations'
+      message: 'leasehold-guard/size: the Lease of a lock may have at most 160 annotations'
     # leasehold.dev/settles is set by the policy leasehold-guard-mark of deploy/guard-1.36, and only makes the guard check more.
     - expression: >-
         !variables.update || object.metadata.?labels == oldObject.metadata.?labels
         || [object, oldObject].all(lease, lease.metadata.?labels.orValue({}).all(key, key == 'leasehold.dev/settles'
         || object.metadata.?labels[?key] == oldObject.metadata.?labels[?key]))
       reason: Forbidden
-      message: 'leasehold-guard/role: the labels of a lock do not change'
+      message: 'leasehold-guard/role: the labels on the Lease of a lock are immutable'
     - expression: >-
         !variables.write || (object.metadata.?finalizers.orValue([]) == [] && object.metadata.?ownerReferences.orValue([]) == [])
       reason: Forbidden
-      message: 'leasehold-guard/owner: a lock has neither ownerReferences nor finalizers'
+      message: 'leasehold-guard/owner: the Lease of a lock must not have ownerReferences or finalizers'
     - expression: >-
         !variables.write || (object.spec.?strategy.orValue('') == '' && object.spec.?leaseDurationSeconds.orValue(0) == 2147483647)
       reason: Invalid
-      message: 'leasehold-guard/spec: a lock lasts until its sessions end: leaseDurationSeconds is 2147483647, and it has no strategy'
+      message: 'leasehold-guard/spec: the Lease of a lock must have spec.leaseDurationSeconds 2147483647 and no spec.strategy'
     - expression: '!variables.write || object.metadata.?managedFields.orValue([]).size() <= 32'
       reason: Invalid
       message: 'leasehold-guard/fields: metadata.managedFields may have at most 32 entries'
@@ -193,13 +193,13 @@ spec:
         && variables.dated.all(entry, variables.written.exists(own, own.?time == entry.?time))
         : object.metadata.?managedFields.orValue([]).size() == 1)
       reason: Invalid
-      message: 'leasehold-guard/fields: metadata.managedFields is left to the API server'
+      message: 'leasehold-guard/fields: clients must not set or clear metadata.managedFields'
     # The operator starts the Pod that a holder's entry names, so a forged entry would start a Pod without its lock.
     - expression: >-
         variables.podsAdded.size() == 0 || (variables.settler && variables.podsAdded.all(key,
         variables.after[key].contains(' ttl=2147483647 ') && !variables.after[key].contains(' principal=')))
       reason: Forbidden
-      message: 'leasehold-guard/pod: adding the entry of a Pod needs the verb settle, and the entry has ttl=2147483647 and no principal'
+      message: 'leasehold-guard/pod: adding a Pod as a holder or waiter needs the RBAC verb settle, and its annotation must have ttl=2147483647 and no principal= field'
     # One that clients cannot read would block the lock, and one that they read in another way than the
     # guard would hold beside others. At most 16 fields, as each is compared with all others.
     - expression: >-
@@ -215,13 +215,13 @@ spec:
         && fields.all(weight, !weight.startsWith('weight=') || fields.exists(of, of.startsWith('of=')
         && int(weight.substring(7)) <= int(of.substring(3))))))))
       reason: Invalid
-      message: 'leasehold-guard/entry: an entry has v=1, session, uid, a ttl of at most 3600, a mode of exclusive, shared or permit (then weight and of, from 1 to 9999999), and no field twice'
+      message: 'leasehold-guard/entry: a holder or queue annotation must have the fields v=1, session=, uid=, ttl= (at most 3600) and mode= (exclusive, shared or permit), and no duplicate field; mode=permit also needs weight= and of= (1 to 9999999)'
     - expression: >-
         !variables.update || object.spec.?holderIdentity.orValue('') == oldObject.?spec.?holderIdentity.orValue('')
         || (variables.holdersAfter.size() == 0 ? object.spec.?holderIdentity.orValue('') == '' : variables.holdersAfter.exists(key,
         (' ' + variables.after[key] + ' ').contains(' session=' + object.spec.?holderIdentity.orValue('').split(' ')[0] + ' ')))
       reason: Forbidden
-      message: 'leasehold-guard/spec: holderIdentity names the session of a holder'
+      message: 'leasehold-guard/spec: spec.holderIdentity must name the session Lease of a current holder'
     # The creator holds it, and nobody else is in it.
     - expression: >-
         request.operation != 'CREATE' || (variables.holdersAfter.size() == 1
@@ -229,14 +229,14 @@ spec:
         && variables.holdersAfter.all(key, (key in variables.podsAdded || (' ' + variables.after[key] + ' ').contains(variables.mark))
         && !variables.after[key].contains(' fence=')))
       reason: Forbidden
-      messageExpression: "'leasehold-guard/principal: a lock is created with one holder, marked principal=' + variables.me"
+      messageExpression: "'leasehold-guard/principal: a new lock must have exactly one holder annotation, which identifies the requester with principal=' + variables.me"
     - expression: >-
         request.operation != 'DELETE' || (variables.resized == ''
         && ((variables.taken.size() == 0 && variables.dropped.size() == 0) || variables.settler))
       reason: Forbidden
       messageExpression: >-
-        variables.resized != '' ? 'leasehold-guard/delete: the number of permits was changed in it: it is deleted with the verb steal'
-        : 'leasehold-guard/delete: held or waited for by others than the requester ' + variables.me
+        variables.resized != '' ? 'leasehold-guard/delete: this Lease stores the limit of a resized or paused lock, so deleting it needs the RBAC verb steal'
+        : 'leasehold-guard/delete: the Lease cannot be deleted while the lock has holders or waiters other than the requester ' + variables.me
     - expression: '!variables.update || variables.waits || variables.asks || variables.holds || variables.vacant || variables.settles || variables.settler'
       reason: Forbidden
       messageExpression: "'leasehold-guard/queue: the requester ' + variables.me + ' does not hold this lock: it may only add or remove queue entries of its own'"
@@ -244,20 +244,20 @@ spec:
         !variables.update || variables.changed.all(key, !key.startsWith('queue.leasehold.dev/') || key in variables.aligned
         || (' ' + variables.before[key] + ' ').contains(variables.mark))
       reason: Forbidden
-      message: 'leasehold-guard/queue: a queue entry is changed by who waits by it'
+      message: 'leasehold-guard/queue: a queue annotation may be changed only by the waiter that it belongs to'
     # leasehold-guard-settle is not enough for Pods, because it allows a removal if the session is missing.
     - expression: >-
         !variables.update || !(variables.taken + variables.dropped).exists(key, variables.before[key].contains(' pod='))
         || variables.settler
       reason: Forbidden
-      message: 'leasehold-guard/settle: only the operator removes the entry of a Pod'
+      message: 'leasehold-guard/settle: only the operator (RBAC verb settle) may remove a Pod from the holders or waiters of a lock'
     # Whoever settles for the dead needs a lock of some age: its sessions must be known by then.
     - expression: >-
         !variables.update || variables.taken.size() == 0 || variables.settler || (oldObject.?spec.?renewTime.orValue('') != object.?spec.?renewTime.orValue('')
         && variables.stamps.size() == 1 && has(variables.stamps[0].time) && variables.stamps[0].?manager.orValue('') != 'ancient-changes'
         && timestamp(variables.stamps[0].time) - timestamp(object.metadata.creationTimestamp) >= duration('5s'))
       reason: Forbidden
-      message: 'leasehold-guard/settle: a lock is settled for its holder by others 5 s after its creation at the earliest'
+      message: 'leasehold-guard/settle: to remove another holder, the Lease must be at least 5 s old, and the write must update spec.renewTime'
     # A grant goes to an entry that waited, and takes over what it said.
     - expression: >-
         !variables.update || variables.granted.all(key,
@@ -266,18 +266,18 @@ spec:
         == variables.after[key].split(' ')
         .filter(field, !field.startsWith('seen=') && !field.startsWith('since=') && !field.startsWith('fence=')))
       reason: Forbidden
-      message: 'leasehold-guard/grant: a lock is granted to an entry that waited in it, as it stands'
+      message: 'leasehold-guard/grant: the annotation of a new holder must match its queue annotation, except for the fields seen=, since= and fence='
     # The operator takes an entry with seen= for a waiter, and would not wait for the grace period of its Pod.
     - expression: >-
         !variables.granted.exists(key, variables.after[key].contains(' pod=') && variables.after[key].contains(' seen='))
       reason: Forbidden
-      message: 'leasehold-guard/grant: the entry of a Pod that holds the lock has no seen='
+      message: 'leasehold-guard/grant: the holder annotation of a Pod must not have the field seen=, which is only for waiters'
     # Who has not waited passes nobody who does, and makes only itself a holder.
     - expression: >-
         !variables.update || variables.entered.size() == 0 || (variables.entered.size() == 1 && variables.queueAfter.size() == 0
         && variables.entered.all(key, (' ' + variables.after[key] + ' ').contains(variables.mark)))
       reason: Forbidden
-      message: 'leasehold-guard/grant: a lock is granted to an entry that waited in it; without having waited one only enters itself, and if nobody waits'
+      message: 'leasehold-guard/grant: a new holder must come from the queue; if the queue is empty, the requester may add only itself as a holder'
     # In the order in which those who wait say that they came; who came at the same time is not told apart.
     # 19 digits can overflow an int, but not a uint. With an overflow, one waiter could make every grant fail.
     - expression: >-
@@ -287,7 +287,7 @@ spec:
         variables.queueAfter.filter(key, variables.after[key].startsWith('v=1 ')).map(key, ' ' + variables.after[key] + ' ')
         .all(text, !text.matches(' seen=[0-9]{1,19} ') || uint(text.split(' seen=')[1].split(' ')[0]) >= last))
       reason: Forbidden
-      message: 'leasehold-guard/order: a lock is granted to those who wait in the order of their seen='
+      message: 'leasehold-guard/order: waiters must get the lock in queue order (the field seen= of their annotations)'
     # Its owner may say something else of itself in it, once: clients read no entry that has a field twice.
     - expression: >-
         !variables.update || variables.changed.all(key, !key.startsWith('holder.leasehold.dev/')
@@ -298,7 +298,7 @@ spec:
         && variables.after[key].size() <= (variables.before[key].contains(' pod=') ? 768 : 700)
         && variables.after[key].split(' data=').size() <= 2))
       reason: Forbidden
-      message: 'leasehold-guard/holder: an entry that holds keeps its session, uid, mode and principal'
+      message: 'leasehold-guard/holder: the fields session=, uid=, mode= and principal= of a holder annotation must not change'
     # From exclusive to shared, and only by itself: nobody could hold beside it before.
     - expression: >-
         !variables.update || variables.downgraded.all(key, (' ' + variables.before[key] + ' ').contains(variables.mark)
@@ -307,18 +307,18 @@ spec:
         && variables.before[key].split(' ').filter(field, !field.startsWith('fence=') && !field.startsWith('mode='))
         == variables.after[key].split(' ').filter(field, !field.startsWith('fence=') && !field.startsWith('mode=')))
       reason: Forbidden
-      message: 'leasehold-guard/holder: the mode of a holder is changed by itself, and from exclusive to shared'
+      message: 'leasehold-guard/holder: only the holder itself may change its lock mode, and only from exclusive to shared'
     - expression: >-
         variables.company.size() <= 1 || (variables.company.all(text, text.contains(' v=1 ') && text.split(' mode=').size() == 2)
         && (variables.company.all(text, text.contains(' mode=shared '))
         || (variables.permits && variables.company.all(text, text.contains(' of=' + variables.of + ' ')))))
       reason: Forbidden
-      message: 'leasehold-guard/exclusive: a lock has one holder, or several that all share it, or that all have permits of the same number'
+      message: 'leasehold-guard/exclusive: a lock may have several holders only if all use shared mode, or all use it as a semaphore with the same limit'
     - expression: >-
         variables.company.size() == 0 || !variables.company.exists(text, text.contains(' mode=permit ')) || (variables.permits
         && variables.company.map(text, int(text.split(' weight=')[1].split(' ')[0])).sum() <= variables.limit)
       reason: Forbidden
-      messageExpression: "'leasehold-guard/permits: those who hold have more permits than there are (' + string(variables.limit) + ')'"
+      messageExpression: "'leasehold-guard/permits: the holders would use more permits than the semaphore has (' + string(variables.limit) + ')'"
     # A token that is too high would shut out all later holders from what checks it.
     # A handover patch may be decided on an older version, but its token is above that of the holder that leaves.
     - expression: >-
@@ -329,7 +329,7 @@ spec:
         && uint(fence[0].substring(6)) > variables.handedOver[0]
         && uint(fence[0].substring(6)) <= uint(oldObject.metadata.resourceVersion))))
       reason: Forbidden
-      message: 'leasehold-guard/fence: a grant has the fencing token that follows the version it was decided on'
+      message: 'leasehold-guard/fence: the fencing token of a new holder must be the resourceVersion that the requester read, plus 1'
     # Who created it could not know its token: whoever writes next adds it, and nobody changes one.
     - expression: >-
         !variables.update || variables.changed.all(key, !key.startsWith('holder.leasehold.dev/')
@@ -337,28 +337,28 @@ spec:
         in [variables.before[key].split(' ').filter(field, field.startsWith('fence=')),
         variables.before[key].contains(' fence=') ? ['none'] : ['fence=' + oldObject.metadata.resourceVersion]])
       reason: Forbidden
-      message: 'leasehold-guard/fence: a holder keeps its fencing token, or gets the version that was read if it has none'
+      message: 'leasehold-guard/fence: the fencing token of a holder must not change; a missing token may only be set to the current resourceVersion'
     - expression: >-
         (variables.added + variables.changed).all(key, !key.startsWith('queue.leasehold.dev/') || key in variables.podsAdded
         || (variables.after[key].size() <= 576
         && variables.after[key].split(' ').filter(field, field.startsWith('principal=')) == ['principal=' + variables.me]))
       reason: Forbidden
-      messageExpression: "'leasehold-guard/principal: a queue entry is of at most 576 bytes and marked principal=' + variables.me"
+      messageExpression: "'leasehold-guard/principal: a queue annotation may have at most 576 bytes, and must identify the requester with principal=' + variables.me"
     - expression: >-
         !variables.write || (!variables.added.exists(key, !key.startsWith('holder.leasehold.dev/')) && variables.entered.size() == 0)
         || variables.after.size() <= 128
       reason: Forbidden
-      message: 'leasehold-guard/full: at most 128 entries hold, wait or ask'
+      message: 'leasehold-guard/full: a lock may have at most 128 holders, waiters and release requests in total'
     - expression: >-
         !variables.added.exists(key, key.startsWith('queue.leasehold.dev/'))
         || variables.queueAfter.filter(key, variables.after[key].contains(variables.mark)).size() <= 8
       reason: Forbidden
-      message: 'leasehold-guard/full: at most 8 entries of one principal wait'
+      message: 'leasehold-guard/full: one Pod or user may have at most 8 waiters in the queue of a lock'
     - expression: >-
         !variables.update || !variables.added.exists(key, key.startsWith('queue.leasehold.dev/') || key in variables.entered)
         || variables.holdersAfter.filter(key, variables.after[key].contains(variables.mark)).size() <= 32
       reason: Forbidden
-      message: 'leasehold-guard/full: at most 32 entries of one principal hold'
+      message: 'leasehold-guard/full: one Pod or user may hold a lock at most 32 times at once'
     - expression: >-
         (variables.added + variables.changed + variables.removed).all(key, key.startsWith('queue.leasehold.dev/')
         || key.startsWith('holder.leasehold.dev/') || (key.startsWith('release.leasehold.dev/') && !(key in variables.changed)
@@ -366,7 +366,7 @@ spec:
         && variables.after[?key].orValue('').size() <= 256) || (request.operation == 'CREATE' && variables.after[key].size() <= 1024)
         || request.operation == 'DELETE')
       reason: Forbidden
-      message: 'leasehold-guard/annotations: only the entries of a lock change, and one request to release it for each holder'
+      message: 'leasehold-guard/annotations: a write may change only the holder and queue annotations of a lock, and add one release request per holder'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -437,7 +437,7 @@ spec:
         || (' ' + oldObject.metadata.annotations[key] + ' ').contains(variables.mark)
         || key.split('/')[1] in params.metadata.?annotations[?'leasehold.dev/void'].orValue('').split(' '))
       reason: Forbidden
-      messageExpression: "'leasehold-guard/settle: the session ' + params.metadata.name + ' of a holder or waiter has not ended'"
+      messageExpression: "'leasehold-guard/settle: another holder or waiter cannot be removed while its session ' + params.metadata.name + ' has not ended'"
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -31,7 +31,7 @@ spec:
   validations:
     - expression: 'false'
       messageExpression: >-
-        'leasehold-guard/steal: ' + request.userInfo.username + ' writes by the verb steal on Lease ' + oldObject.metadata.name
+        'leasehold-guard/steal: ' + request.userInfo.username + ' uses the RBAC verb steal to change or delete Lease ' + oldObject.metadata.name
         + ', held by ' + oldObject.spec.holderIdentity
 ---
 apiVersion: admissionregistration.k8s.io/v1
