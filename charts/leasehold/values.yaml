@@ -12,7 +12,7 @@ extraObjects: []
 image:
   # Registry to put before the repository, such as `mirror.example.com:5000`.
   registry: ''
-  # Repository of the image. A chart from `npm run release` names the registry that it was pushed to.
+  # Repository of the image. In a released chart, the default includes the registry.
   repository: leasehold
   # Image tag. Default: the chart's `appVersion`.
   tag: ''
