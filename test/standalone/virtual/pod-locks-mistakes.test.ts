@@ -127,12 +127,15 @@ describe('a holder that has not started', () => {
     ['an id', { containerID: 'containerd://1' }],
     ['a last state', { lastState: unknown }],
     ['a restart', { restartCount: 1 }],
-  ])('is told from one with a lost container by %s', async (_, history) => {
-    await fail(unknown, history);
-    await expectNextAfter(GRACE_MS);
-  });
+  ])(
+    'keeps its lock for the grace period if %s shows that its container may have run',
+    async (_, history) => {
+      await fail(unknown, history);
+      await expectNextAfter(GRACE_MS);
+    },
+  );
 
-  test('is told from a running one that a restarted kubelet rejects', async () => {
+  test('keeps its lock for the longer margin if it starts and a restarted kubelet then rejects it', async () => {
     await world.start('holder');
     await reject();
     await expectNextAfter(STARTUP_GRACE_MS);
